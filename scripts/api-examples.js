@@ -1,6 +1,6 @@
 /**
- * The examples of the API reference. `docs/examples` has a page for each import path, with a section for each program. The heading
- * of a section lists the classes and functions whose pages show it.
+ * The examples of the API reference. `docs/examples` has a page for each import path, with a section for each program.
+ * The heading of a section lists the classes and functions whose pages show it.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { entries } from './entries.js';

@@ -1,7 +1,7 @@
 /**
- * Prints the slowest files of vitest's JSON reports, and in the last line how many tests passed and failed. A missing report
- * counts as one failed test, and there are never fewer failures than `--failed-steps`. Names the failed tests on standard error.
- * Exits with 1 when any failed, or none passed.
+ * Prints the slowest files of vitest's JSON reports, and in the last line how many tests passed and failed. A missing
+ * report counts as one failed test, and there are never fewer failures than `--failed-steps`. Names the failed tests on
+ * standard error. Exits with 1 when any failed, or none passed.
  */
 import { relative } from 'node:path';
 import { parseArgs } from 'node:util';

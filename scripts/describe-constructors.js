@@ -1,6 +1,6 @@
 /**
- * A step of the build. An editor shows a class's description for `new Thing()` only if its constructor has no docstring.
- * So in the declarations, this puts the description in front of each constructor's own docstring.
+ * A step of the build. An editor shows a class's description for `new Thing()` only if its constructor has no
+ * docstring. So in the declarations, this puts the description in front of each constructor's own docstring.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import ts from 'typescript';

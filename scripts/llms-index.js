@@ -1,4 +1,7 @@
-/** The text of `llms.txt`, the index of the guides for assistants (https://llmstxt.org). `npm run docs:index` writes the file. */
+/**
+ * The text of `llms.txt`, the index of the guides for assistants (https://llmstxt.org). `npm run docs:index` writes the
+ * file.
+ */
 import { sections } from './manual.js';
 
 const INTRODUCTION = `# quorate

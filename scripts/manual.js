@@ -1,4 +1,6 @@
-/** The table of contents of the manual. The site's sidebar, the groups of the API reference and `llms.txt` follow it. */
+/**
+ * The table of contents of the manual. The site's sidebar, the groups of the API reference and `llms.txt` follow it.
+ */
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
 

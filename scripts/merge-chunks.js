@@ -1,10 +1,11 @@
 /**
  * esbuild makes one chunk for each set of entries that share a module. That gives hundreds of small files, and Node.js
  * spends more time finding and reading them than compiling them. This plugin merges chunks where that makes no entry
- * much slower to load and leaves tree-shaking intact. Each module still exists once, so `instanceof` works across entries.
+ * much slower to load and leaves tree-shaking intact. Each module still exists once, so `instanceof` works across
+ * entries.
  *
- * esbuild has no option for this. So a trial build finds the chunks, and the real build adds bare imports to the entries
- * until the same entries reach all modules of a merged chunk.
+ * esbuild has no option for this. So a trial build finds the chunks, and the real build adds bare imports to the
+ * entries until the same entries reach all modules of a merged chunk.
  */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';

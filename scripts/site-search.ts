@@ -13,7 +13,9 @@ export function slugify(heading: string): string {
     .replaceAll(' ', '-');
 }
 
-/** The page's title, error codes, first paragraph and members, as the HTML that VitePress splits into search results. */
+/**
+ * The page's title, error codes, first paragraph and members, as the HTML that VitePress splits into search results.
+ */
 export function searchableOf(markdown: string): string {
   const text = markdown.replace(/^```[^]*?^```$|<div[^]*?<\/div>/gm, '').replace(/\\|~~/g, '');
   const [first = '', ...blocks] = text.trim().split(/\n{2,}/);
@@ -64,7 +66,8 @@ export const ranking = {
   bm25: { k: 1.2, b: 0.3, d: 0.5 }, // a low b, since thousands of empty API entries make every section look long
   boostDocument: (id: string, term: string): number => {
     const name = (/#code-(.+)/.exec(id) ?? /^\/api\/.*\/(\w+)\.html#\1$/i.exec(id))?.[1];
-    const ending = name?.toLowerCase().startsWith(term) ? name.slice(term.length) : undefined; // the suffix that `stem` removed
+    // The suffix that `stem` removed.
+    const ending = name?.toLowerCase().startsWith(term) ? name.slice(term.length) : undefined;
     if (ending !== undefined && /^(e|e?s|ed|ings?)?$/.test(ending)) return id.includes('#code-') ? 8 : 3;
     return /^\/guide\/(?!errors|how-it-is-tested)/.test(id) ? 3 : 1;
   },

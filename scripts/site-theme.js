@@ -1,6 +1,6 @@
 /**
- * The layout of the site's API pages. A class shows its example, how to create one with its options, its main methods, its events,
- * then the rest. Pages leave out what a signature already shows, and where a member is inherited from.
+ * The layout of the site's API pages. A class shows its example, how to create one with its options, its main methods,
+ * its events, then the rest. Pages leave out what a signature already shows, and where a member is inherited from.
  */
 import { Comment, ReflectionKind } from 'typedoc';
 import { MarkdownTheme, MarkdownThemeContext } from 'typedoc-plugin-markdown';

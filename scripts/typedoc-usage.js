@@ -1,6 +1,6 @@
 /**
- * Shows how to use each exported name: its example or its import line follows the first paragraph of its docstring. Also sorts
- * the names of a module into groups, so that errors, inner names and deprecated names stand apart.
+ * Shows how to use each exported name: its example or its import line follows the first paragraph of its docstring.
+ * Also sorts the names of a module into groups, so that errors, inner names and deprecated names stand apart.
  */
 import { readFileSync } from 'node:fs';
 import { CommentTag, Converter, ReflectionKind } from 'typedoc';

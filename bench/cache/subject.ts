@@ -69,7 +69,8 @@ async function time(run: { readonly subject: Subject; at: number }, what: Questi
   for (; performance.now() < end; count += BATCH) {
     work(run.subject, run.at);
     run.at += BATCH;
-    await new Promise(setImmediate); // yield to the event loop as a server would, so that caches must read the clock again
+    // Yield to the event loop as a server would, so that caches must read the clock again.
+    await new Promise(setImmediate);
   }
   const { user, system } = process.cpuUsage(before);
   return ((user + system) * 1000) / count;

@@ -23,4 +23,5 @@ process.on('disconnect', () => {
   rmSync(process.argv[2]!, { recursive: true, force: true, ...RETRIES });
   process.exit(0);
 });
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => {}); // exit only after cleaning up
+// Exit only after cleaning up.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => {});

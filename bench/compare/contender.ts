@@ -14,7 +14,10 @@ export interface Workload<Load extends string> {
   readonly load: Load;
   /** The operations per round, multiplied by `--seconds`. */
   readonly perSecond: number;
-  /** How many rounds' worth of extra warm-up follow the first round. V8 optimizes after thousands of calls. @defaultValue 0 */
+  /**
+   * How many rounds' worth of extra warm-up follow the first round. V8 optimizes after thousands of
+   * calls. @defaultValue 0
+   */
   readonly priming?: number;
   /** `ms` reports the median latency. @defaultValue `'ops/s'` */
   readonly unit?: 'ops/s' | 'ms';

@@ -127,7 +127,8 @@ export function tuneToDetectionTime(
 /** Finds an approximate root of an increasing function; `null` if the range has none. */
 function bisect(relativeError: (knob: number) => number, [min, max]: readonly [number, number]): number | null {
   let [low, high] = [min, max];
-  if (relativeError(low) > 20 * TOLERANCE || relativeError(high) < -20 * TOLERANCE) return null; // allow slack, since a prefix only approximates the trace
+  // Allow slack, since a prefix only approximates the trace.
+  if (relativeError(low) > 20 * TOLERANCE || relativeError(high) < -20 * TOLERANCE) return null;
   while (high / low - 1 > TOLERANCE / 100) {
     const middle = high > 2 * low ? Math.sqrt(low * high) : (low + high) / 2;
     const found = relativeError(middle);

@@ -10,7 +10,8 @@ export interface Question {
   readonly subject: string;
   readonly nodes: number;
   /**
-   * `timeLookups`: nanoseconds per lookup. `timeBuild`: milliseconds until the first lookup. `point`: bytes per virtual node.
+   * `timeLookups`: nanoseconds per lookup. `timeBuild`: milliseconds until the first lookup. `point`: bytes per virtual
+   * node.
    */
   readonly what: 'lookup' | 'build' | 'point';
   readonly seconds: number;
@@ -52,7 +53,8 @@ const loaders: Readonly<Record<string, () => Promise<(names: readonly string[]) 
   'consistent-hash': async () => {
     const { default: ConsistentHash } = await import('consistent-hash');
     return (names) => {
-      const ring = new ConsistentHash({ range: 16_777_213 }); // the default range is too small for this many virtual nodes
+      // The default range is too small for this many virtual nodes.
+      const ring = new ConsistentHash({ range: 16_777_213 });
       for (const name of names) ring.add(name, VIRTUAL_NODES);
       return ring;
     };

@@ -3,7 +3,9 @@ import { SAME_BUILD, type Suite } from '../harness.js';
 import type { Setup } from '../jobs/subject.js';
 import { peer } from '../peers.js';
 
-/* A minute of adding and handling jobs on PostgreSQL, so that retention, dead rows and autovacuum are part of the rate. */
+/*
+ * A minute of adding and handling jobs on PostgreSQL, so that retention, dead rows and autovacuum are part of the rate.
+ */
 
 export const defaults = { seconds: 60, rounds: 1 };
 

@@ -52,7 +52,8 @@ export async function takeTurns(
     for (const work of works) await runBatch(work);
   warm.add(name);
   const times = works.map((): number[] => []);
-  const orders = permutations([...works.entries()]); // vary the order, since a contender may pay for its predecessor's leftover work
+  // Vary the order, since a contender may pay for its predecessor's leftover work.
+  const orders = permutations([...works.entries()]);
   for (let turn = 0, end = performance.now() + seconds * 1000; performance.now() < end; turn++) {
     for (const [i, work] of orders[turn % orders.length]!) {
       const began = performance.now();

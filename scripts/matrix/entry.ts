@@ -138,7 +138,8 @@ class Entry {
       const count = countTests(report);
       for (const failure of failures(report)) this.#addProblem(`test ${failure}`);
       if (count.failed > 0 || result.code === 0) return count;
-      this.#addProblem(`tests: ${result.how}, though none failed`, result.stderr.trim()); // an error outside of any test
+      // An error outside of any test.
+      this.#addProblem(`tests: ${result.how}, though none failed`, result.stderr.trim());
       return { ...count, failed: 1 };
     } catch {
       this.#addProblem(`tests: no report; ${result.how}`, result.stderr.trim());

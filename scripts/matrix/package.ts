@@ -32,7 +32,8 @@ export async function makeProject(checkout: string, project: string, children: P
   await runTool(checkout, 'npm', 'run', '--silent', 'build:code');
   await runTool(checkout, 'npm', 'pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', project);
   const tarball = readdirSync(project).find((file) => file.endsWith('.tgz'))!;
-  const manifest = { private: true, dependencies: { quorate: `file:${tarball}` } }; // Deno resolves only the dependencies in the manifest
+  // Deno resolves only the dependencies in the manifest.
+  const manifest = { private: true, dependencies: { quorate: `file:${tarball}` } };
   writeFileSync(join(project, 'package.json'), JSON.stringify(manifest));
   await runTool(project, 'tar', '-xzf', tarball, '-C', installed, '--strip-components=1');
   for (const path of runtimePackages(checkout))

@@ -1,5 +1,5 @@
-// PostgreSQL serves most calls by one large statement, which restates the rules of the general path. SQLite always takes the general
-// path. Both get the same random calls at the same virtual times, and must give the same answers.
+// PostgreSQL serves most calls by one large statement, which restates the rules of the general path. SQLite always
+// takes the general path. Both get the same random calls at the same virtual times, and must give the same answers.
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { seededRandom, systemClock, type Clock } from 'quorate/core';
@@ -12,7 +12,10 @@ import { postgresUrl, startPostgres, type PostgresServer } from '../support/serv
 import { jobFixtureOn, intercepted, sqliteAt } from '../services/jobs/sql/fixtures.js';
 
 type Choose = <const Value>(...values: Value[]) => Value;
-/** Makes random calls, and yields what it observes after each. A number is a time to wait, which the fast path may shorten. */
+/**
+ * Makes random calls, and yields what it observes after each. A number is a time to wait, which the fast path may
+ * shorten.
+ */
 type Workload = (database: Database, pick: Choose, name: string) => AsyncGenerator<unknown>;
 
 /** The step at which jobs begin to have keys. Until then, a claim uses a simpler statement. */

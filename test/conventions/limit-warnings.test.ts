@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { forgetWarnings } from '../../src/base/core/report.js';
+import { resetWarnings } from '../../src/base/core/report.js';
 import { RateLimiter } from '../../src/entries/resilience.js';
 import { idempotencyKeys } from '../../src/entries/rpc.js';
 import { openMemoryProjection, Projection } from '../../src/entries/stream.js';
@@ -11,7 +11,7 @@ import { checkWebSocketOptions } from '../../src/io/transport/websocket/node/opt
 import { World } from '../services/stream/world.js';
 
 async function countWarnings(act: () => unknown): Promise<number> {
-  forgetWarnings();
+  resetWarnings();
   using spy = vi.spyOn(process, 'emitWarning').mockReturnValue();
   await act();
   return spy.mock.calls.length;

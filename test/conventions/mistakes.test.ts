@@ -1,12 +1,12 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { QuorateError } from 'quorate/core';
-import { forgetWarnings } from '../../src/base/core/report.js';
+import { resetWarnings } from '../../src/base/core/report.js';
 import { catchWarnings } from '../support/warnings.js';
 import type { Mistake, Mistakes } from './mistake.js';
 
 async function check([, call, outcome]: Mistake): Promise<void> {
-  forgetWarnings();
+  resetWarnings();
   const warnings = catchWarnings();
   const result = Promise.resolve().then(call);
   if ('gives' in outcome) return expect(await result).toEqual(outcome.gives);

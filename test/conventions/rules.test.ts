@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { forgetWarnings } from '../../src/base/core/report.js';
+import { resetWarnings } from '../../src/base/core/report.js';
 import { processHolds } from '../../src/base/waiting/process-hold.js';
 import { systemClock, type Clock } from '../../src/entries/core.js';
 import { VirtualClock } from '../../src/tools/testing/virtual-clock.js';
@@ -16,7 +16,7 @@ const THROWS_ON_TYPO =
 function testFactory(make: ExportFactory, securityOptions: readonly string[], refuses: boolean): void {
   for (const name of securityOptions) {
     it(`${refuses ? 'refuses' : 'warns of'} a misspelling of the ${name} option without revealing its value`, async () => {
-      forgetWarnings(); // two entry points may export functions with the same name
+      resetWarnings(); // two entry points may export functions with the same name
       const warnings = catchWarnings();
       const error = await createWith(make, { [`${name}x`]: 'swordfish' }).catch((thrown: unknown) => thrown);
       const report = refuses ? (error as Error) : warnings.find(({ code }) => code === 'unknown-option');

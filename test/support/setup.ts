@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { beforeAll, beforeEach, expect } from 'vitest';
 import { seededRandom, streamOf } from '../../src/base/core/random.js';
-import { forgetWarnings } from '../../src/base/core/report.js';
+import { resetWarnings } from '../../src/base/core/report.js';
 import { budget, FIRST_SEED } from './budget.js';
 import { isGuideTest } from './suites.js';
 import { catchWarningsOfChildren } from './warnings.js';
@@ -15,7 +15,7 @@ beforeEach(({ task }) => {
 });
 
 // Each warning is printed once per process, and test files share processes, so reset that state.
-beforeAll(forgetWarnings);
+beforeAll(resetWarnings);
 
 // The warning codes that fail every test, since they would mean that the library complains about valid options.
 const OPTION_WARNING_CODES = ['unknown-option', 'invalid-option'];

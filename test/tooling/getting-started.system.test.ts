@@ -89,7 +89,8 @@ describe('the lock in the getting started guide', () => {
     const running = new Map(ids.map((id) => [id, program.start(id)]));
     const onlyWorker = async (): Promise<string> => {
       const id = await Promise.any(Array.from(running, ([id, { said }]) => said(`${id} works`).then(() => id)));
-      await expect.poll(() => running.get(id)!.printed.length).toBeGreaterThan(2); // by now the other processes would have started working
+      // By now the other processes would have started working.
+      await expect.poll(() => running.get(id)!.printed.length).toBeGreaterThan(2);
       expect([...running.values()].filter(({ printed }) => printed.length > 1)).toHaveLength(1);
       return id;
     };

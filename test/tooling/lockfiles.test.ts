@@ -24,7 +24,8 @@ describe.each(['', 'bench/', 'test/e2e/orms/', 'test/e2e/frameworks/', 'test/e2e
       expect(Object.values(packages).filter(({ resolved }) => resolved !== undefined)).toEqual([]);
     });
 
-    if (folder === 'test/e2e/orms/') return; // Prisma's CLI depends on a package that needs a newer Node.js, but does not load it to generate a client
+    // Prisma's CLI depends on a package that needs a newer Node.js, but does not load it to generate a client.
+    if (folder === 'test/e2e/orms/') return;
 
     it('has no package that requires a Node.js major version above 20', () => {
       const needsNewer = ({ engines }: Lockfile['packages'][string]): boolean =>

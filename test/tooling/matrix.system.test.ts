@@ -150,7 +150,8 @@ describe("the matrix's child processes", () => {
   it('kills a process and its children on timeout', { timeout: TIMEOUT_MS }, async () => {
     const children = new ProcessRunner(new AbortController().signal, folder);
     const ended = await children.run('sh', ['-c', 'sleep 1000 & wait'], { cwd: folder, timeoutMs: 100 });
-    expect(ended).toMatchObject({ code: null, how: 'it did not end within 0.1 s' }); // both processes had stdout open, so both must have exited
+    // Both processes had stdout open, so both must have exited.
+    expect(ended).toMatchObject({ code: null, how: 'it did not end within 0.1 s' });
   });
 });
 

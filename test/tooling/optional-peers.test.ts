@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { optionalPackages } from '../../scripts/entries.js';
 
-// Vite accepts a missing package only if it is a peer. Any other range than * blocks projects that have another version.
+// Vite accepts a missing package only if it is a peer. Any other range than * blocks projects that have another
+// version.
 it('each optional package is an optional peer of any version', () => {
   const { peerDependencies, peerDependenciesMeta } = JSON.parse(readFileSync('package.json', 'utf8'));
   expect(optionalPackages).toContain('yalps');

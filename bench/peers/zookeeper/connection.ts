@@ -26,7 +26,8 @@ export async function connectZooKeeper(address: string): Promise<Connection> {
   await once(socket, 'connect');
   const pipeline = new Pipeline(socket);
   const zero64 = [0, 0];
-  await pipeline.send([0, ...zero64, SESSION_MS, ...zero64, new Uint8Array(16)]); // version, last zxid, timeout, session, password
+  // Version, last zxid, timeout, session, password.
+  await pipeline.send([0, ...zero64, SESSION_MS, ...zero64, new Uint8Array(16)]);
   let xid = 0;
   return {
     async put(key, value) {

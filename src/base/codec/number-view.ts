@@ -1,5 +1,5 @@
 const buffer = /* @__PURE__ */ new ArrayBuffer(8);
-const copy = /* @__PURE__ */ new Uint8Array(buffer);
+const scratchBytes = /* @__PURE__ */ new Uint8Array(buffer);
 const view = /* @__PURE__ */ new DataView(buffer);
 
 /**
@@ -7,6 +7,6 @@ const view = /* @__PURE__ */ new DataView(buffer);
  * would take longer than decoding a small message.
  */
 export function numberView(bytes: Uint8Array, start: number, length: number): DataView {
-  for (let i = 0; i < length; i++) copy[i] = bytes[start + i]!;
+  for (let i = 0; i < length; i++) scratchBytes[i] = bytes[start + i]!;
   return view;
 }

@@ -1,5 +1,5 @@
 /** `Map.groupBy`, which Node.js 20 lacks. */
-export function grouped<Item, Group>(items: Iterable<Item>, groupOf: (item: Item) => Group): Map<Group, Item[]> {
+export function groupBy<Item, Group>(items: Iterable<Item>, groupOf: (item: Item) => Group): Map<Group, Item[]> {
   const groups = new Map<Group, Item[]>();
   for (const item of items) {
     const group = groupOf(item);

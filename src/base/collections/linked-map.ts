@@ -1,8 +1,8 @@
-interface Link<Key, Value> {
+interface ListNode<Key, Value> {
   readonly key: Key;
   value: Value;
-  before: Link<Key, Value>;
-  after: Link<Key, Value>;
+  before: ListNode<Key, Value>;
+  after: ListNode<Key, Value>;
   isDeleted: boolean;
 }
 
@@ -11,19 +11,19 @@ interface Link<Key, Value> {
  * skip all deleted entries to find the first one.
  */
 export class LinkedMap<Key, Value> {
-  readonly #links = new Map<Key, Link<Key, Value>>();
+  readonly #nodes = new Map<Key, ListNode<Key, Value>>();
   /** The sentinel of the circular list, between the last and the first entry. */
-  readonly #sentinel: Link<Key, Value>;
+  readonly #sentinel: ListNode<Key, Value>;
 
   constructor() {
-    const sentinel = { isDeleted: false } as Link<Key, Value>;
+    const sentinel = { isDeleted: false } as ListNode<Key, Value>;
     sentinel.before = sentinel.after = sentinel;
     this.#sentinel = sentinel;
   }
 
   /** How many entries there are. */
   get size(): number {
-    return this.#links.size;
+    return this.#nodes.size;
   }
 
   /** The value that is first; `undefined` when there is none. */
@@ -38,58 +38,58 @@ export class LinkedMap<Key, Value> {
 
   /** The value of a key; `undefined` when there is none. */
   get(key: Key): Value | undefined {
-    return this.#links.get(key)?.value;
+    return this.#nodes.get(key)?.value;
   }
 
   /** Whether there is an entry with this key. */
   has(key: Key): boolean {
-    return this.#links.has(key);
+    return this.#nodes.has(key);
   }
 
   /** Returns the value of a key and moves its entry to the end; `undefined` if the key is missing. */
   use(key: Key): Value | undefined {
     if (this.#sentinel.before.key === key) return this.last; // fast path for repeated use of one key
-    const link = this.#links.get(key);
-    if (link === undefined) return undefined;
-    unlink(link);
-    this.#append(link);
-    return link.value;
+    const node = this.#nodes.get(key);
+    if (node === undefined) return undefined;
+    unlink(node);
+    this.#append(node);
+    return node.value;
   }
 
   /** Sets the value of a key, and moves its entry to the end. */
   set(key: Key, value: Value): void {
     this.delete(key);
-    const link = { key, value, before: this.#sentinel, after: this.#sentinel, isDeleted: false };
-    this.#links.set(key, link);
-    this.#append(link);
+    const node = { key, value, before: this.#sentinel, after: this.#sentinel, isDeleted: false };
+    this.#nodes.set(key, node);
+    this.#append(node);
   }
 
   /** Removes a key. Returns whether the key was present. */
   delete(key: Key): boolean {
-    const link = this.#links.get(key);
-    if (link === undefined) return false;
-    this.#links.delete(key);
-    link.isDeleted = true;
-    unlink(link);
+    const node = this.#nodes.get(key);
+    if (node === undefined) return false;
+    this.#nodes.delete(key);
+    node.isDeleted = true;
+    unlink(node);
     return true;
   }
 
-  #append(link: Link<Key, Value>): void {
+  #append(node: ListNode<Key, Value>): void {
     const sentinel = this.#sentinel;
     const last = sentinel.before;
-    link.before = last;
-    link.after = sentinel;
-    last.after = sentinel.before = link;
+    node.before = last;
+    node.after = sentinel;
+    last.after = sentinel.before = node;
   }
 
   /** All values, from first to last. You may delete entries while you iterate. */
   *values(): Generator<Value, void, undefined> {
-    for (let link = this.#sentinel.after; link !== this.#sentinel; link = link.after)
-      if (!link.isDeleted) yield link.value;
+    for (let node = this.#sentinel.after; node !== this.#sentinel; node = node.after)
+      if (!node.isDeleted) yield node.value;
   }
 }
 
-function unlink<Key, Value>({ before, after }: Link<Key, Value>): void {
+function unlink<Key, Value>({ before, after }: ListNode<Key, Value>): void {
   before.after = after;
   after.before = before;
 }

@@ -37,24 +37,24 @@ export async function buildSettings<Value>(
   // the schema's input after both steps. Repeat until no new name appears.
   let draft = await buildDraft(copies, schema, names);
   while (await names.learn(schema, draft.read)) draft = await buildDraft(copies, schema, names);
-  const { layers, result, read, references, suspicions } = draft;
-  const refuse = collectInto(problems, layers);
+  const { layers, result, read: input, references, suspicions: likelyMistakes } = draft;
+  const reportProblem = collectInto(problems, layers);
   if (result.issues !== undefined) {
     for (const issue of result.issues) {
       const path = pathOf(issue);
-      refuse(path, redactValues(issue.message, valueAt(read, path)));
+      reportProblem(path, redactValues(issue.message, valueAt(input, path)));
     }
     throw new ConfigError(problems);
   }
-  const { value, replaced } = await coerceBehindFallbacks(schema, read, result.value);
-  checkSecrets(value, references, refuse, collectInto(suspicions, layers));
+  const { value, replaced } = await coerceBehindFallbacks(schema, input, result.value);
+  checkSecrets(value, references, reportProblem, collectInto(likelyMistakes, layers));
   throwIfAny(problems);
   const empty = layers.flatMap((layer) => layer.empty ?? []);
-  const dropped = empty.filter((path) => !names.declares(path) && valueAt(read, path) === undefined);
-  const paths = new Map([...names.findUnknown(read), ...replaced, ...dropped].map((path) => [pathKey(path), path]));
+  const dropped = empty.filter((path) => !names.declares(path) && valueAt(input, path) === undefined);
+  const paths = new Map([...names.findUnknown(input), ...replaced, ...dropped].map((path) => [pathKey(path), path]));
   const ignored = Array.from(paths.values(), (path) => `${path.join('.')} (${locationOf(layers, path)})`);
-  for (const path of names.findUnknown(read)) checkTypo(path, read, value, collectInto(suspicions, layers));
-  const warnings = new Set([...layers.flatMap((layer) => layer.warnings ?? []), ...suspicions.map(formatProblem)]);
+  for (const path of names.findUnknown(input)) checkTypo(path, input, value, collectInto(likelyMistakes, layers));
+  const warnings = new Set([...layers.flatMap((layer) => layer.warnings ?? []), ...likelyMistakes.map(formatProblem)]);
   return { value: freeze(value), ignored, warnings: [...warnings] };
 }
 
@@ -62,13 +62,13 @@ export async function buildSettings<Value>(
  * Warns if an unknown name is one typo away from a setting that was left at its default. Other unknown names may belong
  * to other programs.
  */
-function checkTypo(path: Path, read: unknown, value: unknown, warn: ReportProblem): void {
+function checkTypo(path: Path, input: unknown, value: unknown, warn: ReportProblem): void {
   const parent = path.slice(0, -1);
   const settings = valueAt(value, parent);
   if (!isGroup(settings) || valueAt(value, path) !== undefined) return;
   const normalize = (name: unknown): string => String(name).toLowerCase().replace(/[-_.]/g, '');
   const unset = pathsIn(settings)
-    .filter((inner) => valueAt(read, [...parent, ...inner]) === undefined)
+    .filter((inner) => valueAt(input, [...parent, ...inner]) === undefined)
     .map((inner) => inner.join('.'));
   const suggestion = unset.find(
     (name) => name.length > 2 && isWithinEditDistance(normalize(path.at(-1)), normalize(name), 1),
@@ -105,26 +105,33 @@ async function buildDraft<Value>(
   names: SchemaNames,
 ): Promise<Draft<Value>> {
   const problems: ConfigProblem[] = [];
-  const suspicions: ConfigProblem[] = [];
-  const change = (layer: NamedLayer, transform: (values: unknown, refuse: ReportProblem) => unknown): NamedLayer => ({
+  const likelyMistakes: ConfigProblem[] = [];
+  const transformLayer = (
+    layer: NamedLayer,
+    transform: (values: unknown, reportProblem: ReportProblem) => unknown,
+  ): NamedLayer => ({
     ...layer,
     values: transform(layer.values, collectInto(problems, [layer])) as ConfigValues,
   });
-  const renamed = sourceLayers.map((layer) => change(layer, (values, refuse) => names.rename(values, refuse)));
-  const written = mergeLayers(renamed.filter(({ variables }) => variables === undefined));
-  const layers = renamed.map((layer) =>
-    layer.variables === undefined ? layer : change(layer, (values, refuse) => matchSpelling(written, values, refuse)),
+  const renamed = sourceLayers.map((layer) =>
+    transformLayer(layer, (values, reportProblem) => names.rename(values, reportProblem)),
   );
-  const refuse = collectInto(problems, layers);
+  const nonVariableSettings = mergeLayers(renamed.filter(({ variables }) => variables === undefined));
+  const layers = renamed.map((layer) =>
+    layer.variables === undefined
+      ? layer
+      : transformLayer(layer, (values, reportProblem) => matchSpelling(nonVariableSettings, values, reportProblem)),
+  );
+  const reportProblem = collectInto(problems, layers);
   const merged = mergeLayers(layers);
-  for (const layer of layers) checkReplaced(layer, merged, collectInto(suspicions, [layer]));
-  const references = new ReferenceResolver(merged, layers, refuse, collectInto(suspicions, layers));
+  for (const layer of layers) checkReplaced(layer, merged, collectInto(likelyMistakes, [layer]));
+  const references = new ReferenceResolver(merged, layers, reportProblem, collectInto(likelyMistakes, layers));
   const settings = references.resolve();
   throwIfAny(problems);
-  const rename = (value: unknown, path: Path): unknown => names.rename(value, refuse, path);
+  const rename = (value: unknown, path: Path): unknown => names.rename(value, reportProblem, path);
   const checked = await validateCoercing(schema, rename(settings, []) as ConfigValues, rename);
   throwIfAny(problems);
-  return { ...checked, layers, references, suspicions };
+  return { ...checked, layers, references, suspicions: likelyMistakes };
 }
 
 /**
@@ -184,22 +191,22 @@ export interface NamedLayer extends ConfigLayer {
 
 /** Deep-copies a layer without its undefined settings, and appends any problems to `problems`. */
 function copyLayer(layer: NamedLayer, problems: ConfigProblem[]): NamedLayer {
-  const refuse = (path: Path, message: string): void =>
+  const reportProblem = (path: Path, message: string): void =>
     void problems.push({ setting: path.join('.'), message, place: layer.placeOf?.(path) ?? layer.name });
   const copy = (value: unknown, path: Path): unknown => {
-    if (path.length > MAX_DEPTH) return refuse(path.slice(0, 3), `has more than ${MAX_DEPTH} levels`);
+    if (path.length > MAX_DEPTH) return reportProblem(path.slice(0, 3), `has more than ${MAX_DEPTH} levels`);
     if (Array.isArray(value)) return value.map((item, i) => copy(item, [...path, `${i}`]));
     if (!isGroup(value)) return value;
     const group: Record<string, unknown> = {};
     for (const [name, item] of Object.entries(value)) {
       // Prevent prototype pollution.
-      if (name === '__proto__') refuse([...path, name], 'cannot be the name of a setting');
+      if (name === '__proto__') reportProblem([...path, name], 'cannot be the name of a setting');
       else if (item !== undefined) group[name] = copy(item, [...path, name]);
     }
     return group;
   };
   if (isGroup(layer.values)) return { ...layer, values: copy(layer.values, []) as ConfigValues };
-  refuse([], 'must be an object of settings');
+  reportProblem([], 'must be an object of settings');
   return { ...layer, values: {} };
 }
 

@@ -15,7 +15,7 @@ const BOOLEANS: Readonly<Record<string, boolean>> = {
 };
 
 /** The coercion attempts for one string that the schema rejects. */
-interface Trial {
+interface CoercionAttempts {
   /** The candidate values: the string itself, then its possible coercions. */
   readonly readings: readonly unknown[];
   /** The schema's error message for each candidate tried so far. */
@@ -47,11 +47,11 @@ export function coercionsOf(value: unknown): unknown[] {
  * Picks the candidate with the most useful error. If the string and the list get similar messages, the schema expects
  * another type. The error for the coerced value ("too large") then helps more than "expected a number".
  */
-function bestForError({ readings, complaints }: Trial): unknown {
-  const [first = '', last = ''] = [complaints[0], complaints.at(-1)];
+function bestForError({ readings: candidates, complaints: errorMessages }: CoercionAttempts): unknown {
+  const [first = '', last = ''] = [errorMessages[0], errorMessages.at(-1)];
   const common = Array.from(first).findIndex((letter, i) => letter !== last[i]);
   const isAboutType = common < 0 || common > first.length / 2;
-  return isAboutType && readings.length > 2 ? readings[1] : readings[0];
+  return isAboutType && candidates.length > 2 ? candidates[1] : candidates[0];
 }
 
 /** Matches string and number literals in JSON. */
@@ -93,24 +93,24 @@ export async function validateCoercing<Output>(
   settings: ConfigValues,
   rename: (candidate: unknown, path: Path) => unknown,
 ): Promise<CoercedResult<Output>> {
-  let read: unknown = settings;
-  const trials = new Map<string, Trial>();
+  let input: unknown = settings;
+  const trials = new Map<string, CoercionAttempts>();
   const searchedGroups = new Set<string>();
   for (;;) {
     // A schema may return any thenable.
-    const result = await schema['~standard'].validate(read);
-    if (result.issues === undefined) return { result, read };
+    const result = await schema['~standard'].validate(input);
+    if (result.issues === undefined) return { result, read: input };
     const issuesByPath = new Map(result.issues.map((issue) => [JSON.stringify(pathOf(issue)), issue]));
     const replaceAt = createReplacer(); // copy again in each round: the schema may keep or freeze its input
     let hasChanged = false;
     for (const [key, issue] of issuesByPath) {
       const path = pathOf(issue);
-      const trial = trials.get(key) ?? { readings: coercionsOf(valueAt(read, path)), complaints: [] };
+      const trial = trials.get(key) ?? { readings: coercionsOf(valueAt(input, path)), complaints: [] };
       trials.set(key, trial);
       const tried = trial.complaints.push(issue.message);
       if (trial.readings.length === 1 || tried > trial.readings.length) continue;
       const candidate = tried < trial.readings.length ? trial.readings[tried] : bestForError(trial);
-      read = replaceAt(read, path, rename(candidate, path));
+      input = replaceAt(input, path, rename(candidate, path));
       hasChanged = true;
     }
     if (hasChanged) continue;
@@ -118,10 +118,10 @@ export async function validateCoercing<Output>(
     const coerced =
       first === '' || searchedGroups.has(first)
         ? undefined
-        : await coerceGroup(schema, read, pathOf(issuesByPath.get(first)!));
+        : await coerceGroup(schema, input, pathOf(issuesByPath.get(first)!));
     searchedGroups.add(first);
-    if (coerced === undefined) return { result, read };
-    read = coerced;
+    if (coerced === undefined) return { result, read: input };
+    input = coerced;
   }
 }
 
@@ -132,8 +132,8 @@ const MAX_COMBINATIONS = 1024;
  * Searches for coercions that make a whole group valid. Needed for unions, which reject a group without naming the
  * invalid string.
  */
-async function coerceGroup(schema: StandardSchema, read: unknown, group: Path): Promise<unknown> {
-  const value = valueAt(read, group);
+async function coerceGroup(schema: StandardSchema, input: unknown, group: Path): Promise<unknown> {
+  const value = valueAt(input, group);
   if (typeof value === 'string') return undefined;
   const strings = stringsIn(value, group).map(([path, text]) => ({
     path,
@@ -144,14 +144,14 @@ async function coerceGroup(schema: StandardSchema, read: unknown, group: Path): 
   let budget = MAX_COMBINATIONS;
   for (let changes = 0; changes <= strings.length; changes++) {
     for (const combination of combinations(
-      strings.map(({ readings }) => readings),
+      strings.map(({ readings: candidates }) => candidates),
       changes,
     )) {
       if (budget-- === 0) return undefined;
       const replaceAt = createReplacer();
       const tried = strings.reduce(
         (all, { path }, i) => replaceAt(all, path, combination.get(i) ?? strings[i]!.readings[0]),
-        read,
+        input,
       );
       const { issues } = await tryValidate(schema, tried);
       if (issues === undefined || (issues.length > 0 && !issues.some(isInGroup))) return tried;
@@ -187,10 +187,10 @@ export function stringsIn(value: unknown, path: Path): [Path, string][] {
 /** Validates a guess, and treats an exception as a rejection. A transform may throw on an unexpected type. */
 export async function tryValidate<Value>(
   schema: StandardSchema<unknown, Value>,
-  read: unknown,
+  input: unknown,
 ): Promise<SchemaResult<Value>> {
   try {
-    return await schema['~standard'].validate(read);
+    return await schema['~standard'].validate(input);
   } catch {
     return { issues: [] };
   }

@@ -10,7 +10,7 @@ import { checkSignal, unlessAborted, waitAtMost, withLimit } from '../waiting/in
 import { buildSettings, type BuiltSettings, type NamedLayer } from './build.js';
 import { ConfigError, type ConfigProblem } from './config-error.js';
 import type { ConfigSource } from './source.js';
-import { isSame } from './tree.js';
+import { isDeepEqual } from './tree.js';
 
 /** One day. Native timers overflow after about 24 days. */
 const MAX_DELAY_MS = 86_400_000;
@@ -172,7 +172,7 @@ export class Config<Value> implements AsyncDisposable {
       if (!this.#warned.has(warning)) warn(this.#logOptions, 'ambiguous-setting', warning);
     this.#warned = new Set(warnings);
     const previous = this.#current;
-    if (previous !== null && isSame(previous.value, value)) {
+    if (previous !== null && isDeepEqual(previous.value, value)) {
       this.#status = { ...this.#status, error: null, ignored };
       return;
     }
@@ -252,7 +252,7 @@ function isSameSnapshot(a: SourceSnapshot, b: SourceSnapshot | null): boolean {
     problems,
     layers.map(({ values, variables = {}, definitions = [] }) => [values, variables, [...definitions]]),
   ];
-  return b !== null && isSame(contentOf(a), contentOf(b));
+  return b !== null && isDeepEqual(contentOf(a), contentOf(b));
 }
 
 /** Options of a {@link ReloadScheduler}. */

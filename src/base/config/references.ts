@@ -52,7 +52,7 @@ export class ReferenceResolver {
   readonly #settings: ConfigValues;
   /** The layers in order of precedence: the last source comes first. */
   readonly #layers: readonly ConfigLayer[];
-  readonly #refuse: ReportProblem;
+  readonly #reportProblem: ReportProblem;
   readonly #warn: ReportProblem;
   readonly #resolved = new Map<string, Expansion | 'open'>();
   /** Caches the expanded value of each variable definition. */
@@ -64,10 +64,15 @@ export class ReferenceResolver {
   #chainLength = 0;
 
   /** @param warn - called for each ambiguous reference */
-  constructor(settings: ConfigValues, layers: readonly ConfigLayer[], refuse: ReportProblem, warn: ReportProblem) {
+  constructor(
+    settings: ConfigValues,
+    layers: readonly ConfigLayer[],
+    reportProblem: ReportProblem,
+    warn: ReportProblem,
+  ) {
     this.#settings = settings;
     this.#layers = layers.toReversed();
-    this.#refuse = refuse;
+    this.#reportProblem = reportProblem;
     this.#warn = warn;
   }
 
@@ -89,7 +94,7 @@ export class ReferenceResolver {
   }
 
   #fail(path: Path, message: string): Expansion {
-    this.#refuse(path, message);
+    this.#reportProblem(path, message);
     return FAILED;
   }
 

@@ -69,16 +69,16 @@ export class SchemaNames {
   }
 
   /** Converts the names in the value at `path` to the schema's spelling. */
-  rename(value: unknown, refuse: ReportProblem, path: Path = []): unknown {
+  rename(value: unknown, reportProblem: ReportProblem, path: Path = []): unknown {
     const subtree = this.#subtreeAt(path);
     if (subtree === undefined) return value;
-    if (Array.isArray(value)) return value.map((item, i) => this.rename(item, refuse, [...path, `${i}`]));
+    if (Array.isArray(value)) return value.map((item, i) => this.rename(item, reportProblem, [...path, `${i}`]));
     if (!isGroup(value)) return value;
     const group = new Map<string, unknown>();
     for (const [name, item] of Object.entries(value)) {
       const spelling = subtree.#spellingOf(name);
-      if (group.has(spelling)) refuse([...path, spelling], 'appears twice with different spellings; remove one');
-      group.set(spelling, this.rename(item, refuse, [...path, spelling]));
+      if (group.has(spelling)) reportProblem([...path, spelling], 'appears twice with different spellings; remove one');
+      group.set(spelling, this.rename(item, reportProblem, [...path, spelling]));
     }
     return Object.fromEntries(group);
   }
@@ -110,13 +110,21 @@ function isSetting(value: object, key: string): boolean {
  * Converts names from environment variables to the spelling used in the other sources. A variable name cannot
  * distinguish the record keys `big_corp` and `big-corp`.
  */
-export function matchSpelling(model: unknown, value: unknown, refuse: ReportProblem, path: Path = []): unknown {
-  if (!(isGroup(model) || Array.isArray(model)) || !isGroup(value)) return value;
+export function matchSpelling(
+  otherSettings: unknown,
+  value: unknown,
+  reportProblem: ReportProblem,
+  path: Path = [],
+): unknown {
+  if (!(isGroup(otherSettings) || Array.isArray(otherSettings)) || !isGroup(value)) return value;
   const parts = Object.entries(value).map(([name, part]) => {
-    const matches = Object.hasOwn(model, name) ? [name] : matchingNames(name, model, () => Object.keys(model));
-    if (matches.length > 1) refuse([...path, name], `matches several names: ${matches.join(', ')}; set it in a file`);
+    const matches = Object.hasOwn(otherSettings, name)
+      ? [name]
+      : matchingNames(name, otherSettings, () => Object.keys(otherSettings));
+    if (matches.length > 1)
+      reportProblem([...path, name], `matches several names: ${matches.join(', ')}; set it in a file`);
     const [spelling = name] = matches;
-    return [spelling, matchSpelling(childOf(model, spelling), part, refuse, [...path, spelling])];
+    return [spelling, matchSpelling(childOf(otherSettings, spelling), part, reportProblem, [...path, spelling])];
   });
   return Object.fromEntries(parts);
 }

@@ -13,13 +13,13 @@ import { valueAt } from './tree.js';
 export function checkSecrets(
   settings: unknown,
   { followed, uses }: ReferenceResolver,
-  refuse: ReportProblem,
+  reportProblem: ReportProblem,
   warn: ReportProblem,
 ): void {
   for (const { from, to } of followed)
     for (const [part] of stringsIn(valueAt(settings, from), []))
       if (valueAt(settings, [...to, ...part]) instanceof Secret)
-        refuse([...from, ...part], `contains the secret ${[...to, ...part].join('.')}: mark it as secret, too`);
+        reportProblem([...from, ...part], `contains the secret ${[...to, ...part].join('.')}: mark it as secret, too`);
   const isSecret = ({ path, value }: ValueUse): boolean => {
     const setting = valueAt(settings, path);
     return value !== '' && setting instanceof Secret && setting.reveal() === value;

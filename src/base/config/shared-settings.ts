@@ -23,11 +23,11 @@ export interface VersionedSettings {
  * @param name - the name of this source in error messages
  */
 export function sharedSettings(settings: VersionedSettings, name = 'shared settings'): ConfigSource {
-  let last: NumberedSettings | null = null;
+  let latestSettings: NumberedSettings | null = null;
   return {
     name,
     async read({ signal }) {
-      const { version, value } = last ?? (await settings.get({ signal }));
+      const { version, value } = latestSettings ?? (await settings.get({ signal }));
       return { values: value as ConfigValues, placeOf: () => `${name}, version ${version}` };
     },
     watch({ changed, failed }) {
@@ -35,13 +35,13 @@ export function sharedSettings(settings: VersionedSettings, name = 'shared setti
       const follow = async (): Promise<void> => {
         for await (const next of settings.watch({ signal: controller.signal })) {
           if (controller.signal.aborted) return;
-          last = next;
+          latestSettings = next;
           changed();
         }
       };
       follow()
         .catch((error: unknown) => controller.signal.aborted || failed(error))
-        .finally(() => (last = null)); // without a watch, every read must query the store
+        .finally(() => (latestSettings = null)); // without a watch, every read must query the store
       return () => controller.abort();
     },
   };

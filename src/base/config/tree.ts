@@ -93,15 +93,17 @@ function hasOnlyIndexes(group: ConfigValues, list: readonly unknown[]): boolean 
 }
 
 /** Deep equality for raw or validated settings. */
-export function isSame(a: unknown, b: unknown): boolean {
+export function isDeepEqual(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
   if (isDate(a) && isDate(b)) return JSON.stringify(a) === JSON.stringify(b);
-  if (a instanceof Secret && b instanceof Secret) return isSame(a.reveal(), b.reveal());
-  if (Array.isArray(a) && Array.isArray(b)) return a.length === b.length && a.every((item, i) => isSame(item, b[i]));
+  if (a instanceof Secret && b instanceof Secret) return isDeepEqual(a.reveal(), b.reveal());
+  if (Array.isArray(a) && Array.isArray(b))
+    return a.length === b.length && a.every((item, i) => isDeepEqual(item, b[i]));
   if (!isGroup(a) || !isGroup(b)) return false;
   const names = Object.keys(a);
   return (
-    names.length === Object.keys(b).length && names.every((name) => Object.hasOwn(b, name) && isSame(a[name], b[name]))
+    names.length === Object.keys(b).length &&
+    names.every((name) => Object.hasOwn(b, name) && isDeepEqual(a[name], b[name]))
   );
 }
 

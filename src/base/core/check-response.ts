@@ -14,19 +14,19 @@ const REPLICA_STATUSES: readonly number[] = [304, 404, 409, 410, 412];
  */
 export function checkResponse(
   name: string,
-  answer: unknown,
-  part: keyof typeof IS_FAILURE_STATUS = 'repair',
+  result: unknown,
+  component: keyof typeof IS_FAILURE_STATUS = 'repair',
   warnOnce = warnProcessOnce,
 ): void {
   const warnOfSuccess = (problem: string, remedy: string): void =>
     warnOnce(problem, 'invalid-option', () => `${problem}, which counts as a success; ${remedy}`);
-  if (answer instanceof Error) warnOfSuccess(`${name} returned an error`, 'throw it');
-  if (!isErrorResponse(answer)) return;
-  const { status } = answer;
+  if (result instanceof Error) warnOfSuccess(`${name} returned an error`, 'throw it');
+  if (!isErrorResponse(result)) return;
+  const { status } = result;
   const message = `${name} was answered with HTTP status ${status}`;
-  if (IS_FAILURE_STATUS[part](status))
-    throw new QuorateError('not-received', message, { cause: answer, outcome: status < 500 ? 'failed' : 'unknown' });
-  if (part !== 'handler' && REPLICA_STATUSES.includes(status)) return;
+  if (IS_FAILURE_STATUS[component](status))
+    throw new QuorateError('not-received', message, { cause: result, outcome: status < 500 ? 'failed' : 'unknown' });
+  if (component !== 'handler' && REPLICA_STATUSES.includes(status)) return;
   warnOfSuccess(message, `check the status in ${name}, and throw or return the body`);
 }
 

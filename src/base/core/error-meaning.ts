@@ -107,7 +107,7 @@ export function httpStatusOf(error: unknown): number {
  * nothing.
  */
 export function wasNotSent(error: unknown, url?: string): boolean {
-  return provesNotSent(error, (cause) => url === undefined || namesServer(cause, url) !== false, MAX_DEPTH);
+  return provesNotSent(error, (cause) => url === undefined || refersToServer(cause, url) !== false, MAX_DEPTH);
 }
 
 /**
@@ -118,7 +118,7 @@ export function wasNotSent(error: unknown, url?: string): boolean {
  */
 export function wasNotSentTo(error: unknown, server: string): boolean {
   const url = server.includes('://') ? server : `http://${server}`;
-  return URL.canParse(url) && provesNotSent(error, (cause) => namesServer(cause, url) === true, MAX_DEPTH);
+  return URL.canParse(url) && provesNotSent(error, (cause) => refersToServer(cause, url) === true, MAX_DEPTH);
 }
 
 function provesNotSent(error: unknown, isRelevant: (cause: PlatformError) => boolean, depth: number): boolean {
@@ -144,7 +144,7 @@ function isBeforeRequest({ code: rawCode, syscall, message }: PlatformError): bo
 }
 
 /** True if an error names this server, false if it names another server, and undefined if that is unclear. */
-function namesServer(error: PlatformError, server: string): boolean | undefined {
+function refersToServer(error: PlatformError, server: string): boolean | undefined {
   const url = new URL(server);
   const host = url.hostname.replace(/^\[|\]$/g, '');
   const port = Number(url.port) || (url.protocol === 'https:' ? 443 : 80);

@@ -35,7 +35,7 @@ export interface ErrorMeaning {
   readonly exit?: number;
 }
 
-const kindOf = (
+const defineKind = (
   kind: ErrorKind,
   outcome: Outcome,
   duration: ErrorMeaning['duration'],
@@ -46,31 +46,31 @@ const kindOf = (
 // `npm run docs:errors` writes docs/guide/errors.md from the comments on the kinds and on the rows.
 
 /** No server accepted the call, so it is safe to send it to another one. */
-const NOT_TAKEN = /* @__PURE__ */ kindOf('not-taken', 'failed', 'temporary', 'server', 14);
+const NOT_TAKEN = /* @__PURE__ */ defineKind('not-taken', 'failed', 'temporary', 'server', 14);
 /** The server did not respond. It may have done the work. */
-const NO_ANSWER = /* @__PURE__ */ kindOf('no-answer', 'unknown', 'temporary', 'server', 14);
+const NO_ANSWER = /* @__PURE__ */ defineKind('no-answer', 'unknown', 'temporary', 'server', 14);
 /** The server is responding, but cannot handle the call right now. */
-const BUSY = /* @__PURE__ */ kindOf('busy', 'failed', 'temporary', 'server', 14);
+const BUSY = /* @__PURE__ */ defineKind('busy', 'failed', 'temporary', 'server', 14);
 /** Something else must finish first, such as an election. */
-const NOT_YET = /* @__PURE__ */ kindOf('not-yet', 'failed', 'temporary', 'neither', 14);
+const NOT_YET = /* @__PURE__ */ defineKind('not-yet', 'failed', 'temporary', 'neither', 14);
 /** A policy, such as a rate limit, refused the call. */
-const LIMITED = /* @__PURE__ */ kindOf('limited', 'failed', 'temporary', 'neither', 8);
+const LIMITED = /* @__PURE__ */ defineKind('limited', 'failed', 'temporary', 'neither', 8);
 /** The call, or the program that makes it, is wrong. */
-const WRONG_CALL = /* @__PURE__ */ kindOf('wrong-call', 'failed', 'final', 'caller', 3);
+const WRONG_CALL = /* @__PURE__ */ defineKind('wrong-call', 'failed', 'final', 'caller', 3);
 /** The call is valid, but was rejected. */
-const REFUSED = /* @__PURE__ */ kindOf('refused', 'failed', 'final', 'neither', 9);
+const REFUSED = /* @__PURE__ */ defineKind('refused', 'failed', 'final', 'neither', 9);
 /** The caller's data, lock or session is out of date. Refresh it, then call again. */
-const OUTDATED = /* @__PURE__ */ kindOf('outdated', 'failed', 'unsure', 'neither', 10);
+const OUTDATED = /* @__PURE__ */ defineKind('outdated', 'failed', 'unsure', 'neither', 10);
 /** The credentials are missing or wrong. A retry may succeed once they are renewed. */
-const NO_ACCESS = /* @__PURE__ */ kindOf('no-access', 'failed', 'unsure', 'caller', 16);
+const NO_ACCESS = /* @__PURE__ */ defineKind('no-access', 'failed', 'unsure', 'caller', 16);
 /** The handle was closed, or the call was cancelled. */
-const STOPPED = /* @__PURE__ */ kindOf('stopped', 'failed', 'unsure', 'neither', 1);
+const STOPPED = /* @__PURE__ */ defineKind('stopped', 'failed', 'unsure', 'neither', 1);
 /** The server, its data or its setup needs repair. */
-const BROKEN = /* @__PURE__ */ kindOf('broken', 'failed', 'unsure', 'server', 13);
+const BROKEN = /* @__PURE__ */ defineKind('broken', 'failed', 'unsure', 'server', 13);
 /** The code alone does not say what to do. Read the message and the `cause`. */
-export const OTHER = /* @__PURE__ */ kindOf('other', 'failed', 'unsure', 'neither', 2);
+export const OTHER = /* @__PURE__ */ defineKind('other', 'failed', 'unsure', 'neither', 2);
 
-const unknown = (kind: ErrorMeaning): ErrorMeaning => ({ ...kind, outcome: 'unknown' });
+const withUnknownOutcome = (kind: ErrorMeaning): ErrorMeaning => ({ ...kind, outcome: 'unknown' });
 
 /** Wraps the table in a pure call, so that it is tree-shaken from programs that do not use it. */
 const tableOf = <Code extends string>(rows: () => Record<Code, ErrorMeaning>): Readonly<Record<Code, ErrorMeaning>> =>
@@ -104,7 +104,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   exhausted: REFUSED, // The generator has no ids left. Use a gpid with another nonce.
   'invalid-config': WRONG_CALL, // The settings are invalid. Correct those that the message lists.
   'no-strategy': REFUSED, // No quorum strategy meets the limits. Relax them.
-  'quorum-not-reached': unknown(OTHER), // Too few members agreed. The message gives each member's reason.
+  'quorum-not-reached': withUnknownOutcome(OTHER), // Too few members agreed. The message gives each member's reason.
   'quorums-disjoint': WRONG_CALL, // Two quorums have no member in common. Make them larger.
   'quorums-too-complex': REFUSED, // The quorum system takes too long to analyze. Simplify it.
   'quorums-too-many': REFUSED, // There are too many quorums to list. Use fewer members.
@@ -120,9 +120,10 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'connection-lost': NO_ANSWER,
   'connection-refused': NOT_TAKEN, // One side refused the connection. `reason` says why.
   'dial-failed': NOT_TAKEN, // A connection to a peer failed. Check that the peer runs at that address.
-  internal: { ...unknown(BROKEN), http: 500 }, // The handler threw. The server's `onError` gets the reason.
+  internal: { ...withUnknownOutcome(BROKEN), http: 500 }, // The handler threw. The server's `onError` gets the reason.
   'not-served': NOT_TAKEN, // The peer has no handler for this yet. Try another peer, or retry later.
-  'reply-dropped': unknown(BROKEN), // The handler ran, but its response could not be sent. See `details.reason`.
+  // The handler ran, but its response could not be sent. See `details.reason`.
+  'reply-dropped': withUnknownOutcome(BROKEN),
   'same-id': BROKEN, // Two processes have the same id. Give each a unique id.
   'server-not-owned': WRONG_CALL, // The transport did not create this HTTP server. Change the server directly.
   'too-many-channels': WRONG_CALL, // The transport has too many channels. Close those that are not needed.
@@ -137,8 +138,8 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'journal-directory': { ...BROKEN, exit: 2 }, // The directory cannot be used. Check the path.
   // The leader lacks entries that this member committed. Keep a copy of the member's directory, and let it rejoin.
   'journal-diverged': BROKEN,
-  'journal-failed': unknown(BROKEN), // A write or sync failed. Check the disk, then open the journal again.
-  'journal-full': unknown(BROKEN), // The disk is full. Free some space, then reopen the journal.
+  'journal-failed': withUnknownOutcome(BROKEN), // A write or sync failed. Check the disk, then open the journal again.
+  'journal-full': withUnknownOutcome(BROKEN), // The disk is full. Free some space, then reopen the journal.
   'journal-inconsistent': BROKEN, // The records contradict each other. Replace the member.
   'journal-key': BROKEN, // The key of an encrypted journal is missing or wrong. Pass it in `keys`.
   'journal-locked': OTHER, // Another open journal holds the directory. Close it, or use another directory.
@@ -153,7 +154,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'journal-read': BROKEN, // A read failed. Check the disk, then read again.
   // A member restarted without entries that it had acknowledged. Let it rejoin with an empty journal.
   'journal-reverted': BROKEN,
-  'journal-stalled': unknown(BROKEN), // A disk operation timed out. Check the disk.
+  'journal-stalled': withUnknownOutcome(BROKEN), // A disk operation timed out. Check the disk.
 
   // ## Health, balancing and HTTP
   'dns-failed': NOT_TAKEN, // DNS returned no servers for the name. Check the name and its records.
@@ -181,17 +182,19 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   // ## RPC
   'already-exists': { ...REFUSED, grpc: 6 }, // For your handlers: the item to create already exists.
   'already-served': WRONG_CALL, // The transport already has an RPC server. Pass all services to that server.
-  cancelled: unknown(STOPPED), // The caller cancelled the call. Stop the work.
-  'data-loss': { ...unknown(BROKEN), grpc: 15 }, // A gRPC server has lost or damaged data. Repair it.
-  'dependency-failed': { ...unknown(OTHER), http: 502 }, // A call that the handler made failed. See `details.code`.
+  cancelled: withUnknownOutcome(STOPPED), // The caller cancelled the call. Stop the work.
+  'data-loss': { ...withUnknownOutcome(BROKEN), grpc: 15 }, // A gRPC server has lost or damaged data. Repair it.
+  // A call that the handler made failed. See `details.code`.
+  'dependency-failed': { ...withUnknownOutcome(OTHER), http: 502 },
   draining: { ...NOT_TAKEN, http: 503 }, // The server is shutting down. Call another one.
   'failed-precondition': REFUSED, // For your handlers: the state does not allow the call. Change it first.
   'invalid-input': { ...WRONG_CALL, http: 400 }, // The input does not match the schema. Correct it.
   'invalid-middleware': WRONG_CALL, // A middleware passed on a different context. Pass on the one that it received.
-  'invalid-output': unknown(OTHER), // The output does not match the schema. Compare the contracts of both sides.
+  // The output does not match the schema. Compare the contracts of both sides.
+  'invalid-output': withUnknownOutcome(OTHER),
   'key-reused': WRONG_CALL, // The idempotency key was already used with a different input. Use a new key.
   'method-not-allowed': { ...WRONG_CALL, http: 405 }, // The HTTP method is wrong. Use POST.
-  'not-rpc': unknown(OTHER), // The response did not come from an RPC server. Check the URL and any proxies.
+  'not-rpc': withUnknownOutcome(OTHER), // The response did not come from an RPC server. Check the URL and any proxies.
   'out-of-range': { ...REFUSED, grpc: 11 }, // For your handlers: the call asks for something outside the valid range.
   'permission-denied': { ...REFUSED, grpc: 7, http: 403 }, // For your handlers: the caller may not do this.
   unauthenticated: { ...NO_ACCESS, http: 401 }, // The server cannot identify the caller. Send valid credentials.
@@ -201,7 +204,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'unsupported-type': { ...WRONG_CALL, http: 415 },
 
   // ## Replicated logs and registers
-  'ballots-exhausted': unknown(BROKEN), // A member sent the highest possible ballot. Check who can connect.
+  'ballots-exhausted': withUnknownOutcome(BROKEN), // A member sent the highest possible ballot. Check who can connect.
   'change-in-progress': NOT_YET, // Another membership change is in progress. Wait until it finishes.
   'change-rejected': REFUSED, // The register's update function rejected the change. The message says why.
   empty: REFUSED, // The journal is empty, so it cannot bootstrap a cluster. Check the directory.
@@ -222,20 +225,21 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'not-raft': REFUSED, // The journal was not written by Raft, Zab or primary-backup. Check the directory and the group.
   'not-ready': BUSY, // The node did not become ready in time. `problems` says why.
   // The proposal may or may not have been committed. Use a session to retry it safely.
-  'proposal-lost': unknown(NOT_YET),
+  'proposal-lost': withUnknownOutcome(NOT_YET),
   replaced: NOT_YET, // A new leader dropped the proposal. Propose it again.
   'snapshot-abandoned': OUTDATED, // The snapshot became obsolete before it was finished. A later one replaces it.
   'state-machine': BROKEN, // Your state machine threw or returned a wrong value. Fix it, then restart.
-  superseded: unknown(OUTDATED), // The result of this change is no longer kept. Read the register.
-  'too-many-registers': unknown(REFUSED), // The maximum number of registers has been reached. Delete some.
-  'transfer-timeout': unknown(NOT_YET), // No new leader appeared in time. Check which node is the leader now.
+  superseded: withUnknownOutcome(OUTDATED), // The result of this change is no longer kept. Read the register.
+  'too-many-registers': withUnknownOutcome(REFUSED), // The maximum number of registers has been reached. Delete some.
+  // No new leader appeared in time. Check which node is the leader now.
+  'transfer-timeout': withUnknownOutcome(NOT_YET),
   transferring: NOT_YET, // A leadership transfer is in progress. Try again in a moment.
   // A failover lost commands that an asynchronous primary had acknowledged. Resend them, or make writes wait for
   // backups.
   'writes-lost': BROKEN,
 
   // ## Sessions and replicated state
-  'already-answered': unknown(REFUSED), // Another client uses the same session. Give each its own.
+  'already-answered': withUnknownOutcome(REFUSED), // Another client uses the same session. Give each its own.
   'async-function': WRONG_CALL, // A state's function is async. Make it synchronous.
   // Some member runs a version without this command. Upgrade that member, then call again.
   'command-unavailable': REFUSED,
@@ -246,8 +250,10 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'not-deterministic': BROKEN,
   // A read-only call tried to write. Use a command (state), a write (database), or `token` (inspection).
   'read-only': { ...WRONG_CALL, inspection: 403 },
-  'result-not-kept': unknown(REFUSED), // The command was applied, but its result was not kept. Read the state.
-  'session-expired': unknown(OUTDATED), // The session is no longer open. Read the state, then open a new one.
+  // The command was applied, but its result was not kept. Read the state.
+  'result-not-kept': withUnknownOutcome(REFUSED),
+  // The session is no longer open. Read the state, then open a new one.
+  'session-expired': withUnknownOutcome(OUTDATED),
   'session-in-use': WRONG_CALL, // The session id was already used. Give each session a unique id.
   'too-many-sessions': OTHER, // All sessions are in use. Close some, or raise `maxSessions`.
   'too-many-watches': REFUSED, // The `maxWatches` limit has been reached. Close some watches, or raise the limit.
@@ -268,7 +274,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'query-failed': OTHER, // A query handler failed. Check `cause`.
   'replica-behind': BUSY, // The replica lacks writes that the session has seen. Try another replica.
   'replica-outdated': BROKEN, // The replica was offline for too long. Open it with an empty journal.
-  'token-too-large': unknown(REFUSED), // The session token outgrew its limit. Begin a new session.
+  'token-too-large': withUnknownOutcome(REFUSED), // The session token outgrew its limit. Begin a new session.
   'too-deep': WRONG_CALL, // Maps are nested too deeply. Join several keys into one.
 
   // ## Coordination
@@ -298,29 +304,29 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'branch-ended': REFUSED, // The branch was cancelled or has ended. Begin another transaction.
   'branch-lost': REFUSED, // The database no longer has the branch. Compare the data of all branches.
   // The branch is already prepared, and cannot run again. Begin another transaction.
-  'branch-prepared': unknown(REFUSED),
+  'branch-prepared': withUnknownOutcome(REFUSED),
   // A check discarded the half message before its transaction began. Send it with a new id, or raise `checkAfterMs`.
   'checked-too-early': REFUSED,
   'commit-pending': OTHER, // This node is already committing that transaction. Wait for the first call.
   // The connection was lost during COMMIT. Check whether the data was written before you retry.
-  'commit-unknown': unknown(OTHER),
+  'commit-unknown': withUnknownOutcome(OTHER),
   'database-unavailable': OTHER, // There is no connection to the database. `cause` says why.
   // The decision to commit or abort has already been made. Retry the transaction, or settle it manually.
   decided: REFUSED,
   // An open transaction needs its decision log. Restore the `decisions` option.
-  'decision-log-missing': unknown(BROKEN),
+  'decision-log-missing': withUnknownOutcome(BROKEN),
   ended: REFUSED, // The transaction has ended, so there is nothing to retry.
-  failed: unknown(OTHER), // A step threw an error without a code before a restart. The message is kept.
+  failed: withUnknownOutcome(OTHER), // A step threw an error without a code before a restart. The message is kept.
   final: REFUSED, // A step or job threw `FinalError`. The transaction aborts, or the job is dead.
   'id-reused': WRONG_CALL, // The id belongs to a transaction with another name or input. Use a new id.
   interrupted: STOPPED, // The coordinator or the transaction is stopping. Stop the step's work.
   'lock-timeout': REFUSED, // The branch waited too long for a lock. Begin another transaction.
   'missing-table': REFUSED, // A table or column is missing. Create it as the message says.
-  'needs-attention': unknown(OTHER), // The transaction is stuck. An operator must retry or settle it.
+  'needs-attention': withUnknownOutcome(OTHER), // The transaction is stuck. An operator must retry or settle it.
   'no-permission': REFUSED, // The database user lacks a permission. Grant it.
   'not-in-doubt': REFUSED, // The transaction is not in doubt here. Check the id and the node.
   'not-prepared': REFUSED, // The database has no such prepared branch. `prepared()` lists them.
-  'not-received': unknown(BUSY), // The receiver responded with an error status. The request is retried.
+  'not-received': withUnknownOutcome(BUSY), // The receiver responded with an error status. The request is retried.
   'prepare-disabled': REFUSED, // Prepared transactions are disabled in PostgreSQL. Raise `max_prepared_transactions`.
   // Two relays of the same outbox have different destinations. Keep one, and fan out through a stream.
   'relay-conflict': WRONG_CALL,
@@ -340,9 +346,9 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'wrong-cluster': REFUSED,
 
   // ## Jobs
-  'job-failed': unknown(REFUSED), // The job is dead, or its result was not kept. `cause` has the error.
+  'job-failed': withUnknownOutcome(REFUSED), // The job is dead, or its result was not kept. `cause` has the error.
   // The job's lease was lost, so another worker may be running it. Stop the work; the message says why.
-  'lease-lost': unknown(OUTDATED),
+  'lease-lost': withUnknownOutcome(OUTDATED),
   'queue-full': { ...OTHER, grpc: 8 }, // The queue has `maxJobs` unfinished jobs. Add workers, or try later.
   // Scheduled runs were missed because no replica could start them. See the schedule's `missed` option.
   'slot-missed': OTHER,
@@ -356,7 +362,8 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   // Partitions, shards or `versioned` differ from what is stored. Use the stored values, or another name.
   'layout-differs': WRONG_CALL,
   'not-owner': NOT_TAKEN, // This process does not own the key's shard. Look up its owner again.
-  'shard-moved': unknown(OUTDATED), // The owner lost the shard during the call. Retry only if the call is idempotent.
+  // The owner lost the shard during the call. Retry only if the call is idempotent.
+  'shard-moved': withUnknownOutcome(OUTDATED),
   'stream-deleted': OUTDATED, // The stream was deleted, and its positions with it. The next call creates a new one.
   'stream-full': { ...OTHER, grpc: 8 }, // The stream or its engine is full. Raise the limit, or remove records.
   trimmed: { ...REFUSED, grpc: 11 }, // Retention removed records that were not read. Read from the start, or seek.

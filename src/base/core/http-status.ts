@@ -1,7 +1,7 @@
 /**
  * The status of a response from `fetch`, `node:http` or another client. For other values, the result can be anything.
  */
-export function statusIn(value: unknown): unknown {
+export function responseStatusOf(value: unknown): unknown {
   const response = value as { readonly status?: unknown; readonly statusCode?: unknown } | null | undefined;
   return response?.status ?? response?.statusCode;
 }

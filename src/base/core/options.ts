@@ -1,5 +1,5 @@
 import { InvalidOptionError, QuorateError } from './errors.js';
-import { warn, warner, warnerOf, warnOnce, type LogOptions, type WarningOwner } from './report.js';
+import { warn, createWarnOnce, warnerOf, warnOnce, type LogOptions, type WarningOwner } from './report.js';
 
 /** The range that {@link checkNumber} accepts. @group Inner */
 export interface NumberRange {
@@ -167,7 +167,7 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
     const securityOption = misspelledSecurityOption(key, values, known);
     const message = describeUnknown(call, key, securityOption ?? suggestName(key, [...known]));
     const danger = securityOption === undefined ? '' : ` It runs WITHOUT ${securityOption}.`;
-    const warnOnce = known.has('log') && values['log'] !== undefined ? warner(options) : warnerOf(owner ?? {});
+    const warnOnce = known.has('log') && values['log'] !== undefined ? createWarnOnce(options) : warnerOf(owner ?? {});
     warnOnce(message + danger, 'unknown-option', () => message + danger);
   }
   return options;

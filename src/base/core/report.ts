@@ -46,8 +46,8 @@ export function reporter<Details extends readonly unknown[] = []>(
   fieldsOf?: (...details: Details) => Readonly<Record<string, unknown>>,
 ): Report<Details> {
   const { clock = systemClock } = options;
-  const onError = onErrorIn(options);
-  const log = logIn(options);
+  const onError = resolveOnErrorOption(options);
+  const log = resolveLogOption(options);
   if (onError) return (error, ...details) => tell(() => onError(error as never, ...details));
   if (log !== undefined)
     return (error, ...details) => tell(() => log('error', event, { ...fieldsOf?.(...details), error }));
@@ -87,13 +87,13 @@ function createThrottle(ms: number): (kind: string, now: number) => boolean {
 let isNew = /* @__PURE__ */ createThrottle(Infinity);
 
 /** Resets the deduplication of {@link warn}, for tests that share a process. */
-export function forgetWarnings(): void {
+export function resetWarnings(): void {
   isNew = createThrottle(Infinity);
 }
 
 /** Warns of a problem, such as an unknown option: through `log` if given, otherwise once as a process warning. */
 export function warn(options: LogOptions, code: string, message: string): void {
-  const log = logIn(options);
+  const log = resolveLogOption(options);
   if (log !== undefined) log('warn', message, { code });
   else warnOnce(message, code, () => message);
 }
@@ -105,31 +105,31 @@ const warnProcessOnce: WarnOnce = (kind, code, describe) => {
   if (isNew(kind, 0)) warnProcess(describe(), { code });
 };
 
-let currentOwner = warnProcessOnce;
+let activeWarnOnce = warnProcessOnce;
 
 /**
  * Warns on behalf of a primitive that has no `log` option. Emits a process warning, except inside
- * {@link redirectWarnings}. Objects with `log` use {@link warner}.
+ * {@link redirectWarnings}. Objects with `log` use {@link createWarnOnce}.
  */
-export const warnOnce: WarnOnce = (kind, code, describe) => currentOwner(kind, code, describe);
+export const warnOnce: WarnOnce = (kind, code, describe) => activeWarnOnce(kind, code, describe);
 
 /**
  * Runs a synchronous call, and redirects its warnings to `owner`. Use it for primitives without a `log` option, such as
  * a shared codec.
  */
 export function redirectWarnings<Result>(owner: WarnOnce, call: () => Result): Result {
-  const outer = currentOwner;
-  if (owner !== warnOnce) currentOwner = owner;
+  const outer = activeWarnOnce;
+  if (owner !== warnOnce) activeWarnOnce = owner;
   try {
     return call();
   } finally {
-    currentOwner = outer;
+    activeWarnOnce = outer;
   }
 }
 
 /** Creates an object's own {@link WarnOnce}, which writes to its `log` if it has one. */
-export function warner(options: LogOptions): WarnOnce {
-  const log = logIn(options);
+export function createWarnOnce(options: LogOptions): WarnOnce {
+  const log = resolveLogOption(options);
   if (log === undefined) return warnOnce;
   const isFirst = createThrottle(Infinity);
   return (kind, code, describe) => {
@@ -145,7 +145,7 @@ const warners = /* @__PURE__ */ new WeakMap<LogOptions, WarnOnce>();
 /** The {@link WarnOnce} of an owner. For options it is created at the first warning, so correct calls cost nothing. */
 export function warnerOf(owner: WarningOwner): WarnOnce {
   if (typeof owner === 'function') return owner;
-  if (!warners.has(owner)) warners.set(owner, warner(owner));
+  if (!warners.has(owner)) warners.set(owner, createWarnOnce(owner));
   return warners.get(owner)!;
 }
 
@@ -153,15 +153,17 @@ export function warnerOf(owner: WarningOwner): WarnOnce {
  * Adapts the option `log` to a {@link Log}. An invalid value only causes a warning, because settings often have a key
  * such as `log: 'info'`.
  */
-export function logIn({ log }: LogOptions): Log | undefined {
+export function resolveLogOption({ log }: LogOptions): Log | undefined {
   if (log === undefined) return undefined;
   if (isLogger(log)) return toLog(log);
   warn({}, 'invalid-option', `the option log is ignored; it must be ${ALLOWED_LOGGERS}`);
   return undefined;
 }
 
-/** The option `onError`, if it is a function. An invalid value only causes a warning, as in {@link logIn}. */
-export function onErrorIn<Listener>({
+/**
+ * The option `onError`, if it is a function. An invalid value only causes a warning, as in {@link resolveLogOption}.
+ */
+export function resolveOnErrorOption<Listener>({
   onError,
   log,
 }: LogOptions & { readonly onError?: Listener | undefined }): Listener | undefined {

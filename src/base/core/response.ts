@@ -33,6 +33,6 @@ export function isErrorResponse(value: unknown): value is Response {
 }
 
 /** Whether a user's function has returned a `Response` that the given component counts as a failure. */
-export function isFailedResponse(value: unknown, part: keyof typeof IS_FAILURE_STATUS): value is Response {
-  return isErrorResponse(value) && IS_FAILURE_STATUS[part](value.status);
+export function isFailedResponse(value: unknown, component: keyof typeof IS_FAILURE_STATUS): value is Response {
+  return isErrorResponse(value) && IS_FAILURE_STATUS[component](value.status);
 }

@@ -112,7 +112,7 @@ export interface HashRingOptions {
 /** Above this total, points are scaled down. It equals Envoy's largest ring. */
 const MAX_WEIGHTED_POINTS = 2 ** 23;
 /** From this many points per node, `hashSequence` is faster. */
-const MANY_POINTS = 1024;
+const MIN_SEQUENCE_POINTS = 1024;
 
 /**
  * A hash ring (Karger et al. 1997). **Start with this one.** When a node is added or removed, only its keys move.
@@ -165,7 +165,8 @@ export class HashRing extends Ring {
   protected addPoints(nodes: readonly string[], counts: readonly number[], points: PointList): void {
     nodes.forEach((node, index) => {
       const count = counts[index]!;
-      if (count >= MANY_POINTS && this.#pointHash === hashKey32) points.addAll(hashSequence(`${node}#`, count), index);
+      if (count >= MIN_SEQUENCE_POINTS && this.#pointHash === hashKey32)
+        points.addAll(hashSequence(`${node}#`, count), index);
       else for (let i = 0; i < count; i++) points.add(refuseBigint(this.#pointHash(`${node}#${i}`)), index);
     });
   }

@@ -1,4 +1,4 @@
-import { grouped } from '../collections/grouped.js';
+import { groupBy } from '../collections/grouped.js';
 import { InvalidOptionError } from '../core/errors.js';
 import { checkFunction, checkNumber } from '../core/options.js';
 import type { ConsistentHash } from './consistent-hash.js';
@@ -45,7 +45,7 @@ interface ZonedNode {
  * so on.
  */
 function interleaveZones(nodes: readonly ZonedNode[], depth: number): ZonedNode[] {
-  const zones = grouped(nodes, ({ path }) => path[depth]);
+  const zones = groupBy(nodes, ({ path }) => path[depth]);
   if (zones.size === 1 && nodes.every(({ path }) => path.length <= depth)) return [...nodes];
   const ranked = Array.from(zones.values(), (inZone) => interleaveZones(inZone, depth + 1)).flatMap((inZone) =>
     inZone.map((node, rank) => ({ node, rank })),

@@ -34,7 +34,7 @@ export interface LocalGpidOptions {
  * Linux gives pids below this only to the first processes of a machine or container. They tend to repeat after a
  * restart, so the gpid (global process id) gets a random nonce by default.
  */
-const MIN_USUAL_PID = 300;
+const LOW_PID_LIMIT = 300;
 
 let randomNonce: number | undefined;
 /** Cached, so that the gpid stays the same when the network changes. */
@@ -50,7 +50,7 @@ export function localGpid(options: Partial<LocalGpidOptions> = {}): Gpid {
   checkFewKeys('localGpid', options, 'ip port nonce');
   if (isPromise(options)) throw new InvalidOptionError('options', options, 'awaited first');
   checkOptions('options', options, 'an object, such as { port: 4100 }');
-  const { ip = (cachedIp ??= findIp()), port = 0, nonce = process.pid < MIN_USUAL_PID } = options;
+  const { ip = (cachedIp ??= findIp()), port = 0, nonce = process.pid < LOW_PID_LIMIT } = options;
   const resolvedNonce = nonce === true ? (randomNonce ??= randomBytes(4).readUInt32BE()) : nonce;
   const startTimeUs = Math.round(performance.timeOrigin * 1000);
   const fields: Gpid = { ip, port, startTimeUs, pid: process.pid };

@@ -8,7 +8,7 @@ import { checkSystem, type QuorumSystem } from './system.js';
 /** The result of a vote. `won`: a quorum said yes. `lost`: no quorum can say yes any more. `pending`: still open. */
 export type VoteResult = 'won' | 'lost' | 'pending';
 
-const values: number[] = [];
+const scratchVotes: number[] = [];
 
 /**
  * Returns the result of a vote, as early as it can be known. Votes of non-members are ignored. O(parts), and allocates
@@ -22,15 +22,15 @@ export function tally(system: QuorumSystem, votes: Readonly<Record<NodeId, boole
   let voted = 0;
   for (let i = 0; i < members.length; i++) {
     const vote = votes[members[i]!] as boolean | null | undefined;
-    values[i] = vote === true ? 1 : vote === false ? -1 : 0;
-    if (values[i] !== 0) voted++;
+    scratchVotes[i] = vote === true ? 1 : vote === false ? -1 : 0;
+    if (scratchVotes[i] !== 0) voted++;
     else if (vote !== undefined && vote !== null)
       throw new InvalidOptionError(`the vote of ${members[i]}`, vote, 'true or false');
   }
   // Catches a Map, which would appear to have no votes.
   if (voted === 0) checkRecord('votes', votes, 'an object with true or false for each member');
-  if (hasReached(system, values, 1)) return 'won';
-  return hasReached(system, values, 0) ? 'pending' : 'lost';
+  if (hasReached(system, scratchVotes, 1)) return 'won';
+  return hasReached(system, scratchVotes, 0) ? 'pending' : 'lost';
 }
 
 /** Whether a set of members contains a quorum. @throws InvalidOptionError */

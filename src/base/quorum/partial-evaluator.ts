@@ -6,7 +6,7 @@ const WON = -1;
 /** Replaces the weight of a system that can no longer reach its threshold. */
 const LOST = -2;
 /** Replaces the weight of a system that no longer matters, because an enclosing system is decided. */
-const INSIDE = -3;
+const IRRELEVANT = -3;
 
 /** Weights below this fit into one character of a key. */
 const MAX_SMALL_WEIGHT = 0xff00;
@@ -83,7 +83,7 @@ export class PartialEvaluator {
     const sum = (weights[index] = weights[index]! + weight);
     const node = this.#nodes[at]!;
     if (isIn ? sum < node.threshold : node.total - sum >= node.threshold) return;
-    weights.fill(INSIDE, at, node.end);
+    weights.fill(IRRELEVANT, at, node.end);
     weights.fill(0, at + length, node.end + length);
     weights[at] = isIn ? WON : LOST;
     if (at > 0) this.#add(weights, node.parent, node.weight, isIn);

@@ -7,7 +7,7 @@ import { DEFAULT_TIMEOUT_MS, gather, QUORUM_KEYS, type MemberRequest, type Quoru
 import type { ReadWriteSystem } from './pairs.js';
 import { checkSystem } from './system.js';
 
-const ANY_ORDER = { min: -Infinity, max: Infinity, integer: false };
+const ANY_NUMBER = { min: -Infinity, max: Infinity, integer: false };
 
 /** Options of {@link readRepair}. */
 export interface ReadRepairOptions<Answer> extends QuorumOptions {
@@ -60,7 +60,7 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
   const clock = checkClock(options.clock);
   const deadline = clock.now() + timeoutMs;
   const { yes } = await gather(checkFunction('read', read), systems.read, { ...shared, stopRest: true });
-  const order = (a: Answer, b: Answer): number => checkNumber('compare(a, b)', compare(a, b), ANY_ORDER);
+  const order = (a: Answer, b: Answer): number => checkNumber('compare(a, b)', compare(a, b), ANY_NUMBER);
   const value = [...yes.values()].reduce((newest, answer) => (order(answer, newest) < 0 ? newest : answer));
   const { members } = systems.write;
   const holders = members.filter((member) => yes.has(member) && order(yes.get(member)!, value) === 0);

@@ -74,14 +74,14 @@ export async function withLimit<Result>(
   const { what, timeoutMs = Infinity, outcome = 'unknown', awaitsAction = false } = limit;
   const { promise, resolve, reject } = deferred<Result>();
   const controller = new AbortController();
-  const last = trackLastError(controller.signal, limit.signal);
+  const lastErrorHolder = trackLastError(controller.signal, limit.signal);
   const giveUp = (reason: unknown): void => {
     if (!awaitsAction) reject(reason); // reject before aborting, or the action's own rejection could win
     controller.abort(reason);
   };
   const end = watchLimit(
     limit,
-    () => giveUp(new TimeoutError(what, timeoutMs, { outcome, cause: last.error })),
+    () => giveUp(new TimeoutError(what, timeoutMs, { outcome, cause: lastErrorHolder.error })),
     giveUp,
   );
   const release = awaitsAction && limit.letsProcessEnd !== true ? holdProcess(limit.clock) : undefined;

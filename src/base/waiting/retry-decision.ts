@@ -86,9 +86,10 @@ export interface RetryDecision {
  */
 export function decideRetry(thrown: unknown, attempt: number, rules: RetryRules, random?: () => number): RetryDecision {
   const { maxAttempts = Infinity, retriesFinal = false, pausesMs } = rules;
-  const { isFinal, retryAfterMs = 0, laterMs, isCutOff = false } = retryHintsOf(thrown);
+  const { isFinal, retryAfterMs = 0, laterMs, isCutOff: wasInterruptedByShutdown = false } = retryHintsOf(thrown);
   const plannedMs = pausesMs?.[Math.min(attempt, pausesMs.length) - 1] ?? backOffMs(rules, attempt, random);
-  if (isCutOff && !isFinal) return { isDead: false, pauseMs: SHUTDOWN_BACKOFF_MS, putOffMs: SHUTDOWN_BACKOFF_MS };
+  if (wasInterruptedByShutdown && !isFinal)
+    return { isDead: false, pauseMs: SHUTDOWN_BACKOFF_MS, putOffMs: SHUTDOWN_BACKOFF_MS };
   const requestedMs = retryAfterMs < UNIX_TIME_MS ? retryAfterMs : 0; // some services send a Unix time as Retry-After
   return {
     isDead: (isFinal && !retriesFinal) || attempt >= maxAttempts,

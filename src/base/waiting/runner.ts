@@ -159,7 +159,7 @@ interface AttemptOptions {
 }
 
 /** A turn of the event loop in which handlers have started. */
-interface Turn {
+interface EventLoopTurn {
   readonly since: number;
   readonly ended: Promise<void>;
 }
@@ -170,7 +170,7 @@ interface Turn {
  */
 export class Runner {
   readonly #options: RunnerOptions;
-  #turn: Turn | undefined;
+  #turn: EventLoopTurn | undefined;
   #stuckCount = 0;
 
   constructor(options: RunnerOptions) {
@@ -197,7 +197,7 @@ export class Runner {
   }
 
   async #run(attemptOptions: AttemptOptions, call: (attempt: Attempt) => unknown, attempt: Attempt): Promise<unknown> {
-    const { clock, timeoutMs, tooLong, name, warnOnce } = this.#options;
+    const { clock, timeoutMs, tooLong: createTimeoutError, name, warnOnce } = this.#options;
     const { what, signal } = attemptOptions;
     if (signal?.aborted === true) attempt.abort(signal.reason);
     attempt.throwIfAborted();
@@ -205,7 +205,7 @@ export class Runner {
     let timeout: Error | undefined;
     const cancel = onDeadline(clock, timeoutMs, () => {
       const cause = attempt.lastError;
-      timeout = tooLong?.(what, cause) ?? new TimeoutError(what, timeoutMs, { cause });
+      timeout = createTimeoutError?.(what, cause) ?? new TimeoutError(what, timeoutMs, { cause });
       attempt.abort(timeout);
     });
     let endHold: Cancel | undefined;
@@ -263,7 +263,7 @@ export class Runner {
     this.#stuckCount--;
   }
 
-  #beginTurn(): Turn {
+  #beginTurn(): EventLoopTurn {
     const { clock } = this.#options;
     const { promise, resolve } = deferred();
     soon(clock, () => {

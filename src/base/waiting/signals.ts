@@ -139,14 +139,14 @@ export async function withAnySignal<Result>(
  * Creates the holder to which {@link recordLastError} writes for this signal, and chains it to the holder of `outer`.
  */
 export function trackLastError(signal: AbortSignal, outer: AbortSignal | undefined): LastError {
-  const last = { outer: outer && lastErrors.get(outer) };
-  lastErrors.set(signal, last);
-  return last;
+  const holder = { outer: outer && lastErrors.get(outer) };
+  lastErrors.set(signal, holder);
+  return holder;
 }
 
 /**
  * Records an attempt's error, so that all enclosing timeouts can report it. Omit `error` to clear it after a success.
  */
 export function recordLastError(signal: AbortSignal | undefined, error?: unknown): void {
-  for (let last = signal && lastErrors.get(signal); last !== undefined; last = last.outer) last.error = error;
+  for (let holder = signal && lastErrors.get(signal); holder !== undefined; holder = holder.outer) holder.error = error;
 }

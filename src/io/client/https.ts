@@ -10,7 +10,7 @@ const IDLE_MS = 4000;
 /** The idle time before TCP keep-alive probes start. A watch may receive nothing for hours. */
 const PROBE_MS = 30_000;
 
-type Request = Omit<Https.RequestOptions, 'signal'> & {
+type HttpRequestOptions = Omit<Https.RequestOptions, 'signal'> & {
   readonly body: unknown;
   readonly signal: AbortSignal | undefined;
 };
@@ -33,7 +33,7 @@ export class HttpsClient {
   }
 
   /** Resolves when the response headers arrive. Background requests do not keep the process alive. */
-  send(url: string, { body, signal, ...options }: Request): Promise<IncomingMessage> {
+  send(url: string, { body, signal, ...options }: HttpRequestOptions): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       const request = this.#https.request(url, { ...options, agent: this.#agent }, resolve);

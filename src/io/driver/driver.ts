@@ -49,8 +49,8 @@ export class Driver<Message, Command, Output, Write, State> {
   #inbox: Input<Message, Command>[] = [];
   #scheduled = false;
   #isClosed = false;
-  #written = 0;
-  #stored = 0;
+  #writeCount = 0;
+  #durableCount = 0;
   /**
    * The `store` calls, starting with the oldest unfinished call. A write counts only once all earlier writes are
    * durable.
@@ -67,7 +67,7 @@ export class Driver<Message, Command, Output, Write, State> {
   constructor(options: DriverOptions<Message, Command, Output, Write, State>) {
     this.#options = options;
     this.#scheduled = options.startsAfter !== undefined;
-    void options.startsAfter?.then(() => soon(options.clock, this.#turn));
+    void options.startsAfter?.then(() => soon(options.clock, this.#runTurn));
   }
 
   /**
@@ -80,7 +80,7 @@ export class Driver<Message, Command, Output, Write, State> {
 
   /** How long pending writes have made no progress, in milliseconds; 0 if none are pending. */
   get diskSilentMs(): number {
-    return this.#written === this.#stored ? 0 : this.#options.clock.now() - this.#storedAt;
+    return this.#writeCount === this.#durableCount ? 0 : this.#options.clock.now() - this.#storedAt;
   }
 
   /** Starts the machine's timers. */
@@ -94,7 +94,7 @@ export class Driver<Message, Command, Output, Write, State> {
     this.#inbox.push(input);
     if (this.#scheduled) return;
     this.#scheduled = true;
-    soon(this.#options.clock, this.#turn);
+    soon(this.#options.clock, this.#runTurn);
   }
 
   /** Stops permanently: nothing more is sent. Safe to call twice. */
@@ -107,7 +107,7 @@ export class Driver<Message, Command, Output, Write, State> {
     this.#cancelTimer = null;
   }
 
-  readonly #turn = (): void => {
+  readonly #runTurn = (): void => {
     try {
       while (!this.#isClosed) {
         this.#stepInbox();
@@ -129,7 +129,7 @@ export class Driver<Message, Command, Output, Write, State> {
     } catch (error) {
       this.#fail(error);
     }
-    this.#turn();
+    this.#runTurn();
   };
 
   #stepInbox(): void {
@@ -150,14 +150,14 @@ export class Driver<Message, Command, Output, Write, State> {
     // Indexed loops: the engine does not optimise an iterator away if the array is sometimes the shared empty array.
     for (let i = 0; i < effects.messages.length; i++) {
       const outgoing = effects.messages[i]!;
-      if (outgoing.after <= this.#stored) this.#send(outgoing);
+      if (outgoing.after <= this.#durableCount) this.#send(outgoing);
       else if (this.#heldMessages.length < MAX_HELD_MESSAGES) this.#heldMessages.push(outgoing);
       else this.#droppedMessages++;
     }
     let isDone = true;
     for (let i = 0; i < effects.outputs.length; i++) {
       const decision = effects.outputs[i]!;
-      const isDue = decision.after <= this.#stored;
+      const isDue = decision.after <= this.#durableCount;
       if (isDue && effects.writes.length > 0) isDone = false;
       if (isDue && isDone) this.#deliver(decision);
       else this.#heldOutputs.push(decision);
@@ -175,17 +175,17 @@ export class Driver<Message, Command, Output, Write, State> {
   }
 
   #store(writes: readonly Write[]): void {
-    const before = this.#written;
+    const before = this.#writeCount;
     const call = { storedUpTo: before, end: before + writes.length };
     const calls = this.#storeCalls;
     calls.push(call);
     const stored = (count: number): void => {
       call.storedUpTo = before + count;
       while (calls[0] !== undefined && calls[0].storedUpTo >= calls[0].end) calls.shift();
-      this.#onStored(calls[0]?.storedUpTo ?? this.#written);
+      this.#onStored(calls[0]?.storedUpTo ?? this.#writeCount);
     };
-    if (before === this.#stored) this.#storedAt = this.#options.clock.now();
-    this.#written += writes.length;
+    if (before === this.#durableCount) this.#storedAt = this.#options.clock.now();
+    this.#writeCount += writes.length;
     this.#options.store(writes, stored).then(
       () => stored(writes.length),
       (error: unknown) => this.#fail(error),
@@ -193,9 +193,9 @@ export class Driver<Message, Command, Output, Write, State> {
   }
 
   #onStored(upTo: number): void {
-    if (this.#isClosed || upTo <= this.#stored) return;
-    this.#stored = upTo;
-    if (upTo < this.#written) this.#storedAt = this.#options.clock.now();
+    if (this.#isClosed || upTo <= this.#durableCount) return;
+    this.#durableCount = upTo;
+    if (upTo < this.#writeCount) this.#storedAt = this.#options.clock.now();
     try {
       this.#release();
     } catch (error) {
@@ -206,7 +206,7 @@ export class Driver<Message, Command, Output, Write, State> {
 
   /** Sends the held messages and delivers the held outputs whose writes are now durable. */
   #release(): void {
-    const mustWait = (effect: { readonly after: number }): boolean => effect.after > this.#stored;
+    const mustWait = (effect: { readonly after: number }): boolean => effect.after > this.#durableCount;
     const messages = this.#heldMessages;
     const outputs = this.#heldOutputs;
     this.#heldMessages = messages.filter(mustWait);

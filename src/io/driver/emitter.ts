@@ -28,7 +28,7 @@ interface ListenerEntry {
 
 type EventName = string | symbol;
 
-class CompleteEmitter extends EventEmitter implements NodeEmitter {
+class NodeCompatibleEmitter extends EventEmitter implements NodeEmitter {
   /** The listeners of each event, in calling order. Prepending removes all listeners and adds them again. */
   readonly #entries = new Map<EventName, ListenerEntry[]>();
 
@@ -107,4 +107,4 @@ class CompleteEmitter extends EventEmitter implements NodeEmitter {
  *
  * This file is separate because any import of `eventemitter3` adds that package to the bundle.
  */
-export const Emitter = CompleteEmitter as unknown as typeof EventEmitter;
+export const Emitter = NodeCompatibleEmitter as unknown as typeof EventEmitter;

@@ -82,7 +82,7 @@ export class Connection {
   readonly #client: Promise<Redis>;
   readonly #closing = new AbortController();
   #calls = 0;
-  #isRetired = false;
+  #isDraining = false;
 
   /** @param open - gets a signal that aborts when the connection is closed */
   constructor(open: (signal: AbortSignal) => Promise<Redis>) {
@@ -92,7 +92,7 @@ export class Connection {
   }
 
   get acceptsCalls(): boolean {
-    return !this.#isRetired;
+    return !this.#isDraining;
   }
 
   /**
@@ -112,21 +112,21 @@ export class Connection {
       return await unlessAborted(send(), signal);
     } catch (error) {
       // The connection may have been dropped silently.
-      if (isQuorateError(signal?.reason, 'timeout')) this.#isRetired = true;
+      if (isQuorateError(signal?.reason, 'timeout')) this.#isDraining = true;
       throw redisError(error, 'unknown');
     } finally {
-      if (--this.#calls === 0 && this.#isRetired) this.close();
+      if (--this.#calls === 0 && this.#isDraining) this.close();
     }
   }
 
   /** Closes the connection once the calls in flight have finished. */
-  retire(): void {
-    this.#isRetired = true;
+  closeWhenIdle(): void {
+    this.#isDraining = true;
     if (this.#calls === 0) this.close();
   }
 
   close(): void {
-    this.#isRetired = true;
+    this.#isDraining = true;
     this.#closing.abort(unavailableError('Redis', 'the connection was closed', { outcome: 'failed' }));
   }
 }
@@ -143,7 +143,7 @@ export interface SubscriptionOptions {
 }
 
 /** The minimum delay between attempts to subscribe, in milliseconds. */
-const [AFTER_LOSS_MS, AFTER_REFUSAL_MS] = [1000, 60_000];
+const [RETRY_AFTER_LOSS_MS, RETRY_AFTER_REFUSAL_MS] = [1000, 60_000];
 
 /** A best-effort pub/sub subscription. Its messages only reduce latency, so losing them is safe. */
 export class Subscription {
@@ -159,7 +159,7 @@ export class Subscription {
   ensureSubscribed(): void {
     const { clock, open, channels, onMessage, onGap = () => {}, report } = this.#options;
     if (this.#connection?.acceptsCalls === true || clock.now() < this.#nextAttemptAt) return;
-    this.#nextAttemptAt = clock.now() + AFTER_LOSS_MS;
+    this.#nextAttemptAt = clock.now() + RETRY_AFTER_LOSS_MS;
     const connection = (this.#connection = new Connection(open));
     connection
       .run(undefined, async (client) => {
@@ -170,7 +170,7 @@ export class Subscription {
       .catch((error: unknown) => {
         connection.close();
         if (isQuorateError(error, 'unavailable')) return; // regular calls already report an outage
-        this.#nextAttemptAt = clock.now() + AFTER_REFUSAL_MS;
+        this.#nextAttemptAt = clock.now() + RETRY_AFTER_REFUSAL_MS;
         report(error);
       });
   }

@@ -46,7 +46,7 @@ export class RedisConnections {
   #host = '';
   #operations: Connection | null = null;
   /** The previous operations connection, which may still have calls in flight. */
-  #retired: Connection | null = null;
+  #draining: Connection | null = null;
   /** The connection to the node that is importing the slot during a migration. */
   #importing: { readonly host: string; readonly connection: Connection } | null = null;
   #isOpen = true;
@@ -111,7 +111,8 @@ export class RedisConnections {
     try {
       return await connection.run(signal, send);
     } catch (error) {
-      if (DEMOTED.test(rawMessageOf(error))) connection.retire(); // even a single URL may point to a new primary by now
+      // Even a single URL may point to a new primary by now.
+      if (DEMOTED.test(rawMessageOf(error))) connection.closeWhenIdle();
       const redirect = redirectOf(error, this.#host);
       if (redirect === null || signal.aborted) throw error;
       if (this.#cluster === null) {
@@ -142,10 +143,10 @@ export class RedisConnections {
 
   /** @param knownHost - the primary's address, if a server has just reported it */
   #connect(knownHost?: string): Connection {
-    this.#retired?.close();
-    this.#retired = this.#operations;
-    this.#retired?.retire();
-    this.#importing?.connection.retire();
+    this.#draining?.close();
+    this.#draining = this.#operations;
+    this.#draining?.closeWhenIdle();
+    this.#importing?.connection.closeWhenIdle();
     return (this.#operations = new Connection(async (signal) => {
       const host = knownHost ?? (await (this.#sentinels ?? this.#cluster)?.locate(signal)) ?? '';
       if (host !== this.#host) this.#hints.end();
@@ -174,7 +175,7 @@ export class RedisConnections {
 
   close(): void {
     this.#isOpen = false;
-    for (const connection of [this.#operations, this.#retired, this.#importing?.connection]) connection?.close();
+    for (const connection of [this.#operations, this.#draining, this.#importing?.connection]) connection?.close();
     this.#hints.end();
     this.#sentinels?.close();
   }

@@ -86,7 +86,7 @@ export class ScriptClient {
   }
 
   /** Describes the settings of the server that may cause data loss. @param what - such as `jobs` */
-  risks(what: string): Promise<readonly string[]> {
+  findDataLossRisks(what: string): Promise<readonly string[]> {
     return this.#calls.run(undefined, async (signal) => {
       const policy = await this.#connections.evictionPolicy(signal);
       const hasNoLog = /^aof_enabled:0/m.test(await this.#connections.info('persistence', signal));

@@ -13,7 +13,7 @@ import {
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { isCount } from '../../base/core/parsing.js';
-import { reporter, warner, warnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
+import { reporter, createWarnOnce, warnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { trySend, type Channel, type DropReason } from '../../base/core/transport.js';
 import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
@@ -25,7 +25,7 @@ import {
   type Envelope,
   type ServedCluster,
 } from './request-envelope.js';
-import { Server, type RequestContext, type RequestHandler, type ServerOptions } from './serve.js';
+import { RequestServer, type RequestContext, type RequestHandler, type ServerOptions } from './serve.js';
 import { trace, traced, type TracedRequest } from './traced.js';
 
 /** Options of {@link openRequests}. */
@@ -226,8 +226,8 @@ export class ChannelRequests implements Requests {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #maxPending: number;
-  readonly #run: number;
-  readonly #server: Server;
+  readonly #incarnation: number;
+  readonly #server: RequestServer;
   readonly #stopListening: () => void;
   /** Outgoing requests that await an answer, by id. */
   readonly #pending = new NumberMap<PendingRequest>();
@@ -253,9 +253,9 @@ export class ChannelRequests implements Requests {
     this.#clock = clock;
     this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     this.#maxPending = checkNumber('maxPending', maxPending, { min: 1 });
-    this.#run = Math.floor(random() * 2 ** 32) + Math.floor(random() * 2 ** 20) * 2 ** 32;
+    this.#incarnation = Math.floor(random() * 2 ** 32) + Math.floor(random() * 2 ** 20) * 2 ** 32;
     const logFields = ({ from }: RequestContext) => ({ channel: channel.name, from });
-    this.#server = new Server(handler && checkHandler(handler), {
+    this.#server = new RequestServer(handler && checkHandler(handler), {
       channel: channel.name,
       maxServing,
       onOverloaded,
@@ -264,7 +264,7 @@ export class ChannelRequests implements Requests {
       send: (to, envelope) =>
         this.#closed ? 'closed' : trySend(channel, to, addClusterId(envelope, this.servedCluster?.told())),
     });
-    this.#warnOnce = warner(options);
+    this.#warnOnce = createWarnOnce(options);
     this.#deadlines = new Deadlines({
       clock,
       count: () => this.#pending.size,
@@ -301,7 +301,10 @@ export class ChannelRequests implements Requests {
     if (this.#closed) throw new ClosedError('the channel for requests');
     if (this.#pending.size >= this.#maxPending) throw new OverloadedError('pending requests', this.#maxPending);
     const id = ++this.#lastId;
-    const envelope = addClusterId({ type: 'request', run: this.#run, id, body }, this.calledCluster?.expected(to));
+    const envelope = addClusterId(
+      { type: 'request', run: this.#incarnation, id, body },
+      this.calledCluster?.expected(to),
+    );
     const reason = trySend(this.#channel, to, traceparent === undefined ? envelope : { ...envelope, traceparent });
     if (reason !== null) throw notSentError(this.#channel, to, reason);
     const deadline = this.#clock.now() + timeoutMs;
@@ -319,7 +322,7 @@ export class ChannelRequests implements Requests {
     }
   }
 
-  /** See {@link Server.tryReply}. */
+  /** See {@link RequestServer.tryReply}. */
   tryReply(context: RequestContext, value: unknown): DropReason | 'cancelled' | null {
     return this.#server.tryReply(context, value);
   }
@@ -367,7 +370,7 @@ export class ChannelRequests implements Requests {
     const envelope = parseEnvelope(message);
     if (envelope === null) return void this.#malformed++;
     const { $clusterId: clusterId } = message as { readonly $clusterId?: unknown };
-    if (isCount(clusterId) && !this.#admits(from, envelope, clusterId)) return;
+    if (isCount(clusterId) && !this.#matchesCluster(from, envelope, clusterId)) return;
     switch (envelope.type) {
       case 'request':
         return this.#server.request(from, envelope);
@@ -381,13 +384,13 @@ export class ChannelRequests implements Requests {
   }
 
   /** Refuses a request for another cluster, and ignores a result from another cluster. */
-  #admits(from: NodeId, { type, run, id }: Envelope, clusterId: number): boolean {
+  #matchesCluster(from: NodeId, { type, run, id }: Envelope, clusterId: number): boolean {
     if (type === 'request') {
       const refusal = this.servedCluster?.refusal(clusterId) ?? null;
       if (refusal !== null) this.#server.refuse(from, run, id, 'not-served', refusal);
       return refusal === null;
     }
-    if (run === this.#run) this.calledCluster?.told?.(from, clusterId);
+    if (run === this.#incarnation) this.calledCluster?.told?.(from, clusterId);
     return type === 'error' || clusterId === (this.calledCluster?.expected(from) ?? clusterId);
   }
 
@@ -399,7 +402,7 @@ export class ChannelRequests implements Requests {
 
   /** Removes and returns the pending request that an answer belongs to. */
   #take(from: NodeId, { run, id }: Envelope): PendingRequest | undefined {
-    const pending = run === this.#run ? this.#remove(from, id) : undefined;
+    const pending = run === this.#incarnation ? this.#remove(from, id) : undefined;
     if (pending === undefined) this.#lateReplies++;
     return pending;
   }
@@ -433,7 +436,7 @@ export class ChannelRequests implements Requests {
   /** Stops waiting for the request, and sends the peer a cancellation. */
   #cancel({ to, id }: PendingRequest): void {
     this.#remove(to, id);
-    this.#channel.send(to, { type: 'cancel', run: this.#run, id });
+    this.#channel.send(to, { type: 'cancel', run: this.#incarnation, id });
   }
 }
 

@@ -37,7 +37,7 @@ export type RequestHandler = (body: unknown, context: RequestContext) => unknown
 /** The length to which an error message is truncated if the error does not fit into a transport message. */
 const MAX_MESSAGE_LENGTH = 200;
 
-/** Options of {@link Server}. */
+/** Options of {@link RequestServer}. */
 export interface ServerOptions {
   /** The name of the channel. */
   readonly channel: string;
@@ -54,7 +54,7 @@ export interface ServerOptions {
  * The serving half of `openRequests`: runs the handler, at most `maxServing` at a time and `maxServingPerPeer` for one
  * requester, and sends the result.
  */
-export class Server {
+export class RequestServer {
   /** Requests that were passed to a handler. */
   served = 0;
   /** Requests rejected because too many were being served. */

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { warner, type LogOptions, type WarnOnce } from '../../base/core/report.js';
+import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { retryTemporary, waitAtMost } from '../../base/waiting/index.js';
 import { faultOf, preparedFaultOf } from './errors.js';
@@ -50,7 +50,7 @@ const DIALECTS: readonly unknown[] = ['postgres', 'mysql', 'sqlite'] satisfies S
 const BACK_OFF = { backoffMs: 8, maxBackoffMs: 750 };
 
 /** The options that all databases share. */
-export const SETTINGS = 'maxRetries clock random';
+export const SHARED_OPTION_KEYS = 'maxRetries clock random';
 
 /** How a transaction begins and ends. */
 export interface TransactionBounds {
@@ -121,7 +121,7 @@ export class Database {
   /** @throws InvalidOptionError */
   constructor(options: DatabaseOptions) {
     const { dialect, connect, maxRetries = 10, clock, random = systemRandom } = checkOptions('options', options);
-    checkOptionKeys('Database', options, `dialect connect ${SETTINGS}`);
+    checkOptionKeys('Database', options, `dialect connect ${SHARED_OPTION_KEYS}`);
     if (!DIALECTS.includes(dialect)) throw new InvalidOptionError('dialect', dialect, 'postgres, mysql or sqlite');
     this.dialect = dialect;
     this.#connect = checkFunction('connect', connect);
@@ -131,7 +131,7 @@ export class Database {
   }
 
   /** @internal */
-  readonly warnOnce: WarnOnce = (...warning) => (this.#warnOnce ??= warner(this.ownerLogging))(...warning);
+  readonly warnOnce: WarnOnce = (...warning) => (this.#warnOnce ??= createWarnOnce(this.ownerLogging))(...warning);
 
   /** The transaction that is open on SQLite, which has one at a time. @internal */
   get openTransaction(): Query | undefined {

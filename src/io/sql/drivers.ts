@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, pickOptions } from '../../base/core/options.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import { after, deferred } from '../../base/waiting/index.js';
-import { Database, SETTINGS, type DatabaseOptions, type SqlConnection, type SqlDialect } from './database.js';
+import { Database, SHARED_OPTION_KEYS, type DatabaseOptions, type SqlConnection, type SqlDialect } from './database.js';
 import { detectEscaper, warnIfOldPostgres } from './old-drivers.js';
 import { closeConnectionOf, connectOnce, copyMysqlPool, copyPgPool, registerPool, sharedPool } from './pools.js';
 import type { Connect, DriverPool } from './pools.js';
@@ -202,8 +202,8 @@ export function sqliteDatabase(handle: SqliteHandle, settings: DatabaseSettings 
 }
 
 function databaseOf(dialect: SqlDialect, connect: DatabaseOptions['connect'], settings: DatabaseSettings): Database {
-  checkOptionKeys(`${dialect}Database`, settings, SETTINGS);
-  return new Database({ ...pickOptions({ ...settings }, SETTINGS), dialect, connect });
+  checkOptionKeys(`${dialect}Database`, settings, SHARED_OPTION_KEYS);
+  return new Database({ ...pickOptions({ ...settings }, SHARED_OPTION_KEYS), dialect, connect });
 }
 
 function checkMethod(value: unknown, method: string, allowed: string): void {

@@ -67,18 +67,25 @@ export async function locate(
       warnAmbiguousSchema(owner, table, name, ` instead of ${configured || 'another'}, because of USE`);
     return { qualifier: qualifierIn(dialect, name), mayVary: true, ...(follows && FOLLOWS_SESSION) };
   }
-  const { schema, first, switched, apart, visible, other } = await findInPostgres(query, table, honorsSessionPath);
+  const {
+    schema,
+    first,
+    switched: isPathSetBySession,
+    apart: isIsolated,
+    visible,
+    other,
+  } = await findInPostgres(query, table, honorsSessionPath);
   const hasDuplicate = typeof other === 'string' && other !== schema;
   const isNew = schema !== visible;
   const isAmbiguous =
-    switched === true
+    isPathSetBySession === true
       ? isNew || hasDuplicate || schema !== first
-      : isNew && hasDuplicate && (apart !== true || visible !== null);
+      : isNew && hasDuplicate && (isIsolated !== true || visible !== null);
   if (isAmbiguous) {
     const detail = hasDuplicate ? `, and the schema ${other} has a separate one` : ', because of SET search_path';
     warnAmbiguousSchema(owner, table, schema, detail);
   }
-  const isFromSession = switched === true && schema === first;
+  const isFromSession = isPathSetBySession === true && schema === first;
   const follows = isFromSession && (hasDuplicate || !honorsSessionPath);
   return {
     qualifier: qualifierIn(dialect, schema),
@@ -97,8 +104,8 @@ export async function findInPostgres(query: Query, table: string, honorsSessionP
     throw error;
   });
   if (row === undefined) return {};
-  const { first, writable, switched, visible, inherited } = row;
-  const usesVisible = (switched === true && !honorsSessionPath) || writable !== true || visible === inherited;
+  const { first, writable, switched: isPathSetBySession, visible, inherited } = row;
+  const usesVisible = (isPathSetBySession === true && !honorsSessionPath) || writable !== true || visible === inherited;
   return { ...row, schema: usesVisible ? (visible ?? first) : first };
 }
 

@@ -113,7 +113,7 @@ export function isReadOnly(error: unknown): boolean {
 }
 
 /** Whether the tables are missing or need a migration. */
-export function isUnprepared(error: unknown): boolean {
+export function needsSchemaSetup(error: unknown): boolean {
   return /^(3F000|42P01|42883)$/.test(codeOf(error)) || matchesRule(error, NO_REPLICA_IDENTITY);
 }
 

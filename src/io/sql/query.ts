@@ -11,7 +11,7 @@ export type Query = (text: string, values?: readonly unknown[]) => Promise<reado
 export type DriverQuery = (text: string, values: unknown[]) => unknown;
 
 /** The metadata that a driver reports for a statement, in addition to its rows. */
-interface Summary {
+interface ResultSummary {
   readonly changed?: number | undefined;
   /** The PostgreSQL command tag. */
   readonly command?: unknown;
@@ -22,12 +22,13 @@ interface Summary {
 const SUMMARY = /* @__PURE__ */ Symbol.for('quorate.sql.summary');
 
 /** Attaches the summary to the rows as a non-enumerable property, so that they still equal a plain array. */
-function withSummary(rows: readonly Row[], value: Summary): readonly Row[] {
+function withSummary(rows: readonly Row[], value: ResultSummary): readonly Row[] {
   Reflect.defineProperty(rows, SUMMARY, { value, configurable: true });
   return rows;
 }
 
-const summaryOf = (rows: readonly Row[]): Summary => (rows as { readonly [SUMMARY]?: Summary })[SUMMARY] ?? {};
+const summaryOf = (rows: readonly Row[]): ResultSummary =>
+  (rows as { readonly [SUMMARY]?: ResultSummary })[SUMMARY] ?? {};
 
 /** Server status flags of MariaDB and MySQL. */
 const [IN_TRANSACTION, AUTOCOMMIT] = [1, 2];

@@ -52,7 +52,7 @@ export class Statements {
   readonly #warnOnce: WarnOnce;
   /** The running and queued statements, in execution order. */
   readonly #running = new Set<Promise<unknown>>();
-  #last: Promise<unknown> = Promise.resolve();
+  #queueTail: Promise<unknown> = Promise.resolve();
   /**
    * Whether a transaction is open. If a user statement ends it early, the state is `closed` until a new one begins, or
    * `locked` if BEGIN would release table locks.
@@ -101,8 +101,8 @@ export class Statements {
   async #send<Result>(text: string, call: () => Promise<Result>): Promise<Result> {
     this.checkOpen();
     const run = (): Promise<Result> => this.#runNow(text, call);
-    const running = this.#running.size === 0 ? run() : this.#last.then(run, run);
-    this.#running.add((this.#last = running));
+    const running = this.#running.size === 0 ? run() : this.#queueTail.then(run, run);
+    this.#running.add((this.#queueTail = running));
     try {
       return await running;
     } finally {

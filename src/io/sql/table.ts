@@ -61,7 +61,7 @@ export const MAX_NAME_LENGTH = 128;
  */
 export function checkName(option: string, name: string): string {
   const isName = typeof name === 'string' && name !== '' && name.length <= MAX_NAME_LENGTH && !name.endsWith(' ');
-  if (isName && storable(name) === name) return name;
+  if (isName && toStorable(name) === name) return name;
   const allowed = `a string of 1 to ${MAX_NAME_LENGTH} characters without NUL, lone surrogates or a trailing space`;
   throw new InvalidOptionError(option, name, allowed);
 }
@@ -191,7 +191,7 @@ export class SqlTable {
 const MAX_REASON_LENGTH = 1000;
 
 /** Replaces characters that cannot be stored: PostgreSQL rejects NUL, and no database keeps a lone UTF-16 surrogate. */
-function storable(text: string): string {
+function toStorable(text: string): string {
   if (/^[\x01-\x7f]*$/.test(text)) return text; // fast path for ASCII
   return text.replaceAll('\0', '\ufffd').replace(/\p{Surrogate}/gu, '\ufffd');
 }
@@ -200,5 +200,5 @@ function storable(text: string): string {
  * Truncates and sanitizes a failure reason for storage. Errors may quote arbitrary bytes, or a whole server response.
  */
 export function storableReason(reason: string): string {
-  return storable(reason.slice(0, MAX_REASON_LENGTH));
+  return toStorable(reason.slice(0, MAX_REASON_LENGTH));
 }

@@ -8,7 +8,7 @@ import { forCall } from './pool-share.js';
 import { sql } from './template.js';
 
 /** The LISTEN/NOTIFY channel that reaches engines in other processes. */
-interface Channel {
+interface NotifyChannel {
   readonly name: string;
   /** `undefined` if the driver does not support LISTEN. */
   readonly listen: Listen | undefined;
@@ -31,7 +31,7 @@ const BATCH_DELAY_MS = 20;
  */
 export class WakeNotifier {
   readonly #clock: Clock;
-  readonly #channel: Channel | undefined;
+  readonly #channel: NotifyChannel | undefined;
   readonly #watchers = new Set<{ readonly message: string; readonly wake: () => void }>();
   readonly #unsent = new Set<string>();
   #sending: Promise<void> | undefined;
@@ -94,7 +94,7 @@ export class WakeNotifier {
     await this.#sending;
   }
 
-  async #send(channel: Channel): Promise<void> {
+  async #send(channel: NotifyChannel): Promise<void> {
     while (this.#unsent.size > 0) {
       const messages = [...this.#unsent];
       this.#unsent.clear();

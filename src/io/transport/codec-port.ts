@@ -27,7 +27,7 @@ export class CodecPort extends Port {
   }
 
   /** Sets this channel's codec, unless it already has its own. */
-  suggest(codec: Codec | undefined): void {
+  setCodecIfUnset(codec: Codec | undefined): void {
     this.#channelCodec ??= codec ?? null;
   }
 
@@ -35,7 +35,7 @@ export class CodecPort extends Port {
    * Ignores the `codec` option of a channel, and warns unless that codec is only an optimization. Used by transports
    * whose released versions also ignore the option, and so could not decode its output.
    */
-  decline(codec: Codec | undefined, options: LogOptions): void {
+  ignoreCodec(codec: Codec | undefined, options: LogOptions): void {
     if (this.#hasWarned || this.#channelCodec !== null || (codec ?? this.#defaultCodec) === this.#defaultCodec) return;
     if ((codec as { readonly onlySavesTime?: boolean }).onlySavesTime === true) return;
     this.#hasWarned = true;

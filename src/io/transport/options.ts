@@ -5,7 +5,7 @@ import { InvalidOptionError, type QuorateError } from '../../base/core/errors.js
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkRecord } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
-import { logIn, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { resolveLogOption, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import type { Codecs } from './codec-port.js';
 
 /**
@@ -68,14 +68,14 @@ export interface Reports<Problem = QuorateError> {
 export function checkReports<Problem>(
   options: ReportOptions,
   name = '',
-  listener?: (error: Problem) => void,
+  onProblem?: (error: Problem) => void,
 ): Reports<Problem> {
   const report = reporter(options, 'a transport has a problem');
-  if (listener !== undefined && listener !== null) {
-    if (typeof listener !== 'function') throw new InvalidOptionError(name, listener, 'a function, or left out');
-    return { report, reportProblem: (error) => tell(() => listener(error)) };
+  if (onProblem !== undefined && onProblem !== null) {
+    if (typeof onProblem !== 'function') throw new InvalidOptionError(name, onProblem, 'a function, or left out');
+    return { report, reportProblem: (error) => tell(() => onProblem(error)) };
   }
-  const log = logIn(options);
+  const log = resolveLogOption(options);
   const logDebug = (error: Problem): void =>
     tell(() => log?.('debug', 'a connection failed', { reason: reasonOf(error) }));
   return { report, reportProblem: (error, isExpected) => (isExpected ? logDebug(error) : report(error)) };

@@ -116,7 +116,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     const { id, peers, seen } = this.state();
     const after = Object.fromEntries(Object.entries(seen).filter(([sender]) => peers[sender] !== undefined));
     const message = { type: 'value', sender: id, number: ++seen[id]!, after, value } as const;
-    this.#keep(message);
+    this.#retain(message);
     for (const peer in peers) this.send(peer, message);
   }
 
@@ -141,13 +141,13 @@ export class CausalBroadcastMachine extends BaseMachine<
     if (former.length > MAX_FORMER_MEMBERS) delete seen[former[0]!];
   }
 
-  #sendSeen(to: NodeId, asks: boolean): void {
+  #sendSeen(to: NodeId, wantsReply: boolean): void {
     const { run, peers, seen } = this.state();
-    const { run: knows, first } = peers[to]!;
-    this.send(to, { type: 'seen', seen: { ...seen }, run, knows, first, asks });
+    const { run: knownRun, first } = peers[to]!;
+    this.send(to, { type: 'seen', seen: { ...seen }, run, knows: knownRun, first, asks: wantsReply });
   }
 
-  #onSeen(from: NodeId, { seen, run, knows, first, asks }: BroadcastSeen, now: number): void {
+  #onSeen(from: NodeId, { seen, run, knows: knownRun, first, asks: wantsReply }: BroadcastSeen, now: number): void {
     const state = this.state();
     const peer = state.peers[from]!;
     // Either the message predates the peer's restart, or the peer restarted with its clock set back, which this reply
@@ -158,14 +158,14 @@ export class CausalBroadcastMachine extends BaseMachine<
     if (isRestarted && state.seen[from] === undefined) peer.start ??= { after: peer.run!, since: now };
     peer.run = run;
     peer.known = pruneVector(mergeVectors(peer.known, seen), [state.id, ...Object.keys(state.peers)]);
-    if (this.#advanceRunPast(Math.max(knows ?? 0, seen[state.id] ?? 0))) return;
+    if (this.#advanceRunPast(Math.max(knownRun ?? 0, seen[state.id] ?? 0))) return;
     this.#pruneKept();
-    const isKnown = knows === state.run;
+    const isKnown = knownRun === state.run;
     if (isKnown) {
-      this.#acceptOffer(from, first);
+      this.#acceptHandshake(from, first);
       this.#recordStart(seen, now);
     }
-    if (asks || !isKnown) this.#sendSeen(from, !isKnown);
+    if (wantsReply || !isKnown) this.#sendSeen(from, !isKnown);
   }
 
   /**
@@ -212,7 +212,7 @@ export class CausalBroadcastMachine extends BaseMachine<
   }
 
   /** Handles a sender's handshake: `first` is its first value that is meant for this member. */
-  #acceptOffer(sender: NodeId, first: number): void {
+  #acceptHandshake(sender: NodeId, first: number): void {
     const { peers, seen } = this.state();
     const peer = peers[sender]!;
     const { offered = 0, start, run } = peer;
@@ -257,7 +257,7 @@ export class CausalBroadcastMachine extends BaseMachine<
         while (waiting.length > 0 && this.#isNext(waiting[0]!)) {
           const message = waiting.shift()!;
           seen[sender] = message.number;
-          if (Object.keys(peers).length > 1) this.#keep(message);
+          if (Object.keys(peers).length > 1) this.#retain(message);
           this.output({ type: 'delivered', sender, value: message.value });
           isDone = false;
         }
@@ -273,7 +273,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     return true;
   }
 
-  #keep(message: BroadcastValue): void {
+  #retain(message: BroadcastValue): void {
     const kept = (this.state().kept[message.sender] ??= []);
     kept.push(message);
     if (kept.length > this.#options.maxKept) kept.shift();

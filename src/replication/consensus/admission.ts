@@ -52,15 +52,15 @@ export const MAX_KNOWN_IDENTITIES = 1024;
 
 /** Returns the first journal identity that a member announced. Calls `persist` to make a new identity durable. */
 export function registerIdentity(
-  { acquaintances }: Identities,
+  { acquaintances: knownIdentities }: Identities,
   member: NodeId,
   identity: string,
   persist: () => void,
 ): string {
-  const known = acquaintances[member];
+  const known = knownIdentities[member];
   if (known !== undefined) return known;
-  if (Object.keys(acquaintances).length >= MAX_KNOWN_IDENTITIES) return identity;
-  acquaintances[member] = identity;
+  if (Object.keys(knownIdentities).length >= MAX_KNOWN_IDENTITIES) return identity;
+  knownIdentities[member] = identity;
   persist();
   return identity;
 }

@@ -1,7 +1,7 @@
 import { checkBytes, compactBytes } from '../../base/core/bytes.js';
 import type { Clock } from '../../base/core/clock.js';
 import type { QuorateError } from '../../base/core/errors.js';
-import { warner, type LogOptions, type WarnOnce } from '../../base/core/report.js';
+import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { soon } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { trace, traced } from '../../io/requests/traced.js';
@@ -92,7 +92,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
 
   constructor(options: AppliedLogOptions<Command, Entry, Result>) {
     this.#options = options;
-    this.#warnOnce = warner(options);
+    this.#warnOnce = createWarnOnce(options);
     this.#index = options.appliedIndex;
     this.#hasCommands = options.appliedIndex > 0; // a restored snapshot contains commands
     const { maxProposedBytes, submit, callTimeoutMs: timeoutMs } = options;
@@ -201,7 +201,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   #apply(entries: readonly Entry[]): void | Promise<void> {
     const commands = entries
       .filter((entry): entry is Entry & CommittedCommand => entry.type === 'command')
-      .map(compact);
+      .map(detachCommand);
     const startedAt = this.#options.clock.now();
     const results = commands.length === 0 ? [] : this.#applyCommands(commands);
     this.#busyMs += this.#options.clock.now() - startedAt;
@@ -269,7 +269,7 @@ function endOfBatch(entries: readonly AnyEntry[], start: number): number {
  * Copies a command out of a larger buffer, so that a state machine that keeps the command does not retain the whole
  * message.
  */
-function compact(command: CommittedCommand): CommittedCommand {
+function detachCommand(command: CommittedCommand): CommittedCommand {
   const data = compactBytes(command.data);
   return data === command.data ? command : { index: command.index, data };
 }

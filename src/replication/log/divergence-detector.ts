@@ -105,10 +105,10 @@ export class DivergenceDetector<Message> {
 
   /** Checks an incoming message. Must be called before the machine processes the message. */
   received(from: NodeId, message: Message): void {
-    const { evidence, diverged } = this.#options;
-    const index = evidence.contradicts(message, from) || this.#checkReadIndex(from, message as ReadMessage);
+    const { evidence: checks, diverged } = this.#options;
+    const index = checks.contradicts(message, from) || this.#checkReadIndex(from, message as ReadMessage);
     if (index > 0) return diverged(from, index);
-    const term = evidence.reign();
+    const term = checks.reign();
     if (term > 0) this.#checkFollower(from, message, term);
   }
 
@@ -121,15 +121,15 @@ export class DivergenceDetector<Message> {
   }
 
   #checkFollower(from: NodeId, message: Message, term: number): void {
-    const { evidence, state, isMember } = this.#options;
+    const { evidence: checks, state, isMember } = this.#options;
     const acked = this.#acked.get(from);
-    const index = evidence.confirms(message);
+    const index = checks.confirms(message);
     if (acked?.reign !== term) {
       if (index > 0 && isMember(from)) this.#acked.set(from, { reign: term, index, round: state.round });
     } else if (index > acked.index) {
       acked.index = index;
       acked.round = state.round;
-    } else if (evidence.lacks(message, acked) && !this.#problems.has(from)) {
+    } else if (checks.lacks(message, acked) && !this.#problems.has(from)) {
       this.#report(from, acked.index);
     }
   }

@@ -2,7 +2,7 @@ import { warn, type LogOptions } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
 import { idsOf, type Member } from '../../io/driver/members.js';
 
-interface ListingNode extends LogOptions {
+interface WatchedNode extends LogOptions {
   readonly transport: Transport;
   /** The value of the `members` option. */
   readonly members: readonly Member[];
@@ -16,7 +16,7 @@ interface ListingNode extends LogOptions {
  *
  * @returns a function to call when a peer connects
  */
-export function watchIgnoredMembers(node: ListingNode): () => void {
+export function watchIgnoredMembers(node: WatchedNode): () => void {
   const { transport, currentMembers } = node;
   let ignored = idsOf(node.members).filter((id) => id !== transport.id);
   const check = (): void => {

@@ -359,9 +359,9 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
     checkCallOptions('ready', options, 'signal timeoutMs', this.#options);
     const signal = checkSignal(options.signal);
-    const { transport, clock, standing, electionTimeoutMs } = this.#options;
+    const { transport, clock, standing: diagnostics, electionTimeoutMs } = this.#options;
     // A successful read is not enough, because a removed member can still read for a while.
-    const isMember = (): boolean => standing(electionTimeoutMs).isMember && this.steward?.hasRole() !== false;
+    const isMember = (): boolean => diagnostics(electionTimeoutMs).isMember && this.steward?.hasRole() !== false;
     const controller = new AbortController();
     const giveUp = (): void => controller.abort();
     const unwatch = watchLimit({ clock, timeoutMs, signal }, giveUp, giveUp);

@@ -12,11 +12,11 @@ export interface LogWrites<Write> {
 
 /** Appends the machine's writes. The commit index shares their append, and so their fsync. */
 export function storeWrites<Write>(
-  { journal, group, encode, takeCommitNote }: LogWrites<Write>,
+  { journal, group, encode, takeCommitNote: takeCommitMarker }: LogWrites<Write>,
   writes: readonly Write[],
   stored: (count: number) => void,
 ): Promise<void> {
-  const marker = takeCommitNote?.();
+  const marker = takeCommitMarker?.();
   return appendRecords(journal, encode(group, marker ? [...writes, marker] : writes), stored);
 }
 

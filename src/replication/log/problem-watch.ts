@@ -36,7 +36,7 @@ interface WatchedNode {
   readonly standing: (silentMs: number) => ProtocolDiagnostics;
 }
 
-function isSame(a: FollowerPosition, b: FollowerPosition): boolean {
+function isSamePosition(a: FollowerPosition, b: FollowerPosition): boolean {
   return a.index === b.index && a.snapshotBytes === b.snapshotBytes;
 }
 
@@ -65,7 +65,7 @@ export class ProblemWatch {
       const { id } = position;
       const previous = before.get(id);
       const isResponsive = !silent.includes(id);
-      const checks = previous && isSame(previous, position) ? previous.checks + Number(isResponsive) : 0;
+      const checks = previous && isSamePosition(previous, position) ? previous.checks + Number(isResponsive) : 0;
       this.#lagging.set(id, { ...position, checks });
       if (!isResponsive || checks !== STUCK_CHECKS) continue;
       const { message, remedy } = stuckProblem(position);
@@ -78,7 +78,7 @@ export class ProblemWatch {
     const diagnostics = this.#node.standing(electionTimeoutMs);
     const stuck = (diagnostics.behind ?? []).filter((position) => {
       const previous = this.#lagging.get(position.id);
-      return previous && isSame(previous, position) && previous.checks >= STUCK_CHECKS;
+      return previous && isSamePosition(previous, position) && previous.checks >= STUCK_CHECKS;
     });
     return findProblems({
       ...diagnostics,

@@ -1,6 +1,6 @@
 import { copyBytes, isBytes } from '../../base/core/bytes.js';
 import { describeValue, QuorateError } from '../../base/core/errors.js';
-import { warner, type LogOptions, type WarnOnce } from '../../base/core/report.js';
+import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { isGenerator, isPromise } from '../../base/core/callback-results.js';
 import { invalidReturnError, type AnyStateMachine } from './state-machine.js';
 import { returnsPlaceholder, ignoresArgument } from './stubs.js';
@@ -27,7 +27,7 @@ export function registerWrapper(wrapper: AnyStateMachine, info: WrapperInfo): vo
 
 /** Sends the warnings of a wrapper to the `log` of the node that runs it. */
 export function routeWrapperWarnings(machine: AnyStateMachine, node: LogOptions): void {
-  wrappers.get(machine)?.setWarner(warner(node));
+  wrappers.get(machine)?.setWarner(createWarnOnce(node));
 }
 
 function innermost(machine: AnyStateMachine): AnyStateMachine {

@@ -2,7 +2,7 @@ import { messagePackCodec } from '../../base/codec/messagepack.js';
 import { joinBytes } from '../../base/core/bytes.js';
 import { MalformedError } from '../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
-import { warner, type LogOptions } from '../../base/core/report.js';
+import { createWarnOnce, type LogOptions } from '../../base/core/report.js';
 import { encodeBlock } from '../../io/driver/blocks.js';
 import { replayGroup } from '../../io/driver/replay-group.js';
 import { restoreFrom } from './snapshot-contract.js';
@@ -116,6 +116,6 @@ export async function recoverLog<Header>(options: RecoveryOptions<Header>): Prom
   await replayGroup(journal, group, replay, async (chunks) => {
     const { header, rest } = await headers.open(chunks);
     replaySnapshot(header);
-    await restoreFrom(stateMachine, rest, warner(options));
+    await restoreFrom(stateMachine, rest, createWarnOnce(options));
   });
 }

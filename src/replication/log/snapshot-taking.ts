@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
-import { warner, type LogOptions, type WarnOnce } from '../../base/core/report.js';
+import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { deferred, type Deferred } from '../../base/waiting/index.js';
 import { checkpoint, checkpointChunks, checkpointUnderWay } from '../../io/driver/checkpoint.js';
 import { LocalSnapshot } from './local-snapshot.js';
@@ -104,7 +104,7 @@ export class SnapshotTaking {
 
   constructor(options: SnapshotTakingOptions) {
     this.#options = options;
-    this.#warnOnce = warner(options);
+    this.#warnOnce = createWarnOnce(options);
   }
 
   /** Takes a snapshot, or joins the one that is being taken; resolves with its index. */
@@ -212,11 +212,12 @@ export class SnapshotTaking {
     const snapshot = this.#snapshot;
     if (snapshot?.index !== index) return; // the machine answers for a snapshot that was dropped
     const { journal, group, clock } = this.#options;
-    const other = checkpointUnderWay(journal, group);
+    const activeCheckpoint = checkpointUnderWay(journal, group);
     // Another checkpoint is being written. Submit this snapshot again afterwards, since the records in `carry` may have
     // changed by then. Skip that if the snapshot was dropped: the machine remembers one request only, and would forget
     // the next snapshot's request.
-    if (other !== undefined) return void other.then(() => this.#snapshot === snapshot && this.#options.submit(index));
+    if (activeCheckpoint !== undefined)
+      return void activeCheckpoint.then(() => this.#snapshot === snapshot && this.#options.submit(index));
     checkpoint(journal, group, snapshot.chunksWithHeader(header), { keepFrom, carry }).then(
       () => {
         if (this.#options.isOver()) return;

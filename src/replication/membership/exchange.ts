@@ -147,10 +147,10 @@ export class Exchange {
     const capacity = this.#payloadBytes;
     let batch: Member[] = [];
     let bytes = 0;
-    let asks = ask;
+    let isRequest = ask;
     const flush = (): void => {
-      this.#group.send(to, { type: 'sync', ask: asks, time, members: batch });
-      [batch, bytes, asks] = [[], 0, false];
+      this.#group.send(to, { type: 'sync', ask: isRequest, time, members: batch });
+      [batch, bytes, isRequest] = [[], 0, false];
     };
     for (const member of members) {
       const size = updateBytes({ member, accuser: null });
@@ -160,7 +160,7 @@ export class Exchange {
     }
     if (digest === undefined) return flush();
     if (bytes + digest.length > capacity) flush();
-    this.#group.send(to, { type: 'sync', ask: asks, time, members: batch, digest });
+    this.#group.send(to, { type: 'sync', ask: isRequest, time, members: batch, digest });
   }
 
   #syncWithRandomMember(): void {

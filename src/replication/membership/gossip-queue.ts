@@ -10,19 +10,19 @@ export interface GossipItem<Value> {
 }
 
 /** A node in the linked list of items with the same send count. */
-interface Entry<Value> {
+interface GossipNode<Value> {
   readonly key: string;
   value: Value;
   bytes: number;
   sent: number;
-  before: Entry<Value> | null;
-  after: Entry<Value> | null;
+  before: GossipNode<Value> | null;
+  after: GossipNode<Value> | null;
 }
 
 /** A linked list of the entries with the same send count. */
 interface Level<Value> {
-  first: Entry<Value> | null;
-  last: Entry<Value> | null;
+  first: GossipNode<Value> | null;
+  last: GossipNode<Value> | null;
 }
 
 /**
@@ -34,7 +34,7 @@ export class GossipQueue<Value> {
   readonly #levels: Level<Value>[] = [];
   #size = 0;
   /** An index that is built on the first lookup, and maintained from then on. Joins alone need no lookup. */
-  #byKey: Map<string, Entry<Value>> | null = null;
+  #byKey: Map<string, GossipNode<Value>> | null = null;
 
   constructor(items: readonly GossipItem<Value>[] = []) {
     for (const { key, value, bytes, sent } of items) this.#insert(key, value, bytes, sent);
@@ -72,11 +72,11 @@ export class GossipQueue<Value> {
   }
 
   /** Removes the items for which `predicate` returns `false`. */
-  retain(isKept: (value: Value, sent: number) => boolean): void {
+  retain(predicate: (value: Value, sent: number) => boolean): void {
     this.#byKey = null; // most entries are removed, so rebuilding the index is faster than deleting from it
     for (const { first } of this.#levels) {
       for (let entry = first; entry !== null; entry = entry.after)
-        if (!isKept(entry.value, entry.sent)) this.#remove(entry);
+        if (!predicate(entry.value, entry.sent)) this.#remove(entry);
     }
   }
 
@@ -94,14 +94,14 @@ export class GossipQueue<Value> {
    */
   take(into: Value[], bytes: number, limit: number): number {
     if (this.#size === 0) return bytes;
-    const chains: { readonly first: Entry<Value>; readonly last: Entry<Value> }[] = [];
-    let left = bytes;
+    const chains: { readonly first: GossipNode<Value>; readonly last: GossipNode<Value> }[] = [];
+    let remainingBytes = bytes;
     for (const level of this.#levels) {
       const { first } = level;
-      let last: Entry<Value> | null = null;
+      let last: GossipNode<Value> | null = null;
       // An entry that does not fit waits for the next message, and so does the rest of its level.
-      for (let entry = first; entry !== null && entry.bytes <= left; entry = entry.after) {
-        left -= entry.bytes;
+      for (let entry = first; entry !== null && entry.bytes <= remainingBytes; entry = entry.after) {
+        remainingBytes -= entry.bytes;
         into.push(entry.value);
         if (++entry.sent >= limit) this.#forget(entry);
         last = entry;
@@ -112,7 +112,7 @@ export class GossipQueue<Value> {
     }
     // Move the entries to their next level only now, so that none is taken twice.
     for (const { first, last } of chains) this.#append(first, last);
-    return left;
+    return remainingBytes;
   }
 
   /** All items, least-sent first. */
@@ -125,7 +125,7 @@ export class GossipQueue<Value> {
     return items;
   }
 
-  #find(key: string): Entry<Value> | undefined {
+  #find(key: string): GossipNode<Value> | undefined {
     if (this.#byKey === null) {
       this.#byKey = new Map();
       for (const { first } of this.#levels)
@@ -141,18 +141,18 @@ export class GossipQueue<Value> {
     this.#append(entry);
   }
 
-  #remove(entry: Entry<Value>): void {
+  #remove(entry: GossipNode<Value>): void {
     this.#unlink(entry);
     this.#forget(entry);
   }
 
-  #forget({ key }: Entry<Value>): void {
+  #forget({ key }: GossipNode<Value>): void {
     this.#size--;
     this.#byKey?.delete(key);
   }
 
   /** Puts an entry, or a chain of entries that were sent equally often, at the end of their level. */
-  #append(first: Entry<Value>, last = first): void {
+  #append(first: GossipNode<Value>, last = first): void {
     while (this.#levels.length <= first.sent) this.#levels.push({ first: null, last: null });
     const level = this.#levels[first.sent]!;
     first.before = level.last;
@@ -162,12 +162,12 @@ export class GossipQueue<Value> {
     level.last = last;
   }
 
-  #unlink(entry: Entry<Value>): void {
+  #unlink(entry: GossipNode<Value>): void {
     this.#unlinkChain(this.#levels[entry.sent]!, entry, entry);
   }
 
   /** Unlinks a chain of entries from their level, given its first and last entry. */
-  #unlinkChain(level: Level<Value>, { before }: Entry<Value>, { after }: Entry<Value>): void {
+  #unlinkChain(level: Level<Value>, { before }: GossipNode<Value>, { after }: GossipNode<Value>): void {
     if (before === null) level.first = after;
     else before.after = after;
     if (after === null) level.last = before;

@@ -41,7 +41,7 @@ export class Group {
   }
 
   /** Updates this member's own record. The higher incarnation makes other members accept the update. */
-  renew(changes: Partial<Member>): Member {
+  updateSelf(changes: Partial<Member>): Member {
     this.self = Object.freeze({ ...this.self, ...changes, incarnation: this.self.incarnation + 1 });
     return this.self;
   }
@@ -55,7 +55,7 @@ export class Group {
   }
 
   /** Returns the messages and outputs produced since the last call. */
-  take(): {
+  takeEffects(): {
     readonly messages: readonly Outgoing<MembershipMessage>[];
     readonly outputs: readonly Decision<MembershipOutput>[];
   } {

@@ -73,7 +73,7 @@ export class MembershipMachine implements Machine<
   take(): Effects<MembershipMessage, MembershipOutput, never> {
     // Timers fire only here, after all received messages have been processed.
     if (this.#isStarted && this.wakeAt <= this.#now) this.#expire(this.#now);
-    const { messages, outputs } = this.#group.take();
+    const { messages, outputs } = this.#group.takeEffects();
     return messages.length + outputs.length === 0 ? NOTHING : { writes: NOTHING.writes, messages, outputs };
   }
 
@@ -145,19 +145,19 @@ export class MembershipMachine implements Machine<
 
   /** Advances the clock. Starts the machine on the first call, and detects process pauses. */
   #advanceTime(now: number): void {
-    const late = now - this.wakeAt;
+    const lateMs = now - this.wakeAt;
     this.#now = now;
     if (!this.#isStarted) {
       this.#isStarted = true;
       return this.#start(now);
     }
     const { options, counters, members, standing } = this.#group;
-    if (late <= options.probeIntervalMs || standing !== 'member') return;
+    if (lateMs <= options.probeIntervalMs || standing !== 'member') return;
     // This process was paused, so silence during that time is no evidence that other members failed.
     counters.pauses++;
     this.#probing.adjustSlowness(1);
     this.#probing.start(now + options.probeIntervalMs);
-    members.extendDeadlines(late);
+    members.extendDeadlines(lateMs);
   }
 
   /** Starts probing and syncing, with jitter so that members that start together do not run in lockstep. */
@@ -233,7 +233,7 @@ export class MembershipMachine implements Machine<
     switch (message.type) {
       case 'ping': {
         const { sequence, run } = message;
-        if (run !== this.#group.self.run) return this.#ownRecord.introduce(from);
+        if (run !== this.#group.self.run) return this.#ownRecord.sendTo(from);
         const { updates, events } = this.#gossip.takePiggyback(from);
         return this.#group.send(from, { type: 'ack', sequence, coordinate: this.#coordinate, updates, events });
       }
@@ -256,7 +256,7 @@ export class MembershipMachine implements Machine<
     if (known?.name === from && contradicts(member, known))
       this.#group.send(from, { type: 'gossip', updates: [{ member: known, accuser: null }], events: [] });
     if (known !== undefined) this.#memberUpdates.applyKnown(update, known, from, now);
-    else if (member.name === this.#group.self.name) this.#ownRecord.learn(member, from, now);
+    else if (member.name === this.#group.self.name) this.#ownRecord.receive(member, from, now);
     else this.#memberUpdates.applyNew(update, now);
   }
 

@@ -3,7 +3,7 @@ import { nextRandom } from '../../base/core/random.js';
 import type { MemberChange } from './commands.js';
 import type { Dissemination } from './dissemination.js';
 import type { Group } from './group.js';
-import { hasStart, isLiving, sameDetails, supersedes, withState, type Member } from './member.js';
+import { hasValidStartTime, isLiving, sameDetails, supersedes, withState, type Member } from './member.js';
 import type { MemberUpdate } from './messages.js';
 import { suspicionOf, suspicionTimes, type Suspicion } from './suspicion.js';
 
@@ -97,7 +97,7 @@ export class MemberUpdates {
   #add(update: MemberUpdate, now: number): void {
     const { member } = update;
     const { counters, members, options } = this.#group;
-    if (!hasStart(member.run)) return void counters.badRuns++;
+    if (!hasValidStartTime(member.run)) return void counters.badRuns++;
     if (!this.#ensureCapacity()) {
       if (counters.refused++ === 0)
         this.#group.output({ type: 'refused', name: member.name, limit: options.maxMembers });

@@ -81,23 +81,23 @@ export function withState({ name, run, address, incarnation, metadata }: Member,
 
 /** Whether `run` started after `other`, each by its own clock. Ties are broken by comparing the strings. */
 export function isNewerRun(run: string, other: string): boolean {
-  const startedAt = startOf(run);
-  const before = startOf(other);
-  if (startedAt === null || before === null) return startedAt !== null;
-  return startedAt === before ? run > other : startedAt > before;
+  const startedAt = startTimeOf(run);
+  const otherStartedAt = startTimeOf(other);
+  if (startedAt === null || otherStartedAt === null) return startedAt !== null;
+  return startedAt === otherStartedAt ? run > other : startedAt > otherStartedAt;
 }
 
 /**
  * The latest valid start time, around the year 2250. It leaves enough safe integers to give a later start time to the
  * successor of any run.
  */
-const LAST_START_US = 2 ** 53 - 2 ** 47;
+const MAX_START_US = 2 ** 53 - 2 ** 47;
 
 /** When a run began, in microseconds by its own clock; `null` when it is not a gpid, or has an impossible start. */
-export function startOf(run: string): number | null {
+export function startTimeOf(run: string): number | null {
   try {
     const { startTimeUs } = parseGpidFields(run);
-    return startTimeUs <= LAST_START_US ? startTimeUs : null;
+    return startTimeUs <= MAX_START_US ? startTimeUs : null;
   } catch (error) {
     if (error instanceof MalformedError) return null;
     throw error;
@@ -112,13 +112,13 @@ const NUMBER = '(?:[1-9]\\d{0,8}|[1-3]\\d{9})';
  * Matches the common form of a gpid: an IPv4 address, and numbers well within their limits. Matching is cheaper than
  * parsing.
  */
-const USUAL_RUN = /* @__PURE__ */ new RegExp(
+const COMMON_GPID = /* @__PURE__ */ new RegExp(
   `^${BYTE}\\.${BYTE}\\.${BYTE}\\.${BYTE}:${PORT}:${START}:${NUMBER}(?:-${NUMBER})?$`,
 );
 
-/** Whether {@link startOf} would return a start time for this run. */
-export function hasStart(run: string): boolean {
-  return USUAL_RUN.test(run) || startOf(run) !== null;
+/** Whether {@link startTimeOf} would return a start time for this run. */
+export function hasValidStartTime(run: string): boolean {
+  return COMMON_GPID.test(run) || startTimeOf(run) !== null;
 }
 
 /** Whether an untrusted value is metadata within the limits. */

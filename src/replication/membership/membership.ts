@@ -4,7 +4,14 @@ import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
-import { onErrorIn, reporter, warner, type Report, type ReportOptions, type WarnOnce } from '../../base/core/report.js';
+import {
+  resolveOnErrorOption,
+  reporter,
+  createWarnOnce,
+  type Report,
+  type ReportOptions,
+  type WarnOnce,
+} from '../../base/core/report.js';
 import { checkClock, systemSeed } from '../../base/core/system.js';
 import type { Channel, Transport } from '../../base/core/transport.js';
 import type { WithGpidOrText } from '../../base/id/gpid.js';
@@ -156,9 +163,9 @@ export class Membership extends Emitter<MembershipEvents> {
       seed = systemSeed(),
     } = checkOptions('options', options, 'an object with a gpid and a transport');
     checkOptionKeys('Membership', options, `transport gpid ${MEMBERSHIP_KEYS}`);
-    this.#warnOnce = warner(options);
+    this.#warnOnce = createWarnOnce(options);
     this.#report = reporter(options, 'membership has a problem');
-    this.#hasOnError = Boolean(onErrorIn(options));
+    this.#hasOnError = Boolean(resolveOnErrorOption(options));
     if (typeof (transport as Partial<Transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     this.#clock = checkClock(options.clock);

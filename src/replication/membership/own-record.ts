@@ -2,7 +2,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { formatGpid, parseGpidFields } from '../../base/id/gpid.js';
 import type { Dissemination } from './dissemination.js';
 import type { Group } from './group.js';
-import { contradicts, isLiving, isNewerRun, MAX_INCARNATION, startOf, supersedes, type Member } from './member.js';
+import { contradicts, isLiving, isNewerRun, MAX_INCARNATION, startTimeOf, supersedes, type Member } from './member.js';
 
 /** The callbacks from {@link OwnRecord} to its machine. */
 export interface OwnRecordHost {
@@ -32,23 +32,23 @@ export class OwnRecord {
 
   /** Updates this member's record and gossips it. */
   publish(changes: Partial<Member>, now: number): void {
-    this.#gossip.enqueue({ member: this.#group.renew(changes), accuser: null }, now);
+    this.#gossip.enqueue({ member: this.#group.updateSelf(changes), accuser: null }, now);
   }
 
   /** Sends this member's current record to a peer that has an outdated record. */
-  introduce(to: NodeId): void {
+  sendTo(to: NodeId): void {
     this.#group.send(to, { type: 'gossip', updates: [{ member: this.#group.self, accuser: null }], events: [] });
   }
 
   /** Handles a received record with this member's name. */
-  learn(received: Member, from: NodeId, now: number): void {
+  receive(received: Member, from: NodeId, now: number): void {
     const { self, standing } = this.#group;
     if (received.run === self.run) {
       if (standing !== 'member') return;
       if (supersedes(received, self) || contradicts(received, self)) this.#refute(received, now);
-      else if (received.state !== 'alive') this.introduce(from); // the sender missed the refutation
+      else if (received.state !== 'alive') this.sendTo(from); // the sender missed the refutation
     } else if (!isNewerRun(received.run, self.run)) {
-      if (standing === 'member') this.introduce(from);
+      if (standing === 'member') this.sendTo(from);
     } else if (!isLiving(received) || (received.address !== null && received.address === self.address)) {
       this.#supersede(received, now); // two processes cannot have one address, so the other one is gone
     } else if (standing === 'member') {
@@ -78,7 +78,7 @@ export class OwnRecord {
       this.#group.standing = 'member';
       this.#host.start(now);
     }
-    const gpid = { ...parseGpidFields(this.#group.self.run), startTimeUs: startOf(run)! + 1 };
+    const gpid = { ...parseGpidFields(this.#group.self.run), startTimeUs: startTimeOf(run)! + 1 };
     this.publish({ run: formatGpid(gpid) }, now);
   }
 }

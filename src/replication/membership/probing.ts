@@ -55,7 +55,7 @@ export class Probing {
   /** When the current probe fails and the next probe starts. */
   #nextAt: number;
   /** When to request indirect pings; `Infinity` if they were requested already, or no probe is in flight. */
-  #helpAt: number;
+  #indirectPingAt: number;
   #probe: Probe | null;
   /** In deadline order, since all relayed pings have the same timeout. */
   readonly #relayed = new LinkedMap<number, RelayedPing>();
@@ -74,17 +74,17 @@ export class Probing {
     this.#sequence = sequence;
     this.#slowness = slowness;
     this.#nextAt = state.timers['probe']!;
-    this.#helpAt = state.timers['help']!;
+    this.#indirectPingAt = state.timers['help']!;
     this.#probe = probe;
     for (const ping of relayed) this.#relayed.set(ping.sequence, ping);
   }
 
   get wakeAt(): number {
-    return Math.min(this.#nextAt, this.#helpAt, this.#relayed.first?.nackAt ?? Infinity);
+    return Math.min(this.#nextAt, this.#indirectPingAt, this.#relayed.first?.nackAt ?? Infinity);
   }
 
   get timers(): { readonly probe: number; readonly help: number } {
-    return { probe: this.#nextAt, help: this.#helpAt };
+    return { probe: this.#nextAt, help: this.#indirectPingAt };
   }
 
   /** Lifeguard's local health score: how slow this member appears to be; 0 when healthy. */
@@ -104,7 +104,7 @@ export class Probing {
   /** Cancels the current probe and schedules the next. `Infinity` stops probing. */
   start(at: number): void {
     this.#probe = null;
-    this.#helpAt = Infinity;
+    this.#indirectPingAt = Infinity;
     this.#nextAt = at;
   }
 
@@ -122,7 +122,7 @@ export class Probing {
     if (this.#nextAt <= now) {
       this.#finishProbe(now);
       this.#startProbe(now);
-    } else if (this.#helpAt <= now) {
+    } else if (this.#indirectPingAt <= now) {
       this.#askHelpers();
     }
   }
@@ -140,7 +140,7 @@ export class Probing {
     if (from === probe.target)
       this.#group.output({ type: 'answered', peer: from, roundTripMs: now - probe.sentAt, coordinate });
     this.#probe = null;
-    this.#helpAt = Infinity;
+    this.#indirectPingAt = Infinity;
     this.adjustSlowness(-1);
   }
 
@@ -179,18 +179,18 @@ export class Probing {
     const { probeIntervalMs, probeTimeoutMs, stretchTimeout } = this.#group.options;
     const stretch = this.#slowness + 1;
     this.#nextAt = now + probeIntervalMs * stretch;
-    this.#helpAt = Infinity;
+    this.#indirectPingAt = Infinity;
     const target = this.#group.members.next(this.#group.random);
     if (target === undefined) return;
     const { name, run } = target;
     const sequence = ++this.#sequence;
     this.#probe = { sequence, target: name, run, sentAt: now, helpers: [], nacks: 0 };
-    this.#helpAt = now + probeTimeoutMs * (stretchTimeout ? stretch : 1);
+    this.#indirectPingAt = now + probeTimeoutMs * (stretchTimeout ? stretch : 1);
     this.#ping(name, run, sequence);
   }
 
   #askHelpers(): void {
-    this.#helpAt = Infinity;
+    this.#indirectPingAt = Infinity;
     const probe = this.#probe!;
     const { members, random } = this.#group;
     const helpers = members.sample(this.#group.options.indirectProbes, random, probe.target).map(({ name }) => name);

@@ -20,25 +20,25 @@ const VERSION = 1;
  */
 export const MAX_DEPTH = 16;
 
-const SHORT_TEXT = 1;
-const TEXT = 2;
-const COUNT = 3;
-const NUMBER = 4;
+const KEY_SHORT_TEXT = 1;
+const KEY_TEXT = 2;
+const KEY_COUNT = 3;
+const KEY_NUMBER = 4;
 
 const writer = /* @__PURE__ */ new ByteWriter();
 
 /**
  * Encodes a delta whose entries are sorted.
  *
- * @param mark - an optional tag for a journal record. It is encoded as an extra actor without entries, which decoders
+ * @param marker - an optional tag for a journal record. It is encoded as an extra actor without entries, which decoders
  *   skip
  */
-export function encodeDelta({ context, entries }: Delta, mark?: string): Uint8Array {
+export function encodeDelta({ context, entries }: Delta, marker?: string): Uint8Array {
   writer.begin();
   writer.byte(VERSION);
   writer.block(encodeContext(context));
-  if (mark !== undefined) {
-    writer.ascii(mark);
+  if (marker !== undefined) {
+    writer.ascii(marker);
     writer.count(0);
   }
   for (let i = 0; i < entries.length;) {
@@ -69,14 +69,14 @@ function writeEntry({ count, path, value }: DeltaEntry, previous: Pick<DeltaEntr
 function writeKey(key: Key): void {
   if (typeof key === 'string') {
     const isShort = key.length < 256 && isLatin(key);
-    writer.byte(isShort ? SHORT_TEXT : TEXT);
+    writer.byte(isShort ? KEY_SHORT_TEXT : KEY_TEXT);
     if (isShort) writer.ascii(key);
     else writer.text(key);
   } else if (Number.isSafeInteger(key) && key >= 0) {
-    writer.byte(COUNT);
+    writer.byte(KEY_COUNT);
     writer.count(key);
   } else {
-    writer.byte(NUMBER);
+    writer.byte(KEY_NUMBER);
     writer.number(key);
   }
 }
@@ -101,10 +101,10 @@ export function decodeDelta(bytes: Uint8Array): Delta {
   }
   const context = decodeContext(reader.block());
   const entries: DeltaEntry[] = [];
-  for (let last = ''; reader.left > 0;) {
+  for (let previousActor = ''; reader.left > 0;) {
     const actor = reader.ascii();
-    if (actor <= last) throw malformed();
-    last = actor;
+    if (actor <= previousActor) throw malformed();
+    previousActor = actor;
     readEntries(reader, actor, context, entries);
   }
   return { context, entries };
@@ -128,10 +128,10 @@ function readEntries(reader: ByteReader, actor: NodeId, context: CausalContext, 
 
 function readKey(reader: ByteReader): Key {
   const kind = reader.byte();
-  if (kind === SHORT_TEXT) return reader.ascii();
-  if (kind === TEXT) return wellFormed(reader.text());
-  if (kind === COUNT) return reader.count();
-  const number = kind === NUMBER ? reader.number() : NaN;
+  if (kind === KEY_SHORT_TEXT) return reader.ascii();
+  if (kind === KEY_TEXT) return wellFormed(reader.text());
+  if (kind === KEY_COUNT) return reader.count();
+  const number = kind === KEY_NUMBER ? reader.number() : NaN;
   if (!Number.isFinite(number) || Object.is(number, -0)) throw malformed();
   return number;
 }

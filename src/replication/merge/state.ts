@@ -62,7 +62,7 @@ export class MergeState<Shape extends MergeShape> {
     const { id, clock, random = systemRandom } = checkOptions('options', options, 'an object with an id');
     checkOptionKeys('MergeState', options, 'id clock random maxValueBytes');
     this.actor = newActor(id, checkFunction('random', random));
-    const currentClock = registerClock(checkClock(clock), (ms) => this.replica.clockWentBack?.(ms));
+    const currentClock = createRegisterClock(checkClock(clock), (ms) => this.replica.clockWentBack?.(ms));
     this.replica = {
       store: this.store,
       actor: this.actor,
@@ -74,7 +74,7 @@ export class MergeState<Shape extends MergeShape> {
       past: { inherits: () => false, isKnown: () => true, allHave: () => false },
     };
     const views = checkRecord('shape', shape, 'an object such as { visits: counter() }').map(([name, type]) => {
-      checkFunction(`shape.${name}`, (type as MergeType<unknown> | undefined)?.view as () => unknown, KIND);
+      checkFunction(`shape.${name}`, (type as MergeType<unknown> | undefined)?.view as () => unknown, ALLOWED_TYPE);
       return [name, type.view(new Site(this.replica, [checkKey(name)]))] as const;
     });
     this.data = Object.freeze(Object.fromEntries(views)) as MergedData<Shape>;
@@ -113,7 +113,7 @@ const MAX_OFFSET_MS = 500;
  * is set back. A hybrid clock never goes back, so one reading far in the future would otherwise let this replica win
  * all conflicts until that time. Replacing it is safe, because timestamps only decide between concurrent writes.
  */
-function registerClock(clock: Clock, wentBack: (ms: number) => void): () => HybridClock {
+function createRegisterClock(clock: Clock, wentBack: (ms: number) => void): () => HybridClock {
   const start = (): HybridClock => new HybridClock({ clock, maxOffsetMs: MAX_OFFSET_MS });
   let hybrid = start();
   return () => {
@@ -126,7 +126,7 @@ function registerClock(clock: Clock, wentBack: (ms: number) => void): () => Hybr
   };
 }
 
-const KIND = 'a kind of value, such as counter()';
+const ALLOWED_TYPE = 'a kind of value, such as counter()';
 
 /** Extracts the replica id from an actor id. */
 export function replicaOf(actor: NodeId): NodeId {

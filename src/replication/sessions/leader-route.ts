@@ -289,9 +289,9 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
       return value;
     };
     return answer.then(onAnswer, async (error: unknown) => {
-      const isMissed = isQuorateError(error) && shouldFailOver(error);
-      search?.requestEnded(tick, isMissed ? 'missed' : 'other');
-      if (!isMissed) throw error;
+      const needsFailover = isQuorateError(error) && shouldFailOver(error);
+      search?.requestEnded(tick, needsFailover ? 'missed' : 'other');
+      if (!needsFailover) throw error;
       if (target === this.#leader) await unlessAborted(this.#failOver(target, error), options.signal);
       // Do not resend a command whose outcome is unknown: its session must get the error, to know that the command may
       // have been applied.

@@ -70,12 +70,12 @@ export function resolveLimits(limits: Partial<SessionLimits>): SessionLimits {
 }
 
 /** The limits in their stored order, which must never change. */
-export function limitCounts(limits: SessionLimits): number[] {
+export function limitsToArray(limits: SessionLimits): number[] {
   return [limits.sessionTimeoutMs, limits.maxSessions, limits.maxOutstanding, limits.maxResultBytes];
 }
 
-/** The inverse of {@link limitCounts}. Returns `null` if a limit is out of range. */
-export function limitsOf(counts: readonly number[]): SessionLimits | null {
+/** The inverse of {@link limitsToArray}. Returns `null` if a limit is out of range. */
+export function limitsFromArray(counts: readonly number[]): SessionLimits | null {
   const [sessionTimeoutMs, maxSessions, maxOutstanding, maxResultBytes] = counts as [number, number, number, number];
   const limits: SessionLimits = { sessionTimeoutMs, maxSessions, maxOutstanding, maxResultBytes };
   return isLimits(limits) ? limits : null;

@@ -83,15 +83,15 @@ export class RouteAddresses {
     return peer;
   }
 
-  #use(id: NodeId, entry: Addresses, usesGiven: boolean): void {
+  #use(id: NodeId, entry: Addresses, usesConfigured: boolean): void {
     entry.since = this.#clock.now();
     try {
-      this.#transport.setAddress(id, usesGiven ? entry.configured : entry.learned);
+      this.#transport.setAddress(id, usesConfigured ? entry.configured : entry.learned);
     } catch (error) {
       if (entry.configured === null) throw error;
       return; // the log has the addresses of another kind of transport
     }
-    entry.usesConfigured = usesGiven;
+    entry.usesConfigured = usesConfigured;
     entry.inUse = this.#peer(id)?.address;
   }
 

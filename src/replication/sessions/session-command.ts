@@ -1,7 +1,7 @@
 import { allocateBytes, checkBytes, joinBytes } from '../../base/core/bytes.js';
 import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../base/core/counts.js';
 import { checkOptions } from '../../base/core/options.js';
-import { limitCounts, limitsOf, resolveLimits, type SessionLimits } from './limits.js';
+import { limitsToArray, limitsFromArray, resolveLimits, type SessionLimits } from './limits.js';
 import { FIRST_RULES, NEWEST_RULES } from './rules.js';
 
 /**
@@ -83,7 +83,7 @@ export function encodeSessionCommand(command: SessionCommand): Uint8Array {
     case 'close':
       return packCounts([command.stampMs, command.session], undefined, CLOSE);
     case 'limits':
-      return packCounts(limitCounts(command.limits), undefined, LIMITS);
+      return packCounts(limitsToArray(command.limits), undefined, LIMITS);
     case 'rules': {
       const { rules, payload } = command;
       const counts = packCounts([rules, payload === null ? 0 : 1], payload ?? undefined);
@@ -116,7 +116,7 @@ export function parseSessionCommand(bytes: Uint8Array, start = 0): SessionComman
       return counts && { type: 'close', stampMs: counts[0]!, session: counts[1]! };
     }
     case LIMITS: {
-      const limits = limitsOf(readExactCounts(bytes, cursor, 4) ?? []);
+      const limits = limitsFromArray(readExactCounts(bytes, cursor, 4) ?? []);
       return limits && { type: 'limits', limits };
     }
     case RULES:

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
-import { reporter, warner, type Report, type ReportOptions } from '../../base/core/report.js';
+import { reporter, createWarnOnce, type Report, type ReportOptions } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { isWorthRepeating, type RepeatOptions, type SessionRetryRules } from './retrying-call.js';
 import { isSessionId } from './session-command.js';
@@ -67,7 +67,7 @@ export function resolveOptions(options: SessionOptions): ResolvedOptions {
   const maxWaiting = checkNumber('maxWaiting', options.maxWaiting ?? 4096, { min: 0 });
   const callTimeoutMs = checkTimeout(options.callTimeoutMs);
   const clock = checkClock(options.clock);
-  const rules = { clock, random, repeat, minPauseMs, maxPauseMs, callTimeoutMs, warnOnce: warner(options) };
+  const rules = { clock, random, repeat, minPauseMs, maxPauseMs, callTimeoutMs, warnOnce: createWarnOnce(options) };
   const report = reporter(options, 'a session could not be kept alive');
   return { id, rules, signal, maxOutstanding, maxWaiting, keepAlive, report };
 }

@@ -106,16 +106,16 @@ export async function openSession<Result>(
 ): Promise<Session<Result>> {
   checkMethods('proposer', proposer, ['propose'], 'a replicated log, such as a RaftNode, or an object with propose');
   const resolved = resolveOptions(options);
-  let last: Promise<SessionAnswer> | undefined;
+  let lastAttempt: Promise<SessionAnswer> | undefined;
   const watched: Proposer = {
-    propose: (command, call) => (last = proposer.propose(command, call)),
+    propose: (command, call) => (lastAttempt = proposer.propose(command, call)),
     news: proposer.news?.bind(proposer),
   };
   try {
     return new ClientSession(proposer, resolved, await open(watched, resolved, resolved.signal));
   } catch (error) {
-    const mayBeOpen = last !== undefined && !(isQuorateError(error) && error.outcome === 'failed');
-    if (mayBeOpen && options.id === undefined) closeUnused(proposer, resolved, last!).catch(ignoreCloseError);
+    const mayBeOpen = lastAttempt !== undefined && !(isQuorateError(error) && error.outcome === 'failed');
+    if (mayBeOpen && options.id === undefined) closeUnused(proposer, resolved, lastAttempt!).catch(ignoreCloseError);
     throw error;
   }
 }
@@ -124,10 +124,10 @@ export async function openSession<Result>(
 async function closeUnused(
   proposer: Proposer,
   { id, rules: { clock } }: ResolvedOptions,
-  last: Promise<SessionAnswer>,
+  lastAttempt: Promise<SessionAnswer>,
 ): Promise<void> {
-  const late = await last.then(parseAnswer).catch(() => null);
-  const answer = late ?? (await proposeOnce(proposer, { type: 'open', stampMs: stampMs(clock), id }));
+  const lateAnswer = await lastAttempt.then(parseAnswer).catch(() => null);
+  const answer = lateAnswer ?? (await proposeOnce(proposer, { type: 'open', stampMs: stampMs(clock), id }));
   if (answer.type !== 'opened') return;
   await proposeOnce(proposer, { type: 'close', stampMs: stampMs(clock), session: answer.session });
 }
@@ -183,7 +183,7 @@ async function proposeWithRetries<Result>(
 }
 
 /** A proposed command whose promise has not settled yet. */
-class Call<Result> {
+class PendingCommand<Result> {
   /** Valid only until the first attempt is sent: the caller may then reuse the bytes. */
   payload: Uint8Array;
   /** The length of the payload. */
@@ -197,10 +197,10 @@ class Call<Result> {
   /** The sequence number; 0 while the call is queued. */
   sequence = 0;
   /** The retry loop, which starts when the call leaves the queue. */
-  readonly attempts: RetryingCall<Call<Result>, Result>;
+  readonly attempts: RetryingCall<PendingCommand<Result>, Result>;
 
   constructor(
-    owner: CallOwner<Call<Result>, Result>,
+    owner: CallOwner<PendingCommand<Result>, Result>,
     payload: Uint8Array,
     options: CallOptions | undefined,
     resolve: (result: Result) => void,
@@ -218,16 +218,16 @@ class ClientSession<Result> implements Session<Result> {
   readonly #proposer: Proposer<Result>;
   readonly #options: ResolvedOptions;
   /** The commands in flight, by sequence number. */
-  readonly #outstanding = new NumberMap<Call<Result>>();
+  readonly #outstanding = new NumberMap<PendingCommand<Result>>();
   /** The lowest unanswered sequence number. */
   #lowest = 1;
   /**
    * Commands that were not applied because the session had expired. They are sent first once the session is reopened.
    */
-  readonly #postponed = new Set<Call<Result>>();
+  readonly #postponed = new Set<PendingCommand<Result>>();
   /** The queued commands, in call order. */
-  readonly #waiting = new LinkedMap<Call<Result>, Call<Result>>();
-  readonly #owner: CallOwner<Call<Result>, Result>;
+  readonly #waiting = new LinkedMap<PendingCommand<Result>, PendingCommand<Result>>();
+  readonly #owner: CallOwner<PendingCommand<Result>, Result>;
   /**
    * Added to all sequence numbers in the log. If the log is replaced, the new log may assign this session's number to
    * another session. Their sequence numbers are then far apart, so one session is refused, and neither receives the
@@ -279,7 +279,7 @@ class ClientSession<Result> implements Session<Result> {
       if (this.#waiting.size >= maxWaiting + this.#freeSlots) {
         throw new OverloadedError('the command queue of the session', maxWaiting);
       }
-      const call = new Call(this.#owner, payload, options, resolve, reject);
+      const call = new PendingCommand(this.#owner, payload, options, resolve, reject);
       call.unwatch = signal && onAbort(signal, () => this.#reject(call, signal.reason));
       if (this.#mayBegin(call)) return this.#begin(call);
       call.payload = copyBytes(payload);
@@ -324,7 +324,7 @@ class ClientSession<Result> implements Session<Result> {
     return this.#expired ? 0 : Math.max(limit - (this.#nextSequence - this.#lowest), 0);
   }
 
-  #mayBegin(call: Call<Result>): boolean {
+  #mayBegin(call: PendingCommand<Result>): boolean {
     const isNext = (this.#waiting.first ?? call) === call;
     return isNext && this.#freeSlots > 0 && this.#outstandingBytes < WINDOW_BYTES;
   }
@@ -338,14 +338,14 @@ class ClientSession<Result> implements Session<Result> {
     }
   }
 
-  #begin(call: Call<Result>): void {
+  #begin(call: PendingCommand<Result>): void {
     call.sequence = this.#nextSequence++;
     this.#outstanding.set(call.sequence, call);
     this.#outstandingBytes += call.length;
     call.attempts.start();
   }
 
-  #encode(call: Call<Result>): Uint8Array {
+  #encode(call: PendingCommand<Result>): Uint8Array {
     const { sent, length } = call;
     const payload = sent === null ? call.payload : sent.subarray(sent.length - length);
     const stamp = stampMs(this.#options.rules.clock);
@@ -354,14 +354,14 @@ class ClientSession<Result> implements Session<Result> {
     return call.sent;
   }
 
-  #handleAnswer(call: Call<Result>, answer: SessionAnswer<Result>): void {
+  #handleAnswer(call: PendingCommand<Result>, answer: SessionAnswer<Result>): void {
     if (this.#options.keepAlive) this.#idleSince = this.#options.rules.clock.now();
     if (answer.type !== 'result') return this.#reject(call, unexpectedAnswerError(answer));
     call.resolve(answer.result);
     this.#end(call);
   }
 
-  #handleFailure(call: Call<Result>, error: unknown): void {
+  #handleFailure(call: PendingCommand<Result>, error: unknown): void {
     const isExpired = error instanceof SessionExpiredError;
     // `already-answered`: another session has the same number.
     if (isExpired || isQuorateError(error, 'already-answered')) this.#expire();
@@ -371,7 +371,7 @@ class ClientSession<Result> implements Session<Result> {
     this.#reopenIfNeeded();
   }
 
-  #reject(call: Call<Result>, reason: unknown): void {
+  #reject(call: PendingCommand<Result>, reason: unknown): void {
     call.reject(reason);
     this.#end(call);
   }
@@ -379,7 +379,7 @@ class ClientSession<Result> implements Session<Result> {
   /**
    * Cleans up a settled call. Its sequence number now counts as answered, so the log will no longer apply the command.
    */
-  #end(call: Call<Result>): void {
+  #end(call: PendingCommand<Result>): void {
     call.unwatch?.();
     call.attempts.cancel();
     if (!this.#removeOutstanding(call)) {
@@ -390,7 +390,7 @@ class ClientSession<Result> implements Session<Result> {
   }
 
   /** Removes a call from the outstanding commands. Returns whether the call was in flight. */
-  #removeOutstanding({ sequence, length }: Call<Result>): boolean {
+  #removeOutstanding({ sequence, length }: PendingCommand<Result>): boolean {
     const wasInFlight = this.#outstanding.delete(sequence);
     if (wasInFlight) this.#outstandingBytes -= length;
     while (this.#lowest < this.#nextSequence && this.#outstanding.get(this.#lowest) === undefined) this.#lowest++;

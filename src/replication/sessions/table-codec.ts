@@ -1,5 +1,5 @@
 import { joinBytes } from '../../base/core/bytes.js';
-import { limitCounts, limitsOf, MAX_RESULT_BYTES, MAX_RESULTS, MAX_SESSIONS } from './limits.js';
+import { limitsToArray, limitsFromArray, MAX_RESULT_BYTES, MAX_RESULTS, MAX_SESSIONS } from './limits.js';
 import { unknownClock, type ClientClock } from './log-time.js';
 import { NO_RESULT, CachedResult } from './cached-result.js';
 import { FIRST_RULES, NEWEST_RULES } from './rules.js';
@@ -30,7 +30,7 @@ const MAX_ID_BYTES = 128;
 /** Encodes all sessions as of this call. Produces one chunk per session, lazily. */
 export function encodeTable(table: SessionTable): Iterable<Uint8Array> {
   const { rules, time, limits, size } = table;
-  const counts = [rules, time.nowMs, ...limitCounts(limits), size];
+  const counts = [rules, time.nowMs, ...limitsToArray(limits), size];
   if (rules > FIRST_RULES) counts.push(time.cappedAtMs, time.refusedClock.usedAtMs, ...clockCounts(time.refusedClock));
   return tableChunks(packCounts(counts), table.snapshot(), rules);
 }
@@ -77,8 +77,8 @@ export async function readTable(reader: SnapshotReader): Promise<SessionTable> {
   }
   table.time.nowMs = await reader.count('its time');
   const counts: number[] = [];
-  for (const _ of limitCounts(table.limits)) counts.push(await reader.count('a limit'));
-  table.limits = limitsOf(counts) ?? fail('a limit is out of range');
+  for (const _ of limitsToArray(table.limits)) counts.push(await reader.count('a limit'));
+  table.limits = limitsFromArray(counts) ?? fail('a limit is out of range');
   const sessions = await reader.count('its number of sessions', MAX_SESSIONS);
   if (table.rules > FIRST_RULES) {
     table.time.cappedAtMs = await reader.count('the time of a cut');

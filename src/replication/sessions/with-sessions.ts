@@ -242,7 +242,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
       case 'command':
         return this.#deduplicate(batch, index, command);
       case 'plain':
-        return add(batch, { index, data: command.payload }, null);
+        return addToBatch(batch, { index, data: command.payload }, null);
       case 'open':
         return openedAnswer(table, table.open(command.stampMs, command.id, index));
       case 'keepAlive': {
@@ -261,7 +261,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
         if (command.rules > table.rules + 1) return refused('malformed');
         requireKnownRules(command.rules);
         table.upgradeRules(command.rules);
-        return command.payload === null ? DONE : add(batch, { index, data: command.payload }, null);
+        return command.payload === null ? DONE : addToBatch(batch, { index, data: command.payload }, null);
       case undefined:
         if (this.#warnsOfMalformed) this.#warnOnce(NOT_APPLIED, 'malformed', () => NOT_APPLIED);
         return refused('malformed');
@@ -282,7 +282,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     if (sequence - session.lowest >= maxOutstanding) return refused('overloaded');
     const applying = new CachedResult(sequence, index, maxResultBytes, batch.commands.length);
     session.results.set(sequence, applying);
-    return add(batch, { index, data: command.payload }, applying);
+    return addToBatch(batch, { index, data: command.payload }, applying);
   }
 
   #answers({ decisions, commands, cached }: Batch<Result>, results: readonly Result[]): SessionAnswer<Result>[] {
@@ -331,7 +331,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   }
 }
 
-function add<Result>(batch: Batch<Result>, command: CommittedCommand, cached: CachedResult | null): number {
+function addToBatch<Result>(batch: Batch<Result>, command: CommittedCommand, cached: CachedResult | null): number {
   batch.cached.push(cached);
   return batch.commands.push(command) - 1;
 }

@@ -24,7 +24,7 @@ export function encodeBatch(commands: readonly Uint8Array[]): Uint8Array {
 /** Turns a client's batch into an entry. Stamps each command, and copies it only once. */
 export function stampedBatch(batch: Uint8Array, timeMs: number): Uint8Array {
   const stamp = stamped(NO_COMMAND, timeMs);
-  const commands = commandsIn(batch);
+  const commands = splitBatch(batch);
   const entry = allocateBytes(commands.reduce((sum, { length }) => sum + LENGTH_BYTES + stamp.length + length, 1));
   let at = 0;
   entry[at++] = BATCH;
@@ -44,7 +44,7 @@ export function isBatch(entry: Uint8Array): boolean {
 }
 
 /** Splits a batch into views of its commands. Any other entry is returned as a single command. Never throws. */
-export function commandsIn(entry: Uint8Array): readonly Uint8Array[] {
+export function splitBatch(entry: Uint8Array): readonly Uint8Array[] {
   if (!isBatch(entry)) return [entry];
   const reader = new ByteReader(entry);
   const commands: Uint8Array[] = [];

@@ -8,7 +8,7 @@ const MAX_BATCHED_COMMAND_BYTES = 4096;
 const FLUSH_BYTES = 16_384;
 
 /** A command that waits for its batch to be flushed. */
-interface Call<Answer> {
+interface QueuedCommand<Answer> {
   readonly command: Uint8Array;
   readonly resolve: (answer: Answer | Promise<Answer>) => void;
 }
@@ -28,7 +28,7 @@ export interface BatcherOptions<Answer> {
  */
 export class Batcher<Answer> {
   readonly #options: BatcherOptions<Answer>;
-  #calls: Call<Answer>[] = [];
+  #calls: QueuedCommand<Answer>[] = [];
   #bytes = 0;
 
   constructor(options: BatcherOptions<Answer>) {
@@ -58,7 +58,7 @@ export class Batcher<Answer> {
     else calls[0]!.resolve(this.#options.propose(calls[0]!.command));
   };
 
-  async #proposeAll(calls: readonly Call<Answer>[]): Promise<void> {
+  async #proposeAll(calls: readonly QueuedCommand<Answer>[]): Promise<void> {
     const { propose, proposeBatch } = this.#options;
     try {
       const answers = await proposeBatch(calls.map(({ command }) => command));

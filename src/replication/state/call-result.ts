@@ -16,14 +16,14 @@ export interface Refusal {
 export type CallResult = undefined | { readonly value: unknown } | { readonly error: Refusal };
 
 /** The outcome of a session's command. */
-export type Answer = SessionAnswer<CallResult>;
+export type CommandAnswer = SessionAnswer<CallResult>;
 
 /** Converts an error thrown by a state function into plain data for the caller. */
 export function refusalOf(thrown: unknown): Refusal {
   const [code, message = thrown, details] = ['code', 'message', 'details'].map((name) => fieldOf(thrown, name));
   const refusal = {
     code: typeof code === 'string' && code !== '' ? code : 'rejected',
-    message: `${textOf(message)}${isFrozenError(thrown, textOf(message)) ? '; values of a state are frozen: set a changed copy' : ''}`,
+    message: `${safeString(message)}${isFrozenError(thrown, safeString(message)) ? '; values of a state are frozen: set a changed copy' : ''}`,
   };
   // Details that are not plain data are left out.
   return tryOrUndefined(() => (details === undefined ? refusal : { ...refusal, details: seal(details) })) ?? refusal;
@@ -38,7 +38,7 @@ export function fieldOf(thrown: unknown, name: string): unknown {
  * Converts a value to a string without throwing. `String` itself throws for an object with a data field named
  * `toString`, and a state function may throw such an argument.
  */
-function textOf(value: unknown): string {
+function safeString(value: unknown): string {
   return tryOrUndefined(() => String(value)) ?? 'an object without a text';
 }
 

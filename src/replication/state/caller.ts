@@ -233,8 +233,8 @@ export class Caller {
     const request = { query: encodeCall(call), local };
     // After two leader changes, stop resending the query as soon as a new leader appears. The query itself may block
     // its member and cause the elections.
-    const attempt = (last?: QuorateError): Promise<unknown> =>
-      ask?.(request, signal) ?? route.ask(request, signal, undefined, !leaderChangedTwice(last));
+    const attempt = (lastFailure?: QuorateError): Promise<unknown> =>
+      ask?.(request, signal) ?? route.ask(request, signal, undefined, !leaderChangedTwice(lastFailure));
     let result: unknown;
     try {
       result = await this.withRetries(call.name, attempt, signal);
@@ -249,7 +249,11 @@ export class Caller {
    *
    * @param name - the name of the request in error messages
    */
-  withRetries<Value>(name: string, ask: (last?: QuorateError) => Promise<Value>, signal?: AbortSignal): Promise<Value> {
+  withRetries<Value>(
+    name: string,
+    ask: (lastFailure?: QuorateError) => Promise<Value>,
+    signal?: AbortSignal,
+  ): Promise<Value> {
     const { clock, callTimeoutMs } = this.#options;
     const begin = ({ resolve, reject, deadline }: OpenCall<Value>): void => {
       if (this.#closed.signal.aborted) throw new ClosedError('the client of the state');
@@ -264,7 +268,7 @@ export class Caller {
   /** Retries while the query is pending. A timeout rejects the call without waiting for the attempt in flight. */
   async #retry<Value>(
     query: PendingQuery,
-    ask: (last?: QuorateError) => Promise<Value>,
+    ask: (lastFailure?: QuorateError) => Promise<Value>,
     signal: AbortSignal | undefined,
   ): Promise<Value> {
     const { clock, random, route } = this.#options;
@@ -297,9 +301,10 @@ export class Caller {
   /** Builds a timeout error that explains why there was no answer. */
   #timeoutError(name: string, error: QuorateError): QuorateError {
     const { callTimeoutMs, route } = this.#options;
-    const last = error.code === 'timeout' && error.cause instanceof Error ? error.cause : error;
+    const lastFailure = error.code === 'timeout' && error.cause instanceof Error ? error.cause : error;
     const { problems, leader } = route;
-    const why = problems.length > 0 ? problems.join('. ') : `the last attempt, at ${leader}, failed: ${last.message}`;
+    const why =
+      problems.length > 0 ? problems.join('. ') : `the last attempt, at ${leader}, failed: ${lastFailure.message}`;
     const message = `${name} had no answer within ${callTimeoutMs} ms. ${why}`;
     return new QuorateError('timeout', message, { cause: error, outcome: error.outcome });
   }

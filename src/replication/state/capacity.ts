@@ -33,7 +33,7 @@ const CHECK_EVERY_MS = 100;
 const WARN_EVERY_MS = 3_600_000;
 
 /** The limited resources of one member. Its status, warnings and metrics all read from here. */
-export class CapacityAccount {
+export class CapacityMonitor {
   readonly #member: NodeId;
   readonly #clock: Clock;
   readonly #logging: LogOptions;
@@ -95,8 +95,8 @@ export class CapacityAccount {
 }
 
 /** The capacity monitor of a replica that this package has opened. */
-export function capacityOf(replica: object): CapacityAccount {
-  return (replica as { readonly capacity: CapacityAccount }).capacity;
+export function capacityOf(replica: object): CapacityMonitor {
+  return (replica as { readonly capacity: CapacityMonitor }).capacity;
 }
 
 /** How full a resource is, as a whole percentage. */

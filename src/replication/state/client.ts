@@ -165,7 +165,7 @@ export function openClient<State extends AnyState>(options: ClientOptions<State>
  */
 export function openClientWith<State extends AnyState, More extends object>(
   options: ClientOptions<State>,
-  more: (operator: OperatorRoute & { readonly route: LeaderRoute }) => More,
+  extraCalls: (operator: OperatorRoute & { readonly route: LeaderRoute }) => More,
   sibling?: LeaderRoute,
 ): StateClient<State> & More {
   const settings = checkClientSettings(options);
@@ -204,7 +204,7 @@ export function openClientWith<State extends AnyState, More extends object>(
     });
   return {
     ...clusterCalls({ ...settings, route }),
-    ...more({ ...settings, route }),
+    ...extraCalls({ ...settings, route }),
     state: caller.calls(),
     with: (callOptions) => caller.calls(callOptions),
     watch: watches.open.bind(watches) as WatchQuery<State>,

@@ -117,7 +117,7 @@ export class ClockCheck {
     };
     if (others.length === 0) this.#agree(offsets);
     await Promise.all(others.map(measure));
-    this.#differences = others.flatMap((member) => difference(id, member, offsets.get(member) ?? 0));
+    this.#differences = others.flatMap((member) => skewProblems(id, member, offsets.get(member) ?? 0));
   }
 
   /**
@@ -139,7 +139,7 @@ export class ClockCheck {
 }
 
 /** An offset of more than a second is a problem, as in etcd. */
-function difference(id: NodeId, member: NodeId, aheadMs: number): MemberProblem[] {
+function skewProblems(id: NodeId, member: NodeId, aheadMs: number): MemberProblem[] {
   if (Math.abs(aheadMs) <= JUMP_MS) return [];
   const message = `its clock is ${seconds(aheadMs)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${id}`;
   const remedy = 'synchronize the clocks of all members with NTP: context.time follows the majority';

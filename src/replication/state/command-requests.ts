@@ -9,7 +9,7 @@ import { Batcher } from './batcher.js';
 import { encodeBatch } from './batch.js';
 import type { CallResult } from './call-result.js';
 
-type Answer = SessionAnswer<CallResult>;
+type CommandAnswer = SessionAnswer<CallResult>;
 
 /** How long batching stays off after a batch has failed, in milliseconds. */
 const UNBATCHED_MS = 10_000;
@@ -19,14 +19,14 @@ export class CommandRequests implements Proposer<CallResult> {
   /** Returns the route's signal that a failed command is worth retrying, for example after an election. */
   readonly news: Proposer['news'];
   readonly #clock: Clock;
-  readonly #batcher: Batcher<Answer>;
+  readonly #batcher: Batcher<CommandAnswer>;
   #unbatchedUntil: number | null = null;
 
   constructor(route: Proposer<CallResult>, clock: Clock) {
     this.news = route.news;
     this.#clock = clock;
-    const checkAnswers = (answers: unknown): Answer[] => {
-      if (Array.isArray(answers)) return answers as Answer[];
+    const checkAnswers = (answers: unknown): CommandAnswer[] => {
+      if (Array.isArray(answers)) return answers as CommandAnswer[];
       return this.#onBatchError(noBatchesError()); // an older member treats a batch as one unreadable command
     };
     this.#batcher = new Batcher({
@@ -36,7 +36,7 @@ export class CommandRequests implements Proposer<CallResult> {
     });
   }
 
-  propose(command: Uint8Array, options?: CallOptions): Promise<Answer> {
+  propose(command: Uint8Array, options?: CallOptions): Promise<CommandAnswer> {
     if (this.#unbatchedUntil !== null && this.#clock.now() >= this.#unbatchedUntil) this.#unbatchedUntil = null;
     const isUnbatched = this.#unbatchedUntil !== null || tracesRequests(); // a request belongs to one trace
     return this.#batcher.propose(command, options ?? (isUnbatched ? {} : undefined));

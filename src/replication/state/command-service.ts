@@ -3,9 +3,9 @@ import { trace, tracingChannel, type TracedProposal } from '../../io/requests/tr
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import { noBatchesError } from '../sessions/leader-route.js';
 import { plainCommand } from '../sessions/session-command.js';
-import { commandsIn, encodeBatch, isBatch, stampedBatch } from './batch.js';
+import { splitBatch, encodeBatch, isBatch, stampedBatch } from './batch.js';
 import { Batcher } from './batcher.js';
-import { notRunError, type Answer } from './call-result.js';
+import { notRunError, type CommandAnswer } from './call-result.js';
 import { stamped } from './calls/stamp.js';
 import { encodeCall } from './command.js';
 import type { CollectionMachine } from './machine.js';
@@ -18,7 +18,7 @@ import { READ } from './watches/protocol.js';
 
 /** The dependencies of a {@link CommandService}. */
 export interface CommandServiceOptions {
-  readonly log: ReplicatedLog<Answer>;
+  readonly log: ReplicatedLog<CommandAnswer>;
   readonly machine: CollectionMachine;
   readonly dispatcher: Dispatcher;
   readonly versions: Versions;
@@ -38,7 +38,7 @@ const MAX_BATCH_BYTES = 65_536;
 const UNBATCHED: CallOptions = {};
 
 /** A function that checks a command or a batch before it enters the log. It calls `propose` to accept, or rejects. */
-export type Gate = (command: Uint8Array, propose: () => Promise<Answer>) => Promise<Answer>;
+export type Gate = (command: Uint8Array, propose: () => Promise<CommandAnswer>) => Promise<CommandAnswer>;
 
 /**
  * Proposes session commands to the log. The log holds either calls, which every member runs, or updates, which are the
@@ -49,26 +49,27 @@ export class CommandService {
   /** Lets a built-in state enforce its own limits. */
   gate: Gate | null = null;
   readonly #options: CommandServiceOptions;
-  readonly #batcher: Batcher<Answer>;
+  readonly #batcher: Batcher<CommandAnswer>;
   #changingOver: Promise<void> | null = null;
 
   constructor(options: CommandServiceOptions) {
     const { log } = (this.#options = options);
     this.#batcher = new Batcher({
       propose: (command, call) => log.propose(command, call),
-      proposeBatch: (commands) => log.propose(encodeBatch(commands)) as Promise<unknown> as Promise<readonly Answer[]>,
+      proposeBatch: (commands) =>
+        log.propose(encodeBatch(commands)) as Promise<unknown> as Promise<readonly CommandAnswer[]>,
     });
   }
 
   /** Proposes a command, or a batch of them, which is answered with a list. */
-  propose(command: Uint8Array, options?: CallOptions): Promise<Answer> {
+  propose(command: Uint8Array, options?: CallOptions): Promise<CommandAnswer> {
     if (isBatch(command) && command.length > MAX_BATCH_BYTES) return Promise.reject(noBatchesError());
     return this.gate === null
       ? this.#accept(command, options)
       : this.gate(command, () => this.#accept(command, options));
   }
 
-  #accept(command: Uint8Array, options: CallOptions | undefined): Promise<Answer> {
+  #accept(command: Uint8Array, options: CallOptions | undefined): Promise<CommandAnswer> {
     const { kind } = this.#options;
     // Commands wait for the changeover only in a new log. In an existing log it may have to wait for a member, so
     // housekeeping performs it.
@@ -76,7 +77,7 @@ export class CommandService {
     return this.#proposeAfter(this.changeOver(), command, options);
   }
 
-  #proposeAfter(step: Promise<void>, command: Uint8Array, options: CallOptions | undefined): Promise<Answer> {
+  #proposeAfter(step: Promise<void>, command: Uint8Array, options: CallOptions | undefined): Promise<CommandAnswer> {
     return step.then(
       () => this.#propose(command, options),
       (error: unknown) => Promise.reject(notRunError(error)),
@@ -97,19 +98,19 @@ export class CommandService {
     if (kind.isChangeoverDue) await log.propose(stamped(plainCommand(encodeCall({ name: UPDATES, args: [] })), 0));
   }
 
-  #propose(command: Uint8Array, options: CallOptions | undefined): Promise<Answer> {
+  #propose(command: Uint8Array, options: CallOptions | undefined): Promise<CommandAnswer> {
     const { machine, dispatcher } = this.#options;
     if (machine.contents.chain === null) return this.#proposeCalls(command, options);
-    if (isBatch(command)) return dispatcher.submit(commandsIn(command)) as Promise<unknown> as Promise<Answer>;
+    if (isBatch(command)) return dispatcher.submit(splitBatch(command)) as Promise<unknown> as Promise<CommandAnswer>;
     return trace(batchChannel, { bytes: command.length }, () => dispatcher.submit([command]).then(first));
   }
 
-  #proposeCalls(command: Uint8Array, options: CallOptions | undefined): Promise<Answer> {
+  #proposeCalls(command: Uint8Array, options: CallOptions | undefined): Promise<CommandAnswer> {
     const { log, machine, versions, peers, confirmTime } = this.#options;
     const confirming = peers.leader === peers.id ? confirmTime() : null;
     if (confirming !== null) return this.#proposeAfter(confirming, command, options);
     const refusal = versions.refusalOfCall();
-    if (refusal !== null && commandsIn(command).some((each) => machine.callsFunction(each)))
+    if (refusal !== null && splitBatch(command).some((each) => machine.callsFunction(each)))
       return Promise.reject(refusal);
     const takesBatches = machine.programs.batches === true;
     const time = machine.time.read();
@@ -124,6 +125,6 @@ export class CommandService {
   }
 }
 
-function first(answers: readonly Answer[]): Answer {
+function first(answers: readonly CommandAnswer[]): CommandAnswer {
   return answers[0]!;
 }

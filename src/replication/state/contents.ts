@@ -5,7 +5,7 @@ import { Programs } from './programs.js';
 import { encodeSnapshot, readSnapshot } from './snapshot.js';
 import { Store, type Warn } from './store.js';
 import { Speculation } from './updates/speculation.js';
-import type { Chain } from './updates/update.js';
+import type { UpdateChain } from './updates/update.js';
 
 /**
  * A member's copy of a state, without the sessions. Restoring a snapshot replaces the whole object. The log holds
@@ -21,7 +21,7 @@ export class StateContents {
   time = 0;
   /** The number of the last command, once the log may hold batches or updates. */
   number = 0;
-  #chain: Chain | null = null;
+  #chain: UpdateChain | null = null;
 
   constructor(definition: AnyState, warn: Warn | null) {
     this.store = new Store(definition, warn);
@@ -29,11 +29,11 @@ export class StateContents {
   }
 
   /** The current position in the log of updates; `null` while the log holds calls. */
-  get chain(): Chain | null {
+  get chain(): UpdateChain | null {
     return this.#chain;
   }
 
-  set chain(chain: Chain | null) {
+  set chain(chain: UpdateChain | null) {
     if (chain !== null && !this.store.canRedo) {
       const remedy = "first start the members with replicate: 'calls'";
       throw new QuorateError(

@@ -81,11 +81,11 @@ export class Housekeeping {
   #nextTask(): (() => Promise<unknown>) | null {
     const { log, machine, versions, kind, commands, propose } = this.#options;
     const { id, leader, addresses, failed } = log.status();
-    const { programs, chain } = machine.contents;
+    const { programs, chain: updateChain } = machine.contents;
     const proposalOf = (call: StateCall) => () => propose(plainCommand(encodeCall(call)));
     if (failed !== null || !Object.hasOwn(addresses, id)) return null; // a failed or removed member proposes nothing
     if (!versions.isAnnounced) return proposalOf(announcement(id, versions.commands, versions.facts));
-    if (chain === null && programs.areReadyForBatches(Object.keys(addresses)))
+    if (updateChain === null && programs.areReadyForBatches(Object.keys(addresses)))
       return proposalOf({ name: BATCHES, args: [] });
     if (leader !== id) return null;
     if (!this.#hasSessionLimits()) return () => propose(sessionLimits(SESSION_LIMITS));

@@ -12,7 +12,7 @@ import { LeaderNotifier } from '../sessions/leader-notifier.js';
 import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
-import type { CapacityAccount } from './capacity.js';
+import type { CapacityMonitor } from './capacity.js';
 import { createPartClients, type CheckedSettings, type WithParts } from './client.js';
 import { clusterCalls, type ClusterCalls } from './cluster/calls.js';
 import { announceGroup } from './cluster/groups.js';
@@ -32,7 +32,7 @@ import { Watches, type WatchQuery } from './watches/watches.js';
 export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal'> {
   readonly node: Node;
   readonly machine: CollectionMachine;
-  readonly capacity: CapacityAccount;
+  readonly capacity: CapacityMonitor;
   /** Called after commands are applied. */
   readonly listeners: Set<() => void>;
   /** Requests on the node's transport, for calling other members and serving clients. */
@@ -72,7 +72,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   /** How many bytes fit into a request or an answer. */
   readonly roomBytes: number;
   /** Tracks this member's quotas, heap and disk. */
-  readonly capacity: CapacityAccount;
+  readonly capacity: CapacityMonitor;
   readonly #settings: CheckedSettings;
   readonly #parts: ReplicaParts<Node>;
   readonly #maintenance: ReplicaMaintenance;

@@ -1,6 +1,6 @@
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 import type { Clock } from '../../base/core/clock.js';
-import { warner, type LogOptions } from '../../base/core/report.js';
+import { createWarnOnce, type LogOptions } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import { soon } from '../../base/waiting/index.js';
 import { lostError } from '../log/log-errors.js';
@@ -8,8 +8,8 @@ import type { CommittedCommand, StateMachine } from '../log/state-machine.js';
 import { requireKnownRules } from '../sessions/rules.js';
 import { parseSessionCommand } from '../sessions/session-command.js';
 import { isSmall, WrappedMachine, type SessionMachineStatus } from '../sessions/with-sessions.js';
-import { commandsIn, isBatch } from './batch.js';
-import type { Answer, CallResult } from './call-result.js';
+import { splitBatch, isBatch } from './batch.js';
+import type { CommandAnswer, CallResult } from './call-result.js';
 import { CallLog } from './calls/call-log.js';
 import type { CommandEffects } from './calls/comparison.js';
 import { stamped, startOfCommand } from './calls/stamp.js';
@@ -54,7 +54,7 @@ export interface MachineParts {
   readonly contents: () => StateContents;
   readonly observer: () => ChangeObserver;
   /** Passes commands through session deduplication. `run` receives the payload of each command that must be applied. */
-  readonly throughSessions: (commands: readonly CommittedCommand[], run: RunCommand) => readonly Answer[];
+  readonly throughSessions: (commands: readonly CommittedCommand[], run: RunCommand) => readonly CommandAnswer[];
 }
 
 type RunCommand = (command: CommittedCommand) => CallResult;
@@ -64,7 +64,7 @@ type RunCommand = (command: CommittedCommand) => CallResult;
  * updates, which are the changes that the primary computed. `contents.chain` is then the position in the sequence of
  * updates.
  */
-export class CollectionMachine implements StateMachine<Answer> {
+export class CollectionMachine implements StateMachine<CommandAnswer> {
   readonly snapshotIsFrozen = true;
   readonly time: StateClock;
   contents: StateContents;
@@ -83,7 +83,7 @@ export class CollectionMachine implements StateMachine<Answer> {
   constructor(definition: AnyState, { clock, log, onWarning, onApplied = () => {} }: StateMachineOptions) {
     this.#definition = definition;
     this.#clock = checkClock(clock);
-    const warnOnce = warner({ log });
+    const warnOnce = createWarnOnce({ log });
     this.#newContents = () => {
       const contents = new StateContents(definition, onWarning ?? null);
       contents.store.changes.warnOnce = warnOnce;
@@ -112,7 +112,7 @@ export class CollectionMachine implements StateMachine<Answer> {
       observer: () => this.observer,
       throughSessions: (commands, run) => {
         this.#run = run;
-        return this.#sessions.apply(commands) as readonly Answer[]; // state functions are synchronous
+        return this.#sessions.apply(commands) as readonly CommandAnswer[]; // state functions are synchronous
       },
     };
   }
@@ -157,13 +157,13 @@ export class CollectionMachine implements StateMachine<Answer> {
    * Forks the sessions, so that a primary can run commands before they commit. `run` receives the commands that must be
    * applied.
    */
-  forkSessions(run: RunCommand): (commands: readonly CommittedCommand[]) => readonly Answer[] {
+  forkSessions(run: RunCommand): (commands: readonly CommittedCommand[]) => readonly CommandAnswer[] {
     const fork = this.#sessions.fork(this.#innerMachine(run));
-    return (commands) => fork.apply(commands) as readonly Answer[];
+    return (commands) => fork.apply(commands) as readonly CommandAnswer[];
   }
 
-  apply(entries: readonly CommittedCommand[]): readonly Answer[] {
-    const answers: Answer[] = [];
+  apply(entries: readonly CommittedCommand[]): readonly CommandAnswer[] {
+    const answers: CommandAnswer[] = [];
     while (answers.length < entries.length) {
       if (this.contents.chain !== null) answers.push(this.#applyToChain(entries[answers.length]!));
       else if (this.#calls.apply(entries, answers)) this.#beginUpdates(entries[answers.length - 1]!.index);
@@ -179,7 +179,7 @@ export class CollectionMachine implements StateMachine<Answer> {
     this.changeover = beginChangeover(contents, index, this.#calls.hasRun);
   }
 
-  #applyToChain(entry: CommittedCommand): Answer {
+  #applyToChain(entry: CommittedCommand): CommandAnswer {
     if (!isEpochStart(entry.data) && !isPart(entry.data)) return this.#answerCalls(entry.data);
     const answer = this.#updates.apply(entry);
     if (this.contents.chain === null) this.changeover = { needsSnapshot: true, work: [] };
@@ -190,11 +190,11 @@ export class CollectionMachine implements StateMachine<Answer> {
    * A leader may propose calls before it learns that the log holds updates. They do not run, and their clients send
    * them again.
    */
-  #answerCalls(entry: Uint8Array): Answer {
-    const answers = commandsIn(entry).map(
+  #answerCalls(entry: Uint8Array): CommandAnswer {
+    const answers = splitBatch(entry).map(
       (command) => this.#sessions.recall(parseSessionCommand(command, startOfCommand(command))) ?? NOT_APPLIED,
     );
-    return isBatch(entry) ? (answers as unknown as Answer) : answers[0]!;
+    return isBatch(entry) ? (answers as unknown as CommandAnswer) : answers[0]!;
   }
 
   #applied(): void {
@@ -204,7 +204,7 @@ export class CollectionMachine implements StateMachine<Answer> {
 
   checkCommand(entry: Uint8Array): void {
     if (isEpochStart(entry) || isPart(entry)) return;
-    for (const command of commandsIn(entry)) this.callsFunction(command, startOfCommand(command));
+    for (const command of splitBatch(entry)) this.callsFunction(command, startOfCommand(command));
   }
 
   /**
@@ -225,7 +225,7 @@ export class CollectionMachine implements StateMachine<Answer> {
 
   /** The calls in a client's command or batch, except malformed calls and retries whose answers are cached. */
   newCallsIn(data: Uint8Array): StateCall[] {
-    return commandsIn(data).flatMap((bytes) => {
+    return splitBatch(data).flatMap((bytes) => {
       const command = parseSessionCommand(bytes);
       if (command === null || !('payload' in command) || command.payload === null) return [];
       const call = this.#sessions.recall(command) === null ? readCall(command.payload) : null;

@@ -1,7 +1,7 @@
 import type { Cancel } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { logIn, reporter, warn, type Report } from '../../base/core/report.js';
+import { resolveLogOption, reporter, warn, type Report } from '../../base/core/report.js';
 import { isRoutine } from '../../io/driver/node-events.js';
 import type { MemberProblem } from '../log/problems.js';
 import { EffectComparison } from './calls/comparison.js';
@@ -92,7 +92,10 @@ export class ReplicaMaintenance {
     this.dispatcher = new Dispatcher({
       ...shared,
       migrated: (from, to) =>
-        logIn(settings.reporting)?.('info', `the state was ${to > from ? 'migrated' : 'reverted'}`, { from, to }),
+        resolveLogOption(settings.reporting)?.('info', `the state was ${to > from ? 'migrated' : 'reverted'}`, {
+          from,
+          to,
+        }),
       migrationFailed: (message) => this.#migrationFailed(message),
     });
     this.commands = new CommandService({ ...shared, dispatcher: this.dispatcher });
@@ -107,7 +110,9 @@ export class ReplicaMaintenance {
       voters: () => this.peers.voters,
       poll: async () => {
         const { others } = this.peers;
-        const answers = await Promise.all(others.map((member) => this.#runsAnnounced(member).catch(() => false)));
+        const answers = await Promise.all(
+          others.map((member) => this.#confirmsAnnouncedVersion(member).catch(() => false)),
+        );
         return others.filter((_, at) => answers[at]);
       },
       changed: () => this.clusterChanged(),
@@ -118,7 +123,7 @@ export class ReplicaMaintenance {
    * Asks a member whether it still wants the version that it announced. The answer of quorate 0.2 only shows that the
    * member is running.
    */
-  async #runsAnnounced(member: NodeId): Promise<boolean> {
+  async #confirmsAnnouncedVersion(member: NodeId): Promise<boolean> {
     const answer = (await this.peers.ask(member, READ, { timeoutMs: POLL_MS })) as ReadAnswer;
     return answer === null || answer.wanted === this.#parts.machine.programs.factsOf(member)?.wanted;
   }
@@ -164,12 +169,12 @@ export class ReplicaMaintenance {
     const { machine } = this.#parts;
     const { changeover } = machine;
     machine.changeover = null;
-    if (changeover !== null) void this.#finish(changeover);
+    if (changeover !== null) void this.#completeChangeover(changeover);
     this.clusterChanged();
     if (this.versions.isAnnounced) this.#reportProblems();
   }
 
-  async #finish(changeover: Changeover): Promise<void> {
+  async #completeChangeover(changeover: Changeover): Promise<void> {
     const finished = finishChangeover(changeover, this.#parts.node, this.#settings.clock).catch(this.#reportFailure);
     if (changeover.needsSnapshot) this.#changingOver = finished;
     await finished;

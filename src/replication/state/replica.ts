@@ -16,7 +16,7 @@ import type { AskOptions } from '../sessions/leader-route.js';
 import type { SessionMachineStatus } from '../sessions/with-sessions.js';
 import { valueOf, type CallResult } from './call-result.js';
 import type { CallSettings } from './caller.js';
-import { CapacityAccount, type Capacity, type Usage } from './capacity.js';
+import { CapacityMonitor, type Capacity, type Usage } from './capacity.js';
 import { checkClientSettings, CLIENT_KEYS, type ClientSettings } from './client.js';
 import type { ClusterCalls } from './cluster/calls.js';
 import { prefixOfPart } from './combine.js';
@@ -249,7 +249,7 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
   const machine = new CollectionMachine(settings.state, { clock, log: reporting.log, onApplied, onWarning });
   const wantsCalls = checkReplicate(options, machine.contents.store.canRedo);
   const revertTo = checkRevertTo(options);
-  const capacity = new CapacityAccount(transport.id, clock, reporting);
+  const capacity = new CapacityMonitor(transport.id, clock, reporting);
   for (const name of usageQueries(settings.state))
     capacity.add(() => valueOf(machine.query({ name, args: [] })) as Usage);
   // Until the node is open, requests are refused, so that clients try another member.

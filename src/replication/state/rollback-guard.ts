@@ -16,7 +16,7 @@ export interface RollbackGuardOptions {
 }
 
 /** How long the replies to a poll stay valid, in milliseconds from the start of the poll. */
-const FRESH_MS = 3000;
+const POLL_VALID_MS = 3000;
 
 /**
  * Decides whether a member without the option `revertTo` may run `revert`, which discards data. It may if a majority
@@ -28,9 +28,9 @@ export class RollbackGuard {
   readonly #options: RollbackGuardOptions;
   #hasCaughtUp = false;
   /** Whether this member was running before a majority of the current voters wanted an older version. */
-  #ranBefore = false;
+  #ranBeforeDowngrade = false;
   #voters = '';
-  #answers: { readonly members: readonly NodeId[]; readonly until: number } | null = null;
+  #lastPoll: { readonly members: readonly NodeId[]; readonly until: number } | null = null;
   #isChecking = false;
 
   constructor(options: RollbackGuardOptions) {
@@ -42,7 +42,7 @@ export class RollbackGuard {
    * voters last changed.
    */
   get isRefused(): boolean {
-    return this.#hasCaughtUp && !this.#ranBefore;
+    return this.#hasCaughtUp && !this.#ranBeforeDowngrade;
   }
 
   /**
@@ -50,7 +50,7 @@ export class RollbackGuard {
    * `revert`.
    */
   get confirmed(): readonly NodeId[] {
-    return this.#answers !== null && this.#options.clock.now() < this.#answers.until ? this.#answers.members : [];
+    return this.#lastPoll !== null && this.#options.clock.now() < this.#lastPoll.until ? this.#lastPoll.members : [];
   }
 
   /** Re-evaluates the decision. Call it periodically, and when the leader or a program changes. */
@@ -68,12 +68,12 @@ export class RollbackGuard {
     if (!this.#hasCaughtUp) await catchUp();
     this.#hasCaughtUp = true;
     const voters = [...(this.#options.voters?.() ?? [])].sort().join(' ');
-    if (voters !== this.#voters) this.#ranBefore = false;
+    if (voters !== this.#voters) this.#ranBeforeDowngrade = false;
     this.#voters = voters;
-    this.#ranBefore ||= !isWanted();
+    this.#ranBeforeDowngrade ||= !isWanted();
     if (this.isRefused || !isWanted()) return this.isRefused !== wasRefused;
-    const until = clock.now() + FRESH_MS;
-    this.#answers = { members: await poll(), until };
+    const until = clock.now() + POLL_VALID_MS;
+    this.#lastPoll = { members: await poll(), until };
     return true;
   }
 }

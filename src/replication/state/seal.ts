@@ -7,7 +7,7 @@ import { wellFormed } from '../../base/core/key.js';
 const MAX_DEPTH = 64;
 
 /** The codec preserves lone surrogates in strings up to this length. */
-const LONGEST_EXACT_KEY = 50;
+const MAX_LOSSLESS_KEY_LENGTH = 50;
 
 /**
  * Sealed objects that contain byte arrays. `null` until the first such object, so that most programs skip the lookup.
@@ -69,7 +69,7 @@ function sealObject(value: object, path: string, depthLeft: number): object {
     const part = (value as Record<string, unknown>)[name];
     const partPath = path === '' ? name : `${path}.${name}`;
     if (name === '__proto__') throw new NotEncodableError(partPath, 'is a key that is not allowed');
-    const key = name.length > LONGEST_EXACT_KEY ? wellFormed(name) : name;
+    const key = name.length > MAX_LOSSLESS_KEY_LENGTH ? wellFormed(name) : name;
     // Undefined fields are omitted, as in the codec.
     if (part !== undefined) sealed[key] = sealPart(part, partPath, depthLeft);
   }

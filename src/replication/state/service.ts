@@ -9,7 +9,7 @@ import { ChannelRequests, type RequestsOptions } from '../../io/requests/request
 import type { RequestContext } from '../../io/requests/serve.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import { isLeaderPoll, type LeaderNotifier } from '../sessions/leader-notifier.js';
-import type { Answer } from './call-result.js';
+import type { CommandAnswer } from './call-result.js';
 import { answerOperator, isClusterRequest, notAnOperatorError, type ClusterParts } from './cluster/service.js';
 import { belongsToPart } from './combine.js';
 import { decodeCall } from './command.js';
@@ -38,7 +38,7 @@ export const EFFECTS = '$effects';
 
 /** The dependencies of a {@link StateService}. */
 export interface StateServiceOptions {
-  readonly log: ReplicatedLog<Answer>;
+  readonly log: ReplicatedLog<CommandAnswer>;
   readonly clock: Clock;
   readonly transport: Transport;
   readonly machine: CollectionMachine;

@@ -3,7 +3,7 @@ import { QuorateError } from '../../base/core/errors.js';
 import { INTERNALS, internalsOf } from '../log/node-internals.js';
 import type { CommittedCommand, StateMachine } from '../log/state-machine.js';
 import { encodeCount, SnapshotReader } from '../sessions/snapshot-reader.js';
-import type { Answer } from './call-result.js';
+import type { CommandAnswer } from './call-result.js';
 import type { ReplicaNode } from './replica.js';
 
 /*
@@ -14,7 +14,7 @@ import type { ReplicaNode } from './replica.js';
  */
 const TAG = 0xa0;
 
-type Machine = StateMachine<Answer>;
+type Machine = StateMachine<CommandAnswer>;
 type Chunks = ReturnType<Machine['snapshot']>;
 
 /**
@@ -34,14 +34,14 @@ export class SharedMachine implements Machine {
     return this.#machines.push(machine) - 1;
   }
 
-  apply(entries: readonly CommittedCommand[]): readonly Answer[] {
-    const answers: Answer[] = [];
+  apply(entries: readonly CommittedCommand[]): readonly CommandAnswer[] {
+    const answers: CommandAnswer[] = [];
     while (answers.length < entries.length) {
       const tag = tagOf(entries[answers.length]!.data);
       let end = answers.length + 1;
       while (end < entries.length && tagOf(entries[end]!.data) === tag) end++;
       const run = entries.slice(answers.length, end).map(({ index, data }) => ({ index, data: untagged(data) }));
-      const [results] = this.#machinesOf(tag).map((machine) => machine.apply(run) as readonly Answer[]);
+      const [results] = this.#machinesOf(tag).map((machine) => machine.apply(run) as readonly CommandAnswer[]);
       for (const result of results!) answers.push(result);
     }
     return answers;

@@ -4,7 +4,7 @@ import { decodeBlocks, encodeBlock } from '../../io/driver/blocks.js';
 import type { Collection } from './collections/collection.js';
 import type { ProgramFacts } from './programs.js';
 import type { Store } from './store.js';
-import type { Chain } from './updates/update.js';
+import type { UpdateChain } from './updates/update.js';
 import { readValue, writeValue } from './values.js';
 
 /** The header of a snapshot: all state outside the collections. */
@@ -20,7 +20,7 @@ export interface SnapshotHead {
   /** The version information ("facts") that each member has announced. */
   readonly facts?: Readonly<Record<string, ProgramFacts>>;
   /** The position in a log of updates; absent in a log of calls. */
-  readonly chain?: Chain;
+  readonly chain?: UpdateChain;
 }
 
 /** A collection with its name and kind. */

@@ -184,7 +184,7 @@ export class Store {
    * result.
    */
   run(call: StateCall, index: number, time: number): CallResult {
-    return this.#change(this.#commands.get(call.name)!, call, index, time);
+    return this.#runCommand(this.#commands.get(call.name)!, call, index, time);
   }
 
   /**
@@ -204,7 +204,7 @@ export class Store {
     };
     this.scheduler.keepsExpiries = true;
     const bound = { functions: { migration }, key: 'migration', state: this.#states.get(this.#definition)! };
-    const result = this.#change(bound, { name, args: [] }, index, time);
+    const result = this.#runCommand(bound, { name, args: [] }, index, time);
     this.scheduler.keepsExpiries = false;
     return result;
   }
@@ -229,7 +229,7 @@ export class Store {
     }
   }
 
-  #change(command: BoundFunction, call: StateCall, index: number, time: number): CallResult {
+  #runCommand(command: BoundFunction, call: StateCall, index: number, time: number): CallResult {
     this.context.begin(index, time);
     const result = this.changes.during(() => this.#resultOf(command, call), this.#guards.get(call.name));
     if (isRefused(result)) this.changes.takeBack();
@@ -245,7 +245,7 @@ export class Store {
     try {
       const value = functions[key]!(context === undefined ? state : { ...state, context }, ...args);
       requireSync(name, value);
-      if (context === undefined && this.changes.writeBack()) warnOfBytes(name, this.changes.warnOnce);
+      if (context === undefined && this.changes.writeBack()) warnOfMutatedBytes(name, this.changes.warnOnce);
       return value === undefined ? undefined : { value: seal(value) };
     } catch (error) {
       const refusal = refusalOf(error);
@@ -273,7 +273,7 @@ export function isEmpty(collection: Collection): boolean {
 }
 
 /** Warns even in production: the command may have mistaken the stored bytes for a private copy. */
-function warnOfBytes(name: string, warnOnce: WarnOnce): void {
+function warnOfMutatedBytes(name: string, warnOnce: WarnOnce): void {
   const remedy = 'store a changed value yourself, and use slice() for a copy that is not to be stored';
   warnOnce(
     `bytes of ${name}`,

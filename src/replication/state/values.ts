@@ -10,7 +10,7 @@ import { MalformedError } from '../../base/core/errors.js';
 const UNDEFINED = 0;
 const TEXT = 1;
 const BYTES = 2;
-const PACKED = 3;
+const MESSAGE_PACK = 3;
 
 const codec = /* @__PURE__ */ messagePackCodec();
 
@@ -26,7 +26,7 @@ export function writeValue(writer: ByteWriter, value: unknown): void {
     writer.byte(UNDEFINED);
   } else {
     const packed = codec.encodeShared!(value);
-    writer.byte(PACKED);
+    writer.byte(MESSAGE_PACK);
     writer.block(packed);
   }
 }
@@ -41,7 +41,7 @@ export function readValue(reader: ByteReader): unknown {
       return reader.text();
     case BYTES:
       return reader.block();
-    case PACKED:
+    case MESSAGE_PACK:
       return codec.decode(reader.block());
     default:
       throw new MalformedError(`a value is of the unknown kind ${kind}`);
@@ -51,6 +51,6 @@ export function readValue(reader: ByteReader): unknown {
 /** Skips a value without decoding it. @throws MalformedError */
 export function skipValue(reader: ByteReader): void {
   const kind = reader.byte();
-  if (kind > PACKED) throw new MalformedError(`a value is of the unknown kind ${kind}`);
+  if (kind > MESSAGE_PACK) throw new MalformedError(`a value is of the unknown kind ${kind}`);
   if (kind !== UNDEFINED) reader.skipBlock();
 }

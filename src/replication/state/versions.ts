@@ -82,17 +82,17 @@ export class Versions {
   /** The version to which `member` should now migrate or revert the data; `null` if it should do neither. */
   migrationTarget(member: NodeId, data = this.data): number | null {
     const { version, reverts, failure } = this.#factsOf(member, data);
-    const agreed = failure !== null || data === 0 ? data : this.#agreed(data);
+    const agreed = failure !== null || data === 0 ? data : this.#majorityVersion(data);
     if (agreed === data || this.#options.kind.isOutvoted(member)) return null;
     if (agreed > data) return version === agreed ? agreed : null;
     const { id, rollback } = this.#options;
-    if (member === id && this.#agreed(data, rollback?.confirmed) !== agreed) return null;
+    if (member === id && this.#majorityVersion(data, rollback?.confirmed) !== agreed) return null;
     return version === data && reverts ? agreed : null;
   }
 
   /** Whether most voters have announced an older version than that of the data. */
   get isRollbackWanted(): boolean {
-    return this.#agreed(this.data) < this.data;
+    return this.#majorityVersion(this.data) < this.data;
   }
 
   /** The members that can run functions on the current data, according to their announcements. */
@@ -212,7 +212,7 @@ export class Versions {
    * The majority's version: the highest version above `data` that most voters have reached, or else the lowest below it
    * to which most have rolled back.
    */
-  #agreed(data: number, counted = this.#options.peers.voters): number {
+  #majorityVersion(data: number, counted = this.#options.peers.voters): number {
     const { peers } = this.#options;
     const voters = peers.voters.filter((member) => this.#factsOf(member, data).version !== NO_STATE);
     const versions = voters.map((member) => {

@@ -5,7 +5,7 @@ import type { AnyState } from '../../replication/state/define.js';
 import { isValidName, VALID_NAME } from '../../traffic/resilience/fleet/limit-store.js';
 import type { SharedRateLimiter } from '../../traffic/resilience/fleet/shared-rate-limiter.js';
 import { supervisors } from '../coordination/recipes/grant.js';
-import { Holders } from '../coordination/recipes/holders.js';
+import { LockHolders } from '../coordination/recipes/holders.js';
 import { openCoordinator, type Coordinator } from '../transaction/coordinator/coordinator.js';
 import { COMMON_KEYS, type App, type AppEngine, type AppSettings } from './app.js';
 import { closeSagas, drainApp } from './drain.js';
@@ -37,8 +37,8 @@ export const partsOf = (app: object): AppParts | undefined => partsByApp.get(app
 /** Creates an app from the parts of an engine, and starts its sagas. @throws InvalidOptionError */
 export function createApp<State extends AnyState>(engine: AppEngine<State>, settings: AppSettings): App<State> {
   const parts: AppParts = { engine: engine as unknown as AppEngine, limiters: new Map() };
-  const holders = new Holders();
-  supervisors.set(engine.store, holders);
+  const lockHolders = new LockHolders();
+  supervisors.set(engine.store, lockHolders);
   let closing: Promise<void> | undefined;
   const startSagas = (): Coordinator => {
     if (engine.transactions === undefined) throw sagasUnsupportedError();
@@ -62,8 +62,8 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
     rateLimiter: (name, rule) => limiterOf(parts, settings, name, rule),
     ready: (options) => engine.member?.ready(options) ?? waitForEngine(engine, settings, options),
     close: () => {
-      holders.exemptCaller();
-      return (closing ??= close(parts, holders));
+      lockHolders.exemptCaller();
+      return (closing ??= close(parts, lockHolders));
     },
     [Symbol.asyncDispose]: () => app.close(),
   };
@@ -94,9 +94,9 @@ function limiterOf(
   return limiter;
 }
 
-async function close(parts: AppParts, holders: Holders): Promise<void> {
+async function close(parts: AppParts, lockHolders: LockHolders): Promise<void> {
   const { engine, coordinator } = parts;
-  await drainApp({ ...engine, sagas: coordinator, holders });
+  await drainApp({ ...engine, sagas: coordinator, holders: lockHolders });
   parts.isDrained = true;
   // A draining handler may have been the first to use `app.sagas`.
   if (parts.coordinator !== coordinator) await closeSagas(engine.store.clock, parts.coordinator);

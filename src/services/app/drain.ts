@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { waitAtMost } from '../../base/waiting/limit.js';
 import { closeAfterDrain, CLOSE_MS, DRAIN_MS, drainTogether, workOf } from '../../base/waiting/work.js';
-import type { Holders } from '../coordination/recipes/holders.js';
+import type { LockHolders } from '../coordination/recipes/holders.js';
 import type { CoordinationStore } from '../coordination/store.js';
 import { flushDeadlines } from '../engine-client/link.js';
 import type { Jobs } from '../jobs/jobs.js';
@@ -15,7 +15,7 @@ interface DrainTargets {
   readonly streams: Streams;
   readonly sagas?: Coordinator | undefined;
   /** The functions that are running under a lock. */
-  readonly holders?: Holders;
+  readonly holders?: LockHolders;
 }
 
 /** The first phase of closing an app: all its work drains together, and its coordinator closes. Engines stay usable. */

@@ -1,7 +1,13 @@
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { checkFunction } from '../../base/core/options.js';
-import { onErrorIn, reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.js';
+import {
+  resolveOnErrorOption,
+  reporter,
+  type LogOptions,
+  type Report,
+  type ReportOptions,
+} from '../../base/core/report.js';
 import type { CoordinationStore } from './store.js';
 
 /** Options of {@link createStore}, shared by all stores. They set where background failures are reported. */
@@ -52,8 +58,8 @@ export function loggingOf(store: CoordinationStore, { log }: LogOptions = {}): L
 }
 
 /** Sets the source of signals that end the store's retry backoff early. See `RetryOptions.news`. */
-export function setRouteSignal(store: CoordinationStore, news: (() => AbortSignal) | undefined): void {
-  settingsByStore.get(store)!.news = news;
+export function setRouteSignal(store: CoordinationStore, routeSignal: (() => AbortSignal) | undefined): void {
+  settingsByStore.get(store)!.news = routeSignal;
 }
 
 /** Returns the function that was passed to {@link setRouteSignal}. */
@@ -74,7 +80,7 @@ export function reporterOf<Details extends readonly unknown[] = []>(
 ): Report<Details> {
   const create = (target: ReportOptions): Report<Details> =>
     reporter<Details>({ onError: target.onError as never, log: target.log, clock: store.clock }, event, fieldsOf);
-  if (onErrorIn({ onError }) || log !== undefined) return create({ onError, log });
+  if (resolveOnErrorOption({ onError }) || log !== undefined) return create({ onError, log });
   const background: BackgroundSettings = settingsByStore.get(store) ?? { reporters: new Map<string, Report<never>>() };
   const { reporters } = background;
   if (!reporters.has(event)) {

@@ -38,7 +38,7 @@ export class MemoryEngine implements StoreEngine {
   readonly clock: Clock;
   readonly #rows = new Map<string, Row>();
   /** When each session ends, unless it is renewed. */
-  readonly #sessions = new Map<string, number>();
+  readonly #sessionDeadlines = new Map<string, number>();
   readonly #watchers = new Set<(change: StoreChange) => void>();
   #revision = 0n;
   #sessionCount = 0;
@@ -49,11 +49,11 @@ export class MemoryEngine implements StoreEngine {
 
   async openSession(ttlMs: number): Promise<EngineSession> {
     const id = `session-${++this.#sessionCount}`;
-    const extend = (): void => void this.#sessions.set(id, this.clock.now() + ttlMs);
+    const extend = (): void => void this.#sessionDeadlines.set(id, this.clock.now() + ttlMs);
     extend();
     void this.#expireLater(id);
     const renew = async (): Promise<boolean> => {
-      const isAlive = this.#sessions.has(id);
+      const isAlive = this.#sessionDeadlines.has(id);
       if (isAlive) extend();
       return isAlive;
     };
@@ -61,7 +61,11 @@ export class MemoryEngine implements StoreEngine {
   }
 
   async #expireLater(id: string): Promise<void> {
-    for (let expiresAt = this.#sessions.get(id); expiresAt !== undefined; expiresAt = this.#sessions.get(id)) {
+    for (
+      let expiresAt = this.#sessionDeadlines.get(id);
+      expiresAt !== undefined;
+      expiresAt = this.#sessionDeadlines.get(id)
+    ) {
       const remainingMs = expiresAt - this.clock.now();
       if (remainingMs <= 0) return this.#end(id);
       await pauseInBackground(this.clock, remainingMs);
@@ -69,7 +73,7 @@ export class MemoryEngine implements StoreEngine {
   }
 
   #end(id: string): void {
-    this.#sessions.delete(id);
+    this.#sessionDeadlines.delete(id);
     for (const [key, { session }] of this.#rows) if (session === id) this.#remove(key);
   }
 
@@ -80,7 +84,8 @@ export class MemoryEngine implements StoreEngine {
   async put(key: string, value: string | Uint8Array, conditions: PutConditions): Promise<bigint> {
     const { session } = conditions;
     this.#checkConditions(key, conditions);
-    if (session !== undefined && !this.#sessions.has(session)) throw new SessionLostError('the store has ended it');
+    if (session !== undefined && !this.#sessionDeadlines.has(session))
+      throw new SessionLostError('the store has ended it');
     const entry = new StoredEntry(key, typeof value === 'string' ? value : new Uint8Array(value), ++this.#revision);
     this.#rows.set(key, { entry, session });
     this.#notify({ type: 'put', entry });
@@ -125,6 +130,6 @@ export class MemoryEngine implements StoreEngine {
   }
 
   async close(): Promise<void> {
-    for (const id of this.#sessions.keys()) this.#end(id);
+    for (const id of this.#sessionDeadlines.keys()) this.#end(id);
   }
 }

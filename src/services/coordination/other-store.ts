@@ -66,13 +66,14 @@ interface OtherStore {
 
 /** Looks for a store of the other kind. Finds nothing if the role may not read the catalog. */
 async function findOther({ opener, table, query }: StoreTarget): Promise<OtherStore | undefined> {
-  const { place: location, usual, where } = KINDS[KINDS[opener].other];
-  const [row] = await query(`SELECT ${location} AS place, ${usual} AS usual, to_regclass('${table}') IS NULL AS missing
+  const { place: location, usual: hasDefaultName, where } = KINDS[KINDS[opener].other];
+  const [row] =
+    await query(`SELECT ${location} AS place, ${hasDefaultName} AS usual, to_regclass('${table}') IS NULL AS missing
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute ON attrelid = c.oid
     WHERE attname = 'revision' AND ${where} ORDER BY usual DESC, place LIMIT 1`).catch((error: unknown) => {
-    if (isForbidden(error)) return [];
-    throw error;
-  });
+      if (isForbidden(error)) return [];
+      throw error;
+    });
   if (typeof row?.['place'] !== 'string') return undefined;
   return { location: row['place'], isOwnMissing: row['missing'] === true };
 }

@@ -1,7 +1,7 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { Report } from '../../base/core/report.js';
 
-const NUMBERS_REPEAT = 'tokens and ids may repeat; create a new Fence, and check for duplicate ids';
+const DEFAULT_EFFECT = 'tokens and ids may repeat; create a new Fence, and check for duplicate ids';
 
 /** Describes the effect of a rollback on a store whose revisions follow the clock, so that its tokens do not repeat. */
 export const WRITES_LOST = 'writes are lost; check for duplicate ids, and for work done by two owners of a lock';
@@ -11,9 +11,9 @@ export class RollbackDetector {
   readonly #server: string;
   readonly #report: Report;
   readonly #effect: string;
-  #highest = 0n;
+  #highestRevision = 0n;
 
-  constructor(server: string, report: Report, effect = NUMBERS_REPEAT) {
+  constructor(server: string, report: Report, effect = DEFAULT_EFFECT) {
     this.#effect = effect;
     this.#server = server;
     this.#report = report;
@@ -24,15 +24,15 @@ export class RollbackDetector {
    * responses can arrive out of order.
    */
   expect(): (revision: bigint) => bigint {
-    const seen = this.#highest;
+    const seen = this.#highestRevision;
     return (revision) => {
       // The second condition skips a rollback that another response has already reported.
-      const rolledBack = revision < seen && seen <= this.#highest;
+      const rolledBack = revision < seen && seen <= this.#highestRevision;
       if (rolledBack) {
         const lost = `${this.#server} went back from revision ${seen} to ${revision}`;
         this.#report(new QuorateError('went-back', `${lost}, so ${this.#effect}`));
       }
-      if (rolledBack || revision > this.#highest) this.#highest = revision;
+      if (rolledBack || revision > this.#highestRevision) this.#highestRevision = revision;
       return revision;
     };
   }

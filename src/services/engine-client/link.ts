@@ -2,7 +2,14 @@ import type { Clock } from '../../base/core/clock.js';
 import { isTemporary, meaningOf, withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, pickOptions } from '../../base/core/options.js';
-import { onErrorIn, reporter, warner, type Report, type ReportOptions, type WarnOnce } from '../../base/core/report.js';
+import {
+  resolveOnErrorOption,
+  reporter,
+  createWarnOnce,
+  type Report,
+  type ReportOptions,
+  type WarnOnce,
+} from '../../base/core/report.js';
 import { checkClock, systemRandomId, systemRandom } from '../../base/core/system.js';
 import {
   checkSignal,
@@ -80,13 +87,13 @@ export class Link<Engine extends LinkedEngine> {
   readonly pollMs: number;
   /** Replaces the default of `maxAttempts` for queues and consumers. @internal */
   defaultAttempts: number | undefined;
-  readonly #owner: string;
+  readonly #ownerName: string;
   readonly #parts = new Set<Part>();
   readonly #closed = new AbortController();
   readonly #idPrefix: string;
   readonly #backgroundTimeout: AdaptiveTimeout;
   readonly #outageReports = new WeakMap<object, Report>();
-  #ids = 0;
+  #idCount = 0;
   /** When the engine last answered. Tracked only while the link is closing. */
   #answeredAt = -Infinity;
   #closing: Promise<void> | undefined;
@@ -97,12 +104,12 @@ export class Link<Engine extends LinkedEngine> {
    */
   constructor(owner: string, engine: Engine, options: LinkOptions) {
     const { timeoutMs = 30_000, pollMs = engine.caps.wakes ? 5000 : 250, random } = options;
-    this.#owner = owner;
+    this.#ownerName = owner;
     this.engine = engine;
     this.clock = checkClock(options.clock);
     this.random = checkFunction('random', random ?? systemRandom);
     this.reporting = pickOptions(options, 'onError log');
-    this.warnOnce = warner(options);
+    this.warnOnce = createWarnOnce(options);
     this.timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false });
     this.pollMs = checkNumber('pollMs', pollMs, { min: 1, integer: false });
     this.#backgroundTimeout = new AdaptiveTimeout(this.clock, ATTEMPT_MS, Math.min(timeoutMs, MAX_ATTEMPT_MS));
@@ -122,7 +129,7 @@ export class Link<Engine extends LinkedEngine> {
    */
   reportingOf(own: ReportOptions): ReportOptions & { readonly clock: Clock } {
     const inherited = own.log === undefined ? this.reporting : own;
-    return { clock: this.clock, log: inherited.log, onError: onErrorIn(own) ?? inherited.onError };
+    return { clock: this.clock, log: inherited.log, onError: resolveOnErrorOption(own) ?? inherited.onError };
   }
 
   /**
@@ -138,14 +145,14 @@ export class Link<Engine extends LinkedEngine> {
     const key = Object(log ?? this) as object;
     const reportOutage =
       this.#outageReports.get(key) ??
-      throttleReports(clock, reporter({ log, clock }, `${this.#owner} cannot reach ${engine.name}; retrying`), 0);
+      throttleReports(clock, reporter({ log, clock }, `${this.#ownerName} cannot reach ${engine.name}; retrying`), 0);
     this.#outageReports.set(key, reportOutage);
     return (error) => (OUTAGE_CODES.some((code) => isQuorateError(error, code)) ? reportOutage : report)(error);
   }
 
   /** Returns an id that is unique across processes. */
   newId(): string {
-    return `${this.#idPrefix}-${(this.#ids++).toString(36)}`;
+    return `${this.#idPrefix}-${(this.#idCount++).toString(36)}`;
   }
 
   /** Whether `newId` of this link made an id. @internal */
@@ -159,7 +166,7 @@ export class Link<Engine extends LinkedEngine> {
    * @throws ClosedError
    */
   own(part: Part): () => void {
-    if (this.#closing !== undefined) throw new ClosedError(this.#owner);
+    if (this.#closing !== undefined) throw new ClosedError(this.#ownerName);
     this.#parts.add(part);
     return () => void this.#parts.delete(part);
   }
@@ -195,7 +202,7 @@ export class Link<Engine extends LinkedEngine> {
   ): Promise<Result> {
     const { clock, random, engine } = this;
     checkSignal(given);
-    if (this.closed.aborted) throw new ClosedError(this.#owner);
+    if (this.closed.aborted) throw new ClosedError(this.#ownerName);
     let mayHaveHappened = false;
     let timeouts = 0;
     const mayRetry = (error: unknown): boolean => {
@@ -232,11 +239,11 @@ export class Link<Engine extends LinkedEngine> {
     const { clock } = this;
     const latest = clock.now() + this.timeoutMs;
     const deadline = Math.max(flushDeadlines.get(this.engine) ?? Infinity, clock.now() + CLOSE_MS);
-    const leftMs = (): number => Math.min(latest, Math.max(deadline, this.#answeredAt + ATTEMPT_MS)) - clock.now();
+    const remainingMs = (): number => Math.min(latest, Math.max(deadline, this.#answeredAt + ATTEMPT_MS)) - clock.now();
     const flushed = flush().then(() => true);
-    for (let timeoutMs = leftMs(); timeoutMs > 0; timeoutMs = leftMs())
+    for (let timeoutMs = remainingMs(); timeoutMs > 0; timeoutMs = remainingMs())
       if (await waitAtMost({ clock, timeoutMs }, flushed)) break;
-    this.#closed.abort(new ClosedError(this.#owner, { outcome: 'unknown' }));
+    this.#closed.abort(new ClosedError(this.#ownerName, { outcome: 'unknown' }));
     await this.engine.close();
   }
 }

@@ -3,7 +3,7 @@ import { Batch, checkSignal, deferred, waitAtMost } from '../../base/waiting/ind
 import { SendBuffer } from '../engine-client/send-buffer.js';
 import { deliver, fail, keysOf, type AddResults, type AddRequest } from './delivery.js';
 import type { NewJob } from './engine.js';
-import type { Link } from './link.js';
+import type { JobsLink } from './link.js';
 import { maxBatchOf, weightOf } from './values.js';
 
 const MAX_WAITING_MIB = 128;
@@ -22,7 +22,7 @@ function lengthOf(jobs: readonly NewJob[]): number {
  * transaction. A request that would have to wait moves to the slow lane, and later jobs of its keys follow it there.
  */
 export class Adder {
-  readonly #link: Link;
+  readonly #link: JobsLink;
   readonly #buffer = new SendBuffer('jobs', MAX_WAITING_MIB);
   readonly #fast: Batch<AddRequest>;
   readonly #slow: Batch<AddRequest>;
@@ -31,7 +31,7 @@ export class Adder {
   #lastFast: Promise<void> = Promise.resolve();
   #lastSlow: Promise<void> = Promise.resolve();
 
-  constructor(link: Link) {
+  constructor(link: JobsLink) {
     this.#link = link;
     const maxBatch = maxBatchOf(link.engine);
     const batchOptions = { clock: link.clock, weightOf: ({ weight }: AddRequest) => weight };

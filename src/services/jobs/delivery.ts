@@ -3,7 +3,7 @@ import { isQuorateError } from '../../base/core/errors.js';
 import type { Deferred } from '../../base/waiting/index.js';
 import { shareRequest } from '../engine-client/send-buffer.js';
 import type { NewJob, UpsertedJob } from './engine.js';
-import type { Link } from './link.js';
+import type { JobsLink } from './link.js';
 
 /** For each job, whether it is new. With `ifWaiting`, the id of the job that was added, kept or replaced. */
 export type AddResults = readonly (boolean | string)[];
@@ -38,18 +38,22 @@ export function keysOf({ jobs }: Pick<AddRequest, 'jobs'>): string[] {
 /**
  * Sends requests in as few engine calls as possible, and settles their results. Never rejects.
  *
- * @param givesWay - whether to stop, instead of waiting, at a job id that an open transaction has locked
+ * @param failsOnLock - whether to stop, instead of waiting, at a job id that an open transaction has locked
  * @returns the requests that were not sent because of such a lock
  */
-export async function deliver(link: Link, requests: readonly AddRequest[], givesWay: boolean): Promise<AddRequest[]> {
+export async function deliver(
+  link: JobsLink,
+  requests: readonly AddRequest[],
+  failsOnLock: boolean,
+): Promise<AddRequest[]> {
   const groups = groupByCall(requests);
   while (groups.length > 0) {
     const group = groups.shift()!.filter(({ hasFailed }) => !hasFailed);
     try {
-      if (group.length > 0) await send(link, group, givesWay);
+      if (group.length > 0) await send(link, group, failsOnLock);
     } catch (error) {
       for (const request of group) request.mayHaveHappened ||= isQuorateError(error) && error.outcome === 'unknown';
-      if (givesWay && isQuorateError(error, 'conflict')) return [group, ...groups].flat();
+      if (failsOnLock && isQuorateError(error, 'conflict')) return [group, ...groups].flat();
       if (!isQuorateError(error, 'queue-full')) failAll(group, error);
       // Bisect, so that one caller's full queue does not refuse the others.
       else if (group.length > 1) groups.unshift(group.splice(0, group.length >> 1), group);
@@ -81,11 +85,11 @@ function groupByCall(requests: readonly AddRequest[]): (readonly AddRequest[])[]
   return groups;
 }
 
-async function send(link: Link, group: readonly AddRequest[], givesWay: boolean): Promise<void> {
+async function send(link: JobsLink, group: readonly AddRequest[], failsOnLock: boolean): Promise<void> {
   const jobs = group.flatMap(({ jobs, ifWaiting }) => (ifWaiting ? jobs.map((job) => ({ ...job, ifWaiting })) : jobs));
   const call = (signal: AbortSignal): Promise<AddResults> =>
     group[0]!.ifWaiting === undefined
-      ? link.engine.add(jobs, { signal, givesWay })
+      ? link.engine.add(jobs, { signal, givesWay: failsOnLock })
       : link.engine.upsert!(jobs[0]!.queue, jobs as UpsertedJob[], { signal });
   for (const request of group) request.isSent = true;
   const waits = group.map(({ result }) => result.promise);
@@ -101,7 +105,11 @@ async function send(link: Link, group: readonly AddRequest[], givesWay: boolean)
  * The later requests that a full queue would also reject: new jobs at least as large as the rejected one. Sending each
  * of them separately would delay all queues.
  */
-async function findAlsoRejected(link: Link, refused: AddRequest, later: readonly AddRequest[]): Promise<AddRequest[]> {
+async function findAlsoRejected(
+  link: JobsLink,
+  refused: AddRequest,
+  later: readonly AddRequest[],
+): Promise<AddRequest[]> {
   const { queue, maxJobs } = refused.jobs[0]!;
   const isSimilar = ({ jobs, weight, ifWaiting }: AddRequest): boolean =>
     jobs.length === 1 &&

@@ -6,7 +6,7 @@ import type { StandardSchema } from '../../base/core/standard-schema.js';
 import { UNIX_TIME_MS } from '../../base/waiting/retry-decision.js';
 import { weightOfJob } from './adder.js';
 import { MAX_BATCH, MAX_TEXT_BYTES, type NewJob } from './engine.js';
-import type { Link } from './link.js';
+import type { JobsLink } from './link.js';
 import { MAX_MS, type QueueRules } from './rules.js';
 import { checkLabel, encode } from '../engine-client/strings.js';
 import { parseInput, type Meta } from './values.js';
@@ -66,7 +66,7 @@ export type WithIsoTime<Options> = Omit<Options, 'runAt'> & {
 /**
  * The services needed to create a job. They come from the process, or from the replicated command that adds the job.
  */
-type DraftContext = Pick<Link, 'newId' | 'clock' | 'reporting'>;
+type DraftContext = Pick<JobsLink, 'newId' | 'clock' | 'reporting'>;
 
 export const JOB_KEYS = 'id key priority delayMs runAt children';
 
@@ -102,7 +102,7 @@ export function checkAll(drafts: readonly JobDraft[]): Promise<unknown> {
 
 /** @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError */
 export function createDraft(
-  link: DraftContext,
+  context: DraftContext,
   rules: QueueRules,
   input: unknown,
   options: WithIsoTime<JobOptions>,
@@ -113,20 +113,22 @@ export function createDraft(
   if (id !== undefined) meta = { ...meta, hasOwnId: true };
   const job: NewJob = {
     queue: rules.name,
-    id: id === undefined ? link.newId() : checkLabel('id', id),
+    id: id === undefined ? context.newId() : checkLabel('id', id),
     key: key === undefined ? null : checkLabel('key', key),
     priority: checkNumber('priority', priority, { min: -1000, max: 1000 }),
     input: input === undefined ? '' : encode('the input', input, MAX_TEXT_BYTES),
     meta: meta === undefined ? '' : JSON.stringify(meta),
     delayMs: Math.ceil(checkNumber('delayMs', delayMs, { min: 0, max: MAX_MS, integer: false })),
-    runAt: runAtOf(options, link.clock),
+    runAt: runAtOf(options, context.clock),
     maxJobs: rules.maxJobs,
     children:
-      children.length === 0 ? null : { group: link.newId(), jobs: children.map(({ job }) => withNewIds(link, job)) },
+      children.length === 0
+        ? null
+        : { group: context.newId(), jobs: children.map(({ job }) => withNewIds(context, job)) },
   };
   if (job.delayMs >= UNIX_TIME_MS)
     warn(
-      link.reporting,
+      context.reporting,
       'invalid-option',
       `a job of the queue ${job.queue} has a delayMs of over 31 years; pass a Unix time as runAt`,
     );
@@ -193,12 +195,12 @@ function checkChildren(value: Iterable<JobDraft>): readonly JobDraft[] {
 }
 
 /** Copies a job and its children with new ids, since one draft may be the child of several jobs. */
-function withNewIds(link: DraftContext, job: NewJob): NewJob {
+function withNewIds(context: DraftContext, job: NewJob): NewJob {
   const children = job.children && {
-    group: link.newId(),
-    jobs: job.children.jobs.map((child) => withNewIds(link, child)),
+    group: context.newId(),
+    jobs: job.children.jobs.map((child) => withNewIds(context, child)),
   };
-  return { ...job, id: link.newId(), children };
+  return { ...job, id: context.newId(), children };
 }
 
 /** Splits drafts into batches that an engine accepts in one call. */

@@ -18,7 +18,7 @@ export class FailureCounter {
   readonly #failed = new Set<string>();
   /** The unread ranges of the list, newest last. Each runs from the cursor `after` back to the time `since`. */
   readonly #unread: { readonly after: string; readonly since: number }[] = [];
-  #newest = -Infinity;
+  #newestFinishedAt = -Infinity;
   #hasCancelled = false;
 
   constructor(engine: JobEngine, queue: string) {
@@ -33,9 +33,9 @@ export class FailureCounter {
     const states = ids.length === 0 ? [] : await this.#engine.states(this.#queue, ids, { signal });
     for (const [at, id] of ids.entries()) if (states[at] !== 'dead') failed.delete(id);
     for (let page = 0; page < MAX_PAGES && failed.size < MAX_BATCH; page++) {
-      const part = page === 0 ? { after: null, since: this.#newest - OVERLAP_MS } : this.#unread.at(-1);
-      if (part === undefined) break;
-      await this.#read(part.after, part.since, signal);
+      const range = page === 0 ? { after: null, since: this.#newestFinishedAt - OVERLAP_MS } : this.#unread.at(-1);
+      if (range === undefined) break;
+      await this.#read(range.after, range.since, signal);
     }
     return this.#hasCancelled ? Math.min(failed.size, MAX_BATCH) : undefined;
   }
@@ -43,15 +43,15 @@ export class FailureCounter {
   async #read(after: string | null, since: number, signal: AbortSignal): Promise<void> {
     const limit = after === null ? 100 : MAX_BATCH;
     const { jobs, next } = await this.#engine.list(this.#queue, { state: 'dead', after, limit }, { signal });
-    const before = this.#newest;
+    const before = this.#newestFinishedAt;
     for (const { id, outcome, finishedAt } of jobs) {
-      this.#newest = Math.max(this.#newest, finishedAt!);
+      this.#newestFinishedAt = Math.max(this.#newestFinishedAt, finishedAt!);
       this.#hasCancelled ||= outcome === CANCELLED_OUTCOME;
       if (outcome === CANCELLED_OUTCOME) this.#failed.delete(id);
       else this.#failed.add(id);
     }
     if (after !== null) this.#unread.pop();
-    else if (this.#newest === before) return;
+    else if (this.#newestFinishedAt === before) return;
     if (next !== null && (jobs.at(-1)?.finishedAt ?? since) >= since) this.#unread.push({ after: next, since });
   }
 }

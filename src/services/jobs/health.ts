@@ -1,7 +1,7 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import { countInBatches } from '../engine-client/operate.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type NewJob } from './engine.js';
-import type { Link } from './link.js';
+import type { JobsLink } from './link.js';
 import type { QueueRules } from './rules.js';
 import { decode, outcomeOf, type JobInfo, type Meta } from './values.js';
 
@@ -93,8 +93,8 @@ async function mostStarved(
     const { jobs, next } = await engine.list(queue, page, { signal });
     for (const { id, key, runAt, addedAt, attempts, meta, outcome } of jobs) {
       if (runAt === null) continue;
-      const { putOffUntil } = outcomeOf({ outcome });
-      if (putOffUntil !== undefined) consider(id, 'retry-later', putOffUntil ?? now);
+      const { putOffUntil: postponedUntil } = outcomeOf({ outcome });
+      if (postponedUntil !== undefined) consider(id, 'retry-later', postponedUntil ?? now);
       else if (key === null || attempts > 0) continue;
       else if (runAt > now) {
         delayedKeys.add(key);
@@ -109,7 +109,7 @@ async function mostStarved(
 
 /** Implements `Queue.whyWaiting`, without retries. */
 export async function reasonsOf(
-  { engine, clock }: Link,
+  { engine, clock }: JobsLink,
   { name, limits: { keyConcurrency = 1 } }: QueueRules,
   jobs: readonly JobInfo[],
   signal: AbortSignal,

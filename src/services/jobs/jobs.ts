@@ -6,7 +6,7 @@ import { checkCallOptions, type CallOptions } from '../../io/requests/call-optio
 import { Adder } from './adder.js';
 import type { JobEngine } from './engine.js';
 import { LINK_KEYS } from '../engine-client/link.js';
-import { Link, type JobsOptions } from './link.js';
+import { JobsLink, type JobsOptions } from './link.js';
 import { OptionConflicts } from './option-conflicts.js';
 import { Queue } from './queue.js';
 import { resolveQueueRules, type QueueOptions } from './rules.js';
@@ -18,7 +18,7 @@ import { resolveQueueRules, type QueueOptions } from './rules.js';
  */
 export class Jobs implements AsyncDisposable {
   readonly engine: JobEngine;
-  readonly #link: Link;
+  readonly #link: JobsLink;
   readonly #adder: Adder;
   readonly #conflicts: OptionConflicts;
 
@@ -28,7 +28,7 @@ export class Jobs implements AsyncDisposable {
       throw new InvalidOptionError('engine', engine, 'a JobEngine');
     checkOptionKeys('Jobs', checkOptions('options', options), LINK_KEYS);
     this.engine = engine;
-    this.#link = new Link('Jobs', engine, options);
+    this.#link = new JobsLink('Jobs', engine, options);
     this.#adder = new Adder(this.#link);
     this.#conflicts = new OptionConflicts(this.#link.reporting);
   }

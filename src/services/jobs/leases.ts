@@ -4,8 +4,8 @@ import { Batch, Deadlines, exponentialMs, pauseInBackground, retryForever } from
 import { markAsMaintenance } from '../../io/client/engine-calls.js';
 import type { Claim, Claimed, Exchanged, Settlement } from './engine.js';
 import { ATTEMPT_MS, BACK_OFF } from '../engine-client/link.js';
-import type { Link } from './link.js';
-import { leaseLost, type Run } from './run.js';
+import type { JobsLink } from './link.js';
+import { leaseLost, type JobRun } from './run.js';
 import { maxBatchOf } from './values.js';
 
 /** The minimum timeout for a write to the engine, however short the lease. */
@@ -18,7 +18,7 @@ const MIN_ATTEMPT_MS = 1000;
 const EXPIRY_GRACE = { pauses: 10, pauseMs: 50 };
 
 interface Settings {
-  readonly link: Link;
+  readonly link: JobsLink;
   readonly queue: string;
   readonly ttlMs: number;
   readonly report: Report;
@@ -29,8 +29,8 @@ interface Settings {
 const RECLAIMED_REASON = 'the job was started again, or removed';
 
 /** A pending write. Once it is sent, `holds` says whether the run still owned its job. */
-interface Write {
-  readonly run: Run;
+interface PendingWrite {
+  readonly run: JobRun;
   holds: boolean;
 }
 
@@ -54,16 +54,16 @@ interface SettleResult extends Exchanged {
 export class Leases {
   readonly #settings: Settings;
   /** The runs that may still own their job, by job id. */
-  readonly #held = new Map<string, Run>();
-  readonly #batch: Batch<Write>;
-  readonly #deadlines: Deadlines<Run>;
+  readonly #runs = new Map<string, JobRun>();
+  readonly #batch: Batch<PendingWrite>;
+  readonly #deadlines: Deadlines<JobRun>;
   /** The engine's last error; cleared by its next response. */
   #lastError: unknown;
   /** When the next renewal tick is due, and how late the last one was. */
   #tick = { dueAt: Infinity, lateMs: 0 };
   #isRenewing = false;
   /** Whether a renewal of all runs is waiting to be sent. */
-  #isChecking = false;
+  #isRenewingAll = false;
   /** Whether a finished run's result is waiting to be sent. */
   #hasPendingResult = false;
   #pendingClaim: PendingClaim | undefined;
@@ -75,7 +75,7 @@ export class Leases {
     this.#batch = new Batch(maxBatch, (writes) => this.#send(writes), { clock, weightOf: ({ run }) => run.weight });
     this.#deadlines = new Deadlines({
       clock,
-      count: () => this.#held.size,
+      count: () => this.#runs.size,
       isOpen: (run, deadline) => this.#has(run) && run.validUntil === deadline,
       expire: (run) => void this.#expire(run),
     });
@@ -83,15 +83,15 @@ export class Leases {
   }
 
   /** Keeps renewing a run's lease until its result is stored. */
-  hold(run: Run): void {
+  hold(run: JobRun): void {
     const { id } = run.stored;
-    this.#held.get(id)?.release(leaseLost(id, RECLAIMED_REASON));
-    this.#held.set(id, run);
+    this.#runs.get(id)?.release(leaseLost(id, RECLAIMED_REASON));
+    this.#runs.set(id, run);
     this.#deadlines.add(run, run.validUntil);
   }
 
   /** Sends a run's progress or result. Resolves with whether the run still owned its job. Never rejects. */
-  async write(run: Run): Promise<boolean> {
+  async write(run: JobRun): Promise<boolean> {
     const write = { run, holds: false };
     this.#hasPendingResult ||= run.ending !== undefined;
     await this.#batch.add(write);
@@ -117,19 +117,19 @@ export class Leases {
   }
 
   /** Renews all leases now, to learn which jobs were cancelled. */
-  check(): void {
-    if (this.#isChecking) return;
-    this.#isChecking = this.#held.size > 0;
-    for (const run of this.#held.values()) void this.write(run);
+  renewAll(): void {
+    if (this.#isRenewingAll) return;
+    this.#isRenewingAll = this.#runs.size > 0;
+    for (const run of this.#runs.values()) void this.write(run);
   }
 
-  #expiringWithin(ms: number): Run[] {
+  #expiringWithin(ms: number): JobRun[] {
     const until = this.#settings.link.clock.now() + ms;
-    return [...this.#held.values()].filter(({ validUntil }) => validUntil <= until);
+    return [...this.#runs.values()].filter(({ validUntil }) => validUntil <= until);
   }
 
-  #has(run: Run): boolean {
-    return this.#held.get(run.stored.id) === run;
+  #has(run: JobRun): boolean {
+    return this.#runs.get(run.stored.id) === run;
   }
 
   async #renew(): Promise<void> {
@@ -150,7 +150,7 @@ export class Leases {
    * Aborts the handler of a run whose lease has expired. A handler that never read its signal cannot be stopped, so the
    * engine decides whether its result counts.
    */
-  async #expire(run: Run): Promise<void> {
+  async #expire(run: JobRun): Promise<void> {
     const { link, signal } = this.#settings;
     const expiry = leaseLost(run.stored.id, this.#expiryReason());
     run.leaseError = expiry;
@@ -179,39 +179,39 @@ export class Leases {
     return `it was not renewed within ${ttlMs} ms: ${reasonOf(this.#lastError)}`;
   }
 
-  async #send(writes: readonly Write[]): Promise<void> {
+  async #send(writes: readonly PendingWrite[]): Promise<void> {
     const { ttlMs } = this.#settings;
     const pendingClaim = this.#pendingClaim;
     this.#pendingClaim = undefined;
     this.#hasPendingResult = false;
-    this.#isChecking = false;
+    this.#isRenewingAll = false;
     const sent = writes.filter(({ run }) => this.#has(run));
     const runs = [...new Set(sent.map(({ run }) => run))];
     if (runs.length === 0) return pendingClaim?.resolve(null);
     const settlements = runs.map((run) => run.takeSettlement(ttlMs));
-    const { answers, claimed, sentAt, whyNot } = await this.#settle(settlements, pendingClaim);
+    const { answers, claimed, sentAt, whyNot: lossReason } = await this.#settle(settlements, pendingClaim);
     for (const [at, run] of runs.entries()) {
       const answer = answers[at] ?? false;
       run.wasExchanged = claimed !== null;
       if (typeof answer === 'string') run.cancel(answer);
-      if (answer === false) this.#lose(run, whyNot);
+      if (answer === false) this.#lose(run, lossReason);
       else if (settlements[at]!.type === 'renew') this.#extend(run, sentAt + ttlMs);
       else run.isStored = true;
-      if (this.#has(run) && (run.isStored || answer === false)) this.#held.delete(run.stored.id);
+      if (this.#has(run) && (run.isStored || answer === false)) this.#runs.delete(run.stored.id);
     }
     for (const write of sent) write.holds = write.run.isStored || this.#has(write.run);
     this.#lastError = undefined;
     pendingClaim?.resolve(claimed);
   }
 
-  #extend(run: Run, validUntil: number): void {
+  #extend(run: JobRun, validUntil: number): void {
     run.validUntil = validUntil;
     run.leaseError = undefined;
     run.isOverdue = false;
     this.#deadlines.add(run, validUntil);
   }
 
-  #lose(run: Run, reason: string): void {
+  #lose(run: JobRun, reason: string): void {
     const isLate = this.#settings.link.clock.now() >= run.validUntil;
     run.release(run.leaseError ?? leaseLost(run.stored.id, isLate ? this.#expiryReason() : reason));
   }

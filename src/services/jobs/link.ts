@@ -8,7 +8,7 @@ import type { JobEngine } from './engine.js';
 export type JobsOptions = LinkOptions;
 
 /** A job engine, with the state that all its queues share. */
-export class Link extends EngineLink<JobEngine> {
+export class JobsLink extends EngineLink<JobEngine> {
   /**
    * Whether a worker is running a suspect job: the last attempt of a job that may have crashed earlier workers. Only
    * one such job runs at a time.

@@ -1,9 +1,9 @@
 import { MAX_BATCH, type JobPage, type JobState, type StoredJob } from './engine.js';
 import { ifSupported } from './health.js';
-import type { Link } from './link.js';
+import type { JobsLink } from './link.js';
 
 interface Listing {
-  readonly link: Link;
+  readonly link: JobsLink;
   readonly queue: string;
   readonly state: JobState;
   readonly signal: AbortSignal | undefined;

@@ -51,9 +51,9 @@ export class OptionConflicts {
   }
 
   #compare(usage: QueueUsage): void {
-    const { given, worker, hasWarned } = usage;
+    const { given: configured, worker, hasWarned } = usage;
     if (worker === undefined || hasWarned === true) return;
-    const conflicts = [...given]
+    const conflicts = [...configured]
       .filter(([name, value]) => stringify(worker[name]) !== value)
       .map(([name, value]) => `${name} ${stringify(worker[name])} instead of ${value}`);
     if (conflicts.length === 0) return;

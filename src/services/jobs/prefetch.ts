@@ -2,7 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { checkNumber } from '../../base/core/options.js';
 import { soon } from '../../base/waiting/index.js';
 import type { Claimed, JobLimits } from './engine.js';
-import type { Run } from './run.js';
+import type { JobRun } from './run.js';
 
 /**
  * Prefetched jobs may start only this long after a claim's response. Then they wait for the next response, since the
@@ -26,8 +26,8 @@ export function effectivePrefetch({ concurrency, rate, keyRate }: JobLimits, pre
 export class PrefetchBuffer {
   readonly #clock: Clock;
   readonly #slots: number;
-  readonly #waiting = new Map<Run, (hasSlot: boolean) => void>();
-  readonly #running = new Set<Run>();
+  readonly #waiting = new Map<JobRun, (hasSlot: boolean) => void>();
+  readonly #running = new Set<JobRun>();
   #freshUntil = -Infinity;
   #isSending = false;
 
@@ -42,7 +42,7 @@ export class PrefetchBuffer {
   }
 
   /** Waits for a slot. Resolves with `false` if the run is aborted or dismissed first. */
-  enter(run: Run): Promise<boolean> {
+  enter(run: JobRun): Promise<boolean> {
     return new Promise((resolve) => {
       if (run.reason !== undefined) return resolve(false);
       this.#waiting.set(run, resolve);
@@ -52,7 +52,7 @@ export class PrefetchBuffer {
   }
 
   /** Frees the slot of a run, if it has one. */
-  leave(run: Run): void {
+  leave(run: JobRun): void {
     if (this.#running.delete(run) && this.#clock.now() < this.#freshUntil) this.#fillSlots();
   }
 
@@ -86,7 +86,7 @@ export class PrefetchBuffer {
     }
   }
 
-  #resolve(run: Run, hasSlot: boolean): void {
+  #resolve(run: JobRun, hasSlot: boolean): void {
     run.onAbort = undefined;
     this.#waiting.get(run)!(hasSlot);
     this.#waiting.delete(run);

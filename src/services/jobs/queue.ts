@@ -18,7 +18,7 @@ import {
 } from './draft.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.js';
 import { asDebounce, healthOf, reasonsOf, type QueueHealth, type WaitReason } from './health.js';
-import type { Link } from './link.js';
+import type { JobsLink } from './link.js';
 import { allIds, pageOf, pageOfKey } from './listing.js';
 import { OptionConflicts } from './option-conflicts.js';
 import { removeJobs, retryJobs } from './removal.js';
@@ -102,13 +102,13 @@ const STATES: readonly unknown[] = ['waiting', 'running', 'done', 'dead'] satisf
  */
 export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   readonly name: string;
-  readonly #link: Link;
+  readonly #link: JobsLink;
   readonly #adder: Adder;
   readonly #rules: QueueRules;
   readonly #conflicts: OptionConflicts;
 
   /** @internal */
-  constructor(link: Link, adder: Adder, rules: QueueRules, conflicts = new OptionConflicts(link.reporting)) {
+  constructor(link: JobsLink, adder: Adder, rules: QueueRules, conflicts = new OptionConflicts(link.reporting)) {
     this.name = rules.name;
     this.#link = link;
     this.#adder = adder;

@@ -4,7 +4,7 @@ import { createAsyncStorage } from '../../base/core/system.js';
 import { GRACE_MS } from '../../base/waiting/runner.js';
 import type { StoredJob } from './engine.js';
 import { ifSupported } from './health.js';
-import type { Link } from './link.js';
+import type { JobsLink } from './link.js';
 import { resultPollerOf } from './results.js';
 
 /** How long `remove` or `retry` waits for a handler to stop: as long as the default lease. */
@@ -12,7 +12,7 @@ const STOP_TIMEOUT_MS = 15_000;
 
 /** The job whose handler is making the current call. `undefined` on a platform without async context. */
 const currentJob = /* @__PURE__ */ createAsyncStorage<Pick<StoredJob, 'queue' | 'id' | 'addedAt'>>();
-let handlers = 0;
+let activeHandlers = 0;
 
 /**
  * Calls a handler so that `remove` can recognise it. Async context slows all promises, so it is on only for jobs with a
@@ -20,11 +20,11 @@ let handlers = 0;
  */
 export function runInJobContext({ queue, id, key, addedAt }: StoredJob, handle: () => unknown): unknown {
   if (key === null || currentJob === undefined) return handle();
-  handlers++;
+  activeHandlers++;
   return currentJob
     .run({ queue, id, addedAt }, async () => await handle())
     .finally(() => {
-      if (--handlers === 0) currentJob.disable();
+      if (--activeHandlers === 0) currentJob.disable();
     });
 }
 
@@ -33,7 +33,7 @@ export function runInJobContext({ queue, id, key, addedAt }: StoredJob, handle: 
  * stops.
  */
 export async function removeJobs(
-  link: Link,
+  link: JobsLink,
   queue: string,
   ids: readonly string[],
   callerSignal: AbortSignal | undefined,
@@ -55,7 +55,7 @@ export async function removeJobs(
  * waits for that.
  */
 export async function retryJobs(
-  link: Link,
+  link: JobsLink,
   queue: string,
   ids: readonly string[],
   callerSignal: AbortSignal | undefined,
@@ -81,7 +81,7 @@ export async function retryJobs(
  * version that ignores cancellation marks.
  */
 async function awaitRemoval(
-  link: Link,
+  link: JobsLink,
   queue: string,
   id: string,
   callerSignal: AbortSignal | undefined,

@@ -13,7 +13,7 @@ import {
 } from '../../base/waiting/index.js';
 import { MAX_BATCH, type JobState, type StoredJob } from './engine.js';
 import { BACK_OFF } from '../engine-client/link.js';
-import type { Link } from './link.js';
+import type { JobsLink } from './link.js';
 import { decode, failedError, type Outcome } from './values.js';
 
 const MAX_WAITERS = 10_000;
@@ -31,21 +31,21 @@ interface Waiter {
 }
 
 /** The active pollers, by link and queue. */
-const activePollers = /* @__PURE__ */ new WeakMap<Link, Map<string, ResultPoller>>();
+const activePollers = /* @__PURE__ */ new WeakMap<JobsLink, Map<string, ResultPoller>>();
 
 /** The poller that all `Queue` objects with this name share. */
-export function resultPollerOf(link: Link, queue: string): ResultPoller {
+export function resultPollerOf(link: JobsLink, queue: string): ResultPoller {
   return activePollers.get(link)?.get(queue) ?? new ResultPoller(link, queue);
 }
 
 /** Waits for jobs of one queue to finish, with one polling loop for all callers. */
 class ResultPoller {
-  readonly #link: Link;
+  readonly #link: JobsLink;
   readonly #queue: string;
   readonly #waiters = new Map<Waiter, Deferred<StoredJob | null>>();
   readonly #pause: WakeablePause;
 
-  constructor(link: Link, queue: string) {
+  constructor(link: JobsLink, queue: string) {
     this.#link = link;
     this.#queue = queue;
     this.#pause = new WakeablePause(link.clock);

@@ -1,7 +1,7 @@
 import { QuorateError } from '../../base/core/errors.js';
 import { Attempt } from '../../base/waiting/runner.js';
 import { MAX_TEXT_BYTES, type CancelMode, type ChildOutcome, type Settlement, type StoredJob } from './engine.js';
-import type { Link } from './link.js';
+import type { JobsLink } from './link.js';
 import { encode } from '../engine-client/strings.js';
 import { decode, failedError, weightOf, type Meta, type Outcome } from './values.js';
 
@@ -71,13 +71,13 @@ export type Ending = { readonly outcome?: string; readonly isUncounted?: boolean
 );
 
 /** Stores a run's pending updates, and resolves with whether it still owned the job. */
-type Write = (run: Run) => Promise<boolean>;
+type WriteUpdates = (run: JobRun) => Promise<boolean>;
 
 const MAX_PROGRESS_BYTES = 4096;
 const MAX_CHILDREN_MIB = 128;
 
 /** One attempt at a job, from its claim until the engine has stored its result. */
-export class Run extends Attempt {
+export class JobRun extends Attempt {
   readonly stored: StoredJob;
   /** When the lease expires, by this process's clock. Until then no other worker can claim the job. */
   validUntil: number;
@@ -136,7 +136,7 @@ export class Run extends Attempt {
   }
 
   /** Creates the `Job` object that the handler receives. */
-  createJob(input: unknown, link: Link, write: Write): Job {
+  createJob(input: unknown, link: JobsLink, write: WriteUpdates): Job {
     const { queue, id, key, addedAt, attempts, token, meta, checkpoint } = this.stored;
     const job = {
       queue,
@@ -164,7 +164,7 @@ export class Run extends Attempt {
     return this.addSignalTo(job);
   }
 
-  async #children(link: Link): Promise<PromiseSettledResult<unknown>[]> {
+  async #children(link: JobsLink): Promise<PromiseSettledResult<unknown>[]> {
     const { queue, id, children } = this.stored;
     const all: PromiseSettledResult<unknown>[] = [];
     for (let length = 0; all.length < children;) {

@@ -2,7 +2,7 @@ import { QuorateError } from '../../base/core/errors.js';
 import type { Report, ReportOptions } from '../../base/core/report.js';
 import { pauseInBackground, WakeablePause } from '../../base/waiting/index.js';
 import { MAX_BATCH } from './engine.js';
-import type { Link } from './link.js';
+import type { JobsLink } from './link.js';
 import { MAX_COUNT, type QueueRules } from './rules.js';
 
 /** The sweep interval while jobs are finishing. */
@@ -15,7 +15,7 @@ const IDLE_MS = 60_000;
  * `keep` would block the id until a worker's next sweep.
  */
 export async function freeIds(
-  link: Link,
+  link: JobsLink,
   rules: QueueRules,
   ids: readonly string[],
   callerSignal?: AbortSignal,
@@ -28,7 +28,7 @@ export async function freeIds(
 
 /** Removes the jobs that `keep` does not cover, and returns how many of them were not cancelled. */
 async function sweepAll(
-  link: Link,
+  link: JobsLink,
   { name, keep }: QueueRules,
   state: 'done' | 'dead',
   callerSignal: AbortSignal,
@@ -47,14 +47,14 @@ async function sweepAll(
 
 /** Removes the finished jobs of a queue by age and count, until its signal aborts. */
 export class Sweeper {
-  readonly #link: Link;
+  readonly #link: JobsLink;
   readonly #rules: QueueRules;
   readonly #report: Report;
   readonly #signal: AbortSignal;
   readonly #idle: WakeablePause;
   #deadDueAt = -Infinity;
 
-  constructor(link: Link, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
+  constructor(link: JobsLink, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
     this.#link = link;
     this.#rules = rules;
     this.#report = link.reporter(reporting, `the cleanup of the queue ${rules.name} needs attention`);

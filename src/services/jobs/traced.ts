@@ -1,6 +1,6 @@
 import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.js';
 import type { NewJob } from './engine.js';
-import type { Run } from './run.js';
+import type { JobRun } from './run.js';
 import { decode, type Meta } from './values.js';
 
 /**
@@ -57,7 +57,7 @@ function inTrace(jobs: readonly NewJob[], traceparent: string): NewJob[] {
 }
 
 /** Runs an attempt, and publishes it on the tracing channel. */
-export function traceAttempt(run: Run, handle: () => Promise<unknown>): Promise<unknown> {
+export function traceAttempt(run: JobRun, handle: () => Promise<unknown>): Promise<unknown> {
   if (attempts?.hasSubscribers !== true) return handle();
   const { queue, id, attempts: attempt, meta } = run.stored;
   const { traceparent } = (decode(meta) ?? {}) as Meta;

@@ -95,8 +95,8 @@ export function weightOf(...texts: readonly (string | undefined)[]): number {
 
 /** The maximum weight of a batch. It is lower for an embedded engine whose transport has small messages. */
 export function maxBatchOf(engine: object): number {
-  const { roomBytes = Infinity } = engine as { readonly roomBytes?: number };
-  return Math.ceil(MAX_BATCH * Math.min(1, roomBytes / 2 / MAX_CALL_BYTES)); // leave half for ids and keys
+  const { roomBytes: maxPayloadBytes = Infinity } = engine as { readonly roomBytes?: number };
+  return Math.ceil(MAX_BATCH * Math.min(1, maxPayloadBytes / 2 / MAX_CALL_BYTES)); // leave half for ids and keys
 }
 
 /** Serializes a thrown value as an attempt's outcome. Never throws. */

@@ -1,7 +1,7 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { Histogram, type HistogramStatus } from '../../base/core/histogram.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { reporter, warner, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.js';
+import { reporter, createWarnOnce, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.js';
 import {
   expectWork,
   holdProcess,
@@ -16,11 +16,11 @@ import { addWork } from '../../base/waiting/work.js';
 import { MAX_BATCH, type Claim, type Claimed, type JobLimits } from './engine.js';
 import { Leases } from './leases.js';
 import { BACK_OFF } from '../engine-client/link.js';
-import type { Link } from './link.js';
+import type { JobsLink } from './link.js';
 import { PrefetchBuffer, effectivePrefetch } from './prefetch.js';
 import { runInJobContext } from './removal.js';
 import type { QueueRules } from './rules.js';
-import { leaseLost, Run, type Ending, type Job } from './run.js';
+import { leaseLost, JobRun, type Ending, type Job } from './run.js';
 import { ScheduleDispatcher } from './schedules/dispatcher.js';
 import { Sweeper } from './sweeper.js';
 import { traceAttempt } from './traced.js';
@@ -97,7 +97,7 @@ const LIMITS_SECONDS = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 60, 300, 900, 3
 
 /** Runs the jobs of a queue until it is closed, and keeps the process alive. Made by {@link Queue.work}. */
 export class Worker implements AsyncDisposable {
-  readonly #link: Link;
+  readonly #link: JobsLink;
   readonly #rules: QueueRules;
   readonly #handler: (job: Job) => unknown;
   readonly #concurrency: number;
@@ -112,13 +112,13 @@ export class Worker implements AsyncDisposable {
   readonly #runner: Runner;
   #pause: WakeablePause;
   /** The runs whose handlers ignore an abort. They no longer count toward `concurrency`. */
-  readonly #stuck = new Set<Run>();
+  readonly #stuck = new Set<JobRun>();
   /** The runs that have been stuck for a whole lease. They no longer count toward `limits.concurrency`. */
-  readonly #exempt = new WeakSet<Run>();
+  readonly #exempt = new WeakSet<JobRun>();
   /** The newest run of each key. */
-  readonly #lastOfKey = new Map<string | null, Run>();
+  readonly #lastOfKey = new Map<string | null, JobRun>();
   /** The active runs, each until its result is stored. */
-  readonly #runs = new Map<Run, Promise<void>>();
+  readonly #runs = new Map<JobRun, Promise<void>>();
   readonly #counts = { running: 0, done: 0, retried: 0, dead: 0, lost: 0 };
   readonly #waitSeconds = new Histogram(LIMITS_SECONDS);
   readonly #runSeconds = new Histogram(LIMITS_SECONDS);
@@ -134,7 +134,7 @@ export class Worker implements AsyncDisposable {
   #isClosed = false;
 
   /** @internal */
-  constructor(link: Link, rules: QueueRules, handler: (job: Job) => unknown, options: WorkerOptions) {
+  constructor(link: JobsLink, rules: QueueRules, handler: (job: Job) => unknown, options: WorkerOptions) {
     const keys = 'concurrency prefetch ttlMs drainMs onError log';
     checkOptionKeys('work', checkOptions('options', options), keys, link.reporting);
     const { concurrency = 1, prefetch = 0, ttlMs = 15_000, drainMs = 8000 } = options;
@@ -155,10 +155,10 @@ export class Worker implements AsyncDisposable {
     const { timeoutMs } = rules;
     this.#runner = new Runner({
       name: `the handler of the queue ${queue}`,
-      warnOnce: warner(reporting),
+      warnOnce: createWarnOnce(reporting),
       clock,
       timeoutMs,
-      tooLong: (what) => tooLong(what, timeoutMs),
+      tooLong: (what) => timeoutError(what, timeoutMs),
       report: reporter(reporting, `a handler of the queue ${queue} is stuck`),
     });
     this.#pause = new WakeablePause(clock);
@@ -216,7 +216,7 @@ export class Worker implements AsyncDisposable {
     const report = this.#reportEngine;
     this.#leases = new Leases({ link, queue, ttlMs: this.#ttlMs, report, signal: this.#ended.signal });
     if (link.engine.watchControl !== undefined)
-      releases.push(link.engine.watchControl(queue, 'cancelled', () => this.#leases.check()));
+      releases.push(link.engine.watchControl(queue, 'cancelled', () => this.#leases.renewAll()));
     this.#sweeper = new Sweeper(link, rules, this.#reporting, signal);
     new ScheduleDispatcher(link, rules, this.#reporting, signal).start();
     this.#working = this.#work(signal).then(() => releases.forEach((release) => release()));
@@ -280,7 +280,7 @@ export class Worker implements AsyncDisposable {
   /**
    * Lets other keys use the slot of a stuck run: in this worker at once, and under the queue's limit after one lease.
    */
-  async #markStuck(run: Run): Promise<void> {
+  async #markStuck(run: JobRun): Promise<void> {
     this.#stuck.add(run);
     this.#prefetched?.leave(run);
     this.#pause.wake();
@@ -319,7 +319,7 @@ export class Worker implements AsyncDisposable {
     const { jobs, nextInMs } = exchanged ?? (await retryForever(retryOptions, sendClaim, this.#reportEngine));
     this.#prefetched?.onClaimed({ jobs, nextInMs });
     for (const job of jobs) {
-      const run = new Run(job, id, sentAt! + ttlMs);
+      const run = new JobRun(job, id, sentAt! + ttlMs);
       // The response to a retried claim does not say whether the previous attempt lost its lease.
       this.#runs.set(run, this.#run(run, job.wasLost || (isRepeat && job.attempts > maxAttempts)));
     }
@@ -327,7 +327,7 @@ export class Worker implements AsyncDisposable {
     return jobs.length === maxJobs ? 0 : Math.max(nextInMs ?? Infinity, jobs.length === 0 ? 1 : 0);
   }
 
-  async #run(run: Run, wasLost: boolean): Promise<void> {
+  async #run(run: JobRun, wasLost: boolean): Promise<void> {
     const { key } = run.stored;
     const previous = this.#lastOfKey.get(key);
     if (key !== null) this.#lastOfKey.set(key, run);
@@ -350,27 +350,27 @@ export class Worker implements AsyncDisposable {
   }
 
   /** A handler that outlives its worker keeps its key for one more lease, as if the process had died. */
-  #endingOf(run: Run, ending: Ending): Ending {
+  #endingOf(run: JobRun, ending: Ending): Ending {
     if (!run.isAbandoned || !run.released.aborted || run.stored.key === null || ending.type !== 'retry') return ending;
     return { ...ending, delayMs: Math.max(ending.delayMs, this.#ttlMs) };
   }
 
   /** Counts and reports how a run has ended. */
-  #record(run: Run, { ending, error }: AttemptResult): void {
+  #record(run: JobRun, { ending, error }: AttemptResult): void {
     const { queue, id, attempts } = run.stored;
-    const holds = run.isStored && run.cancelled !== 'removed';
+    const isOwner = run.isStored && run.cancelled !== 'removed';
     const type = run.cancelled === 'dead' && ending.type === 'retry' ? 'dead' : ending.type;
-    if (!holds) this.#counts.lost++;
+    if (!isOwner) this.#counts.lost++;
     else if (type !== 'retry') this.#counts[type]++;
     else if (ending.isUncounted !== true) this.#counts.retried++;
-    if (holds && error === undefined) return;
-    const isDead = holds && type === 'dead';
+    if (isOwner && error === undefined) return;
+    const isDead = isOwner && type === 'dead';
     const attempt = attempts - Number(isDead && ending.isUncounted === true);
     this.#reportJob(error === undefined ? run.reason : error.thrown, { queue, id, attempt, isDead });
   }
 
   /** Runs the handler, unless the job must not start. Never rejects. */
-  #attempt(run: Run, wasLost: boolean): AttemptResult | Promise<AttemptResult> {
+  #attempt(run: JobRun, wasLost: boolean): AttemptResult | Promise<AttemptResult> {
     const { queue, id, attempts, cancelled } = run.stored;
     if (cancelled !== undefined) return CANCELLED_UNSTARTED;
     const { maxAttempts, maxCrashes } = this.#rules;
@@ -393,7 +393,7 @@ export class Worker implements AsyncDisposable {
   /**
    * Whether this is the last attempt of a job that may have crashed its process. A single crash is not enough evidence.
    */
-  #isSuspect({ stored: { attempts, outcome } }: Run, wasLost: boolean): boolean {
+  #isSuspect({ stored: { attempts, outcome } }: JobRun, wasLost: boolean): boolean {
     if (attempts < Math.max(3, this.#rules.maxAttempts)) return false;
     return wasLost || outcomeOf({ outcome }).error?.code === 'lease-lost';
   }
@@ -402,7 +402,7 @@ export class Worker implements AsyncDisposable {
    * Runs one suspect job at a time. Jobs that crashed together restart together, so one bad job would otherwise use up
    * the attempts of all.
    */
-  async #tryIsolated(run: Run, crashes?: number): Promise<AttemptResult> {
+  async #tryIsolated(run: JobRun, crashes?: number): Promise<AttemptResult> {
     const link = this.#link;
     if (link.runsSuspect) {
       const outcome = failureOf(
@@ -417,7 +417,7 @@ export class Worker implements AsyncDisposable {
     return this.#tryInSlot(run).finally(() => (link.runsSuspect = false));
   }
 
-  #tryInSlot(run: Run): Promise<AttemptResult> {
+  #tryInSlot(run: JobRun): Promise<AttemptResult> {
     if (this.#prefetched === undefined || this.#draining.signal.aborted) return this.#try(run);
     return this.#prefetched.enter(run).then((hasSlot) => {
       if (hasSlot) return this.#runner.schedule(() => this.#try(run));
@@ -425,7 +425,7 @@ export class Worker implements AsyncDisposable {
     });
   }
 
-  async #try(run: Run): Promise<AttemptResult> {
+  async #try(run: JobRun): Promise<AttemptResult> {
     const { id } = run.stored;
     if (this.#draining.signal.aborted) return REQUEUED;
     const { clock } = this.#link;
@@ -443,7 +443,7 @@ export class Worker implements AsyncDisposable {
     }
   }
 
-  #handle(run: Run): Promise<unknown> {
+  #handle(run: JobRun): Promise<unknown> {
     const { id, key, input: text } = run.stored;
     const { input: schema, limits, maxStuckMs } = this.#rules;
     const call = (input: unknown): unknown => {
@@ -461,7 +461,7 @@ export class Worker implements AsyncDisposable {
     return this.#runner.run({ what: `the job ${id}`, holdMs, onStuck }, start, run);
   }
 
-  #failed({ stored }: Run, thrown: unknown): AttemptResult {
+  #failed({ stored }: JobRun, thrown: unknown): AttemptResult {
     const { isDead, pauseMs, putOffMs } = decideRetry(thrown, stored.attempts, this.#rules, this.#link.random);
     if (putOffMs !== undefined) {
       // A job's time in a backlog before its first delay does not count, and only the engine knows when that delay
@@ -479,7 +479,7 @@ export class Worker implements AsyncDisposable {
   }
 }
 
-function tooLong(what: string, timeoutMs: number): QuorateError {
+function timeoutError(what: string, timeoutMs: number): QuorateError {
   const message = `${what} took longer than ${timeoutMs} ms; raise timeoutMs of its queue, or split the job`;
   return new QuorateError('timeout', message, { outcome: 'unknown' });
 }

@@ -14,7 +14,7 @@ export interface Acquisition {
  * One call's claim on a Lease, from the first attempt to the release. Each call has its own identity: two holders with
  * the same identity would both believe that they hold the Lease.
  */
-export class Claim {
+export class LeaseClaim {
   readonly #remote: RemoteLease;
   readonly #identity: string;
   /** The newest version that is known to name this identity. */

@@ -4,7 +4,7 @@ import { recordLastError, WakeablePause, holdProcessUntil } from '../../base/wai
 import { throttleReports } from '../../io/client/errors.js';
 import { LocalLockQueue } from '../coordination/recipes/local-queue.js';
 import { withLockOptions, type LockOptions } from '../coordination/waits.js';
-import { Claim } from './claim.js';
+import { LeaseClaim } from './claim.js';
 import { releaseClaim, LeaseGrant } from './grant.js';
 import { pollMs } from './options.js';
 import type { RemoteLease } from './remote-lease.js';
@@ -33,10 +33,10 @@ export class Contender {
     const { key, settings } = this.#remote;
     const wait = (signal = new AbortController().signal): Promise<LeaseGrant> => {
       const queue = LocalLockQueue.of(this, key);
-      const turn = queue.enter(false, signal, () =>
+      const acquisition = queue.enter(false, signal, () =>
         this.#withClaim((claim) => this.#pollUntilAcquired(claim, queue, signal)),
       );
-      return holdProcessUntil(settings.clock, turn);
+      return holdProcessUntil(settings.clock, acquisition);
     };
     const names = { call, what: `the Lease ${key}` };
     return withLockOptions(settings, { ...names, logging: settings }, options, wait, (signal) =>
@@ -64,8 +64,8 @@ export class Contender {
    * Runs `take` with a new claim. A call that returns no grant may still have acquired the Lease, which is then
    * released in the background.
    */
-  #withClaim<Result extends LeaseGrant | null>(take: (claim: Claim) => Promise<Result>): Promise<Result> {
-    const claim = new Claim(this.#remote);
+  #withClaim<Result extends LeaseGrant | null>(take: (claim: LeaseClaim) => Promise<Result>): Promise<Result> {
+    const claim = new LeaseClaim(this.#remote);
     const acquiring = take(claim);
     const pending: Promise<void> = acquiring
       .catch(() => null)
@@ -75,7 +75,7 @@ export class Contender {
     return acquiring;
   }
 
-  async #pollUntilAcquired(claim: Claim, queue: LocalLockQueue, signal: AbortSignal): Promise<LeaseGrant> {
+  async #pollUntilAcquired(claim: LeaseClaim, queue: LocalLockQueue, signal: AbortSignal): Promise<LeaseGrant> {
     const { clock, report } = this.#remote.settings;
     for (let reportOutage: Report | undefined; ;) {
       let failure: unknown;
@@ -96,7 +96,7 @@ export class Contender {
     }
   }
 
-  async #attempt(claim: Claim, signal: AbortSignal | undefined): Promise<LeaseGrant | null> {
+  async #attempt(claim: LeaseClaim, signal: AbortSignal | undefined): Promise<LeaseGrant | null> {
     const remote = this.#remote;
     const { clock, renewDeadlineMs } = remote.settings;
     const acquired = await claim.acquire(signal);

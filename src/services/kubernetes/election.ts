@@ -24,7 +24,7 @@ import { checkLeaseOptions, longestPollMs, pollMs, type LeaseOptions } from './o
 import { RemoteLease } from './remote-lease.js';
 
 /** A period in which this candidate is the leader. */
-interface Term {
+interface LeaderTerm {
   readonly grant: LeaseGrant;
   /** Resolves when the work of `run` has stopped. */
   readonly stopped: Promise<void>;
@@ -43,7 +43,7 @@ export class LeaseElection implements AsyncDisposable {
   readonly #closing = new AbortController();
   #closed: Promise<void> | null = null;
   #resignation = new AbortController();
-  #term: Term | null = null;
+  #term: LeaderTerm | null = null;
 
   /**
    * @param name - the name of the Lease, which is created if it is missing

@@ -8,7 +8,7 @@ import { throttleReports } from '../../io/client/errors.js';
 import { SessionLostError } from '../coordination/errors.js';
 import type { Fenced } from '../coordination/recipes/fence.js';
 import type { Grant } from '../coordination/recipes/grant.js';
-import type { Acquisition, Claim } from './claim.js';
+import type { Acquisition, LeaseClaim } from './claim.js';
 import { tokenOf } from './lease.js';
 import { retryMs } from './options.js';
 import type { RemoteLease } from './remote-lease.js';
@@ -16,7 +16,7 @@ import type { RemoteLease } from './remote-lease.js';
 /** The inputs of a {@link LeaseGrant}. */
 interface GrantOptions extends Acquisition {
   readonly remote: RemoteLease;
-  readonly claim: Claim;
+  readonly claim: LeaseClaim;
   /** Whether the signal aborts on a release, too. */
   readonly abortsOnRelease: boolean;
   /** Called after the Lease has been released. */
@@ -164,7 +164,7 @@ function isTransient(error: unknown): boolean {
  * Releases a claim, retrying until `retryUntil`. If that fails, reports the error and lets the Lease expire. Never
  * rejects, and does not keep the process alive.
  */
-export async function releaseClaim(remote: RemoteLease, claim: Claim, retryUntil: number): Promise<void> {
+export async function releaseClaim(remote: RemoteLease, claim: LeaseClaim, retryUntil: number): Promise<void> {
   const { clock, report } = remote.settings;
   for (let failures = 1; ; failures++) {
     try {

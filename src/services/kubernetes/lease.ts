@@ -84,7 +84,7 @@ export function holderOf({ spec }: Lease): LeaseHolder | null {
  * A fingerprint that changes with each renewal. It ignores labels and annotations, which do not show that the holder is
  * alive.
  */
-export function recordOf({ metadata, spec }: Lease): string {
+export function fingerprintOf({ metadata, spec }: Lease): string {
   const { holderIdentity, leaseDurationSeconds, acquireTime, renewTime, leaseTransitions } = spec;
   return JSON.stringify([metadata.uid, holderIdentity, leaseDurationSeconds, acquireTime, renewTime, leaseTransitions]);
 }

@@ -4,7 +4,7 @@ import type { ApiCall } from '../../traffic/kubernetes/calls.js';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
 import { KubernetesError } from '../../traffic/kubernetes/errors.js';
 import { RollbackDetector } from '../coordination/rollback-detector.js';
-import { checkStored, holderOf, parseLease, recordOf, TOKEN, type Lease, type LeaseHolder } from './lease.js';
+import { checkStored, holderOf, parseLease, fingerprintOf, TOKEN, type Lease, type LeaseHolder } from './lease.js';
 import type { LeaseSettings } from './options.js';
 
 /** The result of reading a Lease. */
@@ -37,7 +37,7 @@ export class RemoteLease {
   readonly #client: KubernetesClient;
   readonly #revisions: RollbackDetector;
   /** The Lease's last fingerprint (`record`), and when it was first seen, by the local clock. */
-  #seen = { record: '', at: 0 };
+  #lastSeen = { record: '', at: 0 };
   readonly #verbsThatWorked = new Set<Verb>();
   readonly #retryableErrors = new WeakSet();
 
@@ -57,10 +57,10 @@ export class RemoteLease {
     const sentAt = clock.now();
     const lease = await this.#request({ verb: 'get', name }, signal);
     if (lease === null) return { lease, holder: null };
-    const record = recordOf(lease);
-    if (record !== this.#seen.record) this.#seen = { record, at: clock.now() };
+    const fingerprint = fingerprintOf(lease);
+    if (fingerprint !== this.#lastSeen.record) this.#lastSeen = { record: fingerprint, at: clock.now() };
     const durationMs = (lease.spec.leaseDurationSeconds ?? ttlMs / 1000) * 1000;
-    return { lease, holder: sentAt < this.#seen.at + durationMs ? holderOf(lease) : null };
+    return { lease, holder: sentAt < this.#lastSeen.at + durationMs ? holderOf(lease) : null };
   }
 
   /**

@@ -1,7 +1,7 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { reporter, warner } from '../../base/core/report.js';
+import { reporter, createWarnOnce } from '../../base/core/report.js';
 import { checkSignal, pause, unlessAborted, waitAtMost } from '../../base/waiting/index.js';
 import { checkpointUnderWay } from '../../io/driver/checkpoint.js';
 import { Emitter } from '../../io/driver/emitter.js';
@@ -88,7 +88,8 @@ export class AsyncPrimaryBackupNode<Result = unknown>
         'an object with snapshot and restore, which roll back lost commands',
       );
     const initialSnapshot: Uint8Array[] = [];
-    for await (const chunk of copiedChunks(snapshotOf(stateMachine, warner(settings)))) initialSnapshot.push(chunk);
+    for await (const chunk of copiedChunks(snapshotOf(stateMachine, createWarnOnce(settings))))
+      initialSnapshot.push(chunk);
     const node = new AsyncPrimaryBackupNode(nodeOptions, settings, initialSnapshot);
     await node.#start(settings);
     return node;
@@ -132,7 +133,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
       await checkpointUnderWay(journal, group);
       await journal.append([]); // wait for the closed node's pending writes
       if ((await journal.readCheckpoint(group, 0, 1)) === null)
-        await restoreFrom(stateMachine, copiedChunks(this.#initialSnapshot), warner(this.#settings));
+        await restoreFrom(stateMachine, copiedChunks(this.#initialSnapshot), createWarnOnce(this.#settings));
       if (!this.#isClosed) await this.#start(resolveNodeOptions(this.#options));
     } catch (error) {
       if (this.#isClosed) return;

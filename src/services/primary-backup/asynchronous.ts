@@ -3,7 +3,7 @@ import { output, write } from '../../replication/consensus/leader-log/context.js
 import { lastIndexOfTerm, lastTerm, termAt } from '../../replication/consensus/leader-log/log.js';
 import { acknowledgedMarker } from '../../replication/log/markers.js';
 import type { FailoverOutput } from './messages.js';
-import type { Member, PrimaryBackupState } from './state.js';
+import type { PrimaryBackupServer, PrimaryBackupState } from './state.js';
 
 /*
  * Asynchronous mode commits like synchronous mode, when the whole in-sync set has an entry. Only the primary applies
@@ -15,7 +15,7 @@ import type { Member, PrimaryBackupState } from './state.js';
  */
 
 /** The highest index that the state machine may apply. */
-export function appliableIndex({ state }: Member): number {
+export function appliableIndex({ state }: PrimaryBackupServer): number {
   if (state.mustRewind) return 0;
   const { role, acknowledged, currentTerm, commitIndex } = state;
   return role === 'leader' && acknowledged?.term === currentTerm
@@ -37,7 +37,7 @@ export function restoreAcknowledged(state: PrimaryBackupState, id: NodeId): void
 }
 
 /** Writes the marker. Called each time just before a later epoch is written to the journal. */
-export function saveAcknowledged(member: Member): void {
+export function saveAcknowledged(member: PrimaryBackupServer): void {
   const { acknowledged, currentTerm } = member.state;
   if (acknowledged === null || acknowledged.term === currentTerm) return;
   writeMarker(member, { ...acknowledged, notedIn: currentTerm });
@@ -48,7 +48,7 @@ function hasMarker(state: PrimaryBackupState): boolean {
 }
 
 /** Persists the marker. Markers reuse the record type `introduced`, which stores a string under a key. */
-function writeMarker(member: Member, marker: ReturnType<typeof acknowledgedMarker.read>): void {
+function writeMarker(member: PrimaryBackupServer, marker: ReturnType<typeof acknowledgedMarker.read>): void {
   member.state.hardStateWrite = write(member, { type: 'introduced', ...acknowledgedMarker.set(member.state, marker) });
 }
 
@@ -56,7 +56,7 @@ function writeMarker(member: Member, marker: ReturnType<typeof acknowledgedMarke
  * Clears the marker one turn after the loss is reported, so that a crash in between repeats the report instead of
  * losing it.
  */
-function clearMarker(member: Member): void {
+function clearMarker(member: PrimaryBackupServer): void {
   writeMarker(member, null);
   if (member.state.mustRewind) output<FailoverOutput>(member, { type: 'rewind' }, member.state.writeCount);
 }
@@ -65,7 +65,7 @@ function clearMarker(member: Member): void {
  * Updates the last acknowledged position and detects lost entries. Runs at the end of each turn, before entries are
  * applied.
  */
-export function trackAcknowledged(member: Member): void {
+export function trackAcknowledged(member: PrimaryBackupServer): void {
   const { state, options } = member;
   if (state.acknowledged === null && hasMarker(state)) clearMarker(member);
   if (state.acknowledged !== null && state.acknowledged.term < termAt(state.log, state.commitIndex)!)
@@ -82,7 +82,10 @@ export function trackAcknowledged(member: Member): void {
  * Reports any acknowledged entries that were lost. Called once an entry of a later epoch is committed, so that the end
  * of epoch `term` is final.
  */
-function reportLoss(member: Member, { term, index }: NonNullable<PrimaryBackupState['acknowledged']>): void {
+function reportLoss(
+  member: PrimaryBackupServer,
+  { term, index }: NonNullable<PrimaryBackupState['acknowledged']>,
+): void {
   const { state } = member;
   const end = endOfEpoch(state, term);
   if (end === undefined && !knowsEpochEnds(state)) return;
@@ -111,6 +114,6 @@ export function knowsEpochEnds({ log, store }: PrimaryBackupState): boolean {
  * Allows compacting the end of an epoch only once the epoch record lists it. Otherwise the lost entries of that epoch
  * could no longer be determined.
  */
-export function mayCompact({ state: { log, store } }: Member, term: number): boolean {
+export function mayCompact({ state: { log, store } }: PrimaryBackupServer, term: number): boolean {
   return term <= Math.max(log.snapshotTerm, store.record?.start.term ?? 0);
 }

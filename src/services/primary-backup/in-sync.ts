@@ -10,7 +10,7 @@ import { currentConfiguration } from '../../replication/consensus/leader-log/sta
 import { usesAckCount, minCopies } from './options.js';
 import { nextRecordClusterId } from './cluster-id.js';
 import { isSameRecord, MAX_ENDS, type EpochRecord } from './record.js';
-import type { Lag, Member, Office } from './state.js';
+import type { Lag, PrimaryBackupServer, Office } from './state.js';
 import { writeRecord } from './store-requests.js';
 
 /*
@@ -33,7 +33,7 @@ export function quorumOfRecord(record: EpochRecord): QuorumSystem {
  * The current commit quorum, from the primary's state (`office`). While the record is changing, it requires the quorums
  * of both records.
  */
-export function quorum({ state }: Member): QuorumSystem {
+export function quorum({ state }: PrimaryBackupServer): QuorumSystem {
   const { record, next } = state.office!;
   if (next === null) return quorumOfRecord(record);
   if (!jointQuorums.has(next)) jointQuorums.set(next, and(quorumOfRecord(record), quorumOfRecord(next)));
@@ -41,18 +41,18 @@ export function quorum({ state }: Member): QuorumSystem {
 }
 
 /** The initial state of a primary that has just claimed its epoch. */
-export function newPrimaryState({ now }: Member, record: EpochRecord): Office {
+export function newPrimaryState({ now }: PrimaryBackupServer, record: EpochRecord): Office {
   return { record, next: null, isUnsure: false, repairRound: 0, lags: {}, reviewAt: now };
 }
 
 /** Marks a backup as gone, so that the primary removes it without waiting for `maxLagMs`. */
-export function markGone(member: Member, primary: Office, id: NodeId): void {
+export function markGone(member: PrimaryBackupServer, primary: Office, id: NodeId): void {
   if (peerOf(member, id) === undefined) return;
   lagOf(member, primary, id).goneUntil = member.now + member.options.maxLagMs;
   primary.reviewAt = Math.min(primary.reviewAt, member.now);
 }
 
-function lagOf({ state, now }: Member, { lags }: Office, id: NodeId): Lag {
+function lagOf({ state, now }: PrimaryBackupServer, { lags }: Office, id: NodeId): Lag {
   if (!Object.hasOwn(lags, id))
     lags[id] = { index: state.log.lastIndex, since: now, isClose: false, goneUntil: -Infinity };
   return lags[id]!;
@@ -62,7 +62,7 @@ function lagOf({ state, now }: Member, { lags }: Office, id: NodeId): Lag {
  * How long this server was paused, judging by a timer that was due at `dueAt`. That time does not count against other
  * members: their answers may be waiting unread.
  */
-export function pauseSince({ now, options }: Member, dueAt: number): number {
+export function pauseSince({ now, options }: PrimaryBackupServer, dueAt: number): number {
   return now - dueAt > options.heartbeatIntervalMs ? now - dueAt : 0;
 }
 
@@ -71,7 +71,7 @@ export function pauseSince({ now, options }: Member, dueAt: number): number {
  * flight. `isUnsure` means that the last write had an unknown outcome, and `isClose` that a backup's lag is at most
  * half of `maxLagMs`.
  */
-export function updateInSync(member: Member, primary: Office): void {
+export function updateInSync(member: PrimaryBackupServer, primary: Office): void {
   const { state, options, now } = member;
   const pausedMs = pauseSince(member, primary.reviewAt);
   primary.reviewAt = now + options.heartbeatIntervalMs;
@@ -89,12 +89,12 @@ export function updateInSync(member: Member, primary: Office): void {
     setNext(member, primary, isSameRecord(desired, primary.record) ? null : desired);
 }
 
-function setNext({ turn }: Member, primary: Office, next: EpochRecord | null): void {
+function setNext({ turn }: PrimaryBackupServer, primary: Office, next: EpochRecord | null): void {
   primary.next = next;
   turn.matchChanged = true; // a smaller quorum may allow a commit
 }
 
-function desiredRecord(member: Member, primary: Office): EpochRecord {
+function desiredRecord(member: PrimaryBackupServer, primary: Office): EpochRecord {
   const { options } = member;
   const { record } = primary;
   const backups = remainingVoters(member).filter((id) => id !== options.id);
@@ -108,7 +108,7 @@ function desiredRecord(member: Member, primary: Office): EpochRecord {
 }
 
 /** The voters that remain after the next step of a membership change. */
-function remainingVoters(member: Member): NodeId[] {
+function remainingVoters(member: PrimaryBackupServer): NodeId[] {
   const current = currentConfiguration(member.state);
   const next = nextConfiguration(current, member.state.change, () => true) ?? current;
   return voterIds(member).filter((id) => voterIdsIn(next).includes(id));
@@ -118,7 +118,7 @@ function remainingVoters(member: Member): NodeId[] {
  * A backup must leave the in-sync set before it is removed as a voter, and a primary may leave only if a backup is in
  * sync. Otherwise the record could list only former members, and no member could take over.
  */
-export function mayChangeTo(member: Member, configuration: Configuration): boolean {
+export function mayChangeTo(member: PrimaryBackupServer, configuration: Configuration): boolean {
   const { record, next } = member.state.office!;
   const { id: selfId } = member.options;
   const stays = (id: NodeId): boolean => voterIdsIn(configuration).includes(id);
@@ -132,7 +132,7 @@ export function mayChangeTo(member: Member, configuration: Configuration): boole
  * Whether a voter belongs in the in-sync set. A member stays while it keeps up, or always if `acks` is a positive
  * number. A voter joins once its lag is at most half of `maxLagMs`.
  */
-function belongsInSync(member: Member, primary: Office, id: NodeId): boolean {
+function belongsInSync(member: PrimaryBackupServer, primary: Office, id: NodeId): boolean {
   const { options, now } = member;
   const { since, isClose, goneUntil } = lagOf(member, primary, id);
   const keepsUp = now >= goneUntil && now - since < options.maxLagMs;
@@ -143,7 +143,10 @@ function belongsInSync(member: Member, primary: Office, id: NodeId): boolean {
  * Computes the record's `start` and `ends`. The ends of earlier epochs are final once this epoch's first entry is
  * committed.
  */
-function epochBoundaries({ state }: Member, { start, ends }: EpochRecord): Pick<EpochRecord, 'start' | 'ends'> {
+function epochBoundaries(
+  { state }: PrimaryBackupServer,
+  { start, ends }: EpochRecord,
+): Pick<EpochRecord, 'start' | 'ends'> {
   const { log, currentTerm, termStartIndex, commitIndex } = state;
   if (commitIndex < termStartIndex || start.term === currentTerm) return { start, ends };
   const starts = [
@@ -160,7 +163,7 @@ function epochBoundaries({ state }: Member, { start, ends }: EpochRecord): Pick<
 }
 
 /** Writes the next record, once its in-sync set has all committed entries and all entries of earlier epochs. */
-export function publishRecord(member: Member, primary: Office): void {
+export function publishRecord(member: PrimaryBackupServer, primary: Office): void {
   const { state, options } = member;
   const { next, repairRound } = primary;
   if (next === null || state.store.request !== null || state.store.hasFailed) return;
@@ -175,7 +178,7 @@ export function publishRecord(member: Member, primary: Office): void {
 /**
  * Handles a new revision of the record on the primary. Conditional writes on earlier revisions can no longer succeed.
  */
-export function handleRecordChange(member: Member, primary: Office, record: EpochRecord | null): void {
+export function handleRecordChange(member: PrimaryBackupServer, primary: Office, record: EpochRecord | null): void {
   const { state, options } = member;
   primary.isUnsure = false;
   if (record !== null && record.epoch >= state.currentTerm) {

@@ -9,7 +9,7 @@ import { clusterIdOf } from './cluster-id.js';
 import { formatRecord, parseRecord, type EpochRecord } from './record.js';
 import type { PrimaryBackupState } from './state.js';
 
-type Request = FailoverOutput & { readonly type: 'readRecord' | 'writeRecord' };
+type RecordRequest = FailoverOutput & { readonly type: 'readRecord' | 'writeRecord' };
 
 interface StoredRecord {
   readonly record: EpochRecord | null;
@@ -39,7 +39,7 @@ export class RecordAccess {
   }
 
   /** Resolves with the answer for the machine. Never rejects. */
-  async run(request: Request): Promise<FailoverCommand> {
+  async run(request: RecordRequest): Promise<FailoverCommand> {
     const { id } = request;
     this.#cloneCheck.disableIfJoined();
     try {
@@ -61,7 +61,7 @@ export class RecordAccess {
     return withLimit({ clock, timeoutMs, signal: this.#closed.signal, what, letsProcessEnd: true }, send);
   }
 
-  async #write({ record, ifRevision }: Request & { readonly type: 'writeRecord' }): Promise<StoredRecord> {
+  async #write({ record, ifRevision }: RecordRequest & { readonly type: 'writeRecord' }): Promise<StoredRecord> {
     return { record, revision: await this.#cloneCheck.write(record, BigInt(ifRevision)) };
   }
 

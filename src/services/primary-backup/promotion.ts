@@ -26,7 +26,7 @@ import type { FailoverMessage, FailoverOutput, Obstacle } from './messages.js';
 import { usesAckCount, minCopies } from './options.js';
 import { nextRecordClusterId } from './cluster-id.js';
 import type { EpochRecord } from './record.js';
-import type { Member, PrimaryBackupState, Promotion } from './state.js';
+import type { PrimaryBackupServer, PrimaryBackupState, Promotion } from './state.js';
 import { readRecord, writeRecord } from './store-requests.js';
 
 /*
@@ -48,7 +48,7 @@ const ZERO_POSITION = { term: 0, index: 0 };
  * Starts a promotion attempt. An explicit call replaces an automatic attempt, or joins it if that attempt may already
  * have claimed its epoch.
  */
-export function promote(member: Member, cause: Promotion['cause'], callId = 0): void {
+export function promote(member: PrimaryBackupServer, cause: Promotion['cause'], callId = 0): void {
   const { state } = member;
   const current = state.promotion;
   if (state.role === 'leader') return settleCall(member, callId, null);
@@ -60,7 +60,7 @@ export function promote(member: Member, cause: Promotion['cause'], callId = 0): 
   readRecord(member);
 }
 
-function settleCall(member: Member, id: number, obstacle: Obstacle | null): void {
+function settleCall(member: PrimaryBackupServer, id: number, obstacle: Obstacle | null): void {
   if (id > 0)
     output<FailoverOutput>(
       member,
@@ -69,7 +69,7 @@ function settleCall(member: Member, id: number, obstacle: Obstacle | null): void
 }
 
 /** Ends the promotion attempt. `obstacle` is `null` on success. */
-export function endPromotion(member: Member, obstacle: Obstacle | null): void {
+export function endPromotion(member: PrimaryBackupServer, obstacle: Obstacle | null): void {
   const { state } = member;
   settleCall(member, state.promotion!.callId, obstacle);
   state.promotion = null;
@@ -77,7 +77,7 @@ export function endPromotion(member: Member, obstacle: Obstacle | null): void {
 }
 
 /** The reason, if any, why the epoch record or this server's log rules out a promotion. */
-export function promotionObstacle({ state, options }: Pick<Member, 'state' | 'options'>): Obstacle | null {
+export function promotionObstacle({ state, options }: Pick<PrimaryBackupServer, 'state' | 'options'>): Obstacle | null {
   const { log, currentTerm, store } = state;
   if (store.record === null) return currentTerm > 1 ? 'noRecord' : null;
   const { inSync, start, copies } = store.record;
@@ -103,7 +103,7 @@ function lastCommitted(state: PrimaryBackupState): Position {
 }
 
 /** Continues the promotion after the record has been read. */
-export function handleRecordRead(member: Member, promotion: Promotion): void {
+export function handleRecordRead(member: PrimaryBackupServer, promotion: Promotion): void {
   const { state, options } = member;
   const { record } = state.store;
   const { cause } = promotion;
@@ -118,7 +118,7 @@ export function handleRecordRead(member: Member, promotion: Promotion): void {
   countAnswers(member, promotion, false);
 }
 
-function startStep(member: Member, promotion: Promotion, step: 'poll' | 'fence'): void {
+function startStep(member: PrimaryBackupServer, promotion: Promotion, step: 'poll' | 'fence'): void {
   promotion.step = step;
   promotion.endAt = member.now + member.options.electionTimeoutMs;
   sendRequests(member, promotion);
@@ -128,7 +128,7 @@ function startStep(member: Member, promotion: Promotion, step: 'poll' | 'fence')
  * Sends the poll or fence request to the members that have not replied. A poll uses the id of the preceding store read,
  * which identifies stale replies.
  */
-function sendRequests(member: Member, promotion: Promotion): void {
+function sendRequests(member: PrimaryBackupServer, promotion: Promotion): void {
   const { state, options, now } = member;
   const isPoll = promotion.step === 'poll';
   promotion.resendAt = now + options.heartbeatIntervalMs;
@@ -141,13 +141,13 @@ function sendRequests(member: Member, promotion: Promotion): void {
   }
 }
 
-function othersOf(member: Member): NodeId[] {
+function othersOf(member: PrimaryBackupServer): NodeId[] {
   const all = new Set([...voterIds(member), ...(member.state.store.record?.inSync ?? [])]);
   return [...all].filter((id) => id !== member.options.id);
 }
 
 /** Handles the resend timer and the timeout of a promotion attempt. */
-export function wakePromotion(member: Member, promotion: Promotion): void {
+export function wakePromotion(member: PrimaryBackupServer, promotion: Promotion): void {
   if (promotion.step === 'poll' && promotion.isExtended !== true && pauseSince(member, promotion.resendAt) > 0) {
     promotion.isExtended = true;
     return startStep(member, promotion, 'poll');
@@ -158,13 +158,13 @@ export function wakePromotion(member: Member, promotion: Promotion): void {
   if (promotion.step === 'poll') countAnswers(member, promotion, true);
 }
 
-function whyTimedOut({ state }: Member, { answers }: Promotion): Obstacle {
+function whyTimedOut({ state }: PrimaryBackupServer, { answers }: Promotion): Obstacle {
   if (Object.values(answers).includes(false)) return 'behind';
   return isRecordOutdated(state) ? 'noRecord' : 'tooFew';
 }
 
 /** Answers a poll. A server that knows no members has lost its journal, and cannot say what was committed. */
-export function handlePoll(member: Member, from: NodeId, message: MessageOf<'poll'>): void {
+export function handlePoll(member: PrimaryBackupServer, from: NodeId, message: MessageOf<'poll'>): void {
   if (!mayVote(member)) return;
   const { state } = member;
   const granted = isUpToDate(member, message);
@@ -180,7 +180,7 @@ export function handlePoll(member: Member, from: NodeId, message: MessageOf<'pol
  * Counts a poll reply. Only the primary itself can veto an explicit `promote`, because the caller may know before the
  * backups that the primary is gone.
  */
-export function handlePollReply(member: Member, from: NodeId, message: MessageOf<'pollReply'>): void {
+export function handlePollReply(member: PrimaryBackupServer, from: NodeId, message: MessageOf<'pollReply'>): void {
   const { state } = member;
   const { promotion, store, reported = ZERO_POSITION } = state;
   const { committed = ZERO_POSITION } = message;
@@ -194,7 +194,7 @@ export function handlePollReply(member: Member, from: NodeId, message: MessageOf
 }
 
 /** Claims the epoch once enough members agree, and the others have had a heartbeat interval to object. */
-function countAnswers(member: Member, promotion: Promotion, hasWaited: boolean): void {
+function countAnswers(member: PrimaryBackupServer, promotion: Promotion, hasWaited: boolean): void {
   const { state, options } = member;
   const { answers } = promotion;
   if (!mayVote(member)) return endPromotion(member, 'notVoter');
@@ -224,14 +224,14 @@ function fenceResult({ inSync, copies }: EpochRecord, answers: Readonly<Record<N
 }
 
 /** The record of a new cluster. Nothing is committed yet, so all initial members are in sync. */
-function initialRecord(member: Member): EpochRecord {
+function initialRecord(member: PrimaryBackupServer): EpochRecord {
   const { options } = member;
   const inSync = [...voterIds(member)].sort();
   const copies = usesAckCount(options) ? Math.min(minCopies(options), inSync.length) : inSync.length;
   return { epoch: 0, primary: options.id, inSync, copies, start: ZERO_POSITION, ends: [] };
 }
 
-function claimEpoch(member: Member, promotion: Promotion): void {
+function claimEpoch(member: PrimaryBackupServer, promotion: Promotion): void {
   const { state, options } = member;
   const before = state.store.record ?? initialRecord(member);
   const seen = Math.max(state.currentTerm, state.store.lost?.epoch ?? 0, state.reported?.term ?? 0);
@@ -250,19 +250,23 @@ function claimEpoch(member: Member, promotion: Promotion): void {
 /**
  * The record fields of a forced promotion: this server is the only in-sync member, and its log becomes authoritative.
  */
-function forcedFields({ state, options }: Member, { ends }: EpochRecord): Partial<EpochRecord> {
+function forcedFields({ state, options }: PrimaryBackupServer, { ends }: EpochRecord): Partial<EpochRecord> {
   const earlierEnds = ends.filter(({ term }) => term < lastTerm(state.log));
   return { inSync: [options.id], copies: 1, start: ZERO_POSITION, ends: earlierEnds };
 }
 
-function isBusy(member: Member): boolean {
+function isBusy(member: PrimaryBackupServer): boolean {
   return member.state.install !== null || member.state.mustRewind || diskStalled(member);
 }
 
 /**
  * Starts fencing after the store has accepted the claim. From now on this server rejects the former primary's messages.
  */
-export function handleRecordClaimed(member: Member, promotion: Promotion, record: EpochRecord | null): void {
+export function handleRecordClaimed(
+  member: PrimaryBackupServer,
+  promotion: Promotion,
+  record: EpochRecord | null,
+): void {
   const { state, options } = member;
   if (record?.primary !== options.id || record.epoch <= state.currentTerm) return endPromotion(member, 'overtaken');
   becomeFollower(member, record.epoch, null);
@@ -278,7 +282,7 @@ export function handleRecordClaimed(member: Member, promotion: Promotion, record
 }
 
 /** Adopts the sender's epoch, so that messages of earlier epochs are rejected. Replies once the epoch is durable. */
-export function handleFence(member: Member, from: NodeId, message: MessageOf<'fence'>): void {
+export function handleFence(member: PrimaryBackupServer, from: NodeId, message: MessageOf<'fence'>): void {
   const { state } = member;
   if (message.term > state.currentTerm) {
     becomeFollower(member, message.term, null);
@@ -289,7 +293,11 @@ export function handleFence(member: Member, from: NodeId, message: MessageOf<'fe
 }
 
 /** Counts a member that is fenced. */
-export function handleFenceReply(member: Member, from: NodeId, { term, granted }: MessageOf<'fenceReply'>): void {
+export function handleFenceReply(
+  member: PrimaryBackupServer,
+  from: NodeId,
+  { term, granted }: MessageOf<'fenceReply'>,
+): void {
   const { state } = member;
   if (term > state.currentTerm && memberIds(member).includes(from)) return becomeFollower(member, term, null);
   if (state.role !== 'candidate' || term !== state.currentTerm || !othersOf(member).includes(from)) return;
@@ -298,7 +306,7 @@ export function handleFenceReply(member: Member, from: NodeId, { term, granted }
 }
 
 /** Becomes the primary once enough members are fenced. `state.office` holds the state that only a primary has. */
-function countFenced(member: Member, promotion: Promotion): void {
+function countFenced(member: PrimaryBackupServer, promotion: Promotion): void {
   const { state } = member;
   const record = state.store.record!;
   const result = fenceResult(record, state.votes);

@@ -20,13 +20,13 @@ import {
   handleRecordRead,
   wakePromotion,
 } from './promotion.js';
-import type { Member, Office } from './state.js';
+import type { PrimaryBackupServer, Office } from './state.js';
 import { updateStoreView, readRecord } from './store-requests.js';
 
 /**
  * In primary-backup, the store determines the primary, and the members that must store an entry before it is committed.
  */
-export const PRIMARY_BACKUP: Protocol<Member, FailoverMessage, FailoverCommand> = {
+export const PRIMARY_BACKUP: Protocol<PrimaryBackupServer, FailoverMessage, FailoverCommand> = {
   receive,
   electionTimeout,
   campaign: (member, isHandover) => promote(member, isHandover ? 'handover' : 'timeout'),
@@ -48,11 +48,11 @@ export const PRIMARY_BACKUP: Protocol<Member, FailoverMessage, FailoverCommand> 
  * The primary's state, or `null` on a backup. Checks the role, because the shared log rules can step down without
  * clearing `state.office`.
  */
-function primaryStateOf({ state }: Member): Office | null {
+function primaryStateOf({ state }: PrimaryBackupServer): Office | null {
   return state.role === 'leader' ? state.office : null;
 }
 
-function receive(member: Member, from: NodeId, message: FailoverMessage): void {
+function receive(member: PrimaryBackupServer, from: NodeId, message: FailoverMessage): void {
   switch (message.type) {
     case 'poll':
       notifyRemoved(member, from);
@@ -74,7 +74,7 @@ function receive(member: Member, from: NodeId, message: FailoverMessage): void {
  * Starts a promotion because the primary is silent. A server that cannot take over still polls the voters, to learn
  * whether it was removed.
  */
-function electionTimeout(member: Member): void {
+function electionTimeout(member: PrimaryBackupServer): void {
   const { state, options } = member;
   state.leader = null;
   randomizeElectionTimeout(member);
@@ -85,7 +85,7 @@ function electionTimeout(member: Member): void {
   for (const id of voterIds(member)) if (id !== options.id) send<FailoverMessage>(member, id, poll);
 }
 
-function runCommand(member: Member, command: FailoverCommand): void {
+function runCommand(member: PrimaryBackupServer, command: FailoverCommand): void {
   const { state, options } = member;
   switch (command.type) {
     case 'promote':
@@ -101,7 +101,10 @@ function runCommand(member: Member, command: FailoverCommand): void {
   }
 }
 
-function handleStoreResponse(member: Member, answer: FailoverCommand & { type: 'record' | 'recordFailed' }): void {
+function handleStoreResponse(
+  member: PrimaryBackupServer,
+  answer: FailoverCommand & { type: 'record' | 'recordFailed' },
+): void {
   const { store, promotion } = member.state;
   const { revision, request } = store;
   const primary = primaryStateOf(member);
@@ -126,16 +129,16 @@ function handleStoreResponse(member: Member, answer: FailoverCommand & { type: '
  * When to read the record next. Periodic reads are suspended during a promotion, which relies on the record that it has
  * read.
  */
-function readAt({ state }: Member): number {
+function readAt({ state }: PrimaryBackupServer): number {
   return state.promotion === null ? state.store.readAt : Infinity;
 }
 
-function wakeAt(member: Member): number {
+function wakeAt(member: PrimaryBackupServer): number {
   const { resendAt = Infinity, endAt = Infinity } = member.state.promotion ?? {};
   return Math.min(readAt(member), resendAt, endAt, primaryStateOf(member)?.reviewAt ?? Infinity);
 }
 
-function wake(member: Member): void {
+function wake(member: PrimaryBackupServer): void {
   const { state, now } = member;
   abortIfOvertaken(member);
   if (state.promotion !== null) wakePromotion(member, state.promotion);
@@ -148,7 +151,7 @@ function wake(member: Member): void {
  * Ends a promotion attempt if a later epoch has begun, or the silent primary is back. An attempt with a claim in flight
  * always continues.
  */
-function abortIfOvertaken(member: Member): void {
+function abortIfOvertaken(member: PrimaryBackupServer): void {
   const { promotion, role, leader } = member.state;
   if (promotion === null || promotion.step === 'claim') return;
   if (promotion.step === 'fence' ? role !== 'candidate' : promotion.cause === 'timeout' && leader !== null)
@@ -158,13 +161,13 @@ function abortIfOvertaken(member: Member): void {
 /**
  * Stores the primary of the epoch as this server's vote, so that the node can detect a second primary after a restart.
  */
-function persistPrimary({ state, turn }: Member): void {
+function persistPrimary({ state, turn }: PrimaryBackupServer): void {
   if (state.leader === null || state.votedFor === state.leader) return;
   state.votedFor = state.leader;
   turn.hardStateChanged = true;
 }
 
-function finishTurn(member: Member): void {
+function finishTurn(member: PrimaryBackupServer): void {
   const { state } = member;
   abortIfOvertaken(member);
   if (state.leader !== null) state.hasDeferred = false;

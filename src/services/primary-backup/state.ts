@@ -109,7 +109,7 @@ export interface Lag {
 }
 
 /** The server object on which the protocol's rules operate. */
-export type Member = Server<PrimaryBackupState, ResolvedPrimaryBackupOptions>;
+export type PrimaryBackupServer = Server<PrimaryBackupState, ResolvedPrimaryBackupOptions>;
 
 /**
  * Returns the state of a server that has never run. The server knows no members, and waits for a primary to send the

@@ -1,20 +1,20 @@
 import { output } from '../../replication/consensus/leader-log/context.js';
 import type { FailoverCommand, FailoverOutput } from './messages.js';
 import { isOlderRecord, type EpochRecord } from './record.js';
-import type { Member } from './state.js';
+import type { PrimaryBackupServer } from './state.js';
 
 /** Asks the host to read the record. Responses to earlier requests are ignored from now on. */
-export function readRecord(member: Member): void {
+export function readRecord(member: PrimaryBackupServer): void {
   output<FailoverOutput>(member, { type: 'readRecord', id: startRequest(member, false) });
 }
 
 /** Asks the host to write the record, on condition that the store still has the last seen revision. */
-export function writeRecord(member: Member, record: EpochRecord): void {
+export function writeRecord(member: PrimaryBackupServer, record: EpochRecord): void {
   const ifRevision = member.state.store.revision!;
   output<FailoverOutput>(member, { type: 'writeRecord', id: startRequest(member, true), record, ifRevision });
 }
 
-function startRequest({ state: { store } }: Member, isWrite: boolean): number {
+function startRequest({ state: { store } }: PrimaryBackupServer, isWrite: boolean): number {
   store.request = { id: ++store.requests, isWrite };
   store.readAt = Infinity;
   return store.requests;
@@ -24,7 +24,10 @@ function startRequest({ state: { store } }: Member, isWrite: boolean): number {
  * Updates the view of the store from a response. Schedules the next read after an election timeout, or sooner after a
  * failure. If the store has gone back to an older record, `store.lost` keeps the newest record seen.
  */
-export function updateStoreView(member: Member, answer: FailoverCommand & { type: 'record' | 'recordFailed' }): void {
+export function updateStoreView(
+  member: PrimaryBackupServer,
+  answer: FailoverCommand & { type: 'record' | 'recordFailed' },
+): void {
   const { state, options, now } = member;
   const { store } = state;
   store.request = null;

@@ -5,7 +5,7 @@ import type { Fallback } from './routing.js';
  * Tracks the fallback read (a read sent to the primary because no replica could serve it) in which the current call is
  * nested. Finds none on platforms without `AsyncLocalStorage`.
  */
-export class Nesting {
+export class FallbackContext {
   readonly #storage = createAsyncStorage<Fallback>();
   #running = 0;
 

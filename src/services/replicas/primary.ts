@@ -54,5 +54,5 @@ export function findPrimary(servers: readonly KnownServer[]): KnownServer | stri
 /** Whether a server became writable after `earlier`, and has writes that `earlier` lacks. */
 function hasTakenOver({ sample, writableSince }: KnownServer, earlier: KnownServer): boolean {
   if (writableSince <= earlier.writableSince) return false;
-  return marksBy(sample.writer, sample).some((mark) => !includes(earlier.sample, mark));
+  return marksBy(sample.writer, sample).some((logPosition) => !includes(earlier.sample, logPosition));
 }

@@ -6,7 +6,7 @@ import type { Query } from '../../io/sql/query.js';
 import { statementsOf, type Statements } from '../../io/sql/statements.js';
 import type { Session } from '../../replication/session-token/token.js';
 import { Cluster } from './cluster.js';
-import { Nesting } from './nesting.js';
+import { FallbackContext } from './nesting.js';
 import { marksBy } from './observation.js';
 import { checkMs, settingsOf } from './options.js';
 import type { ReadRouteOptions, ReplicaRouterOptions, RouteOptions, RouterSettings } from './options.js';
@@ -106,7 +106,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
   readonly #settings: RouterSettings;
   readonly #cluster: Cluster;
   readonly #entries: SessionEntries;
-  readonly #nesting = new Nesting();
+  readonly #nesting = new FallbackContext();
   readonly #reads = { replica: 0, primary: 0, fallback: 0 };
 
   constructor(settings: RouterSettings, cluster: Cluster) {
@@ -271,10 +271,10 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     const timeMs = topology.primaryTimeAt(this.#settings.clock.now());
     const before = session.seen;
     const sample = server === undefined ? undefined : await this.#cluster.sample(server);
-    const marks = sample?.writer === writer && sample.isWritable ? marksBy(writer, sample) : undefined;
-    if (marks === undefined) this.#entries.addWrite(session, { by: writer, timeMs });
-    else if (marks.length > 0) {
-      this.#entries.addMarks(session, marks, topology.latest!);
+    const logPositions = sample?.writer === writer && sample.isWritable ? marksBy(writer, sample) : undefined;
+    if (logPositions === undefined) this.#entries.addWrite(session, { by: writer, timeMs });
+    else if (logPositions.length > 0) {
+      this.#entries.addMarks(session, logPositions, topology.latest!);
       this.#entries.dropWrite(session, writer, before);
     } else this.#entries.addRead(session, { by: server!, timeMs }, EMPTY_HISTORY, false); // the server has never written anything
   }

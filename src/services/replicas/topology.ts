@@ -102,13 +102,13 @@ export class Topology {
         this.primary &&
         problem('former-primary', 'is a former primary that still takes writes; stop it, or make it a replica')
       );
-    const stray = this.#strayMarkOf(server, latest);
-    if (stray === undefined) return undefined;
-    if (sample.timeline === undefined || stray.writer === latest.writer) {
+    const divergence = this.#findDivergence(server, latest);
+    if (divergence === undefined) return undefined;
+    if (sample.timeline === undefined || divergence.writer === latest.writer) {
       const why = 'it took writes, kept writes that a failover lost, or belongs to another cluster';
       return problem(
         'diverged',
-        `has ${describeMark(stray)}, which the primary lacks: ${why}; rebuild it from the primary`,
+        `has ${describeMark(divergence)}, which the primary lacks: ${why}; rebuild it from the primary`,
       );
     }
     const remedy = 'if it does follow the primary, wait for its next restartpoint, or grant pg_read_all_stats';
@@ -147,7 +147,7 @@ export class Topology {
    * Finds a change that a replica has and the primary lacks. Being ahead of an older poll of the primary is normal, and
    * does not count.
    */
-  #strayMarkOf(server: Server, latest: Sample): LogMark | undefined {
+  #findDivergence(server: Server, latest: Sample): LogMark | undefined {
     const early = this.#unconfirmed.get(server);
     if (early !== undefined && early.answeredAt < latest.sentAt)
       return early.position.find((mark) => !includes(latest, mark));
@@ -169,7 +169,7 @@ export class Topology {
     const { latest } = this;
     const { sample, failure } = server;
     if (latest === undefined || failure !== undefined || sample.isWritable || this.#isForeign(sample)) return undefined;
-    if (this.#strayMarkOf(server, latest) !== undefined) return undefined;
+    if (this.#findDivergence(server, latest) !== undefined) return undefined;
     const reached = this.#samples.findLast(({ position }) => hasReached(sample, position));
     return reached && { server, reached, lagMs: latest.sentAt - reached.sentAt };
   }

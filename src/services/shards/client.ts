@@ -123,10 +123,10 @@ export class ShardClient implements AsyncDisposable {
     const shard = shards.shardOf(call.key!);
     call.metadata[KEY_FIELD] = encodeURIComponent(call.key!);
     const deadline = shards.clock.now() + call.timeoutMs;
-    const leftMs = (): number => deadline - shards.clock.now();
+    const remainingMs = (): number => deadline - shards.clock.now();
     const wait = <Found>(check: () => Found | undefined, ms: number): Promise<Found | undefined> =>
       withAnySignal([call.signal, this.#closing.signal], (signal) =>
-        shards.waiters.until(check, { timeoutMs: Math.max(0, Math.min(ms, leftMs())), signal }),
+        shards.waiters.until(check, { timeoutMs: Math.max(0, Math.min(ms, remainingMs())), signal }),
       );
     /** How many attempts may have had an effect. */
     let uncertainAttempts = 0;
@@ -136,14 +136,14 @@ export class ShardClient implements AsyncDisposable {
         const owner = await wait(() => shards.ownerNow(shard), Infinity);
         if (owner === undefined) throw shards.noOwnerError(shard, call.timeoutMs);
         try {
-          return await this.#request(owner, input ?? null, call, leftMs());
+          return await this.#request(owner, input ?? null, call, remainingMs());
         } catch (cause) {
           if (!isQuorateError(cause) || cause === call.signal?.reason) throw cause;
           if (cause.outcome === 'unknown') uncertainAttempts++;
           if (!mayRepeat(cause, call.idempotent && uncertainAttempts < MAX_ATTEMPTS)) throw cause;
           const hasMoved = (): true | undefined => shards.ownerNow(shard)?.token !== owner.token || undefined;
           await wait(hasMoved, backOffMs(BACKOFF, failures, shards.random));
-          if (leftMs() <= 0)
+          if (remainingMs() <= 0)
             throw new TimeoutError(`the owner of shard ${shard}`, call.timeoutMs, { outcome: 'failed', cause });
         }
       }
@@ -157,9 +157,9 @@ export class ShardClient implements AsyncDisposable {
    * Calls the owner. A local owner is called directly, since a transport cannot reach its own node. Values are still
    * copied, so that callers share no memory with handlers.
    */
-  async #request(owner: ShardOwner, input: unknown, call: OutgoingCall, leftMs: number): Promise<unknown> {
+  async #request(owner: ShardOwner, input: unknown, call: OutgoingCall, remainingMs: number): Promise<unknown> {
     const { signal, metadata } = call;
-    const timeoutMs = Math.min(Math.max(1, Math.ceil(leftMs)), Number.MAX_SAFE_INTEGER);
+    const timeoutMs = Math.min(Math.max(1, Math.ceil(remainingMs)), Number.MAX_SAFE_INTEGER);
     const head = call.head.with(metadata);
     if (owner.id !== this.#id) {
       const body: CallBody = [head, checkSurrogates(input), timeoutMs];

@@ -43,11 +43,14 @@ export function implementSharded<M extends Methods>(
 ): Implementation {
   checkShards(shards);
   implement(checkUnary(service), handlers as unknown as Handlers<M>); // checks that no handler is missing
-  const owned = (name: string) => (input: unknown, context: CallContext) => {
+  const wrapHandler = (name: string) => (input: unknown, context: CallContext) => {
     const key = keyOf(context);
     return shards.runOwned(key, (shard): unknown => handlers[name]!(input as never, { key, shard, context }));
   };
-  return { service, handlers: Object.fromEntries(Object.keys(service.methods).map((name) => [name, owned(name)])) };
+  return {
+    service,
+    handlers: Object.fromEntries(Object.keys(service.methods).map((name) => [name, wrapHandler(name)])),
+  };
 }
 
 /** @throws RequestError with code `invalid-input` */

@@ -23,7 +23,7 @@ import { backgroundRetryOptions, retryCall, signalOf } from '../coordination/wai
 import { checkLabel } from '../engine-client/strings.js';
 import type { ShardOwnership, OwnedShard } from './ownership.js';
 import { agreeOnLayout, shardOf, ShardView, type ShardMember } from './layout.js';
-import { followStore, Term, type TermSettings } from './term.js';
+import { followStore, MemberTerm, type TermSettings } from './term.js';
 import { Waiters } from './waiters.js';
 
 /** Options of {@link openShards}. */
@@ -176,7 +176,7 @@ export class Shards implements AsyncDisposable {
   readonly #feeds = new Set<Feed<ShardsStatus>>();
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
-  #term: Term | undefined;
+  #term: MemberTerm | undefined;
 
   /** @param ttlMs - `null` for a process that takes no shards @internal */
   constructor(settings: Omit<TermSettings, 'changed'>, { id, address }: ShardMember, ttlMs: number | null) {
@@ -346,7 +346,7 @@ export class Shards implements AsyncDisposable {
     const session = await store.openSession({ ttlMs, signal, onError: report });
     if (signal.aborted) return session.close();
     const term = `${randomLabel(store)}.${checkName(session.id)}`; // processes may have the same `random`
-    this.#term = new Term(this.#settings, session, { id: this.id, address: this.#address, term });
+    this.#term = new MemberTerm(this.#settings, session, { id: this.id, address: this.#address, term });
     await this.#term.run();
   }
 }

@@ -39,7 +39,7 @@ export async function followStore(settings: TermSettings, signal: AbortSignal, c
   }
 }
 
-type Write = (signal: AbortSignal) => Promise<unknown>;
+type StoreWrite = (signal: AbortSignal) => Promise<unknown>;
 
 /** How many keys are written at once. */
 const MAX_WRITES = 32;
@@ -51,7 +51,7 @@ const BACKOFF = { backoffMs: 50, maxBackoffMs: 2000 };
  * Membership in a shard set for the lifetime of one session. It is a reconciliation loop that acts only on the watched
  * view, so a write whose answer is lost needs no special handling.
  */
-export class Term {
+export class MemberTerm {
   readonly record: ShardMemberRecord;
   readonly ownerships = new Map<number, ShardOwnership>();
   readonly #settings: TermSettings;
@@ -137,7 +137,7 @@ export class Term {
   }
 
   /** Starts and stops work to match the plan, and returns the store writes that are still needed. */
-  #reconcile(): Write[] {
+  #reconcile(): StoreWrite[] {
     const { count, view, changed } = this.#settings;
     const { term } = this.record;
     const writes = this.#reconcileMember();
@@ -155,7 +155,7 @@ export class Term {
     return Math.max(0, waitsUntil - clock.now());
   }
 
-  #reconcileMember(): Write[] {
+  #reconcileMember(): StoreWrite[] {
     const { view, spreads = false } = this.#settings;
     const key = `members/${this.record.term}`;
     const stored = view.members.get(this.record.term);
@@ -165,7 +165,7 @@ export class Term {
     return [this.#put(key, { ...this.record, prefers }, stored?.revision)];
   }
 
-  #reconcileShard(shard: number, isAssigned: boolean): Write | undefined {
+  #reconcileShard(shard: number, isAssigned: boolean): StoreWrite | undefined {
     const [owner, ownership] = [this.#settings.view.owners.get(shard), this.ownerships.get(shard)];
     if (ownership !== undefined) return void (isAssigned || ownership.release());
     if (owner === undefined) return isAssigned ? this.#put(`owners/${shard}`, this.record) : undefined;
@@ -176,12 +176,12 @@ export class Term {
     return this.#delete(`owners/${shard}`, { ifRevision: owner.token });
   }
 
-  #put(key: string, record: ShardMemberRecord, ifRevision = 0n): Write {
+  #put(key: string, record: ShardMemberRecord, ifRevision = 0n): StoreWrite {
     const conditions = { session: this.#session, ifRevision };
     return (signal) => this.#settings.store.put(this.#prefix + key, JSON.stringify(record), { ...conditions, signal });
   }
 
-  #delete(key: string, conditions?: { readonly ifRevision: bigint }): Write {
+  #delete(key: string, conditions?: { readonly ifRevision: bigint }): StoreWrite {
     return (signal) => this.#settings.store.delete(this.#prefix + key, { ...conditions, signal });
   }
 

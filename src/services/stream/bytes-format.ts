@@ -13,24 +13,24 @@ export const BYTES_FORMAT: Format = {
     if (data !== null && !isBytes(data))
       throw new InvalidOptionError('data', data, "a Uint8Array or null, since the stream has format: 'bytes'");
     const plain: Record<string, string> = {};
-    const exact: Bytes.ExactHeader[] = [];
+    const escapedHeaders: Bytes.EscapedHeader[] = [];
     for (const [name, escaped] of checkRecord('headers', headers, 'an object of strings')) {
       if (checkText('the name of a header', name) === 'quorate-id')
         throw new InvalidOptionError('the name of a header', name, 'another name; give the id of a record as id');
       const values = Bytes.unescapeValues(checkText(`headers.${name}`, escaped));
-      const fits = values.length === 1 && HEADER_NAME.test(name) && name !== Bytes.EXACT;
+      const fits = values.length === 1 && HEADER_NAME.test(name) && name !== Bytes.ORIGINALS_HEADER;
       const text = fits ? Bytes.plainText(values[0]!) : undefined;
-      if (text === undefined) exact.push([name, Bytes.escapeValues(values)]);
+      if (text === undefined) escapedHeaders.push([name, Bytes.escapeValues(values)]);
       else plain[name] = text;
     }
-    const short = key === null ? null : keyOf(key);
+    const storedKey = key === null ? null : keyOf(key);
     const value = key === null ? null : Bytes.unescapeValue(key);
-    const all = Bytes.withExact(plain, value === short ? null : value, exact);
-    return { id, key: short, data: Bytes.toData(data), headers: checkHeaderSize(all) };
+    const all = Bytes.withOriginals(plain, value === storedKey ? null : value, escapedHeaders);
+    return { id, key: storedKey, data: Bytes.toData(data), headers: checkHeaderSize(all) };
   },
   decode(record) {
     const value = Bytes.fromData(record.data);
-    return { ...Bytes.exactOf(record), data: typeof value === 'string' ? encoder.encode(value) : value };
+    return { ...Bytes.originalsOf(record), data: typeof value === 'string' ? encoder.encode(value) : value };
   },
 };
 

@@ -85,29 +85,32 @@ export function shortKey(key: Value): string {
  * The name of the header that preserves a record's original key and headers when the ordinary fields cannot hold them.
  * Its value is a JSON array: the escaped key or `null`, and then a pair for each header. Readers never see it.
  */
-export const EXACT = 'quorate-exact';
+export const ORIGINALS_HEADER = 'quorate-exact';
 
 /** The name of a header, and its escaped values. */
-export type ExactHeader = readonly [name: string, escaped: string];
+export type EscapedHeader = readonly [name: string, escaped: string];
 
 /**
  * Adds {@link ORIGINALS_HEADER}, if the record needs it.
  *
  * @param key - the original key; `null` if the field `key` already holds it unchanged
  */
-export function withExact(headers: Headers, key: Value | null, exact: readonly ExactHeader[]): Headers {
-  if (key === null && exact.length === 0) return headers;
-  return { ...headers, [EXACT]: JSON.stringify([key === null ? null : escapeValues([key]), ...exact]) };
+export function withOriginals(headers: Headers, key: Value | null, originals: readonly EscapedHeader[]): Headers {
+  if (key === null && originals.length === 0) return headers;
+  return { ...headers, [ORIGINALS_HEADER]: JSON.stringify([key === null ? null : escapeValues([key]), ...originals]) };
 }
 
-export function withoutExact(headers: Headers): Headers {
-  if (headers[EXACT] === undefined) return headers;
-  return Object.fromEntries(Object.entries(headers).filter(([name]) => name !== EXACT));
+export function withoutOriginals(headers: Headers): Headers {
+  if (headers[ORIGINALS_HEADER] === undefined) return headers;
+  return Object.fromEntries(Object.entries(headers).filter(([name]) => name !== ORIGINALS_HEADER));
 }
 
 /** The original key and headers of a record, escaped. */
-export function exactOf({ key, headers }: Pick<NewRecord, 'key' | 'headers'>): Pick<NewRecord, 'key' | 'headers'> {
-  const [exactKey, ...exact] = JSON.parse(headers[EXACT] ?? '[null]') as [string | null, ...ExactHeader[]];
-  const plain = Object.entries(withoutExact(headers)).map(([name, text]) => [name, escapeValues([text])] as const);
-  return { key: exactKey ?? (key && escapeValues([key])), headers: Object.fromEntries([...plain, ...exact]) };
+export function originalsOf({ key, headers }: Pick<NewRecord, 'key' | 'headers'>): Pick<NewRecord, 'key' | 'headers'> {
+  const [originalKey, ...originals] = JSON.parse(headers[ORIGINALS_HEADER] ?? '[null]') as [
+    string | null,
+    ...EscapedHeader[],
+  ];
+  const plain = Object.entries(withoutOriginals(headers)).map(([name, text]) => [name, escapeValues([text])] as const);
+  return { key: originalKey ?? (key && escapeValues([key])), headers: Object.fromEntries([...plain, ...originals]) };
 }

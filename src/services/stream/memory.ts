@@ -6,7 +6,7 @@ import { checkClock } from '../../base/core/system.js';
 import { memoryStore } from '../coordination/memory-engine.js';
 import type { CoordinationStore } from '../coordination/store.js';
 import { LINK_KEYS } from '../engine-client/link.js';
-import * as Seam from './engine.js';
+import * as Engine from './engine.js';
 import { keyErased, streamDeleted, streamFull, trimmed, versionConflict } from './errors.js';
 import { storeGroups } from './groups/store-groups.js';
 import { canCreateStream, tooManyStreams } from './stream-count.js';
@@ -29,15 +29,15 @@ class Partition {
   end = 0;
   bytes = 0;
   trimmedTime: number | null = null;
-  records: Seam.StoredRecord[] = [];
+  records: Engine.StoredRecord[] = [];
   /** The recent record ids for deduplication, oldest first. */
-  readonly recentIds = new Map<string, Pick<Seam.StoredRecord, 'time' | 'version'>>();
+  readonly recentIds = new Map<string, Pick<Engine.StoredRecord, 'time' | 'version'>>();
   /** The records of each key of a versioned stream; `null` once it is erased. */
-  readonly keys = new Map<string, Seam.StoredRecord[] | null>();
+  readonly keys = new Map<string, Engine.StoredRecord[] | null>();
 
-  append(info: Seam.StreamInfo, { records, expected }: Seam.Append, time: number): Seam.Appended {
+  append(info: Engine.StreamInfo, { records, expected }: Engine.Append, time: number): Engine.Appended {
     for (const [id, recent] of this.recentIds) {
-      if (time - recent.time <= Seam.DEDUPE_WINDOW_MS) break;
+      if (time - recent.time <= Engine.DEDUPE_WINDOW_MS) break;
       this.recentIds.delete(id);
     }
     const ids = new Set<string>();
@@ -53,21 +53,21 @@ class Partition {
       if (keyRecords !== undefined) this.keys.set(record.key!, (keyRecords.push(stored), keyRecords));
       this.records.push(stored);
       this.recentIds.set(record.id, { time, version });
-      this.bytes += Seam.recordBytes(record);
+      this.bytes += Engine.recordBytes(record);
     }
     return { added: fresh.length, next: this.end, version: this.recentIds.get(records.at(-1)!.id)!.version };
   }
 
   #findRefusal(
-    info: Seam.StreamInfo,
-    fresh: readonly Seam.NewRecord[],
+    info: Engine.StreamInfo,
+    fresh: readonly Engine.NewRecord[],
     expected: number | null,
   ): ReturnType<typeof keyErased> | undefined {
     const erased = fresh.find(({ key }) => this.keys.get(key!) === null);
     if (erased !== undefined) return keyErased(info, erased.key!);
     const version = this.keys.get(fresh[0]!.key!)?.length ?? 0;
     if (expected !== null && expected !== version) return versionConflict(info, fresh[0]!.key!, expected, version);
-    const bytes = fresh.reduce((sum, record) => sum + Seam.recordBytes(record), this.bytes);
+    const bytes = fresh.reduce((sum, record) => sum + Engine.recordBytes(record), this.bytes);
     if (bytes <= (info.maxBytes ?? Infinity) / info.partitions) return undefined;
     return streamFull(info, `it may have ${info.maxBytes} bytes; raise maxBytes`);
   }
@@ -77,9 +77,9 @@ class Partition {
     return countWhile(this.records.length, (at) => this.records[at]!.offset < offset);
   }
 
-  retain(isKept: (record: Seam.StoredRecord) => boolean): void {
+  retain(isKept: (record: Engine.StoredRecord) => boolean): void {
     this.records = this.records.filter(isKept);
-    this.bytes = this.records.reduce((sum, record) => sum + Seam.recordBytes(record), 0);
+    this.bytes = this.records.reduce((sum, record) => sum + Engine.recordBytes(record), 0);
   }
 
   trim(before: number): void {
@@ -89,22 +89,22 @@ class Partition {
   }
 }
 
-function pageOf(records: readonly Seam.StoredRecord[], first: number): Seam.StoredRecord[] {
+function pageOf(records: readonly Engine.StoredRecord[], first: number): Engine.StoredRecord[] {
   let bytes = 0;
-  const isBelowLimit = (record: Seam.StoredRecord): boolean => {
+  const isBelowLimit = (record: Engine.StoredRecord): boolean => {
     const before = bytes;
-    bytes += Seam.recordBytes(record);
-    return before <= Seam.MAX_PAGE_BYTES;
+    bytes += Engine.recordBytes(record);
+    return before <= Engine.MAX_PAGE_BYTES;
   };
-  return records.slice(first, first + Seam.MAX_RECORDS).filter(isBelowLimit);
+  return records.slice(first, first + Engine.MAX_RECORDS).filter(isBelowLimit);
 }
 
-type Answer<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds' | 'readKey'> = ReturnType<
-  Seam.StreamEngine[Name]
+type EngineResult<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds' | 'readKey'> = ReturnType<
+  Engine.StreamEngine[Name]
 >;
 
 /** The in-memory reference implementation of `StreamEngine`. */
-export class MemoryStreamEngine implements Seam.StreamEngine {
+export class MemoryStreamEngine implements Engine.StreamEngine {
   readonly name = 'memory';
   readonly caps = {
     wakes: true,
@@ -114,10 +114,10 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
     administers: true,
     bytes: true,
   };
-  readonly groups: Seam.GroupEngine;
+  readonly groups: Engine.GroupEngine;
   readonly #clock: Clock;
   readonly #store: CoordinationStore;
-  readonly #streams = new Map<string, { info: Seam.StreamInfo; readonly partitions: readonly Partition[] }>();
+  readonly #streams = new Map<string, { info: Engine.StreamInfo; readonly partitions: readonly Partition[] }>();
   readonly #watchers = new Set<(id: string, partition: number | null) => void>();
   #isClosed = false;
 
@@ -128,7 +128,7 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
     this.groups = storeGroups(store);
   }
 
-  async open(definition: Seam.StreamDefinition): Answer<'open'> {
+  async open(definition: Engine.StreamDefinition): EngineResult<'open'> {
     const streams = this.#streamsIfOpen();
     if (!streams.has(definition.name)) {
       if (!canCreateStream(definition.name, streams)) throw tooManyStreams(definition);
@@ -140,15 +140,15 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
     return (stream.info = { ...stream.info, maxBytes, maxAgeMs: stream.info.versioned ? null : maxAgeMs });
   }
 
-  async list(): Answer<'list'> {
+  async list(): EngineResult<'list'> {
     return Array.from(this.#streamsIfOpen().values(), ({ info }) => info).sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  async find(name: string): Promise<Seam.StreamInfo | undefined> {
+  async find(name: string): Promise<Engine.StreamInfo | undefined> {
     return this.#streamsIfOpen().get(name)?.info;
   }
 
-  async append(stream: Seam.StreamInfo, appends: readonly Seam.Append[]): Answer<'append'> {
+  async append(stream: Engine.StreamInfo, appends: readonly Engine.Append[]): EngineResult<'append'> {
     const { info, partitions } = this.#find(stream);
     const time = Math.floor(this.#clock.wall());
     const answers = appends.map((append) => partitions[append.partition]!.append(info, append, time));
@@ -156,7 +156,7 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
     return answers;
   }
 
-  async read(stream: Seam.StreamInfo, number: number, from: number): Answer<'read'> {
+  async read(stream: Engine.StreamInfo, number: number, from: number): EngineResult<'read'> {
     const partition = this.#find(stream).partitions[number]!;
     const { start, end } = partition;
     if (from < start) throw trimmed(stream, number, from, start);
@@ -164,54 +164,57 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
     return { records, next: records.length > 0 ? records.at(-1)!.offset + 1 : Math.max(from, end), end };
   }
 
-  async bounds(stream: Seam.StreamInfo): Answer<'bounds'> {
+  async bounds(stream: Engine.StreamInfo): EngineResult<'bounds'> {
     return this.#find(stream).partitions.map(({ start, end, bytes }) => ({ start, end, bytes }));
   }
 
-  async offsetAt(stream: Seam.StreamInfo, partition: number, time: number): Promise<number> {
+  async offsetAt(stream: Engine.StreamInfo, partition: number, time: number): Promise<number> {
     const { records, end } = this.#find(stream).partitions[partition]!;
     return records.find((record) => record.time >= time)?.offset ?? end;
   }
 
-  async trimmedTime(stream: Seam.StreamInfo, partition: number): Promise<number | null> {
+  async trimmedTime(stream: Engine.StreamInfo, partition: number): Promise<number | null> {
     return this.#find(stream).partitions[partition]!.trimmedTime;
   }
 
-  async readKey(stream: Seam.StreamInfo, query: Parameters<Seam.StreamEngine['readKey']>[1]): Answer<'readKey'> {
+  async readKey(
+    stream: Engine.StreamInfo,
+    query: Parameters<Engine.StreamEngine['readKey']>[1],
+  ): EngineResult<'readKey'> {
     const keyRecords = this.#find(stream).partitions[query.partition]!.keys.get(query.key);
     if (keyRecords === null) throw keyErased(stream, query.key);
     return { records: pageOf(keyRecords ?? [], query.afterVersion), version: keyRecords?.length ?? 0 };
   }
 
-  async erase(stream: Seam.StreamInfo, number: number, key: string): Promise<void> {
+  async erase(stream: Engine.StreamInfo, number: number, key: string): Promise<void> {
     const partition = this.#find(stream).partitions[number]!;
     partition.keys.set(key, null);
     partition.retain((record) => record.key !== key);
   }
 
-  async trim(stream: Seam.StreamInfo, partition: number, before: number): Promise<void> {
+  async trim(stream: Engine.StreamInfo, partition: number, before: number): Promise<void> {
     this.#find(stream).partitions[partition]!.trim(before);
   }
 
-  async sweep(stream: Seam.StreamInfo): Promise<boolean> {
+  async sweep(stream: Engine.StreamInfo): Promise<boolean> {
     const { info, partitions } = this.#find(stream);
     const oldest = this.#clock.wall() - (info.maxAgeMs ?? Infinity);
     for (const partition of info.versioned ? [] : partitions) {
-      let excess = partition.bytes - (info.maxBytes ?? Infinity) / info.partitions;
+      let bytesToDrop = partition.bytes - (info.maxBytes ?? Infinity) / info.partitions;
       const first = partition.records.find(
-        (record) => (excess -= Seam.recordBytes(record)) < 0 && record.time >= oldest,
+        (record) => (bytesToDrop -= Engine.recordBytes(record)) < 0 && record.time >= oldest,
       );
       if (first !== partition.records[0]) partition.trim(first?.offset ?? partition.end);
     }
     return false;
   }
 
-  async delete({ name, id }: Seam.StreamInfo): Promise<void> {
+  async delete({ name, id }: Engine.StreamInfo): Promise<void> {
     if (this.#streamsIfOpen().get(name)?.info.id === id) this.#streams.delete(name);
     for (const wake of this.#watchers) wake(id, null);
   }
 
-  watch(stream: Seam.StreamInfo, wake: (partition: number | null) => void): Cancel {
+  watch(stream: Engine.StreamInfo, wake: (partition: number | null) => void): Cancel {
     const watcher = (id: string, partition: number | null): void => void (id === stream.id && wake(partition));
     this.#watchers.add(watcher);
     wake(null);
@@ -223,12 +226,12 @@ export class MemoryStreamEngine implements Seam.StreamEngine {
     return this.#store.close();
   }
 
-  #streamsIfOpen(): Map<string, { info: Seam.StreamInfo; readonly partitions: readonly Partition[] }> {
+  #streamsIfOpen(): Map<string, { info: Engine.StreamInfo; readonly partitions: readonly Partition[] }> {
     if (this.#isClosed) throw new ClosedError('the engine');
     return this.#streams;
   }
 
-  #find(stream: Seam.StreamInfo): { readonly info: Seam.StreamInfo; readonly partitions: readonly Partition[] } {
+  #find(stream: Engine.StreamInfo): { readonly info: Engine.StreamInfo; readonly partitions: readonly Partition[] } {
     const found = this.#streamsIfOpen().get(stream.name);
     if (found?.info.id !== stream.id) throw streamDeleted(stream);
     return found;

@@ -30,12 +30,12 @@ export interface ReadOptions extends CallOptions {
 }
 
 /** @throws InvalidOptionError */
-export function checkReadOptions(call: string, options: ReadOptions, owner?: LogOptions): ReadOptions {
+export function checkReadOptions(call: string, options: ReadOptions, logging?: LogOptions): ReadOptions {
   const { from, follow } = checkOptionKeys(
     call,
     checkOptions('options', options),
     'from partition follow signal',
-    owner,
+    logging,
   );
   if (from !== undefined) checkFrom('from', from);
   if (follow !== undefined) checkBoolean('follow', follow);

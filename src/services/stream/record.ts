@@ -6,7 +6,7 @@ import type { WarnOnce } from '../../base/core/report.js';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.js';
 import { JSON_TOKENS } from '../../traffic/rpc/json.js';
 import { checkLabel, encode } from '../engine-client/strings.js';
-import { JSON_NULL, textOfData, withoutExact } from './bytes.js';
+import { JSON_NULL, textOfData, withoutOriginals } from './bytes.js';
 import { recordBytes, type NewRecord, type StoredRecord } from './engine.js';
 import type { Position } from './position.js';
 
@@ -106,7 +106,7 @@ export const JSON_FORMAT: Format = {
   },
   decode({ key, data, headers }) {
     const json = textOfData(data);
-    const content = { key, data: JSON.parse(json) as unknown, headers: withoutExact(headers) };
+    const content = { key, data: JSON.parse(json) as unknown, headers: withoutOriginals(headers) };
     return hasLongNumber(json) ? { ...content, json } : content;
   },
 };
@@ -133,9 +133,9 @@ export function toNewRecord(
   draft: RecordDraft,
   newId: () => string,
   format = JSON_FORMAT,
-  owner?: WarnOnce,
+  warnOnce?: WarnOnce,
 ): NewRecord {
-  checkOptionKeys('a record', checkOptions('record', draft, 'an object with data'), 'data key id headers', owner);
+  checkOptionKeys('a record', checkOptions('record', draft, 'an object with data'), 'data key id headers', warnOnce);
   if (draft.data === undefined) throw new InvalidOptionError('data', undefined, 'given, as in append({ key, data })');
   const record = format.encode(draft, draft.id === undefined ? newId() : checkLabel('id', draft.id));
   const isSmall = 4 * record.data.length < MAX_RECORD_BYTES;
@@ -173,12 +173,12 @@ export function checkHeaderSize(headers: NewRecord['headers']): NewRecord['heade
 }
 
 /**
- * @param head - the result of `positionPrefix`
+ * @param prefix - the result of `positionPrefix`
  * @throws MalformedError if another program wrote data that is not JSON
  */
-export function toRecord(stored: StoredRecord, partition: number, head: string, format = JSON_FORMAT): StreamRecord {
+export function toRecord(stored: StoredRecord, partition: number, prefix: string, format = JSON_FORMAT): StreamRecord {
   const { id, time, version, offset } = stored;
-  const position = head + (offset + 1);
+  const position = prefix + (offset + 1);
   try {
     const { key, data, json, headers } = format.decode(stored);
     const record = { id, key, data, headers, time, version, partition, offset, position };

@@ -70,18 +70,18 @@ async function requireApp(location: ServerLocation, { name }: AppUrl): Promise<v
 /**
  * Connects to a part that is hosted by cluster members, within an app or standalone.
  *
- * @param connectAlone - used if the members run the part in its own group
+ * @param connectStandalone - used if the members run the part in its own group
  * @throws the errors of {@link findGroup}
  */
 export async function openMemberPart<Name extends PartName, Options extends ConnectStoreOptions>(
   name: Name,
   choice: Pick<StoreChoice, 'app'>,
   options: Options,
-  connectAlone: (options: Options) => Promise<OpenPart<Name>>,
+  connectStandalone: (options: Options) => Promise<OpenPart<Name>>,
 ): Promise<OpenPart<Name>> {
   const part: PartName = name;
   const { group } = await findGroup(options, part === 'transactions' ? 'state' : part, choice);
-  return group === GROUP ? partOf(await connectAppMembers(options), name) : connectAlone({ ...options, group });
+  return group === GROUP ? partOf(await connectAppMembers(options), name) : connectStandalone({ ...options, group });
 }
 
 function partOf<Name extends PartName>(engine: AppEngine, name: Name): OpenPart<Name> {

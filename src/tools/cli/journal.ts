@@ -78,7 +78,7 @@ async function restore(command: RestoreCommand, print: Print, layer: FileLayer):
   try {
     for (const node of Object.keys(command.members)) {
       const directory = join(target, directoryOf(node));
-      groups = await seed(backup, `${directory}.unfinished`, node, command, { encryption, layer });
+      groups = await seedMemberJournal(backup, `${directory}.unfinished`, node, command, { encryption, layer });
       await copyAttached(command.backup, `${directory}.unfinished`, layer);
       directories.push(directory);
     }
@@ -104,7 +104,7 @@ function checkRestore({ cluster, members }: RestoreCommand, backup: JournalBacku
   throw new InvalidOptionError('--as-new-cluster', cluster, allowed);
 }
 
-async function seed(
+async function seedMemberJournal(
   backup: JournalBackup,
   directory: string,
   node: string,

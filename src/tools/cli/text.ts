@@ -28,8 +28,8 @@ export function reportText(report: JournalReport): string {
 
 function groupRow({ group, firstIndex, lastIndex, checkpoint, otherRecords }: JournalGroupReport): string[] {
   const entries = lastIndex === 0 ? 'none' : `${firstIndex} to ${lastIndex}`;
-  const stored = checkpoint === null ? 'none' : `number ${checkpoint.sequence}, ${checkpoint.bytes} bytes`;
-  return [group, entries, stored, String(otherRecords)];
+  const checkpointText = checkpoint === null ? 'none' : `number ${checkpoint.sequence}, ${checkpoint.bytes} bytes`;
+  return [group, entries, checkpointText, String(otherRecords)];
 }
 
 /** Formats the result of a restore as text. */

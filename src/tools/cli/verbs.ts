@@ -14,14 +14,15 @@ export function parseVerb<Verb extends string>(
   grammar: Grammar<Verb>,
   { values, positionals }: { readonly values: object; readonly positionals: readonly string[] },
 ): [verb: Verb, operands: string[]] {
-  const { command, verbs, takenBy } = grammar;
+  const { command, verbs, takenBy: verbsByOption } = grammar;
   const names = Object.keys(verbs);
   const [verbArg = names[0]!, ...operands] = positionals;
   if (!names.includes(verbArg))
     throw usageError(`${command} needs one of ${names.join(', ')}, found ${quoteArg(verbArg)}`);
   const verb = verbArg as Verb;
-  const stray = Object.keys(values).find((name) => takenBy[name]?.includes(verb) === false);
-  if (stray !== undefined) throw usageError(`--${stray} is not an option of ${command} ${verb}`);
+  const unsupportedOption = Object.keys(values).find((name) => verbsByOption[name]?.includes(verb) === false);
+  if (unsupportedOption !== undefined)
+    throw usageError(`--${unsupportedOption} is not an option of ${command} ${verb}`);
   const [, min, max] = verbs[verb];
   if (operands.length < min || operands.length > max) throw operandsError(grammar, verb, operands);
   return [verb, operands];

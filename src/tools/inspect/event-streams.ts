@@ -59,7 +59,7 @@ export class EventStreams {
       write(':\n\n');
     };
     let cancel = (): void => {};
-    const unsubscribe = this.#log.subscribe((event) => write(formatEvent(event)));
+    const unsubscribe = this.#log.subscribe((event) => write(formatServerSentEvent(event)));
     const end = (): void => {
       if (!this.#open.delete(end)) return;
       cancel();
@@ -70,7 +70,7 @@ export class EventStreams {
     const unwatch = onAbort(signal, end);
     this.#open.add(end);
     sendKeepAlive(); // write immediately, to flush the response headers
-    for (const event of this.#log.after(lastId)) write(formatEvent(event));
+    for (const event of this.#log.after(lastId)) write(formatServerSentEvent(event));
     return end;
   }
 
@@ -80,7 +80,7 @@ export class EventStreams {
   }
 }
 
-function formatEvent(event: InspectedEvent): string {
+function formatServerSentEvent(event: InspectedEvent): string {
   return `id: ${event.id}\ndata: ${JSON.stringify(event)}\n\n`;
 }
 

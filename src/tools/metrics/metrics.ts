@@ -46,7 +46,7 @@ export interface MetricsOptions extends ReportOptions {
 }
 
 /** A collector and the labels that distinguish it from similar collectors. */
-interface Entry {
+interface RegisteredCollector {
   readonly collector: Collector;
   readonly labels: Labels;
 }
@@ -70,7 +70,7 @@ export const ownMetrics: readonly Metric<{ readonly errors: number; readonly mis
  * its registry with `registerMetrics`.
  */
 export class Metrics {
-  readonly #entries = new Set<Entry>();
+  readonly #entries = new Set<RegisteredCollector>();
   /** For each metric name: its first definition, and the label sets of all collectors that define it. */
   readonly #byName = new Map<string, { readonly metric: Metric; readonly keys: Set<string> }>();
   readonly #listeners = new Set<MetricsListener>();
@@ -103,7 +103,7 @@ export class Metrics {
     checkRecord('labels', labels, 'an object with a text for each name');
     const sortedLabels = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1));
     const key = sortedLabels.map((label) => label.join('=')).join(', ');
-    const entry: Entry = { collector: collector as Collector, labels: { ...this.#labels, ...labels } };
+    const entry: RegisteredCollector = { collector: collector as Collector, labels: { ...this.#labels, ...labels } };
     const metrics = [...entry.collector.metrics];
     for (const metric of metrics) {
       checkMetric(metric);

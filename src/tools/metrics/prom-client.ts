@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { seriesOf, type Labels, type MetricFamily } from './family.js';
 import { chooseFormat, familyName, reservedNames, type ExpositionFormat, type MetricIdentity } from './format.js';
 import type { Metrics } from './metrics.js';
-import { joinFamilies } from './render.js';
+import { mergeFamilies } from './render.js';
 
 /** The part of a `prom-client` `Registry` that this library uses. */
 export interface PromClientRegistry {
@@ -31,7 +31,7 @@ export function registerMetrics(metrics: Metrics, registry: PromClientRegistry):
   const read = (): Promise<Scrape> =>
     (scrape ??= Promise.resolve().then(() => {
       scrape = undefined;
-      const families = joinFamilies(metrics.collect());
+      const families = mergeFamilies(metrics.collect());
       const format = chooseFormat(registry.contentType);
       return { families, format, headerOf: format.headers([...families.values()]) };
     }));
@@ -58,7 +58,7 @@ type MetricDescriptor = Omit<MetricFamily, 'samples'>;
 
 /** The values of one scrape, and the registry's output format. */
 interface Scrape {
-  readonly families: ReturnType<typeof joinFamilies>;
+  readonly families: ReturnType<typeof mergeFamilies>;
   readonly format: ExpositionFormat;
   readonly headerOf: ReturnType<ExpositionFormat['headers']>;
 }

@@ -17,10 +17,10 @@ export interface RenderedMetrics {
  */
 export function renderMetrics(families: Iterable<MetricFamily>, accept?: string | null): RenderedMetrics {
   const format = chooseFormat(accept);
-  const joined = [...joinFamilies(families).values()];
-  const headerOf = format.headers(joined);
+  const merged = [...mergeFamilies(families).values()];
+  const headerOf = format.headers(merged);
   let body = '';
-  for (const family of joined) {
+  for (const family of merged) {
     if (family.samples.size === 0) continue;
     const { name, type } = headerOf(family);
     body += `# HELP ${name} ${format.helpText(family.help)}\n# TYPE ${name} ${type}\n`;
@@ -33,7 +33,7 @@ export function renderMetrics(families: Iterable<MetricFamily>, accept?: string 
 }
 
 /** All samples of one metric name, keyed by their formatted labels. */
-interface JoinedFamily extends Omit<MetricFamily, 'samples'> {
+interface MergedFamily extends Omit<MetricFamily, 'samples'> {
   readonly samples: Map<string, MetricSample>;
 }
 
@@ -41,8 +41,8 @@ interface JoinedFamily extends Omit<MetricFamily, 'samples'> {
  * Merges families with the same name. Keeps only the first of duplicate series, which would make Prometheus reject the
  * scrape.
  */
-export function joinFamilies(families: Iterable<MetricFamily>): ReadonlyMap<string, JoinedFamily> {
-  const byName = new Map<string, JoinedFamily>();
+export function mergeFamilies(families: Iterable<MetricFamily>): ReadonlyMap<string, MergedFamily> {
+  const byName = new Map<string, MergedFamily>();
   for (const family of families) {
     if (!byName.has(family.name)) byName.set(family.name, { ...family, samples: new Map() });
     const { type, samples } = byName.get(family.name)!;

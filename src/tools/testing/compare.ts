@@ -18,13 +18,16 @@ export function show(value: unknown): string {
 export function findDifference(expected: unknown, actual: unknown, path = ''): string | null {
   if (Object.is(expected, actual) || expected === actual) return null;
   if (isBytes(expected) && isBytes(actual)) return differentBytes(expected, actual, path);
-  const [before, after] = [partsOf(expected), partsOf(actual)];
-  if (before === null || after === null || before.kind !== after.kind) return report(expected, actual, path);
-  for (const key of new Set([...before.parts.keys(), ...after.parts.keys()])) {
-    const found = findDifference(before.parts.get(key), after.parts.get(key), `${path}${pathStep(key)}`);
+  const [expectedParts, actualParts] = [partsOf(expected), partsOf(actual)];
+  if (expectedParts === null || actualParts === null || expectedParts.kind !== actualParts.kind)
+    return report(expected, actual, path);
+  for (const key of new Set([...expectedParts.parts.keys(), ...actualParts.parts.keys()])) {
+    const found = findDifference(expectedParts.parts.get(key), actualParts.parts.get(key), `${path}${pathStep(key)}`);
     if (found !== null) return found;
   }
-  return before.kind === 'object' || before.parts.size === after.parts.size ? null : report(expected, actual, path);
+  return expectedParts.kind === 'object' || expectedParts.parts.size === actualParts.parts.size
+    ? null
+    : report(expected, actual, path);
 }
 
 interface Parts {

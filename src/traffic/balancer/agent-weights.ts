@@ -77,7 +77,7 @@ interface AgentSettings {
 }
 
 /** A server's configured state, with the settings from its agent. */
-interface Agent extends NodeState, AgentSettings {
+interface ServerWithAgent extends NodeState, AgentSettings {
   /** The effective weight that was passed to the balancer. */
   readonly appliedWeight: number;
 }
@@ -105,7 +105,7 @@ const MAX_REMOVED = 10_000;
  */
 export class AgentWeights {
   readonly #balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>;
-  readonly #agents = new Map<string, Agent>();
+  readonly #agents = new Map<string, ServerWithAgent>();
   readonly #removed = new Map<string, AgentSettings>();
 
   /** @throws InvalidOptionError */
@@ -161,17 +161,23 @@ export class AgentWeights {
   report(node: string, text: string): void {
     const agent = this.#agents.get(node);
     if (agent === undefined) return;
-    const { weight: part, absoluteWeight, admitted, keepsSessions = false, up = agent.up } = parseAgentReport(text);
-    const hasWeight = part !== undefined || absoluteWeight !== undefined;
+    const {
+      weight: weightFactor,
+      absoluteWeight,
+      admitted,
+      keepsSessions = false,
+      up = agent.up,
+    } = parseAgentReport(text);
+    const hasWeight = weightFactor !== undefined || absoluteWeight !== undefined;
     this.#change(node, agent, {
       ...agent,
-      ...(hasWeight ? { part, absoluteWeight } : {}),
+      ...(hasWeight ? { part: weightFactor, absoluteWeight } : {}),
       ...(admitted === undefined ? {} : { admitted, keepsSessions }),
       up,
     });
   }
 
-  #change(node: string, before: Agent, changed: Agent): void {
+  #change(node: string, before: ServerWithAgent, changed: ServerWithAgent): void {
     const { weight = before.appliedWeight } = this.#balancer.stateOf?.(node) ?? {};
     // A different weight was set directly on the balancer, and becomes the configured one.
     const agent = withEffectiveWeight(weight === before.appliedWeight ? changed : { ...changed, weight });
@@ -184,11 +190,11 @@ export class AgentWeights {
   }
 }
 
-function withEffectiveWeight(agent: Omit<Agent, 'appliedWeight'>): Agent {
+function withEffectiveWeight(agent: Omit<ServerWithAgent, 'appliedWeight'>): ServerWithAgent {
   const {
     weight,
-    part = 1,
-    absoluteWeight = weight * Math.min(part, MAX_WEIGHT_FACTOR),
+    part: weightFactor = 1,
+    absoluteWeight = weight * Math.min(weightFactor, MAX_WEIGHT_FACTOR),
     admitted,
     keepsSessions,
   } = agent;
@@ -196,6 +202,6 @@ function withEffectiveWeight(agent: Omit<Agent, 'appliedWeight'>): Agent {
   return { ...agent, appliedWeight: drains ? 0 : absoluteWeight };
 }
 
-function isAvailable({ available, admitted, keepsSessions, up }: Agent): boolean {
+function isAvailable({ available, admitted, keepsSessions, up }: ServerWithAgent): boolean {
   return available && up && (admitted || keepsSessions);
 }

@@ -63,7 +63,7 @@ export function isEmpty(value: Pick<Balancer<never>, 'nodes'>): boolean {
 }
 
 /** Calls the user's `random`. @throws InvalidOptionError unless the result is in [0, 1) */
-export function draw(random: () => number): number {
+export function drawRandom(random: () => number): number {
   const drawn = random();
   if (drawn >= 0 && drawn < 1) return drawn;
   throw new InvalidOptionError('the result of random()', drawn, 'a number from 0 to below 1, as from Math.random');

@@ -1,6 +1,6 @@
 import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import type { Lease, NodesLike } from './balancer.js';
-import { checkFunction, draw } from './checks.js';
+import { checkFunction, drawRandom } from './checks.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
 
 /** Options of {@link EarliestDeadlineFirst}. */
@@ -18,9 +18,9 @@ export interface EarliestDeadlineFirstOptions {
  * The step of a server of weight 1. A step is the virtual time between two picks of a server. This number is divisible
  * by 1 to 22, so small weights give exact steps.
  */
-const UNIT = 232_792_560;
+const UNIT_STEP = 232_792_560;
 /** Virtual time is reset after this many steps of the heaviest server. */
-const HORIZON = 65_536;
+const RESET_AFTER_STEPS = 65_536;
 
 /**
  * Weighted round robin, as in Envoy and gRPC: each pick takes the server with the earliest deadline, and then moves
@@ -34,26 +34,26 @@ const HORIZON = 65_536;
  * within a factor of 512 of each other, the error is at most one part in 500 million.
  */
 export class EarliestDeadlineFirst extends UncountedMembers {
-  readonly #start: number;
+  readonly #startFraction: number;
   #nodes: readonly UncountedMember[] = [];
   #steps = new Float64Array(0);
   #deadlines = new Float64Array(0);
   /** The sequence number of each server's last pick, or of its addition. It breaks ties between equal deadlines. */
-  #turns = new Float64Array(0);
+  #lastPickSeqs = new Float64Array(0);
   /**
    * A tournament tree: slot i holds the winner of slots 2i and 2i + 1. The leaves, in the second half, hold the nodes.
    */
   #winners = new Int32Array(0);
   #now = 0;
   #resetAt = 0;
-  #turn = 0;
+  #nextSeq = 0;
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: EarliestDeadlineFirstOptions = {}) {
     super();
     checkFewKeys('EarliestDeadlineFirst', options, 'random');
     const { random = () => 0 } = checkOptions('options', options);
-    this.#start = draw(checkFunction('random', random));
+    this.#startFraction = drawRandom(checkFunction('random', random));
     this.addAll(nodes);
   }
 
@@ -70,7 +70,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
       this.#now = 0;
     }
     deadlines[node] = this.#now + this.#steps[node]!;
-    this.#turns[node] = this.#turn++;
+    this.#lastPickSeqs[node] = this.#nextSeq++;
     for (let slot = (node + deadlines.length) >> 1; slot > 0; slot >>= 1) this.#playMatch(slot);
     return node;
   }
@@ -80,7 +80,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
     const winners = this.#winners;
     const a = winners[2 * slot]!;
     const b = winners[2 * slot + 1]!;
-    const lead = this.#deadlines[b]! - this.#deadlines[a]! || this.#turns[b]! - this.#turns[a]!;
+    const lead = this.#deadlines[b]! - this.#deadlines[a]! || this.#lastPickSeqs[b]! - this.#lastPickSeqs[a]!;
     const mask = -Number(lead < 0);
     winners[slot] = a ^ ((a ^ b) & mask);
   }
@@ -89,7 +89,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
   protected override changed(active: readonly UncountedMember[]): void {
     const count = active.length;
     const oldIndexes = new Map(this.#nodes.map((member, i) => [member, i]));
-    const [deadlines, turns, oldSteps, now] = [this.#deadlines, this.#turns, this.#steps, this.#now];
+    const [deadlines, oldSeqs, oldSteps, now] = [this.#deadlines, this.#lastPickSeqs, this.#steps, this.#now];
     const steps = Float64Array.from(active, ({ weight }) => stepOf(weight));
     this.#steps = steps;
     this.#deadlines = steps.map((step, i) => {
@@ -98,11 +98,12 @@ export class EarliestDeadlineFirst extends UncountedMembers {
       const deadline = deadlines[index]!;
       return step === oldSteps[index] ? deadline : now + partialStep(step, (deadline - now) / oldSteps[index]!);
     });
-    this.#turns = steps.map((_, i) => turns[oldIndexes.get(active[i]!)!] ?? this.#turn++);
+    this.#lastPickSeqs = steps.map((_, i) => oldSeqs[oldIndexes.get(active[i]!)!] ?? this.#nextSeq++);
     this.#winners = new Int32Array(2 * count).map((_, index) => index - count);
     this.#nodes = active;
-    const picks = this.#resetAt === 0 ? this.#fastForward(Math.floor(this.#start * HORIZON * count)) : 0;
-    this.#resetAt = HORIZON * steps.reduce((a, b) => Math.min(a, b));
+    const picks =
+      this.#resetAt === 0 ? this.#fastForward(Math.floor(this.#startFraction * RESET_AFTER_STEPS * count)) : 0;
+    this.#resetAt = RESET_AFTER_STEPS * steps.reduce((a, b) => Math.min(a, b));
     for (let index = count; --index > 0;) this.#playMatch(index);
     for (let i = 0; i < picks; i++) this.#advance();
   }
@@ -112,10 +113,11 @@ export class EarliestDeadlineFirst extends UncountedMembers {
     const steps = this.#steps;
     // Slightly early, so that rounding never gives a server an extra pick.
     const now = ((1 - 1e-9) * picks) / steps.reduce((sum, step) => sum + 1 / step, 0);
-    const last = steps.map((step) => Math.floor(now / step) * step);
-    this.#deadlines = last.map((lastPickAt, i) => lastPickAt + steps[i]!);
-    for (const i of [...last.keys()].sort((a, b) => last[a]! - last[b]!)) this.#turns[i] = this.#turn++;
-    return last.reduce((left, lastPickAt, i) => left - lastPickAt / steps[i]!, picks);
+    const lastPickTimes = steps.map((step) => Math.floor(now / step) * step);
+    this.#deadlines = lastPickTimes.map((lastPickAt, i) => lastPickAt + steps[i]!);
+    for (const i of [...lastPickTimes.keys()].sort((a, b) => lastPickTimes[a]! - lastPickTimes[b]!))
+      this.#lastPickSeqs[i] = this.#nextSeq++;
+    return lastPickTimes.reduce((remaining, lastPickAt, i) => remaining - lastPickAt / steps[i]!, picks);
   }
 }
 
@@ -127,7 +129,7 @@ function partialStep(step: number, share: number): number {
 
 /** The time between two picks of a server, rounded to 28 bits (Veltkamp's split). It is finite for tiny weights too. */
 function stepOf(weight: number): number {
-  const whole = UNIT / Math.max(weight, 1e-290);
-  const split = whole * (2 ** 25 + 1);
-  return split - (split - whole);
+  const exactStep = UNIT_STEP / Math.max(weight, 1e-290);
+  const split = exactStep * (2 ** 25 + 1);
+  return split - (split - exactStep);
 }

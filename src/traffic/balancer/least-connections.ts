@@ -1,7 +1,7 @@
 import type { Lease, NodesLike } from './balancer.js';
 import { loadOf, Members, IndexedMember } from './members.js';
 
-class QueuedMember extends IndexedMember {
+class TimestampedMember extends IndexedMember {
   /** A logical timestamp of when the server was added or its load last changed. It breaks ties. */
   turn = 0;
 }
@@ -18,12 +18,12 @@ class QueuedMember extends IndexedMember {
  *
  * O(log servers); O(servers) for the first pick after a change.
  */
-export class LeastConnections extends Members<QueuedMember> {
-  #turn = 0;
-  #servers: readonly QueuedMember[] = [];
+export class LeastConnections extends Members<TimestampedMember> {
+  #logicalTime = 0;
+  #servers: readonly TimestampedMember[] = [];
   /** The load of each active server, by index. */
   #loads = new Float64Array(0);
-  #turns = new Float64Array(0);
+  #changedAt = new Float64Array(0);
   /**
    * A tournament tree: slot i holds the winner of slots 2i and 2i + 1, and the last n slots hold the n nodes. An
    * example with five nodes, where node 3 has the least load:
@@ -46,37 +46,37 @@ export class LeastConnections extends Members<QueuedMember> {
   }
 
   /** @internal */
-  protected member(node: string, order: number): QueuedMember {
-    const member = new QueuedMember(node, order, this);
-    member.turn = ++this.#turn;
+  protected member(node: string, order: number): TimestampedMember {
+    const member = new TimestampedMember(node, order, this);
+    member.turn = ++this.#logicalTime;
     return member;
   }
 
   /** Rebuilds the tree after the server list changes, and stores each server's index in its `place` field. @internal */
-  protected override changed(active: readonly QueuedMember[]): void {
+  protected override changed(active: readonly TimestampedMember[]): void {
     const { length } = active;
     this.#servers = active;
     this.#loads = Float64Array.from(active, loadOf);
-    this.#turns = Float64Array.from(active, ({ turn }) => turn);
+    this.#changedAt = Float64Array.from(active, ({ turn }) => turn);
     const winners = (this.#winners = new Uint32Array(2 * length));
     active.forEach((member, index) => (member.place = winners[length + index] = index));
     for (let i = length - 1; i > 0; i--) {
-      winners[i] = winnerOf(winners[2 * i]!, winners[2 * i + 1]!, this.#loads, this.#turns);
+      winners[i] = winnerOf(winners[2 * i]!, winners[2 * i + 1]!, this.#loads, this.#changedAt);
     }
   }
 
   /** @internal */
-  loadChanged(member: QueuedMember): void {
+  loadChanged(member: TimestampedMember): void {
     const { place: index } = member;
-    member.turn = ++this.#turn;
+    member.turn = ++this.#logicalTime;
     if (this.#servers[index] !== member) return; // the server is removed or unavailable
     const winners = this.#winners;
-    const [loads, turns] = [this.#loads, this.#turns];
+    const [loads, changedAt] = [this.#loads, this.#changedAt];
     loads[index] = loadOf(member);
-    turns[index] = member.turn;
+    changedAt[index] = member.turn;
     let winner = index;
     for (let i = loads.length + index; i > 1;) {
-      winner = winnerOf(winner, winners[i ^ 1]!, loads, turns);
+      winner = winnerOf(winner, winners[i ^ 1]!, loads, changedAt);
       i >>= 1;
       // If this server neither won this match before nor wins it now, nothing above changes.
       if (winner !== index && winners[i] !== index) return;
@@ -89,7 +89,7 @@ export class LeastConnections extends Members<QueuedMember> {
  * Returns the index of the server with less load, or on a tie the longer wait. Branchless on purpose: the outcome is
  * unpredictable, and a misprediction costs more than the arithmetic.
  */
-function winnerOf(a: number, b: number, loads: Float64Array, turns: Float64Array): number {
-  const lead = loads[b]! - loads[a]! || turns[b]! - turns[a]!;
+function winnerOf(a: number, b: number, loads: Float64Array, changedAt: Float64Array): number {
+  const lead = loads[b]! - loads[a]! || changedAt[b]! - changedAt[a]!;
   return a ^ ((a ^ b) & -Number(lead < 0));
 }

@@ -1,7 +1,7 @@
 import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
 import type { Lease, NodesLike } from './balancer.js';
-import { checkFunction, draw } from './checks.js';
+import { checkFunction, drawRandom } from './checks.js';
 import { loadOf, Members, indexAfter, IndexedMember } from './members.js';
 
 /** Options of {@link LeastOutstanding}. */
@@ -58,7 +58,8 @@ export class LeastOutstanding extends Members<IndexedMember> {
   /** Rebuilds the tree after the server list changes, and stores each server's index in its `place` field. @internal */
   protected override changed(active: readonly IndexedMember[]): void {
     const { length } = active;
-    this.#next = this.#lastOrder === -1 ? Math.floor(draw(this.#random) * length) : indexAfter(active, this.#lastOrder);
+    this.#next =
+      this.#lastOrder === -1 ? Math.floor(drawRandom(this.#random) * length) : indexAfter(active, this.#lastOrder);
     this.#servers = active;
     let half = 1;
     while (half < length) half *= 2;

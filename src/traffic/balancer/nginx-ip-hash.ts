@@ -12,9 +12,9 @@ export interface NginxIpHashOptions<Context> {
   readonly address: (context: Context) => string | null | undefined;
 }
 
-const START = 89;
-const FACTOR = 113;
-const MODULUS = 6271;
+const HASH_SEED = 89;
+const HASH_MULTIPLIER = 113;
+const HASH_MODULUS = 6271;
 /** How many times the address is rehashed if its server is down. */
 const MAX_RETRIES = 20;
 /** The bytes that nginx hashes for clients on UNIX sockets. */
@@ -81,8 +81,8 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
       for (const { weight } of this.#peers) this.#totalWeight += weight;
     }
     const bytes = hashedBytes(this.#address(context));
-    for (let hash = START, retries = 0; retries <= MAX_RETRIES; retries++) {
-      for (const byte of bytes) hash = (hash * FACTOR + byte) % MODULUS; // continues the previous hash
+    for (let hash = HASH_SEED, retries = 0; retries <= MAX_RETRIES; retries++) {
+      for (const byte of bytes) hash = (hash * HASH_MULTIPLIER + byte) % HASH_MODULUS; // continues the previous hash
       const peer = this.#peerAt(hash % this.#totalWeight);
       if (peer.available) return peer.lease();
     }
@@ -96,7 +96,8 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
 
   #peerAt(point: number): Peer {
     let index = 0;
-    for (let left = point; left >= this.#peers[index]!.weight; index++) left -= this.#peers[index]!.weight;
+    for (let remaining = point; remaining >= this.#peers[index]!.weight; index++)
+      remaining -= this.#peers[index]!.weight;
     return this.#peers[index]!;
   }
 }

@@ -28,11 +28,11 @@ export class NginxLeastConnections extends Members<SmoothMember> {
     let best = active[0]!;
     let ties = 0;
     for (const member of active) {
-      const excess = member.inFlight * best.weight - best.inFlight * member.weight;
-      if (excess < 0) {
+      const loadDifference = member.inFlight * best.weight - best.inFlight * member.weight;
+      if (loadDifference < 0) {
         best = member;
         ties = 1;
-      } else if (excess === 0) ties++;
+      } else if (loadDifference === 0) ties++;
     }
     return (ties > 1 ? breakTie(active, best) : best).lease();
   }

@@ -1,7 +1,7 @@
 import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
 import type { Lease, NodesLike } from './balancer.js';
-import { checkFunction, draw } from './checks.js';
+import { checkFunction, drawRandom } from './checks.js';
 import { CountedMember, Members } from './members.js';
 
 /** The base class of strategies that draw two servers at random and pick the better one. */
@@ -15,7 +15,7 @@ export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
 
   /** Returns a random number in [0, 1). @internal */
   protected draw(): number {
-    return draw(this.#random);
+    return drawRandom(this.#random);
   }
 
   /** Whether the second server is a better choice than the first. @internal */

@@ -1,7 +1,7 @@
 import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
 import type { Lease, NodesLike } from './balancer.js';
-import { checkFunction, draw } from './checks.js';
+import { checkFunction, drawRandom } from './checks.js';
 import { UncountedMembers } from './members.js';
 
 /** Options of {@link Random}. */
@@ -36,6 +36,6 @@ export class Random extends UncountedMembers {
 
   pick(): Lease {
     const active = this.active();
-    return active[Math.floor(draw(this.#random) * active.length)]!.lease();
+    return active[Math.floor(drawRandom(this.#random) * active.length)]!.lease();
   }
 }

@@ -28,7 +28,7 @@ export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?
   const wanted = new Map(checkNodes(nodes));
   const before = new Set(balancer.nodes);
   const leaving = [...before].filter((node) => !wanted.has(node));
-  const changes: Change[] = [];
+  const changes: UndoRecord[] = [];
   /** Whether the new list fits. Set when the balancer first turns out to be full. */
   let fits: boolean | undefined;
 
@@ -45,9 +45,9 @@ export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?
         fits ??= wanted.size <= balancer.nodes.length;
         if (!fits) throw error;
       }
-      const last = leaving.pop()!;
-      changes.push(snapshotOf(balancer, last));
-      balancer.remove(last);
+      const evictedNode = leaving.pop()!;
+      changes.push(snapshotOf(balancer, evictedNode));
+      balancer.remove(evictedNode);
     }
   };
 
@@ -73,16 +73,16 @@ export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?
 type HasNodes = Parameters<typeof replaceNodes>[0] & Partial<Pick<Balancer, 'setAvailable' | 'stateOf'>>;
 
 /** An undo record: a server that was added, changed or removed, with its previous state. */
-interface Change extends Partial<NodeState> {
+interface UndoRecord extends Partial<NodeState> {
   readonly node: string;
 }
 
-function snapshotOf(balancer: HasNodes, node: string): Change {
+function snapshotOf(balancer: HasNodes, node: string): UndoRecord {
   const { weight, available } = balancer.stateOf?.(node) ?? {};
   return weight === undefined || available === undefined ? { node } : { node, weight, available };
 }
 
-function rollBack(balancer: HasNodes, changes: readonly Change[], before: ReadonlySet<string>): void {
+function rollBack(balancer: HasNodes, changes: readonly UndoRecord[], before: ReadonlySet<string>): void {
   for (const { node } of changes) if (!before.has(node)) balancer.remove(node);
   const present = new Set(balancer.nodes);
   for (const { node, weight, available = true } of changes.toReversed()) {

@@ -36,7 +36,7 @@ export interface ReportedWeightsOptions {
 /** Bounds the memory for reports from unknown servers, which are dropped only at the next update. */
 const MAX_REPORTERS = 65_536;
 
-interface Reporter {
+interface ServerReport {
   weight: number;
   /** The start of the server's current unbroken series of reports. */
   since: number;
@@ -60,7 +60,7 @@ export class ReportedWeights {
   readonly #blackoutMs: number;
   readonly #expirationMs: number;
   readonly #errorPenalty: number;
-  readonly #reporters = new Map<string, Reporter>();
+  readonly #reporters = new Map<string, ServerReport>();
   /** The weights of the last update. */
   #weights: ReadonlyMap<string, number> = new Map();
 

@@ -1,6 +1,6 @@
 import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import type { Lease, NodesLike } from './balancer.js';
-import { checkFunction, draw } from './checks.js';
+import { checkFunction, drawRandom } from './checks.js';
 import { indexAfter, UncountedMembers, type Member } from './members.js';
 
 /** Options of {@link RoundRobin}. */
@@ -51,7 +51,7 @@ export class RoundRobin extends UncountedMembers {
   /** @internal */
   protected override changed(active: readonly Member[]): void {
     if (this.#lastOrder === -1 && this.#random !== undefined)
-      this.#next = Math.floor(draw(this.#random) * active.length);
+      this.#next = Math.floor(drawRandom(this.#random) * active.length);
     else this.#next = indexAfter(active, this.#lastOrder);
   }
 }

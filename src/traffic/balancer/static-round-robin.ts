@@ -2,7 +2,7 @@ import { commonDivisor } from '../../base/core/arithmetic.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import type { Lease, NodesLike } from './balancer.js';
-import { checkFunction, checkNode, draw } from './checks.js';
+import { checkFunction, checkNode, drawRandom } from './checks.js';
 import { Members, UncountedMember } from './members.js';
 
 const MAX_NODES = 4096;
@@ -47,7 +47,7 @@ export class StaticRoundRobin extends Members<UncountedMember> {
     super();
     checkFewKeys('StaticRoundRobin', options, 'random');
     const { random = () => 0 } = checkOptions('options', options);
-    this.#next = draw(checkFunction('random', random));
+    this.#next = drawRandom(checkFunction('random', random));
     this.addAll(nodes);
   }
 

@@ -1,7 +1,7 @@
 import { checkFewKeys, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
 import type { Lease, NodesLike } from './balancer.js';
-import { checkFunction, draw } from './checks.js';
+import { checkFunction, drawRandom } from './checks.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
 
 /** Options of {@link WeightedRandom}. */
@@ -36,7 +36,7 @@ export class WeightedRandom extends UncountedMembers {
 
   pick(): Lease {
     const active = this.active();
-    const drawn = draw(this.#random) * active.length;
+    const drawn = drawRandom(this.#random) * active.length;
     const column = Math.floor(drawn);
     return active[drawn - column < this.#probabilities[column]! ? column : this.#aliases[column]!]!.lease();
   }

@@ -8,8 +8,8 @@ const PROTECTED_SHARE = 0.8;
  * A candidate with at least this frequency is occasionally admitted without beating the victim. Otherwise keys crafted
  * to collide with the victim's counters could block all admissions.
  */
-const TIE_COUNT = 6;
-const TIE_CHANCE = 1 / 128;
+const RANDOM_ADMIT_MIN_USES = 6;
+const RANDOM_ADMIT_CHANCE = 1 / 128;
 
 /**
  * W-TinyLFU (Einziger et al. 2017), as in Caffeine: a new entry replaces an old one only if its key was recently used
@@ -73,7 +73,7 @@ export class WTinyLfu implements EvictionPolicy {
 
   #admits(candidate: Entry, victim: Entry): boolean {
     const [uses, victimUses] = [this.#sketch.get(candidate.hash), this.#sketch.get(victim.hash)];
-    return uses > victimUses || (uses >= TIE_COUNT && this.#random() < TIE_CHANCE);
+    return uses > victimUses || (uses >= RANDOM_ADMIT_MIN_USES && this.#random() < RANDOM_ADMIT_CHANCE);
   }
 
   #move(entry: Entry, segment: number): void {

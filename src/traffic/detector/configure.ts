@@ -7,7 +7,7 @@ import {
   arrivalProbability,
   resolveLink,
   unsynchronisedLink,
-  type Link,
+  type LinkModel,
   type LinkBehaviour,
   type UnsynchronisedLink,
 } from './link.js';
@@ -121,8 +121,8 @@ export function configureNfdE(requirements: NfdERequirements): NfdEConfiguration
   return { intervalMs, marginMs, quality: qualityOfNfdE({ loss, delay, intervalMs, marginMs }) };
 }
 
-interface Detection {
-  readonly link: Link;
+interface DetectionRequirement {
+  readonly link: LinkModel;
   readonly requirement: 'detectionTimeMs' | 'detectionBeyondDelayMs';
   readonly detectionMs: number;
   /** The smallest shift for which the formulas hold. */
@@ -132,7 +132,7 @@ interface Detection {
 /** @throws InvalidOptionError; UnattainableQualityError */
 function chooseInterval(
   requirements: MistakeRequirements,
-  { link, requirement, detectionMs, ...rest }: Detection,
+  { link, requirement, detectionMs, ...rest }: DetectionRequirement,
 ): number {
   const recurrenceMs = checkDuration('mistakeRecurrenceMs', requirements.mistakeRecurrenceMs);
   const durationMs = checkDuration('mistakeDurationMs', requirements.mistakeDurationMs);
@@ -142,14 +142,14 @@ function chooseInterval(
   const longest = detectionMs - leastShiftMs;
   const from = Math.max(minIntervalMs, detectionMs / MAX_INTERVALS);
   if (longest < from) throw new UnattainableQualityError(requirement, detectionMs, minIntervalMs + leastShiftMs);
-  const arrives = arrivalProbability(link, detectionMs);
+  const pArrival = arrivalProbability(link, detectionMs);
   if (link.loss === 1) throw new UnattainableQualityError('mistakeDurationMs', durationMs, Infinity);
-  if (arrives === 0) throw new UnattainableQualityError(requirement, detectionMs, null);
+  if (pArrival === 0) throw new UnattainableQualityError(requirement, detectionMs, null);
   // A false positive ends at the next timely heartbeat, after 1 / arrives intervals on average. The epsilon allows for
   // rounding.
-  const to = Math.min(longest, arrives * durationMs * (1 - 2 * Number.EPSILON));
-  if (to < from) throw new UnattainableQualityError('mistakeDurationMs', durationMs, from / arrives);
-  const search = { link, detectionMs, from, to, arrives: link.worst ? 1 : arrives };
+  const to = Math.min(longest, pArrival * durationMs * (1 - 2 * Number.EPSILON));
+  if (to < from) throw new UnattainableQualityError('mistakeDurationMs', durationMs, from / pArrival);
+  const search = { link, detectionMs, from, to, arrives: link.worst ? 1 : pArrival };
   const found = longestInterval(search, recurrenceMs);
   if (found !== undefined) return found;
   throw new UnattainableQualityError('mistakeRecurrenceMs', recurrenceMs, longestRecurrenceMs(search));
@@ -195,7 +195,7 @@ const WORST_RESOLUTION = 1e-3;
 
 /** The parameters of a search for the heartbeat interval. */
 export interface IntervalSearch {
-  readonly link: Link;
+  readonly link: LinkModel;
   /** The detection time: one interval plus the shift. */
   readonly detectionMs: number;
   /** The shortest interval to consider. */

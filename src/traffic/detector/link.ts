@@ -91,7 +91,7 @@ export interface UnsynchronisedLink {
  * A link's loss rate and delay distribution. The distribution may be the worst case that fits the known mean and
  * variance.
  */
-export interface Link {
+export interface LinkModel {
   readonly loss: number;
   readonly delay: DelayDistribution;
   /** Whether `delay` is a worst-case bound rather than the real distribution. */
@@ -99,32 +99,32 @@ export interface Link {
 }
 
 /** @throws InvalidOptionError */
-export function resolveLink({ loss, delay }: LinkBehaviour): Link {
+export function resolveLink({ loss, delay }: LinkBehaviour): LinkModel {
   checkNumber('loss', loss, { min: 0, max: 1, integer: false });
   checkOptions('delay', delay, 'a distribution, or { meanMs, varianceMs2 }');
   return 'exceeds' in delay ? { loss, delay, worst: false } : { loss, delay: worstDelay(delay), worst: true };
 }
 
 /** A link whose delays are relative to their mean. @throws InvalidOptionError */
-export function unsynchronisedLink({ loss, delay }: UnsynchronisedLink): Link {
+export function unsynchronisedLink({ loss, delay }: UnsynchronisedLink): LinkModel {
   const { varianceMs2 } = checkOptions('delay', delay, 'an object with varianceMs2');
   return resolveLink({ loss, delay: { meanMs: 0, varianceMs2 } });
 }
 
 /** The probability that a delivered message takes longer than `ms`. @throws InvalidOptionError */
-function lateProbability({ delay }: Link, ms: number): number {
+function lateProbability({ delay }: LinkModel, ms: number): number {
   const probability = delay.exceeds(ms);
   if (probability >= 0 && probability <= 1) return probability;
   throw new InvalidOptionError(`delay.exceeds(${ms})`, probability, 'a probability, from 0 to 1');
 }
 
 /** The probability that a heartbeat has not arrived `ms` after it was sent: p_j in the paper. `ms` may be negative. */
-export function missingProbability(link: Link, ms: number): number {
+export function missingProbability(link: LinkModel, ms: number): number {
   return ms < 0 ? 1 : link.loss + (1 - link.loss) * lateProbability(link, ms);
 }
 
 /** The probability that a heartbeat arrives in less than `ms`: q_0 in the paper. @throws InvalidOptionError */
-export function arrivalProbability(link: Link, ms: number): number {
+export function arrivalProbability(link: LinkModel, ms: number): number {
   const below = ms * (1 - Number.EPSILON / 2); // the next smaller double, so that Pr(D > below) = Pr(D >= ms)
   const atLeast = lateProbability(link, below);
   const aboveZero = lateProbability(link, 0);
@@ -137,7 +137,7 @@ export function arrivalProbability(link: Link, ms: number): number {
  * The probability that no fresh heartbeat has arrived at a freshness point: u(0) in the paper. Returns early once the
  * product falls to `cutoff` or below.
  */
-export function allMissingProbability(link: Link, intervalMs: number, shiftMs: number, cutoff = 0): number {
+export function allMissingProbability(link: LinkModel, intervalMs: number, shiftMs: number, cutoff = 0): number {
   let product = 1;
   for (let j = 0; j * intervalMs <= shiftMs && product > cutoff; j++)
     product *= missingProbability(link, shiftMs - j * intervalMs);

@@ -6,7 +6,7 @@ import {
   resolveLink,
   missingProbability,
   unsynchronisedLink,
-  type Link,
+  type LinkModel,
   type LinkBehaviour,
   type UnsynchronisedLink,
 } from './link.js';
@@ -126,7 +126,7 @@ function checkShift(name: string, shiftMs: number, intervalMs: number): void {
   checkNumber(name, shiftMs, { min: 0, max: 1_000_000 * intervalMs, integer: false });
 }
 
-function mistakeQuality(link: Link, intervalMs: number, shiftMs: number): MistakeQuality {
+function mistakeQuality(link: LinkModel, intervalMs: number, shiftMs: number): MistakeQuality {
   const pArrival = arrivalProbability(link, shiftMs + intervalMs);
   const pAllMissing = allMissingProbability(link, intervalMs, shiftMs);
   if (link.worst) return toQuality(intervalMs / pAllMissing, intervalMs / pArrival, pAllMissing);
@@ -152,7 +152,7 @@ function toQuality(mistakeRecurrenceMs: number, mistakeDurationMs: number, suspe
  * over an interval. The division is done factor by factor, to avoid underflow. Returns undefined if the process is
  * never suspected.
  */
-function suspectedAfterFreshness(link: Link, intervalMs: number, shiftMs: number): number | undefined {
+function suspectedAfterFreshness(link: LinkModel, intervalMs: number, shiftMs: number): number | undefined {
   if (missingProbability(link, shiftMs) === 0) return undefined;
   const last = Math.ceil(shiftMs / intervalMs);
   const first = firstInFlight(link, intervalMs, shiftMs, last);
@@ -174,7 +174,7 @@ function suspectedAfterFreshness(link: Link, intervalMs: number, shiftMs: number
  * heartbeat still arrives is below `NEGLIGIBLE`. That chance telescopes to a single quotient, because heartbeat j is as
  * likely to be missing one interval later as j - 1 is now.
  */
-function firstInFlight(link: Link, intervalMs: number, shiftMs: number, last: number): number {
+function firstInFlight(link: LinkModel, intervalMs: number, shiftMs: number, last: number): number {
   const least = missingProbability(link, shiftMs + intervalMs);
   let from = 0;
   let to = last;
@@ -187,7 +187,7 @@ function firstInFlight(link: Link, intervalMs: number, shiftMs: number, last: nu
 }
 
 /** The points within one interval at which u(x) jumps or bends, from the breaks of the delay distribution. */
-function breakpoints(link: Link, intervalMs: number, shiftMs: number): number[] {
+function breakpoints(link: LinkModel, intervalMs: number, shiftMs: number): number[] {
   const points = new Set([0]);
   for (const delay of [0, ...(link.delay.breaks ?? [])]) {
     const x = delay - shiftMs + Math.ceil((shiftMs - delay) / intervalMs) * intervalMs;

@@ -1,5 +1,5 @@
 import { describeValue, QuorateError } from '../../base/core/errors.js';
-import { isErrorStatus, statusIn } from '../../base/core/http-status.js';
+import { isErrorStatus, responseStatusOf } from '../../base/core/http-status.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import { IS_FAILURE_STATUS } from '../../base/core/response.js';
 import { numberSource } from '../../base/core/callback-results.js';
@@ -14,16 +14,16 @@ const UNHEALTHY_WORDS = /^(false|down|unhealthy|error|fail(ed)?)$/i;
  *
  * @param name - the option that holds the check
  */
-export function failureIn(name: string, answer: unknown, warnOnce: WarnOnce): Error | null {
-  if (answer instanceof Error) return answer;
-  const { ok, healthy } = Object(answer) as Readonly<Record<string, unknown>>;
-  const status = statusIn(answer);
+export function failureFromResult(name: string, result: unknown, warnOnce: WarnOnce): Error | null {
+  if (result instanceof Error) return result;
+  const { ok, healthy } = Object(result) as Readonly<Record<string, unknown>>;
+  const status = responseStatusOf(result);
   const isResponse = isErrorStatus(status);
-  const message = `${name} returned ${isResponse ? `status ${status}` : describeValue(answer)}`;
-  const isUnhealthy = answer === false || healthy === false || (ok === false && typeof status !== 'number');
+  const message = `${name} returned ${isResponse ? `status ${status}` : describeValue(result)}`;
+  const isUnhealthy = result === false || healthy === false || (ok === false && typeof status !== 'number');
   if (isUnhealthy || (isResponse && IS_FAILURE_STATUS.healthCheck(status)))
     return new QuorateError('health-check-failed', message);
-  if (looksBad(status ?? answer))
+  if (looksBad(status ?? result))
     warnOnce(name, 'invalid-option', () => `${message}, which counts as healthy; return true or false from isHealthy`);
   return null;
 }
@@ -33,16 +33,16 @@ export function failureIn(name: string, answer: unknown, warnOnce: WarnOnce): Er
  * counts as a failure only after the check has passed with some other result, because a check written as
  * `!response.ok && fail()` returns `false` for every healthy server.
  */
-export function resultReader(warnOnce: WarnOnce): (answer: unknown) => Error | null {
+export function resultReader(warnOnce: WarnOnce): (result: unknown) => Error | null {
   let hasPassed = false;
-  return (answer) => {
-    if (answer === false && !hasPassed) {
+  return (result) => {
+    if (result === false && !hasPassed) {
       const message =
         'check returned false, which counts as healthy until it has returned true once; throw to fail, or use isHealthy';
       warnOnce(message, 'invalid-option', () => message);
       return null;
     }
-    const failure = failureIn('check', answer, warnOnce);
+    const failure = failureFromResult('check', result, warnOnce);
     hasPassed ||= failure === null;
     return failure;
   };

@@ -7,12 +7,12 @@ import { onDeadline } from '../../base/waiting/index.js';
  * pause.
  */
 export function onFairTimeout(clock: Clock, ms: number, expire: () => void): Cancel {
-  let left = ms;
+  let remainingMs = ms;
   const wait = (): Cancel => {
-    const began = clock.now();
-    return onDeadline(clock, Math.min(left, ms / 8), (now) => {
-      left -= Math.min(now - began, ms / 4);
-      if (now + left > now) cancel = wait(); // only if the remainder is above the clock's precision
+    const startedAt = clock.now();
+    return onDeadline(clock, Math.min(remainingMs, ms / 8), (now) => {
+      remainingMs -= Math.min(now - startedAt, ms / 4);
+      if (now + remainingMs > now) cancel = wait(); // only if the remainder is above the clock's precision
       else expire();
     });
   };

@@ -9,7 +9,7 @@ import {
 import { Listeners } from '../../base/core/listeners.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { isShortage } from '../../base/core/reason.js';
-import { reporter, warner, type LogOptions, type Report } from '../../base/core/report.js';
+import { reporter, createWarnOnce, type LogOptions, type Report } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import { markAsBackground } from '../../base/waiting/index.js';
 import { checkRandom, resultReader } from './check-results.js';
@@ -162,7 +162,7 @@ function settingsOf(options: Partial<HealthChecksOptions>): Settings {
 }
 
 /** Combines the options `check` and `isHealthy`. @throws InvalidOptionError */
-function checkOf({ check, isHealthy }: Partial<HealthChecksOptions>): HealthCheck {
+function combineChecks({ check, isHealthy }: Partial<HealthChecksOptions>): HealthCheck {
   const allowed = 'a function such as httpCheck() of quorate/health/node, unless you pass isHealthy';
   if (isHealthy === undefined) return checkFunction('check', check!, allowed);
   checkFunction('isHealthy', isHealthy);
@@ -218,7 +218,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #recoveries = new Listeners<[node: string]>();
   /** Servers that wait for their check, oldest first. */
   readonly #due = new Set<ServerState>();
-  readonly #failureIn: (answer: unknown) => Error | null;
+  readonly #failureFromResult: (answer: unknown) => Error | null;
   #runningChecks = 0;
   #closed = false;
 
@@ -226,8 +226,8 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   constructor(options: HealthChecksOptions | IsHealthyOptions) {
     checkOptions('options', options, 'an object with a check');
     checkOptionKeys('HealthChecks', options, HEALTH_CHECKS_KEYS);
-    this.#failureIn = resultReader(warner(options));
-    this.#check = checkOf(options);
+    this.#failureFromResult = resultReader(createWarnOnce(options));
+    this.#check = combineChecks(options);
     this.#report = reporter(options, 'a health check failed', (node: string) => ({ node }));
     this.#settings = settingsOf(options);
     this.#random = checkRandom(options.random);
@@ -327,7 +327,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   }
 
   #run(server: ServerState): void {
-    const began = this.#clock.now();
+    const startedAt = this.#clock.now();
     const controller = new AbortController();
     const what = `the check of ${server.node}`;
     let open = true;
@@ -336,7 +336,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       open = false;
       stopTimer();
       this.#runningChecks--;
-      if (result !== undefined) this.#recordResult(server, began, result.error);
+      if (result !== undefined) this.#recordResult(server, startedAt, result.error);
       this.#startDueChecks();
     };
     const stopTimer = onFairTimeout(this.#clock, this.#settings.timeoutMs, () => {
@@ -349,12 +349,12 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       controller.abort(new ClosedError(what));
     };
     new Promise((resolve) => resolve(this.#check(server.node, { signal: markAsBackground(controller.signal) }))).then(
-      (answer) => end({ error: this.#failureIn(answer) }),
+      (answer) => end({ error: this.#failureFromResult(answer) }),
       (error: unknown) => end({ error: error ?? new Error('the check failed without a reason') }),
     );
   }
 
-  #recordResult(server: ServerState, began: number, error: unknown): void {
+  #recordResult(server: ServerState, startedAt: number, error: unknown): void {
     const first = server.successes + server.failures === 0;
     server.checks++;
     server.checkedAt = this.#clock.now();
@@ -366,7 +366,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       if (first && this.#settings.firstDecides) server.healthy = success;
     }
     const interval = this.#intervalOf(server) * (1 + this.#settings.jitter * (2 * this.#random() - 1));
-    this.#schedule(server, Math.max(0, began + interval - this.#clock.now()));
+    this.#schedule(server, Math.max(0, startedAt + interval - this.#clock.now()));
     this.#reportIfDown(server, wasHealthy);
     if (server.healthy !== wasHealthy) this.#listeners.emit(server.node, server.healthy);
     if (success && server.successes === this.#settings.healthyThreshold) this.#recoveries.emit(server.node);

@@ -166,7 +166,7 @@ export class OutlierDetector {
       if (ended === undefined) return;
       const now = this.#update();
       // Ignore a request that began before the server was ejected or removed.
-      if (ended.until === until && !this.#ejected.has(ended)) this.#count(ended, isFailure(failed), now);
+      if (ended.until === until && !this.#ejected.has(ended)) this.#recordResult(ended, isFailure(failed), now);
     };
   }
 
@@ -213,7 +213,7 @@ export class OutlierDetector {
     return now;
   }
 
-  #count(server: ServerStats, failed: boolean, now: number): void {
+  #recordResult(server: ServerStats, failed: boolean, now: number): void {
     server.requests++;
     server.consecutiveFailures = failed ? server.consecutiveFailures + 1 : 0;
     if (!failed) return;
@@ -227,12 +227,12 @@ export class OutlierDetector {
   #catchUp(now: number): void {
     if (now >= this.#intervalEnd) {
       const ended = this.#intervalEnd;
-      const last = ended + Math.floor((now - ended) / this.#intervalMs) * this.#intervalMs;
-      this.#intervalEnd = last + this.#intervalMs;
+      const lastEnd = ended + Math.floor((now - ended) / this.#intervalMs) * this.#intervalMs;
+      this.#intervalEnd = lastEnd + this.#intervalMs;
       this.#endExpiredEjections(ended);
       this.#ejectOutliers(ended);
       // Several intervals may have passed. Those after the first had no requests, so they only decay the multipliers.
-      for (const server of this.#nodes.values()) this.#decayMultiplier(server, ended, last);
+      for (const server of this.#nodes.values()) this.#decayMultiplier(server, ended, lastEnd);
     }
     this.#endExpiredEjections(now);
     this.#emitEvents();
@@ -261,8 +261,8 @@ export class OutlierDetector {
    * Lowers the multiplier by one for each interval in which the server was not ejected. `firstEnd` and `lastEnd` are
    * the end times of the first and last elapsed intervals.
    */
-  #decayMultiplier(server: ServerStats, first: number, last: number): void {
-    const intervals = Math.floor((last - Math.max(first - this.#intervalMs, server.until)) / this.#intervalMs);
+  #decayMultiplier(server: ServerStats, firstEnd: number, lastEnd: number): void {
+    const intervals = Math.floor((lastEnd - Math.max(firstEnd - this.#intervalMs, server.until)) / this.#intervalMs);
     server.multiplier = Math.max(0, server.multiplier - Math.max(0, intervals));
   }
 

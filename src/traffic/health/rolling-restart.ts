@@ -2,10 +2,10 @@ import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, QuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
-import { reporter, warner, type Report, type ReportOptions, type WarnOnce } from '../../base/core/report.js';
+import { reporter, createWarnOnce, type Report, type ReportOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import { checkSignal, pause, pauseInBackground, holdProcessUntil } from '../../base/waiting/index.js';
-import { failureIn } from './check-results.js';
+import { failureFromResult } from './check-results.js';
 import { onFairTimeout } from './fair-timeout.js';
 
 /** The steps for each server, in this order. */
@@ -154,11 +154,15 @@ export async function rollingRestart(
   for (const name of ['inFlight', 'admit'] as const)
     checkFunction(`actions.${name}`, Reflect.get(actions, name) ?? (() => {}));
   if (new Set(names).size < names.length) throw new InvalidOptionError('nodes', nodes, 'a list without duplicates');
-  const restart = new Restart(names, actions, options);
+  const restart = new RestartRunner(names, actions, options);
   await holdProcessUntil(checkClock(options.clock), restartAll(restart, names, options.signal));
 }
 
-async function restartAll(restart: Restart, names: readonly string[], signal: AbortSignal | undefined): Promise<void> {
+async function restartAll(
+  restart: RestartRunner,
+  names: readonly string[],
+  signal: AbortSignal | undefined,
+): Promise<void> {
   const restarted: string[] = [];
   for (const node of names) {
     checkSignal(signal);
@@ -176,7 +180,7 @@ async function restartAll(restart: Restart, names: readonly string[], signal: Ab
  * Rolls back the failed node if it was stopped, then the restarted nodes in reverse order. Stops at the first failure.
  */
 async function rollBack(
-  restart: Restart,
+  restart: RestartRunner,
   failed: StepError,
   restarted: readonly string[],
   total: number,
@@ -195,8 +199,8 @@ async function rollBack(
       break; // the same cause might take down the next server too
     }
   }
-  const left = restarted.filter((node) => !rolledBack.includes(node));
-  return new RollingRestartError(failed, left, rolledBack, notRolledBack, total);
+  const stillRestarted = restarted.filter((node) => !rolledBack.includes(node));
+  return new RollingRestartError(failed, stillRestarted, rolledBack, notRolledBack, total);
 }
 
 /** The step at which a server's restart failed. */
@@ -212,7 +216,7 @@ class StepError extends Error {
 }
 
 /** Runs the steps of one rolling restart. */
-class Restart {
+class RestartRunner {
   readonly #nodes: readonly string[];
   readonly #actions: RestartActions;
   readonly #options: RollingRestartOptions;
@@ -228,7 +232,7 @@ class Restart {
     this.#clock = checkClock(options.clock);
     const fieldsOf = (node: string, call: string): Record<string, string> => ({ node, call });
     this.#report = reporter<[string, string]>(options, 'a call in a rolling restart failed', fieldsOf);
-    this.#warnOnce = warner(options);
+    this.#warnOnce = createWarnOnce(options);
     this.#times = {
       noticeMs: checkNumber('noticeMs', options.noticeMs ?? 5000, { min: 0 }),
       idleDeadlineMs: checkNumber('idleDeadlineMs', options.idleDeadlineMs ?? 30_000, { min: 0 }),
@@ -335,7 +339,7 @@ class Restart {
     try {
       const answer = await this.#withTimeout(withinMs, node, () => this.#actions.isHealthy(node));
       if (!answer) return { healthy: false };
-      const cause = failureIn('isHealthy', answer, this.#warnOnce) ?? undefined;
+      const cause = failureFromResult('isHealthy', answer, this.#warnOnce) ?? undefined;
       return { healthy: cause === undefined, cause };
     } catch (cause) {
       return { healthy: false, cause };

@@ -25,10 +25,10 @@ export function isRepeatable({ canRepeat, method }: RetryableRequest): boolean {
 }
 
 /** The retry state of a request whose first attempt failed. Decides whether to retry, and builds the final error. */
-export class Attempts {
+export class HttpAttempts {
   readonly #pool: ServerPool;
   readonly #request: RetryableRequest;
-  readonly #nodes: AttemptTracker<HttpRequest>;
+  readonly #tracker: AttemptTracker<HttpRequest>;
   readonly #failed: FailedAttempt[] = [];
   /** Servers that got the request, and did not answer in time. */
   readonly #timedOut = new Set<string>();
@@ -45,19 +45,19 @@ export class Attempts {
     const { budget, maxAttempts, defaults, clock } = pool;
     this.#pool = pool;
     this.#request = request;
-    this.#nodes = new AttemptTracker<HttpRequest>(balancer, request, {
+    this.#tracker = new AttemptTracker<HttpRequest>(balancer, request, {
       budget,
       maxAttempts,
       defaults,
       clock,
       deadline,
     });
-    this.#nodes.recordAttempt(first.server.url);
+    this.#tracker.recordAttempt(first.server.url);
   }
 
   /** How much time is left for further attempts. */
-  get leftMs(): number {
-    return this.#nodes.remainingMs;
+  get remainingMs(): number {
+    return this.#tracker.remainingMs;
   }
 
   /**
@@ -73,14 +73,14 @@ export class Attempts {
     notSent: boolean,
     signal?: AbortSignal,
   ): ServerLease | undefined | Promise<ServerLease | undefined> {
-    if (notSent) this.#nodes.unreachable.add(lease.server.url);
+    if (notSent) this.#tracker.unreachable.add(lease.server.url);
     this.#mayHaveHappened ||= !notSent;
     if (!notSent && isQuorateError(error, 'timeout')) this.#timedOut.add(lease.server.url);
     this.#recordFailure(lease, error);
     if (!(notSent ? this.#request.canRepeat : isRepeatable(this.#request))) return undefined;
     if (this.#pool.queue !== undefined && this.#timedOut.size === 0)
-      return this.#nextServer(() => this.#nodes.tryOther()) ?? this.#waitForServer(signal);
-    return this.#nextServer(() => this.#nodes.tryOther() ?? this.#nodes.tryOther(this.#timedOut));
+      return this.#nextServer(() => this.#tracker.tryOther()) ?? this.#waitForServer(signal);
+    return this.#nextServer(() => this.#tracker.tryOther() ?? this.#tracker.tryOther(this.#timedOut));
   }
 
   /**
@@ -98,14 +98,14 @@ export class Attempts {
     if (!mayRepeat) return undefined;
     this.#mayHaveHappened ||= error?.outcome !== 'failed';
     this.#recordFailure(lease, error ?? new Error(`answered ${status}`));
-    return this.#nextServer(() => this.#nodes.tryOther());
+    return this.#nextServer(() => this.#tracker.tryOther());
   }
 
   /**
    * Returns the last response's `ERROR_FIELD`, with the outcome `unknown` if an earlier attempt may have taken effect.
    */
-  errorField(last: string): string {
-    return this.#mayHaveHappened ? last.replace(/; failed$/, '; unknown') : last;
+  errorField(lastValue: string): string {
+    return this.#mayHaveHappened ? lastValue.replace(/; failed$/, '; unknown') : lastValue;
   }
 
   /** The error to throw if no server responded. It omits the query string, which may contain secrets. */
@@ -121,13 +121,13 @@ export class Attempts {
 
   /** Resolves with undefined if no server becomes free. The caller then gets the errors of the attempts. */
   async #waitForServer(signal: AbortSignal | undefined): Promise<ServerLease | undefined> {
-    if (!this.#nodes.reserveQueuedRetry()) return undefined;
-    const picker = { pick: () => this.#nodes.pickReachable() };
-    return this.#pool.acquire(this.#request, this.leftMs, signal, picker).catch(() => undefined);
+    if (!this.#tracker.reserveQueuedRetry()) return undefined;
+    const picker = { pick: () => this.#tracker.pickReachable() };
+    return this.#pool.acquire(this.#request, this.remainingMs, signal, picker).catch(() => undefined);
   }
 
   #nextServer(pick: () => Lease | undefined): ServerLease | undefined {
-    const lease = this.#pool.isClosed ? undefined : this.#nodes.tryExtraAttempt(pick);
+    const lease = this.#pool.isClosed ? undefined : this.#tracker.tryExtraAttempt(pick);
     return lease && this.#pool.wrapLease(lease);
   }
 }

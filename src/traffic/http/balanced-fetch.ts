@@ -9,7 +9,7 @@ import { cookieKey, headerKey, type HttpRequest } from '../balancer/keys/http-re
 import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.js';
 import type { HealthCheck } from '../health/health-checks.js';
 import { ResponseWatcher, discard, FetchAttempt } from './response-watcher.js';
-import { Attempts, isRepeatable } from './attempts.js';
+import { HttpAttempts, isRepeatable } from './attempts.js';
 import { callTimeouts, ERROR_FIELD, isFailure } from './failed-calls.js';
 import {
   fetchTrackingRedirect,
@@ -127,20 +127,20 @@ export class BalancedFetch implements AsyncDisposable {
     const timeoutMs = Math.max(pool.timeoutMs, callMs ?? 0);
     const deadline = pool.clock.now() + timeoutMs;
     pool.budget.deposit();
-    let attempts: Attempts | undefined;
+    let attempts: HttpAttempts | undefined;
     let lease: ServerLease | undefined =
       pool.queue === undefined ? pool.pick(request) : await pool.acquire(request, timeoutMs, signal);
     while (lease !== undefined) {
       const attempt: FetchAttempt = new FetchAttempt(lease, signal);
       try {
-        const leftMs = attempts?.leftMs ?? pool.initialTimeLeft(deadline, timeoutMs);
+        const leftMs = attempts?.remainingMs ?? pool.initialTimeLeft(deadline, timeoutMs);
         const response = await this.#send(attempt, request, leftMs);
         if (response.redirected && !attempt.isRedirected) this.#warnOfRedirect(request);
         if (response.status < 400) return this.#responses.watch(response, attempt);
         const errorField = response.headers.get(ERROR_FIELD);
         // Release the server now, because callers often leave error bodies unread.
         if (isFailure(response.status, errorField)) attempt.lease.done(FAILED);
-        attempts ??= new Attempts(pool, request, deadline, attempt.lease);
+        attempts ??= new HttpAttempts(pool, request, deadline, attempt.lease);
         const mayHaveRun = response.redirected && !attempt.isOnlyMoved && !isRepeatable(request);
         lease = mayHaveRun ? undefined : attempts.afterAnswer(attempt.lease, response.status, errorField);
         if (lease === undefined) return this.#responses.watch(withCombinedOutcome(response, attempts), attempt);
@@ -148,9 +148,10 @@ export class BalancedFetch implements AsyncDisposable {
         attempt.end();
       } catch (error) {
         endFailedAttempt(attempt, error, request, attempts === undefined);
-        attempts ??= new Attempts(pool, request, deadline, attempt.lease);
+        attempts ??= new HttpAttempts(pool, request, deadline, attempt.lease);
         const notSent =
-          !attempt.isRedirected && (await this.#wasNotSent(error, attempt.lease.server.url, request, attempts.leftMs));
+          !attempt.isRedirected &&
+          (await this.#wasNotSent(error, attempt.lease.server.url, request, attempts.remainingMs));
         signal?.throwIfAborted();
         lease = await attempts.afterError(attempt.lease, error, notSent, signal);
       }
@@ -327,7 +328,7 @@ function endFailedAttempt(attempt: FetchAttempt, error: unknown, request: Balanc
 }
 
 /** Returns the last response, with its error header corrected to reflect the outcome of all attempts. */
-function withCombinedOutcome(response: Response, attempts: Attempts): Response {
+function withCombinedOutcome(response: Response, attempts: HttpAttempts): Response {
   const field = response.headers.get(ERROR_FIELD);
   if (field === null || attempts.errorField(field) === field) return response;
   const corrected = new Response(response.body, response);

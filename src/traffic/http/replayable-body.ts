@@ -27,8 +27,8 @@ function takeFixedBody(request: Request): ReadableStream<Uint8Array> | undefined
  * A node in the linked list of chunks. `read` is set once an attempt requests the chunk, and resolves with `undefined`
  * at the end of the body.
  */
-interface Position {
-  read?: Promise<{ readonly chunk: Uint8Array; readonly next: Position } | undefined>;
+interface ChunkNode {
+  read?: Promise<{ readonly chunk: Uint8Array; readonly next: ChunkNode } | undefined>;
 }
 
 /**
@@ -38,7 +38,7 @@ interface Position {
 export class ReplayableBody {
   readonly #request: Request;
   readonly #signal: AbortSignal | undefined;
-  #start: Position | undefined = {};
+  #start: ChunkNode | undefined = {};
   #loaded: Blob | undefined;
   #bytes = 0;
   #maxBytes = MAX_STREAM_BYTES;
@@ -101,7 +101,7 @@ export class ReplayableBody {
     );
   }
 
-  async #read(): Promise<Awaited<Position['read']>> {
+  async #read(): Promise<Awaited<ChunkNode['read']>> {
     const { done, value: chunk } = await this.#reader.read();
     if (done) return undefined;
     if (this.#bytes >= this.#maxBytes) this.#start = undefined;

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
-import { warner, type Report, type WarnOnce } from '../../base/core/report.js';
+import { createWarnOnce, type Report, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { RendezvousHash } from '../../base/hashing/rendezvous.js';
 import { deferred, onAbort, waitAtMost } from '../../base/waiting/index.js';
@@ -136,7 +136,7 @@ export class ServerPool<Context = HttpRequest> {
     this.defaults = defaultLimits({ maxAttempts: options.maxAttempts, budget });
     this.#hasDefaultEjection = options.ejection === undefined;
     this.#usesPriorities = options.balancer === undefined;
-    this.#warnOnce = warner(options);
+    this.#warnOnce = createWarnOnce(options);
     this.#name = name;
     this.#parseName = parseName;
     // A hashing balancer (`placed`) may depend on the order of the servers, so its list is not rotated.

@@ -98,7 +98,7 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
       client,
       selection: { resource: ENDPOINT_SLICES, namespace: selector.namespace, query },
       createCache: () => new EndpointSlices(selector),
-      onChange: (slices) => this.#update(slices.join(this.#resolved.port)),
+      onChange: (slices) => this.#update(slices.resolve(this.#resolved.port)),
       report: this.#report,
       signal: stop.signal,
     });

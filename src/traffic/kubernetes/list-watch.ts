@@ -20,7 +20,7 @@ export interface ListWatchSettings<Cache extends ObjectCache> extends BackOff {
   readonly selection: Pick<ApiCall, 'resource' | 'namespace' | 'query'>;
   /** Creates an empty cache. Each list fills a new one, so the old cache stays in use until the list is complete. */
   readonly createCache: () => Cache;
-  readonly onChange: (copy: Cache) => void;
+  readonly onChange: (cache: Cache) => void;
   /** The server is asked to end each watch after one to two times this. */
   readonly watchMs: number;
   readonly random: () => number;
@@ -80,18 +80,18 @@ export class ListWatch<Cache extends ObjectCache> {
 
   async #list(isFirst: boolean): Promise<void> {
     const { client, selection, createCache, onChange, signal } = this.#settings;
-    const copy = createCache();
+    const cache = createCache();
     const baseQuery = { ...selection.query, limit: String(PAGE_SIZE) };
     let call: ApiCall = { ...selection, verb: 'list', query: baseQuery };
     for (let pages = 0; pages < MAX_PAGES; pages++) {
       const page = await client.request(call, { signal, letsProcessEnd: !isFirst });
       const { items, metadata } = page;
       if (items !== null && !Array.isArray(items)) throw malformedAnswer(call, 'has no items');
-      for (const item of items ?? []) copy.put(metadataOf(call, item, 'name'), fieldsOf(item));
+      for (const item of items ?? []) cache.put(metadataOf(call, item, 'name'), fieldsOf(item));
       const continueToken = fieldsOf(metadata)['continue'];
       if (typeof continueToken !== 'string' || continueToken === '') {
-        this.#state = { copy, version: metadataOf(call, page, 'resourceVersion') };
-        return onChange(copy);
+        this.#state = { copy: cache, version: metadataOf(call, page, 'resourceVersion') };
+        return onChange(cache);
       }
       call = { ...call, query: { ...baseQuery, continue: continueToken } };
     }

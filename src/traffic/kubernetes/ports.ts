@@ -11,21 +11,21 @@ export interface SlicePort {
 /**
  * Chooses a port from all slices of a Service. Returns `undefined` if none matches or the choice is ambiguous.
  *
- * @param wanted - the option `port`
+ * @param portOption - the option `port`
  * @param current - the port in use. It also matches by number, because an unnamed port gains a name when a second port
  *   is added
  */
 export function choosePort(
   ports: readonly SlicePort[],
-  wanted: string | number | undefined,
+  portOption: string | number | undefined,
   current?: SlicePort,
 ): SlicePort | undefined {
   const tcp = ports.filter(({ isTcp }) => isTcp);
   const byName = (name?: string): SlicePort | undefined => ports.find((port) => port.name === name);
   const byNumber = (number?: number): SlicePort | undefined =>
     [...tcp, ...ports].find((port) => port.number === number);
-  if (typeof wanted === 'string') return byName(wanted);
-  if (wanted !== undefined) return byNumber(wanted) ?? byName(current?.name);
+  if (typeof portOption === 'string') return byName(portOption);
+  if (portOption !== undefined) return byNumber(portOption) ?? byName(current?.name);
   return byName(current?.name) ?? byNumber(current?.number) ?? solePort(tcp) ?? solePort(ports);
 }
 
@@ -35,22 +35,22 @@ export function choosePort(
  */
 export function portNumberIn(
   ports: readonly SlicePort[],
-  wanted: string | number | undefined,
+  portOption: string | number | undefined,
   chosen: SlicePort,
 ): number | undefined {
   const named = ports.find(({ name }) => name === chosen.name);
-  if (named !== undefined || typeof wanted === 'string') return named?.number;
+  if (named !== undefined || typeof portOption === 'string') return named?.number;
   return ports.find(({ number, isTcp }) => number === chosen.number && isTcp === chosen.isTcp)?.number;
 }
 
 /** Explains why {@link choosePort} found no port, and how to fix that. */
-export function portFault(ports: readonly SlicePort[], wanted: string | number | undefined): string {
+export function describePortProblem(ports: readonly SlicePort[], portOption: string | number | undefined): string {
   const names = [...new Set(ports.map(({ name }) => name))].sort();
   if (names.length === 0) return 'has no port; add one to it, or set port to the number that its pods listen on';
   if (names.length === 1 && names[0] === '') return 'has one port, without a name; leave out the option port';
   const remedy = `set port to one of ${names.map(describeValue).join(', ')}`;
-  if (typeof wanted === 'number') return `has no pod that listens on port ${wanted}; ${remedy}`;
-  return `${wanted === undefined ? 'has several ports' : `has no port named ${wanted}`}; ${remedy}`;
+  if (typeof portOption === 'number') return `has no pod that listens on port ${portOption}; ${remedy}`;
+  return `${portOption === undefined ? 'has several ports' : `has no port named ${portOption}`}; ${remedy}`;
 }
 
 function solePort(ports: readonly SlicePort[]): SlicePort | undefined {

@@ -3,7 +3,7 @@ import { describeValue, MalformedError, QuorateError } from '../../base/core/err
 import type { Endpoint } from '../health/endpoint.js';
 import { fieldsOf, type JsonFields } from './responses.js';
 import type { ObjectCache } from './list-watch.js';
-import { choosePort, portNumberIn, portFault, type SlicePort } from './ports.js';
+import { choosePort, portNumberIn, describePortProblem, type SlicePort } from './ports.js';
 
 /** The options that select a Service's servers. */
 export interface ServiceSelector {
@@ -50,8 +50,8 @@ export class EndpointSlices implements ObjectCache {
   /** The total size of all slices. It is cached, because recomputing it would make a list quadratic. */
   #size = 0;
 
-  constructor(wanted: ServiceSelector) {
-    this.#selector = wanted;
+  constructor(selector: ServiceSelector) {
+    this.#selector = selector;
   }
 
   /** @throws MalformedError; QuorateError with code `too-large` */
@@ -71,7 +71,7 @@ export class EndpointSlices implements ObjectCache {
   }
 
   /** Merges the slices into one server list, in O(n log n). @param currentPort - the port in use */
-  join(currentPort?: SlicePort): ResolvedService {
+  resolve(currentPort?: SlicePort): ResolvedService {
     const { port: portOption, family } = this.#selector;
     const all = [...this.#byName.keys()].sort().map((name) => this.#byName.get(name)!);
     if (all.length === 0) return { servers: [], faults: [NO_SLICES] };
@@ -90,7 +90,7 @@ export class EndpointSlices implements ObjectCache {
     if (ports.length === 0 && typeof portOption === 'number')
       return { servers: serversOf(slices, () => portOption), faults };
     const port = choosePort(ports, portOption, currentPort);
-    if (port === undefined) return { servers: undefined, faults: [...faults, portFault(ports, portOption)] };
+    if (port === undefined) return { servers: undefined, faults: [...faults, describePortProblem(ports, portOption)] };
     return { servers: serversOf(slices, (slice) => portNumberIn(slice.ports, portOption, port)), faults, port };
   }
 }

@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/core/clock.js';
-import { isErrorStatus, statusIn } from '../../base/core/http-status.js';
+import { isErrorStatus, responseStatusOf } from '../../base/core/http-status.js';
 import { causesOf, retryAfterOf } from '../../base/core/reason.js';
 import { warnOnce } from '../../base/core/report.js';
 import { isFailedResponse } from '../../base/core/response.js';
@@ -31,7 +31,7 @@ export class ReturnedFailure extends Error {
 }
 
 /** Returns a {@link ReturnedFailure} if the result is a failed `Response`, otherwise `undefined`. */
-export function failureIn(result: unknown): ReturnedFailure | undefined {
+export function responseFailureOf(result: unknown): ReturnedFailure | undefined {
   return isFailedResponse(result, 'policy') ? new ReturnedFailure(result.status, result) : undefined;
 }
 
@@ -39,7 +39,7 @@ export function failureIn(result: unknown): ReturnedFailure | undefined {
  * Runs a user's classifier on a {@link ReturnedFailure}. A classifier written for thrown errors may throw, for example
  * on `error.cause.code`. Then there is no verdict, and the caller gets its `Response`.
  */
-export function tryToJudge<T>(judge: () => T): T | undefined {
+export function tryClassify<T>(judge: () => T): T | undefined {
   try {
     return judge();
   } catch {
@@ -59,7 +59,7 @@ export function discard(response: unknown): void {
 /** The HTTP status from 400 to 599 that an error or one of its causes has. */
 export function statusOf(error: unknown): number | undefined {
   return (causesOf(error) as HttpError[])
-    .map((cause) => statusIn(cause.response) ?? statusIn(cause))
+    .map((cause) => responseStatusOf(cause.response) ?? responseStatusOf(cause))
     .find(isErrorStatus);
 }
 

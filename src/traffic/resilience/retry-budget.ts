@@ -47,7 +47,7 @@ export class RetryBudget {
 
   /** How many retries may be made now. */
   get balance(): number {
-    this.#window.forget(this.#now());
+    this.#window.dropExpired(this.#now());
     const { calls, failures: retries } = this.#window;
     return Math.floor(this.#reserve + this.#ratio * (calls - retries) - retries + 1e-9);
   }

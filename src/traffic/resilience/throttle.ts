@@ -3,7 +3,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { ignoreRejection, numberSource } from '../../base/core/callback-results.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { TimeWindow } from './breaker/outcome-window.js';
-import { failureIn, tryToJudge } from './http-answers.js';
+import { responseFailureOf, tryClassify } from './http-answers.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from './policy.js';
 import { verdictOf, type Verdict } from './verdict.js';
 
@@ -73,7 +73,7 @@ export class AdaptiveThrottle implements Policy {
    * accepts it.
    */
   allow(now = this.#clock.now()): boolean {
-    const refusing = this.#refusing(now);
+    const refusing = this.#refusalRate(now);
     this.#calls.add(false, now);
     return refusing === 0 || this.#random() >= refusing;
   }
@@ -96,9 +96,9 @@ export class AdaptiveThrottle implements Policy {
     let isAccepted = true;
     try {
       const result = await task(signal);
-      const failure = failureIn(result);
+      const failure = responseFailureOf(result);
       isAccepted =
-        failure === undefined || tryToJudge(() => ignoreRejection(this.#judge(failure, signal))) !== 'failed';
+        failure === undefined || tryClassify(() => ignoreRejection(this.#judge(failure, signal))) !== 'failed';
       return result;
     } catch (error) {
       isAccepted = ignoreRejection(this.#judge(error, signal)) === 'ignored';
@@ -110,13 +110,13 @@ export class AdaptiveThrottle implements Policy {
 
   /** Returns the counters of the current window. */
   status(): AdaptiveThrottleStatus {
-    const refusing = this.#refusing(this.#clock.now());
+    const refusing = this.#refusalRate(this.#clock.now());
     return { calls: this.#calls.calls, accepted: this.#accepted.calls, refusing };
   }
 
-  #refusing(now: number): number {
-    this.#calls.forget(now);
-    this.#accepted.forget(now);
+  #refusalRate(now: number): number {
+    this.#calls.dropExpired(now);
+    this.#accepted.dropExpired(now);
     const { calls } = this.#calls;
     return Math.max(0, (calls - this.#multiplier * this.#accepted.calls) / (calls + 1));
   }

@@ -36,7 +36,7 @@ export interface Attempt {
  * Sends an attempt to its server. Both methods may throw synchronously. An error has the outcome `failed` only if the
  * attempt had no effect.
  */
-export interface Sender {
+export interface AttemptSender {
   /** Resolves with the output. */
   request(attempt: Attempt): Promise<unknown>;
   /** A promise-free fast path for first attempts. Returns `false` if the caller must use `request` instead. */
@@ -45,7 +45,7 @@ export interface Sender {
 
 /** The settings that all calls of a client share. */
 export interface AttemptsOptions {
-  readonly sender: Sender;
+  readonly sender: AttemptSender;
   readonly balancer: AnyBalancer;
   readonly budget: RetryBudget;
   readonly clock: Clock;
@@ -118,7 +118,7 @@ export class Attempts implements Waiter {
   async #sendQueued(): Promise<void> {
     const { key, timeoutMs, signal } = this.#call;
     const limit = timeoutMs === Infinity ? { signal } : { timeoutMs: wholeMs(timeoutMs), signal };
-    this.#sendFirst(await this.#options.balancer.acquire!(key, limit), this.#leftMs);
+    this.#sendFirst(await this.#options.balancer.acquire!(key, limit), this.#remainingMs);
   }
 
   #sendFirst(lease: Lease, leftMs: number): void {
@@ -158,13 +158,13 @@ export class Attempts implements Waiter {
     const tracker = this.#createTracker(Math.max(2, this.#options.maxAttempts));
     const send: Send<unknown> = (node, { signal }) => this.#attempt(node, signal);
     const mayRetry = (lastError: unknown): boolean =>
-      !wasNotTaken(lastError) && !isCallersMistake(lastError) && !isQuorateError(lastError, 'closed');
+      !wasNotAccepted(lastError) && !isCallersMistake(lastError) && !isQuorateError(lastError, 'closed');
     const mayRepeatThere = (lastError: unknown): boolean => retryAfterOf(lastError) === undefined;
     for (let lease: Lease | undefined; ;) {
       try {
         return await new Hedge(tracker, { send, delayMs, maxAttempts: 2, mayRetry, mayRepeatThere }).run(lease);
       } catch (error) {
-        if (!wasNotTaken(error)) return tracker.run(this.#retryPlan(), { error });
+        if (!wasNotAccepted(error)) return tracker.run(this.#retryPlan(), { error });
         // An attempt that reached no server does not use up the hedge.
         lease = await tracker.acquireRetry(error, this.#retryPlan());
       }
@@ -196,7 +196,7 @@ export class Attempts implements Waiter {
   async #attempt(to: NodeId, signal: AbortSignal | undefined): Promise<unknown> {
     this.#inDoubt++;
     try {
-      const output = await this.#options.sender.request(this.#attemptOn(to, signal, this.#leftMs));
+      const output = await this.#options.sender.request(this.#attemptOn(to, signal, this.#remainingMs));
       this.#options.health?.succeeded(to);
       return output;
     } catch (error) {
@@ -219,11 +219,19 @@ export class Attempts implements Waiter {
     const { balancer, budget, clock } = this.#options;
     const { key, timeoutMs, signal } = this.#call;
     const deadline = timeoutMs === Infinity ? clock.now() + SERVER_WAIT_MS : this.#start + timeoutMs;
-    const rules = { budget, maxAttempts, clock, signal, deadline, isAnswer: isApplicationError, wasNotTaken };
+    const rules = {
+      budget,
+      maxAttempts,
+      clock,
+      signal,
+      deadline,
+      isAnswer: isApplicationError,
+      wasNotTaken: wasNotAccepted,
+    };
     return new AttemptTracker<unknown>(balancer, key, rules);
   }
 
-  get #leftMs(): number {
+  get #remainingMs(): number {
     return Math.max(MIN_TIMEOUT_MS, this.#start + this.#call.timeoutMs - this.#options.clock.now());
   }
 
@@ -249,10 +257,10 @@ function noServersError({ service }: OutgoingCall): NoNodeError {
  */
 function isServerFault(error: unknown): boolean {
   if (isQuorateError(error, 'timeout') || isQuorateError(error, 'overloaded')) return false;
-  return !isApplicationError(error) && !wasNotTaken(error) && !isQuorateError(error, 'connection-lost');
+  return !isApplicationError(error) && !wasNotAccepted(error) && !isQuorateError(error, 'connection-lost');
 }
 
 /** Whether the call never reached a handler, and so can be sent to any other server. */
-function wasNotTaken(error: unknown): boolean {
+function wasNotAccepted(error: unknown): boolean {
   return isQuorateError(error) && error.outcome === 'failed' && meaningOf(error).kind === 'not-taken';
 }

@@ -8,10 +8,10 @@ export const BUDGET_BYTES = 256 << 20;
 export const SMALL_BYTES = 64 << 10;
 
 /** The fraction that one connection may use of the capacity left by the other connections. */
-const SHARE = 3 / 4;
+const MAX_CONNECTION_SHARE = 3 / 4;
 
 /** Responses that are already encoded may use this multiple of the budget, since waiting would free no memory. */
-const OVERDRAFT = 4;
+const OVERDRAFT_FACTOR = 4;
 
 /** A message has stalled if less than `PROGRESS_BYTES` of it moved in this time. Readers may pause between items. */
 const STALL_SECONDS = { receiving: 5, sending: 60, overdrawn: 5 };
@@ -72,7 +72,7 @@ export class Budget {
   }
 
   mayOverdraw(call: BudgetHolder): boolean {
-    return this.heldBy(call) > 0 || this.#isWithinShare(call, OVERDRAFT * this.maxBytes - this.#bytes);
+    return this.heldBy(call) > 0 || this.#isWithinShare(call, OVERDRAFT_FACTOR * this.maxBytes - this.#bytes);
   }
 
   /** Whether the call's connection alone holds a whole budget. */
@@ -126,12 +126,12 @@ export class Budget {
 
   #isWithinShare(call: BudgetHolder, freeBytes: number): boolean {
     const connectionBytes = this.#connectionBytes(call);
-    return connectionBytes < SHARE * (connectionBytes + freeBytes);
+    return connectionBytes < MAX_CONNECTION_SHARE * (connectionBytes + freeBytes);
   }
 
   #adjustTotals(call: BudgetHolder, change: number): void {
     const connectionBytes = this.#connectionBytes(call);
-    const share = call.connection === call ? Infinity : SHARE * this.maxBytes;
+    const share = call.connection === call ? Infinity : MAX_CONNECTION_SHARE * this.maxBytes;
     this.#bytes += change;
     this.#sharedBytes += Math.min(connectionBytes + change, share) - Math.min(connectionBytes, share);
     this.#byConnection.set(call.connection, connectionBytes + change);
@@ -152,7 +152,8 @@ export class Budget {
   }
 
   #shouldEvict(call: BudgetHolder, idleSeconds: number): boolean {
-    if (this.#bytes > SHARE * OVERDRAFT * this.maxBytes) return idleSeconds > STALL_SECONDS.overdrawn;
+    if (this.#bytes > MAX_CONNECTION_SHARE * OVERDRAFT_FACTOR * this.maxBytes)
+      return idleSeconds > STALL_SECONDS.overdrawn;
     if (idleSeconds <= this.#stallSeconds) return false;
     return [...this.#waiting.keys()].some(({ connection }) => connection !== call.connection);
   }

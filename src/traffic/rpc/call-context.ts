@@ -117,7 +117,7 @@ export class ServedCall implements CallContext, ObservableCall {
   #observers: CallEndListener[] | null = null;
   #isEnded = false;
   #graceMs = 0;
-  #alwaysOutlasts = false;
+  #alwaysGetsGrace = false;
   #cancelGrace: Cancel | null = null;
 
   constructor(
@@ -190,7 +190,7 @@ export class ServedCall implements CallContext, ObservableCall {
   }
 
   get timeLeftMs(): number {
-    return Math.max(0, this.#callerLeftMs + (this.#alwaysOutlasts ? this.#graceMs : 0));
+    return Math.max(0, this.#callerLeftMs + (this.#alwaysGetsGrace ? this.#graceMs : 0));
   }
 
   get #callerLeftMs(): number {
@@ -200,9 +200,9 @@ export class ServedCall implements CallContext, ObservableCall {
   /** Lets the handler continue for `graceMs` after its caller has stopped waiting. */
   outlastCaller(graceMs: number, when: 'always' | 'after-timeout'): void {
     this.#graceMs = graceMs;
-    this.#alwaysOutlasts = when === 'always';
+    this.#alwaysGetsGrace = when === 'always';
     // Needed to detect the caller's cancellation.
-    if (!this.#alwaysOutlasts && this.#controller === null) this.#createController();
+    if (!this.#alwaysGetsGrace && this.#controller === null) this.#createController();
   }
 
   /**
@@ -210,14 +210,14 @@ export class ServedCall implements CallContext, ObservableCall {
    * memory.
    */
   serverCloses(): void {
-    if (this.#alwaysOutlasts) return;
+    if (this.#alwaysGetsGrace) return;
     this.#graceMs = 0;
     if (this.#cancelGrace !== null) this.abort(this.#timeoutError());
   }
 
   #onCallerGone(reason: unknown): void {
     const hasTimedOut = this.hasExpired || this.#callerLeftMs < Math.min(MAX_LAG_MS, this.#call.timeoutMs / 4);
-    if (this.#graceMs === 0 || !(this.#alwaysOutlasts || hasTimedOut)) this.abort(reason);
+    if (this.#graceMs === 0 || !(this.#alwaysGetsGrace || hasTimedOut)) this.abort(reason);
     else this.#cancelGrace ??= after(this.#signals.clock, this.#graceMs, () => this.abort(reason));
   }
 

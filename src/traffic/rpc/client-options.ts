@@ -1,5 +1,5 @@
 import { checkList, checkNumber } from '../../base/core/options.js';
-import { warner } from '../../base/core/report.js';
+import { createWarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { budgetOf } from '../balancer/layers/attempts.js';
 import { TwoChoicesByWeight } from '../balancer/power-of-two-choices.js';
@@ -29,7 +29,7 @@ export function checkClientOptions(
   return {
     clock,
     random,
-    warnOnce: warner(options),
+    warnOnce: createWarnOnce(options),
     balancer: options.balancer ?? new TwoChoicesByWeight([], random),
     maxAttempts: checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 }),
     timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false }),

@@ -86,12 +86,12 @@ export function preferredCodecs(
 
 /** Wraps a method's codecs (MessagePack by default) so that their warnings go to the owning client or server. */
 export function withWarnings(
-  owner: WarnOnce,
+  warnOnce: WarnOnce,
   codecs: MethodCodecs = { input: messagePack, output: messagePack },
 ): MethodCodecs {
   const wrap = (codec: Codec): Codec => ({
-    encode: (value) => redirectWarnings(owner, () => codec.encode(value)),
-    decode: (bytes) => redirectWarnings(owner, () => codec.decode(bytes)),
+    encode: (value) => redirectWarnings(warnOnce, () => codec.encode(value)),
+    decode: (bytes) => redirectWarnings(warnOnce, () => codec.decode(bytes)),
   });
   return { ...codecs, input: wrap(codecs.input), output: wrap(codecs.output) };
 }

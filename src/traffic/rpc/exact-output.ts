@@ -42,7 +42,7 @@ function valueOf(result: SchemaResult<unknown>): unknown {
  * Standard Schema does not list its fields, so we record which ones it reads.
  */
 async function strip(schema: AnySchema, output: unknown, parsed: unknown): Promise<unknown> {
-  if (isPlain(parsed) && (await parsesTo(schema, parsed, parsed))) return parsed;
+  if (isPlainData(parsed) && (await parsesTo(schema, parsed, parsed))) return parsed;
   const { proxy, read } = recordReads(output);
   // Include values that the schema passes through, as `z.unknown()` does.
   readAll(valueOf(await validate(schema, proxy)));
@@ -155,18 +155,18 @@ function withKeysOf(model: unknown, value: unknown): unknown {
 function isEqual(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
   if (isDate(a) && isDate(b)) return Number(a) === Number(b);
-  if (!isLiteral(a) || !isLiteral(b) || Array.isArray(a) !== Array.isArray(b)) return false;
+  if (!isArrayOrPlainObject(a) || !isArrayOrPlainObject(b) || Array.isArray(a) !== Array.isArray(b)) return false;
   const keys = Object.keys(a);
   return keys.length === Object.keys(b).length && keys.every((key) => key in b && isEqual(a[key], b[key]));
 }
 
-function isPlain(value: unknown): boolean {
-  if (isLiteral(value)) return Object.values(value).every(isPlain);
+function isPlainData(value: unknown): boolean {
+  if (isArrayOrPlainObject(value)) return Object.values(value).every(isPlainData);
   return !isContainer(value) && typeof value !== 'bigint' && typeof value !== 'function';
 }
 
 /** Whether a value is an array or a plain object. */
-function isLiteral(value: unknown): value is Fields {
+function isArrayOrPlainObject(value: unknown): value is Fields {
   if (!isContainer(value)) return false;
   const prototype = Reflect.getPrototypeOf(value);
   return Array.isArray(value) || prototype === null || Reflect.getPrototypeOf(prototype) === null;

@@ -4,7 +4,7 @@
 import type { Call } from './middleware.js';
 
 /** The metadata key, and the only key of a box. */
-const EXACT = 'quorate-exact';
+const EXACT_MARKER_KEY = 'quorate-exact';
 
 /** The metadata value. It includes the method, because a handler may forward all its metadata to other calls. */
 function announcement({ service, method }: Call, hasInput: boolean): string {
@@ -12,27 +12,29 @@ function announcement({ service, method }: Call, hasInput: boolean): string {
 }
 
 /** Tells the server that this client reads boxes, and whether the input is `undefined`. */
-export function announce(call: Call, input: unknown): void {
-  call.metadata[EXACT] = announcement(call, input !== undefined);
+export function announceBoxSupport(call: Call, input: unknown): void {
+  call.metadata[EXACT_MARKER_KEY] = announcement(call, input !== undefined);
 }
 
 /** Whether the client has announced that its input is `undefined`. */
 export function hasNoInput(call: Call): boolean {
-  return call.metadata[EXACT] === announcement(call, false);
+  return call.metadata[EXACT_MARKER_KEY] === announcement(call, false);
 }
 
 /** Turns `undefined` into an empty box, if the client reads boxes. An output that looks like a box is put into one. */
 export function box(output: unknown, call: Call): unknown {
   if (output !== undefined && !isBox(output)) return output;
-  if (call.metadata[EXACT] !== announcement(call, true) && !hasNoInput(call)) return output;
-  return { [EXACT]: output === undefined ? [] : [output] };
+  if (call.metadata[EXACT_MARKER_KEY] !== announcement(call, true) && !hasNoInput(call)) return output;
+  return { [EXACT_MARKER_KEY]: output === undefined ? [] : [output] };
 }
 
 /** The reverse of {@link box}. */
 export function unbox(output: unknown): unknown {
-  return isBox(output) ? output[EXACT][0] : output;
+  return isBox(output) ? output[EXACT_MARKER_KEY][0] : output;
 }
 
-function isBox(value: unknown): value is { readonly [EXACT]: readonly unknown[] } {
-  return typeof value === 'object' && value !== null && EXACT in value && Array.isArray(value[EXACT]);
+function isBox(value: unknown): value is { readonly [EXACT_MARKER_KEY]: readonly unknown[] } {
+  return (
+    typeof value === 'object' && value !== null && EXACT_MARKER_KEY in value && Array.isArray(value[EXACT_MARKER_KEY])
+  );
 }

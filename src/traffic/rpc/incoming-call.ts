@@ -7,7 +7,7 @@ import type { ArrivedCall, Deliver, ServedStreams } from './call-context.js';
 import { decodeValue, encodeMessage, type MethodCodecs } from './codecs.js';
 import { streamsOutput, type StreamKind } from './contract.js';
 import { withUnknownOutcome, notEncodable } from './errors.js';
-import { buffersFull, InputQuota, type MessageMemory } from './memory.js';
+import { buffersFullError, InputQuota, type MessageMemory } from './memory.js';
 import type { MessageReader } from './message-reader.js';
 import { warnOfDropped, type AnswerMetadata, type Metadata } from './metadata.js';
 import type { RpcServer } from './server.js';
@@ -20,7 +20,7 @@ export interface ServerResources {
 }
 
 /** The error for reading a call's input after its status has been sent. */
-export const ENDED = new RequestError('cancelled', 'the call is over', { outcome: 'unknown' });
+export const CALL_ENDED_ERROR = new RequestError('cancelled', 'the call is over', { outcome: 'unknown' });
 
 /**
  * One incoming call over gRPC, Connect or plain HTTP. It reserves memory for large messages, and ends at its deadline
@@ -166,7 +166,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
    */
   stalled(): void {
     if (this.writing === undefined) return; // the answer turned out small
-    const reason = buffersFull(`a client stopped reading a large answer of ${this.path}`);
+    const reason = buffersFullError(`a client stopped reading a large answer of ${this.path}`);
     this.end(reason);
     this.reset(reason);
     this.#resources.report(reason);
@@ -269,7 +269,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   #encodeSingle(output: unknown): Uint8Array {
     const bytes = this.encode(output);
     if (bytes.length > SMALL_BYTES && !this.#resources.memory.sending.mayOverdraw(this))
-      throw withUnknownOutcome(buffersFull(`an answer of ${bytes.length} bytes was dropped`));
+      throw withUnknownOutcome(buffersFullError(`an answer of ${bytes.length} bytes was dropped`));
     return bytes;
   }
 

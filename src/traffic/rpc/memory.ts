@@ -26,13 +26,13 @@ export class InputQuota implements BudgetHolder {
   constructor(memory: MessageMemory, connection: object, onStalled: (error: QuorateError) => void) {
     this.connection = connection;
     this.budget = memory.receiving;
-    this.stalled = () => onStalled(buffersFull('a large request made no progress'));
+    this.stalled = () => onStalled(buffersFullError('a large request made no progress'));
   }
 
   /** See `Budget.reserve`. @throws RequestError with code `overloaded` */
   growTo(bytes: number): Promise<void> | undefined {
     if (this.budget.waiting >= MAX_WAITING && !this.budget.hasCapacity(this))
-      throw buffersFull('too many large messages wait to be read');
+      throw buffersFullError('too many large messages wait to be read');
     return this.budget.reserve(this, bytes);
   }
 
@@ -42,6 +42,6 @@ export class InputQuota implements BudgetHolder {
 }
 
 /** The error of a call that is ended for lack of memory. */
-export function buffersFull(detail: string): QuorateError {
+export function buffersFullError(detail: string): QuorateError {
   return new RequestError('overloaded', `the message buffers of the server are full, and ${detail}; try again later`);
 }

@@ -23,7 +23,7 @@ import { exactOutput } from './exact-output.js';
 import { box, hasNoInput } from './exact-wire.js';
 import { exactJson, json } from './json.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
-import { isSource, mapItems } from './streams/send-each.js';
+import { isAnyIterable, mapItems } from './streams/send-each.js';
 
 /**
  * The handler of a method. To return your own error code, throw a `RequestError`. Its default outcome, `failed`, tells
@@ -152,7 +152,7 @@ function exactHandler(
 ): Handler<CallContext> {
   const strip = (output: unknown, context: CallContext): unknown => {
     if (!streamsOutput(method.stream)) return exactOutput(method.output, output);
-    if (!isSource(output)) return output; // `streamingHandler` rejects this
+    if (!isAnyIterable(output)) return output; // `streamingHandler` rejects this
     return mapItems(output, (item) => andThen(exactOutput(method.output, item), (sent) => box(sent, context)));
   };
   const stripping: Handler<CallContext> = (input, context) =>
@@ -199,7 +199,7 @@ function streamingHandler({ input: schema, stream }: Method, handler: Handler<Ca
       if (stream !== 'server') streams.accept();
       const output = await handler(handlerInput, context);
       if (stream === 'client') return (call.returned = output);
-      if (!isSource(output))
+      if (!isAnyIterable(output))
         throw new TypeError('the handler of a stream must return its items, as an async generator does');
       await streams.sendAll(output, (error) => call.report(error));
       return streams.sent;

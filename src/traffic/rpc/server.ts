@@ -4,9 +4,9 @@ import { ClosedError, isQuorateError, MalformedError, type QuorateError } from '
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import {
-  onErrorIn,
+  resolveOnErrorOption,
   reporter,
-  warner,
+  createWarnOnce,
   redirectWarnings,
   type LogOptions,
   type Report,
@@ -34,7 +34,7 @@ import { errorForCaller } from './errors.js';
 import { compose, isRecorder, type Middleware } from './middleware.js';
 import { OpenCalls } from './open-calls.js';
 import { routesOf, type Implementation, type Route } from './routes.js';
-import type { Link } from './streams/link.js';
+import type { StreamLink } from './streams/link.js';
 import { parseCall, type ParsedCall } from './wire.js';
 
 /** Options of {@link rpcServer}. */
@@ -138,8 +138,8 @@ export class RpcServer implements AsyncDisposable {
     this.clock = checkClock(options.clock);
     const logFieldsOf = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
     this.#report = reporter<[CallContext]>(options, 'a call failed on the server', logFieldsOf);
-    this.#warns = !onErrorIn(options) && options.log === undefined;
-    this.warnOnce = warner(options);
+    this.#warns = !resolveOnErrorOption(options) && options.log === undefined;
+    this.warnOnce = createWarnOnce(options);
     this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
     this.routes = redirectWarnings(this.warnOnce, () =>
       routesOf(services, this.middleware, checkCodecs(options.codecs)),
@@ -259,8 +259,8 @@ export class RpcServer implements AsyncDisposable {
   #open(
     call: ParsedCall,
     endpoint: Endpoint,
-  ): { deliver: Deliver; input: unknown; streams: Link | undefined; codecs?: MethodCodecs } {
-    const accept = (codecs?: MethodCodecs): Link | undefined =>
+  ): { deliver: Deliver; input: unknown; streams: StreamLink | undefined; codecs?: MethodCodecs } {
+    const accept = (codecs?: MethodCodecs): StreamLink | undefined =>
       call.stream === undefined
         ? undefined
         : endpoint.streams.accept(call.from, call.stream, withWarnings(this.warnOnce, codecs));

@@ -1,6 +1,6 @@
 import { ClosedError, InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { warner, redirectWarnings, type WarnOnce } from '../../base/core/report.js';
+import { createWarnOnce, redirectWarnings, type WarnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/callback-results.js';
 import { checkSignal, deferred, withAnySignal } from '../../base/waiting/index.js';
 import { JSON_TYPE, preferredCodecs, type CallCodec } from './codecs.js';
@@ -19,10 +19,10 @@ import {
   type ServiceDefinition,
 } from './contract.js';
 import { markCallError } from './errors.js';
-import { announce, unbox } from './exact-wire.js';
+import { announceBoxSupport, unbox } from './exact-wire.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
 import { OutgoingCall, type CallOptions, type ItemReader } from './outgoing-call.js';
-import { isSource, mapItems } from './streams/send-each.js';
+import { isAnyIterable, mapItems } from './streams/send-each.js';
 import { CallHead } from './wire.js';
 
 /** A function for each method of a service: `await stock.reserve({ item: 'a' }, { timeoutMs: 100 })`. */
@@ -59,7 +59,7 @@ export function serviceClient<M extends Methods>(
   const { methods } = checkOptions('service', service, 'a result of defineService()');
   const calls = Object.entries(methods).map(([name, method]) => {
     const send = service.exact ? exactSend(service, name, settings) : settings.send;
-    return [name, callOf(service.name, name, method, { ...settings, send })];
+    return [name, createMethodCaller(service.name, name, method, { ...settings, send })];
   });
   return Object.freeze(Object.fromEntries(calls)) as ServiceClient<M>;
 }
@@ -77,7 +77,7 @@ function exactSend(
   );
   const read = service.methods[name]!.output === NO_OUTPUT ? (): void => {} : unbox;
   return (input, call) => {
-    if (readsBoxes) announce(call, input);
+    if (readsBoxes) announceBoxSupport(call, input);
     const { reader } = call;
     if (reader === undefined) return send(input, call).then(read);
     call.reader = { ...reader, onItems: (items) => reader.onItems(mapItems(items, read)) };
@@ -89,17 +89,17 @@ const CALL_KEYS = 'signal timeoutMs metadata within key onMetadata';
 
 type AnyCall = (input: unknown, options?: CallOptions) => unknown;
 
-function callOf(service: string, name: string, method: Method, settings: ClientSettings): AnyCall {
-  const { timeoutMs, middleware, send, warnOnce = warner({}) } = settings;
+function createMethodCaller(service: string, name: string, method: Method, settings: ClientSettings): AnyCall {
+  const { timeoutMs, middleware, send, warnOnce = createWarnOnce({}) } = settings;
   const { output, stream } = method;
   const isStream = streamsOutput(stream);
   const handler = compose(middleware, isStream ? untilRead(send) : withValidation(method, send));
   const path = `${service}/${name}`;
   const called = { service, name, head: new CallHead(path), method };
-  const begin: Begin = (input, options, reader) => {
+  const begin: StartCall = (input, options, reader) => {
     try {
       const call = redirectWarnings(warnOnce, () => new OutgoingCall(called, timeoutMs, options));
-      if (streamsInput(stream) && !isSource(input))
+      if (streamsInput(stream) && !isAnyIterable(input))
         throw new InvalidOptionError('input', input, 'an async iterable or a list, since the method takes a stream');
       call.reader = reader;
       const result = handler(input, call);
@@ -120,17 +120,17 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
   return (input, options) => itemsOf(begin, output, input, checkOptionKeys(path, options, CALL_KEYS, warnOnce));
 }
 
-type Begin = (input: unknown, options?: CallOptions, reader?: ItemReader) => Promise<unknown>;
+type StartCall = (input: unknown, options?: CallOptions, reader?: ItemReader) => Promise<unknown>;
 
 /** Starts a call that aborts when either its own signal or its parent's does. */
-async function withBothSignals(begin: Begin, input: unknown, options: CallOptions): Promise<unknown> {
+async function withBothSignals(begin: StartCall, input: unknown, options: CallOptions): Promise<unknown> {
   const signals = [checkSignal(options.signal), checkSignal(options.within?.signal)];
   return withAnySignal(signals, (signal) => begin(input, { ...options, signal }));
 }
 
 /** Yields the items of a server stream. The call starts on the first read. */
 async function* itemsOf(
-  begin: Begin,
+  begin: StartCall,
   schema: AnySchema,
   input: unknown,
   options: CallOptions = {},

@@ -5,7 +5,7 @@ import type { Transport } from '../../base/core/transport.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import type { Waiter } from '../../io/requests/request.js';
 import { tracesRequests } from '../../io/requests/traced.js';
-import { MIN_TIMEOUT_MS, wholeMs, type Attempt, type AttemptsOptions, type Sender } from './attempts.js';
+import { MIN_TIMEOUT_MS, wholeMs, type Attempt, type AttemptsOptions, type AttemptSender } from './attempts.js';
 import { decodeOutput, encodeValue, withWarnings, type CallCodec } from './codecs.js';
 import { streamsInput, streamsOutput } from './contract.js';
 import type { Endpoint } from './endpoint.js';
@@ -15,7 +15,7 @@ import { checkSurrogates } from './lone-surrogates.js';
 import type { CallBody } from './wire.js';
 
 /** Sends attempts as requests on a transport. */
-export class TransportSender implements Sender {
+export class TransportSender implements AttemptSender {
   readonly #endpoint: Endpoint;
   readonly #clock: Clock;
   readonly #warnOnce: WarnOnce;

@@ -64,7 +64,8 @@ describe('HybridClock', () => {
     fixture.wall = 1000;
     expect(format(fixture.hybrid.receive({ ms: 1500, counter: 0 }))).toBe('1500.1');
     const refused = expect.toSatisfy((error) => isQuorateError(error, 'clock-offset'));
-    expect(() => fixture.hybrid.receive({ ms: 1501, counter: 0 })).toThrow(refused); // although only 1 ms ahead of the hybrid time
+    // Although only 1 ms ahead of the hybrid time.
+    expect(() => fixture.hybrid.receive({ ms: 1501, counter: 0 })).toThrow(refused);
     expect(format(fixture.hybrid.last)).toBe('1500.1');
   });
 

@@ -153,8 +153,8 @@ export const clockMutants: readonly Mutant[] = [
     name: 'a restarted member starts at the same position as its previous incarnation',
     suite: 'test/replication/broadcast/start.test.ts',
     file: 'replication/broadcast/machine.ts',
-    find: 'if (isKnown) {\n      this.#acceptOffer(from, first);',
-    replace: 'this.#acceptOffer(from, first);\n    if (isKnown) {',
+    find: 'if (isKnown) {\n      this.#acceptHandshake(from, first);',
+    replace: 'this.#acceptHandshake(from, first);\n    if (isKnown) {',
   },
   {
     name: 'a second gap inherits the timeout of the first gap',

@@ -26,7 +26,8 @@ describe('decoding untrusted bytes', () => {
     expectRejected('c6 ff ff ff ff', 'more is promised');
     expectRejected('db ff ff ff ff 61', 'more is promised');
     expectRejected('da 00', 'more is promised');
-    expectRejected('92 93 01 02 03', 'more is promised'); // the inner array would consume bytes that the outer array needs
+    // The inner array would consume bytes that the outer array needs.
+    expectRejected('92 93 01 02 03', 'more is promised');
     expectRejected('81 a1 61', 'the bytes end too early');
   });
 

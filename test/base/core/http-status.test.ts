@@ -1,8 +1,12 @@
 import { expect, it } from 'vitest';
-import { isErrorStatus, isUnavailable, statusIn } from '../../../src/base/core/http-status.js';
+import { isErrorStatus, isUnavailable, responseStatusOf } from '../../../src/base/core/http-status.js';
 
 it('`status` takes precedence over `statusCode`', () => {
-  expect([{ status: 200, statusCode: 500 }, { statusCode: 500 }, null].map(statusIn)).toEqual([200, 500, undefined]);
+  expect([{ status: 200, statusCode: 500 }, { statusCode: 500 }, null].map(responseStatusOf)).toEqual([
+    200,
+    500,
+    undefined,
+  ]);
 });
 
 it('error statuses are the numbers from 400 to 599', () => {

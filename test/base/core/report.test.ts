@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { toLog } from '../../../src/base/core/log.js';
-import { reporter, warn, warner, redirectWarnings, warnOnce } from '../../../src/base/core/report.js';
+import { reporter, warn, createWarnOnce, redirectWarnings, warnOnce } from '../../../src/base/core/report.js';
 import { TimeoutError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { catchWarnings } from '../../support/warnings.js';
@@ -104,7 +104,8 @@ it('`warn` writes to a log every time, but emits a process warning only once', (
 
 it('each `warner` instance logs each kind of warning once', () => {
   const log = vi.fn();
-  for (const own of [warner({ log }), warner({ log })]) for (const kind of 'aba') own(kind, 'odd', () => kind);
+  for (const own of [createWarnOnce({ log }), createWarnOnce({ log })])
+    for (const kind of 'aba') own(kind, 'odd', () => kind);
   expect(log.mock.calls.map(([, message]) => String(message)).join('')).toBe('abab');
 });
 

@@ -146,8 +146,8 @@ export const hashingMutants: readonly Mutant[] = [
     name: 'undoing flow does not restore the capacity of the forward edge',
     suite: 'test/base/hashing/sharding/flow.system.test.ts',
     file: 'base/hashing/sharding/flow.ts',
-    find: 'this.#arcs[this.#arcs[arc + TWIN]! + CAPACITY]! += amount;',
-    replace: 'if (this.#arcs[arc + COST]! >= 0) this.#arcs[this.#arcs[arc + TWIN]! + CAPACITY]! += amount;',
+    find: 'this.#arcs[this.#arcs[arc + REVERSE]! + CAPACITY]! += amount;',
+    replace: 'if (this.#arcs[arc + COST]! >= 0) this.#arcs[this.#arcs[arc + REVERSE]! + CAPACITY]! += amount;',
   },
   {
     name: 'a hash that returns a non-number places all keys on one node',

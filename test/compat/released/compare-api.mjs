@@ -102,7 +102,8 @@ const line = ({ where, what }) => `  ${where} ${what}\n`;
 const print = (title, lines) => lines.length > 0 && process.stdout.write(`${title}:\n${lines.join('')}`);
 let count = 0;
 for (const [release, released] of packages) {
-  // Releases up to 0.3.0 broke the strict rules among themselves. Any new violation also shows against the latest release.
+  // Releases up to 0.3.0 broke the strict rules among themselves. Any new violation also shows against the latest
+  // release.
   const { problems, defaults } = compareNames(released, release === LATEST);
   const broken = [...problems.filter(({ mild }) => !mild), ...compareNeeds(released), ...compareFlags(release)];
   const added = problems.filter(({ mild }) => mild);

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// Upgrades the three processes of an app one at a time and rolls them back, on every engine. Every second stop is a kill.
-// Before it stops, a process leaves work unfinished, which is completed once all three have been replaced.
+// Upgrades the three processes of an app one at a time and rolls them back, on every engine. Every second stop is a
+// kill. Before it stops, a process leaves work unfinished, which is completed once all three have been replaced.
 //   node mixed-restarts.mjs OLD NEW [ENGINE ...]
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

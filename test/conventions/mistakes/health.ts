@@ -2,7 +2,7 @@ import { allOf, HealthChecks, heartbeatHealth, OutlierDetector, rollingRestart }
 import { dnsEndpoints, httpCheck } from 'quorate/health/node';
 import { warnOnce } from '../../../src/base/core/report.js';
 import { resultReader } from '../../../src/traffic/health/check-results.js';
-import { targetOf } from '../../../src/traffic/health/node/checks.js';
+import { createTargetResolver } from '../../../src/traffic/health/node/checks.js';
 import { untyped, type Mistake, type Mistakes } from '../mistake.js';
 
 async function passes(answer: unknown, options: object = {}): Promise<boolean> {
@@ -104,8 +104,8 @@ export default {
     ['no heartbeats', () => heartbeatHealth(untyped(undefined)), { refused: 'heartbeats' }],
   ],
   'httpCheck and tcpCheck': [
-    ['a string as an address', () => targetOf(untyped(() => 'a:81'))('b:80').port, { gives: 81 }],
-    ['an async address', () => targetOf(untyped(async () => ({})))('b:80'), { refused: 'address' }],
+    ['a string as an address', () => createTargetResolver(untyped(() => 'a:81'))('b:80').port, { gives: 81 }],
+    ['an async address', () => createTargetResolver(untyped(async () => ({})))('b:80'), { refused: 'address' }],
     ['no statuses', () => httpCheck({ expectedStatus: [] }), { refused: 'expectedStatus' }],
   ],
   dnsEndpoints: [

@@ -16,7 +16,8 @@ function serve() {
   });
   let stderr = '';
   child.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
-  const ended = once(child, 'close').then(([code]) => ({ code: code as number | null, stderr })); // also waits for the members, which share its stderr
+  // Also waits for the members, which share its stderr.
+  const ended = once(child, 'close').then(([code]) => ({ code: code as number | null, stderr }));
   onTestFinished(async () => {
     child.kill();
     await ended;

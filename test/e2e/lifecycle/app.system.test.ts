@@ -23,7 +23,8 @@ for (const name of ['postgres', 'mariadb', 'redis'] as const)
     afterAll(() => server.stop());
     describeAppLifecycle(name, async () => {
       const url = `${server.address}?prefix=shop${++apps}`;
-      return { argumentsOf: () => [url, { poolSize: 4 }] }; // ten pools of the default size would exceed the server's default connection limit
+      // Ten pools of the default size would exceed the server's default connection limit.
+      return { argumentsOf: () => [url, { poolSize: 4 }] };
     });
   });
 

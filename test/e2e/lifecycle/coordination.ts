@@ -114,7 +114,8 @@ export async function deploy(world: World, backend: StoreBackend): Promise<Deplo
       keys = (await admin.list('')).entries.length;
     },
     verify: () => backend.eventually(compare),
-    verifyBounds: () => expect(keys).toBeLessThan(25 + SHARDS + 3 * running.size), // 20 previous versions of the settings are kept
+    // 20 previous versions of the settings are kept.
+    verifyBounds: () => expect(keys).toBeLessThan(25 + SHARDS + 3 * running.size),
     async [Symbol.asyncDispose]() {
       for (const server of running.values()) await server.end(false);
       await admin.close();

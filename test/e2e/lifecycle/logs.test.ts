@@ -12,7 +12,9 @@ import { describeLifecycle } from './scenarios.js';
 const members = Object.fromEntries(INITIAL.map(({ id, address }) => [id, address]));
 const SMALL_LOG = { snapshotEveryEntries: 20, trailingEntries: 5 };
 
-/** The user's state machine: a list of orders. Version 2 applies them asynchronously, and adds a field to its snapshots. */
+/**
+ * The user's state machine: a list of orders. Version 2 applies them asynchronously, and adds a field to its snapshots.
+ */
 function ordersOf(version: number) {
   return {
     orders: [] as string[],

@@ -22,7 +22,8 @@ function deploy(world: World): Deployment {
       const metadata = { version: `${instance.version}` };
       const member = new Membership({ transport, gpid, clock, metadata, seed: pid, ...(scale > 1 && timers) });
       running.set(instance.id, { ...instance, member, close: () => member.close().then(() => transport.close()) });
-      member.join(Object.fromEntries(seeds.map(({ id, address }) => [id, address]))).catch(() => {}); // keeps retrying in the background
+      // Keeps retrying in the background.
+      member.join(Object.fromEntries(seeds.map(({ id, address }) => [id, address]))).catch(() => {});
     },
     stop: (id) => world.settle(running.get(id)!.member.leave()).then(() => crash(id)),
     crash,

@@ -79,7 +79,8 @@ function deploy(world: World): Deployment {
         await store.update('ann', 1, { steps: backup.steps });
         for (let token = 1; token < backup.token; token++)
           await store.claim({ owner: 'restore', names: [backup.name], leaseMs: 0, limit: 1 });
-        for (let payment = 0; payment < sent; payment++) await send(payment); // the payment provider resends every payment
+        // The payment provider resends every payment.
+        for (let payment = 0; payment < sent; payment++) await send(payment);
       };
     },
     async [Symbol.asyncDispose]() {

@@ -146,7 +146,8 @@ export class KvClients {
       for (const reply of await Promise.allSettled(requests)) {
         if (reply.status === 'fulfilled' && holds(reply.value as StatusReply)) return reply.value as StatusReply;
       }
-      await new Promise<void>((resolve) => systemClock.after(STATUS_POLL_MS, resolve)); // poll: the servers push no events
+      // Poll: the servers push no events.
+      await new Promise<void>((resolve) => systemClock.after(STATUS_POLL_MS, resolve));
     }
     throw new Error(`there was not, within ${TIMEOUT_MS} ms: ${what}`);
   }

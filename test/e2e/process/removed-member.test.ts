@@ -50,7 +50,8 @@ it('a removed member stays connected, and is dialed until every group has remove
   await remove(paxos, 'c');
   await vi.waitFor(() => expect(dialed()).toEqual([null, null]), WAIT_OPTIONS);
   expect(a.status().peers.find(({ id }) => id === 'c')).toMatchObject({ connected: true });
-  expect(c.status().peers).toMatchObject([{ address: a.address }, { address: b.address }]); // `c` may still need to contact them
+  // `c` may still need to contact them.
+  expect(c.status().peers).toMatchObject([{ address: a.address }, { address: b.address }]);
   await c.close();
   await vi.waitFor(() => expect(dialed()).toEqual([undefined, undefined]), WAIT_OPTIONS);
 });

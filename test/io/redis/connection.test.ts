@@ -99,7 +99,7 @@ describe('ScriptClient', () => {
   });
 
   it('lists each server setting that risks data loss', async () => {
-    expect(await open().client.risks('jobs')).toEqual([
+    expect(await open().client.findDataLossRisks('jobs')).toEqual([
       expect.stringContaining('allkeys-lfu'),
       expect.stringContaining('appendonly no'),
     ]);
@@ -137,7 +137,7 @@ it('a retired connection closes when its last call finishes', async () => {
   const connection = new Connection(dial);
   const replies = [deferred(), deferred(), deferred()];
   const calls = replies.map(({ promise }) => connection.run(undefined, () => promise));
-  connection.retire();
+  connection.closeWhenIdle();
   for (const [at, { resolve }] of replies.entries()) {
     resolve();
     await calls[at];
@@ -195,7 +195,7 @@ it('a server with safe settings has no risks', async () => {
   const { client, clients } = open();
   await client.run([]);
   vi.spyOn(clients[0]!, 'info').mockResolvedValue('maxmemory:9\nmaxmemory_policy:noeviction\naof_enabled:1' as never);
-  expect(await client.risks('jobs')).toEqual([]);
+  expect(await client.findDataLossRisks('jobs')).toEqual([]);
 });
 
 it('a connection that is already closed when the dial resolves rejects calls', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { forgetWarnings } from '../../../src/base/core/report.js';
+import { resetWarnings } from '../../../src/base/core/report.js';
 import { TableAccess } from '../../../src/io/sql/table-access.js';
 import { mysqlDatabase } from '../../../src/io/sql/drivers.js';
 import { locate, qualifyTables } from '../../../src/io/sql/locate.js';
@@ -20,7 +20,7 @@ it.each([
   [{ visible: 'own', other: 'public', switched: true }, 'own', true, 1],
   [{ switched: true }, 'own', true, 1],
 ])('resolves the search path %j to the schema %s', async (row, schema, mayVary, warned) => {
-  forgetWarnings();
+  resetWarnings();
   const warnings = catchWarnings();
   const location = await locate(
     mockDatabase('postgres', () => []).database,
@@ -45,7 +45,7 @@ it.each([
   ['Shop', 'shop', 0],
   [undefined, 'tenant', 0],
 ])('a MySQL pool configured for %s whose connection uses %s emits %i warnings', async (database, name, warned) => {
-  forgetWarnings();
+  resetWarnings();
   const warnings = catchWarnings();
   const pool = { getConnection: () => expect.unreachable(), pool: { config: { connectionConfig: { database } } } };
   await locate(mysqlDatabase(pool), async () => [{ name }], 'jobs');

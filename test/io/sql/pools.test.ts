@@ -6,7 +6,7 @@ import { connectionOf } from '../../../src/io/sql/orm-connection.js';
 import { muteWarnings } from './statement-cases.js';
 import { fail, mockDatabase } from './mock-database.js';
 import { borrowConnections } from '../../../src/io/sql/table-access.js';
-import { forgetWarnings } from '../../../src/base/core/report.js';
+import { resetWarnings } from '../../../src/base/core/report.js';
 import { detectEscaper } from '../../../src/io/sql/old-drivers.js';
 import { catchWarnings } from '../../support/warnings.js';
 
@@ -197,7 +197,7 @@ describe('old and unsuitable drivers', () => {
     ['rowsAsArray', () => escaperFor([1]), ['unreadable-rows']],
     ['nestTables', () => escaperFor({ '': { length: 1 } }), ['unreadable-rows']],
   ])('emits the expected warnings for %s', async (_, open, codes) => {
-    forgetWarnings();
+    resetWarnings();
     const warnings = catchWarnings();
     await open();
     expect(warnings.map(({ code }) => code)).toEqual(codes);

@@ -126,7 +126,8 @@ describe('opening a file journal', () => {
     const holder = createServer().listen(lock);
     await once(holder, 'listening');
     await chmod(lock, 0);
-    await chown(root, NOBODY, NOBODY).catch(() => undefined); // succeeds only as root, which bypasses mode bits and so must switch user
+    // Succeeds only as root, which bypasses mode bits and so must switch user.
+    await chown(root, NOBODY, NOBODY).catch(() => undefined);
     const isSuperuser = process.geteuid!() === 0;
     if (isSuperuser) process.seteuid!(NOBODY);
     try {

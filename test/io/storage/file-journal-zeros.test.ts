@@ -47,7 +47,8 @@ describe('segment preallocation', () => {
 
   it('does not preallocate past `segmentBytes`, so full segments have no trailing zeros', async () => {
     const layer = await killedAfter(100, 4096);
-    expect(layer.content(FIRST).length).toBe(HEADER_BYTES + 82 * FRAME_BYTES); // the frame that crosses 4096 bytes is the segment's last
+    // The frame that crosses 4096 bytes is the segment's last.
+    expect(layer.content(FIRST).length).toBe(HEADER_BYTES + 82 * FRAME_BYTES);
     expect(await withJournal(journalOptions('/journal', { fileLayer: layer }), replayed)).toHaveLength(100);
   });
 

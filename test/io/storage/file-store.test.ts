@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import { copyJournal } from '../../../src/io/storage/file/backup.js';
-import { Store } from '../../../src/io/storage/file/store.js';
+import { JournalState } from '../../../src/io/storage/file/store.js';
 
-const emptyStore = () => new Store({} as never, 'journal', {} as never);
+const emptyStore = () => new JournalState({} as never, 'journal', {} as never);
 
 it('keeps its first failure, and changes no file after it', async () => {
   const store = emptyStore();

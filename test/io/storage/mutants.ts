@@ -97,8 +97,9 @@ export const storageMutants: readonly Mutant[] = [
     name: 'temporary files of a newer version are removed',
     suite: 'test/io/storage/file-journal-formats.system.test.ts',
     file: 'io/storage/file/open.ts',
-    find: '  const store = new Store(',
-    replace: '  for (const name of unfinished) await layer.remove(join(directory, name));\n  const store = new Store(',
+    find: '  const store = new JournalState(',
+    replace:
+      '  for (const name of unfinished) await layer.remove(join(directory, name));\n  const store = new JournalState(',
   },
   {
     name: 'a checkpoint does not wait for the records that it covers',

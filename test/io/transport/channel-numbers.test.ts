@@ -5,13 +5,13 @@ const port = (hasListener: boolean): NumberedPort => ({ number: 0, hasListener }
 
 it("a channel with a listener keeps its number while other channels' numbers are recycled", () => {
   const numbers = new ChannelNumbers();
-  const kept = numbers.of(port(true));
-  expect(Array.from({ length: 600 }, () => numbers.of(port(false)))).not.toContain(kept);
+  const kept = numbers.numberOf(port(true));
+  expect(Array.from({ length: 600 }, () => numbers.numberOf(port(false)))).not.toContain(kept);
 });
 
 it('reassigns channel numbers round-robin when all channels have listeners', () => {
   const numbers = new ChannelNumbers();
   const ports = Array.from({ length: 257 }, () => port(true));
-  expect(ports.map((one) => numbers.of(one)).slice(-3)).toEqual([255, 1, 2]);
-  expect(numbers.of(ports[0]!)).toBe(3);
+  expect(ports.map((one) => numbers.numberOf(one)).slice(-3)).toEqual([255, 1, 2]);
+  expect(numbers.numberOf(ports[0]!)).toBe(3);
 });

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { damagedProblem, DroppedPackets } from '../../../src/io/transport/custom/dropped-packets.js';
-import { bytesIn, encodePacket, parsePacket } from '../../../src/io/transport/custom/packet.js';
+import { asByteArray, encodePacket, parsePacket } from '../../../src/io/transport/custom/packet.js';
 import { failureOfError, failureOfResult } from '../../../src/io/transport/custom/send-failure.js';
 
 const problem = damagedProblem('a', 'text');
@@ -58,7 +58,7 @@ it('drains the bodies of error responses from undici and node:http', () => {
 });
 
 it('reads only the bytes within a view', () => {
-  expect(bytesIn(new DataView(Uint8Array.of(1, 2, 3, 4).buffer, 1, 2))).toEqual(Uint8Array.of(2, 3));
+  expect(asByteArray(new DataView(Uint8Array.of(1, 2, 3, 4).buffer, 1, 2))).toEqual(Uint8Array.of(2, 3));
 });
 
 it('accepts a cluster name of 255 characters at most', () => {

@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { openGossipTransport, type GossipTransportOptions } from '../../../src/entries/transport/gossip.js';
 import { Envelope } from '../../../src/io/transport/gossip/envelope.js';
-import { Keys } from '../../../src/io/transport/gossip/keyring.js';
+import { GossipKeyring } from '../../../src/io/transport/gossip/keyring.js';
 import { encodePacket, parsePacket, type PacketHeader } from '../../../src/io/transport/gossip/packet.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 
@@ -103,7 +103,7 @@ describe('gossip transport rejections', () => {
 });
 
 it('a sealed packet fails to decrypt when any byte is changed or missing', () => {
-  const envelope = new Envelope(new Keys([secret]));
+  const envelope = new Envelope(new GossipKeyring([secret]));
   const sealed = packet({}, 'good', envelope);
   expect(envelope.unwrap(sealed)).toBeInstanceOf(Buffer);
   for (const [i, byte] of sealed.entries()) {

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { Keys } from '../../../src/io/transport/gossip/keyring.js';
+import { GossipKeyring } from '../../../src/io/transport/gossip/keyring.js';
 import { Sealer } from '../../../src/io/transport/gossip/seal.js';
 
 it('never reuses a nonce: equal plaintexts encrypt differently, within and across senders', () => {
-  const keys = new Keys(new Uint8Array(32).map((_, i) => i));
+  const keys = new GossipKeyring(new Uint8Array(32).map((_, i) => i));
   const encrypted = [new Sealer(keys), new Sealer(keys)].flatMap((sealer) =>
     Array.from({ length: 300 }, () =>
       sealer.seal(new Uint8Array(), new Uint8Array(16)).subarray(-32, -16).toString('hex'),
@@ -13,7 +13,7 @@ it('never reuses a nonce: equal plaintexts encrypt differently, within and acros
 });
 
 it('a sealed packet fails to decrypt when any byte changes, including in its plaintext prefix', () => {
-  const sealer = new Sealer(new Keys(new Uint8Array(32).map((_, i) => i)));
+  const sealer = new Sealer(new GossipKeyring(new Uint8Array(32).map((_, i) => i)));
   const sealed = sealer.seal(Uint8Array.of(1, 2, 3), Buffer.from('news'));
   expect(sealer.open(sealed, 3)?.toString()).toBe('news');
   const opens = (at: number): boolean => sealer.open(Buffer.from(sealed.with(at, sealed[at]! ^ 1)), 3) !== null;

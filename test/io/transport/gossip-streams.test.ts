@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Counters } from '../../../src/io/transport/counters.js';
-import { Streams } from '../../../src/io/transport/gossip/streams.js';
+import { GossipConnections } from '../../../src/io/transport/gossip/streams.js';
 import { PacketSocket } from '../../../src/io/transport/gossip/packet-socket.js';
 
 class MockSocket extends EventEmitter {
@@ -30,7 +30,11 @@ function setUp() {
     return { kind, from } as never;
   };
   const limits = { maxConnections: 2, maxFrameBytes: 100, handshakeTimeoutMs: 7, idleTimeoutMs: 30 };
-  const streams = new Streams(server as never, limits as never, new Counters(), { greet: vi.fn(), open, deliver });
+  const streams = new GossipConnections(server as never, limits as never, new Counters(), {
+    greet: vi.fn(),
+    open,
+    deliver,
+  });
   const accept = (...packets: string[]) => {
     const socket = new MockSocket();
     server.emit('connection', socket);

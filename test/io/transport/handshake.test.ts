@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { MAX_NODE_ID_LENGTH } from '../../../src/entries/core.js';
-import { Handshake, type HandshakeSelf, type Verdict } from '../../../src/io/transport/stream/handshake.js';
+import { Handshake, type LocalIdentity, type Verdict } from '../../../src/io/transport/stream/handshake.js';
 import {
   MAX_HELLO_BYTES,
   MAX_LABEL_LENGTH,
@@ -14,7 +14,7 @@ import { createProver, type Prover, type Secret } from '../../../src/io/transpor
 const SECRET = 'correct horse battery staple';
 const codec = messagePackCodec();
 
-function self(id: string, secret?: Secret | readonly Secret[], cluster = 'test'): HandshakeSelf {
+function self(id: string, secret?: Secret | readonly Secret[], cluster = 'test'): LocalIdentity {
   return { id, cluster, incarnation: `run of ${id}`, maxFrameBytes: 1000, prover: createProver(secret) };
 }
 
@@ -25,7 +25,7 @@ class HandshakePair {
   readonly said: { readonly by: 'dialer' | 'acceptor'; readonly body: Uint8Array }[] = [];
   readonly #change: (body: Uint8Array, index: number) => Uint8Array;
 
-  constructor(a: HandshakeSelf, b: HandshakeSelf, change: (body: Uint8Array, index: number) => Uint8Array = (x) => x) {
+  constructor(a: LocalIdentity, b: LocalIdentity, change: (body: Uint8Array, index: number) => Uint8Array = (x) => x) {
     this.dialer = new Handshake(a, b.id, () => null);
     this.acceptor = new Handshake(b, null, () => null);
     this.#change = change;

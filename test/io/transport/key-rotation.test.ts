@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
-import { Keys } from '../../../src/io/transport/gossip/keyring.js';
+import { GossipKeyring } from '../../../src/io/transport/gossip/keyring.js';
 import { Sealer } from '../../../src/io/transport/gossip/seal.js';
 
 const SECRETS = ['a', 'b', 'c'].map((letter) => letter.repeat(32));
-const holders = () => SECRETS.map((secret) => new Sealer(new Keys(secret)));
+const holders = () => SECRETS.map((secret) => new Sealer(new GossipKeyring(secret)));
 const seal = (sealer: Sealer) => sealer.seal(new Uint8Array(), Uint8Array.of(7));
 
 it('encrypts gossip with the current primary key after each rotation', () => {
-  const keys = new Keys(SECRETS);
+  const keys = new GossipKeyring(SECRETS);
   const ids = keys.status().map(({ id }) => id);
   const sender = new Sealer(keys);
   for (const used of [2, 1, 0, 2]) {
@@ -17,7 +17,7 @@ it('encrypts gossip with the current primary key after each rotation', () => {
 });
 
 it('stops decrypting gossip with a removed key, but not with the remaining keys', () => {
-  const keys = new Keys(SECRETS);
+  const keys = new GossipKeyring(SECRETS);
   const receiver = new Sealer(keys);
   const opened = () => holders().map((holder) => receiver.open(seal(holder), 0)?.[0]);
   expect(opened()).toEqual([7, 7, 7]);

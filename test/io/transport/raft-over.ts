@@ -31,7 +31,8 @@ export async function replicateOver(
     const lines = Array.from({ length: LINES }, (_, i) => `line ${i}`);
     for (const line of lines) await proposeToLeader(nodes, line, signal);
     await until(signal, () => machines.every((machine) => machine.lines.length >= LINES));
-    for (const machine of machines) expect([...new Set(machine.lines)]).toEqual(lines); // a retry may propose a line twice
+    // A retry may propose a line twice.
+    for (const machine of machines) expect([...new Set(machine.lines)]).toEqual(lines);
   } finally {
     await Promise.all(nodes.map((node) => node.close()));
   }

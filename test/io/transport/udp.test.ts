@@ -174,7 +174,8 @@ describe('a UDP transport', () => {
   it('limits datagrams to 1200 bytes by default', async () => {
     const [a, b] = await openPair({ codec: { encode: (value) => value as Uint8Array, decode: (bytes) => bytes } });
     const { maxBytes } = a.channel('c').supports;
-    expect(maxBytes).toBe(1200 - (6 + 'test'.length + 'a'.length + 128 + 'c'.length)); // 128 is the maximum length of the receiver's id
+    // 128 is the maximum length of the receiver's id.
+    expect(maxBytes).toBe(1200 - (6 + 'test'.length + 'a'.length + 128 + 'c'.length));
     const atB = watch(b.channel('c'));
     expect(a.channel('c').send('b', new Uint8Array(maxBytes + 1))).toBe(false);
     expect(a.channel('c').send('b', new Uint8Array(maxBytes))).toBe(true);

@@ -32,14 +32,14 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a message is sent before the state it depends on is durable',
     suite: driver,
     file: 'io/driver/driver.ts',
-    find: 'if (outgoing.after <= this.#stored) this.#send(outgoing);',
+    find: 'if (outgoing.after <= this.#durableCount) this.#send(outgoing);',
     replace: 'if (outgoing.after <= Infinity) this.#send(outgoing);',
   },
   {
     name: 'an output is emitted before the state it depends on is durable',
     suite: driver,
     file: 'io/driver/driver.ts',
-    find: 'const isDue = decision.after <= this.#stored;',
+    find: 'const isDue = decision.after <= this.#durableCount;',
     replace: 'const isDue = true;',
   },
   {
@@ -121,8 +121,8 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a snapshot queued behind another checkpoint stores a stale vote',
     suite: 'test/replication/log/snapshot-taking.test.ts',
     file: 'replication/log/snapshot-taking.ts',
-    find: 'other.then(() => this.#snapshot === snapshot && this.#options.submit(index))',
-    replace: 'other.then(() => this.store({ index, header, keepFrom, carry }, stored))',
+    find: 'activeCheckpoint.then(() => this.#snapshot === snapshot && this.#options.submit(index))',
+    replace: 'activeCheckpoint.then(() => this.store({ index, header, keepFrom, carry }, stored))',
   },
   {
     name: 'a proposal gets the result of the entry that replaced it',
@@ -289,7 +289,7 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a late write acknowledgement moves the durable position backwards',
     suite: 'test/io/driver/driver.test.ts',
     file: 'io/driver/driver.ts',
-    find: 'this.#isClosed || upTo <= this.#stored',
+    find: 'this.#isClosed || upTo <= this.#durableCount',
     replace: 'this.#isClosed',
   },
   {

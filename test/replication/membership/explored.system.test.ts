@@ -51,7 +51,8 @@ const cases: [string, Bounds][] = [
 const small = cases.filter(([, { living, script }]) => living.length === 2 && script?.length === 1);
 
 it.each(budget(small.slice(0, 1), cases))('members converge in every order of events when %s', (_, bounds) => {
-  const { complete, properties } = exploreMachines(membershipModel(bounds), { maxStates: 500_000 }); // a bug can make the state space infinite
+  // A bug can make the state space infinite.
+  const { complete, properties } = exploreMachines(membershipModel(bounds), { maxStates: 500_000 });
   expect(properties.filter(({ outcome }) => outcome !== 'holds').map(({ name }) => name)).toEqual([]);
   expect(complete).toBe(true);
 });

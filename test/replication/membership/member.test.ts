@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { hasStart, isNewerRun, startOf } from '../../../src/replication/membership/member.js';
+import { hasValidStartTime, isNewerRun, startTimeOf } from '../../../src/replication/membership/member.js';
 import { memberOf, runOf, MembershipHarness } from './machine-harness.js';
 
 /** Returns the numbers around each limit, plus strings that are not decimal numbers. */
@@ -23,7 +23,7 @@ describe('the fast validation of a run id', () => {
     ['nonce', '10.0.0.1:1:1700000000000000:1-*', numbers],
   ])('agrees with the full parser on the %s', (_, pattern, texts) => {
     const runs = texts.map((text) => pattern.replaceAll('*', text));
-    expect(runs.filter(hasStart)).toEqual(runs.filter((run) => startOf(run) !== null));
+    expect(runs.filter(hasValidStartTime)).toEqual(runs.filter((run) => startTimeOf(run) !== null));
   });
 });
 

@@ -13,7 +13,7 @@ import {
   MAX_RESUME_POINTS,
   OutgoingTransfers,
   PART_OVERHEAD_BYTES,
-  PAUSE_MS,
+  DROPPED_BACKOFF_MS,
 } from '../../../src/replication/merge/replica/transfers.js';
 import { RETIREMENTS } from '../../../src/replication/merge/retired.js';
 import { MAX_FORGOTTEN, MergeStore } from '../../../src/replication/merge/store.js';
@@ -105,7 +105,7 @@ describe('a replica whose peer sends an endless transfer', () => {
   it('backs off before fetching from the faulty peer again', async () => {
     const { group, begun } = await start();
     await group.until(() => begun.length === 2);
-    expect(begun[1]! - begun[0]!).toBeGreaterThanOrEqual(PAUSE_MS);
+    expect(begun[1]! - begun[0]!).toBeGreaterThanOrEqual(DROPPED_BACKOFF_MS);
   });
 
   it('still catches up from healthy peers', async () => {
@@ -137,7 +137,7 @@ describe('a replica that is more than `maxIncomingBytes` behind', () => {
 
   it('merges no part of the dropped transfer', async () => {
     const { group, b } = await start();
-    await group.clock.run(2 * PAUSE_MS);
+    await group.clock.run(2 * DROPPED_BACKOFF_MS);
     expect(b.data.tags.size).toBe(0);
   });
 

@@ -6,10 +6,10 @@ import { openMergeReplica } from '../../../src/entries/merge/replica.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { forgetWarnings } from '../../../src/base/core/report.js';
+import { resetWarnings } from '../../../src/base/core/report.js';
 import { catchWarnings } from '../../support/warnings.js';
 
-beforeEach(forgetWarnings);
+beforeEach(resetWarnings);
 
 it('a document rejects an async merge function without losing any updates', () => {
   const state = new MergeState({ text: document((async () => new Uint8Array(1)) as never) }, { id: 'a' });

@@ -7,7 +7,7 @@ import {
   IncomingTransfers,
   OutgoingTransfers,
   PART_OVERHEAD_BYTES,
-  PAUSE_MS,
+  DROPPED_BACKOFF_MS,
 } from '../../../src/replication/merge/replica/transfers.js';
 import { MergeStore } from '../../../src/replication/merge/store.js';
 
@@ -29,7 +29,7 @@ it('drops the largest transfer when the total exceeds the limit, and pauses its 
   expect(transfers.dropIfFull()).toBeUndefined();
   transfers.add('c', part(1));
   expect([transfers.dropIfFull(), transfers.dropIfFull()]).toEqual(['c', undefined]);
-  const taken = [1, 2, 3].map(() => (transfers.tick(PAUSE_MS / 2), transfers.add('c', part(0)) !== null));
+  const taken = [1, 2, 3].map(() => (transfers.tick(DROPPED_BACKOFF_MS / 2), transfers.add('c', part(0)) !== null));
   expect(taken).toEqual([false, false, true]);
 });
 

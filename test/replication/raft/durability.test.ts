@@ -337,6 +337,7 @@ describe('stalled disk detection', () => {
     server.propose(1);
     for (let beat = 0; beat < 30; beat++) server.pass(10);
     expect(server.state.role).toBe('leader');
-    expect(server.propose(2).outputsOf('refused')).toMatchObject([{ reason: 'overloaded' }]); // pending entries still count towards the limit
+    // Pending entries still count towards the limit.
+    expect(server.propose(2).outputsOf('refused')).toMatchObject([{ reason: 'overloaded' }]);
   });
 });

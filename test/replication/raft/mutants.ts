@@ -1,6 +1,8 @@
 import type { Mutant } from '../../support/mutants.js';
 
-/** Bugs that implementations of Raft have had. Each must be found by its suite; the first three by the simulation too. */
+/**
+ * Bugs that implementations of Raft have had. Each must be found by its suite; the first three by the simulation too.
+ */
 export const raftMutants: readonly Mutant[] = [
   {
     name: 'commits entries of older terms by counting',

@@ -80,7 +80,7 @@ export const nodeMutants: readonly Mutant[] = [
     name: "installing the leader's snapshot discards the stored vote",
     suite: 'test/replication/raft/recovery.test.ts',
     file: 'replication/consensus/leader-log/checkpoints.ts',
-    find: 'carry: encodeRecords(group, carry, protocol)',
+    find: 'carry: encodeRecords(group, retainedRecords, protocol)',
     replace: 'carry: []',
   },
   {

@@ -318,5 +318,6 @@ it('takes a snapshot after `snapshotEveryBytes` of commands', async () => {
   expect(leader.node.status().snapshotIndex).toBe(leader.node.status().appliedIndex);
   await write(cluster, leader, 'x'.repeat(900));
   await cluster.run(50);
-  expect(leader.node.status().appliedIndex - leader.node.status().snapshotIndex).toBe(1); // the count restarts at each snapshot
+  // The count restarts at each snapshot.
+  expect(leader.node.status().appliedIndex - leader.node.status().snapshotIndex).toBe(1);
 });

@@ -239,7 +239,9 @@ function drawPriorities(random: Random, servers: number): number[] {
   return Array.from({ length: servers }, () => (equal ? 1 : pick(random, 0, 0.5, 1)));
 }
 
-/** In some runs leaders crash soon after their election, before or after their first entries have reached the others. */
+/**
+ * In some runs leaders crash soon after their election, before or after their first entries have reached the others.
+ */
 function drawLeaderCrashes(random: Random): LeaderCrash[] {
   const share = pick(random, 0, 0.5, 0.95);
   return Array.from({ length: 200 }, () => {

@@ -66,7 +66,8 @@ it.each([100_000.1, 100_000.6, 100_001.1])(
     await time.clock.run(startMs);
     await session.propose(command);
     const after = time.clock.after.bind(time.clock);
-    vi.spyOn(time.clock, 'after').mockImplementation((ms, callback) => after(ms || Infinity, callback)); // prevents a busy loop
+    // Prevents a busy loop.
+    vi.spyOn(time.clock, 'after').mockImplementation((ms, callback) => after(ms || Infinity, callback));
     propose.mockClear();
     await time.clock.run(DEFAULT_LIMITS.sessionTimeoutMs / 20);
     expect(propose).toHaveBeenCalledOnce();

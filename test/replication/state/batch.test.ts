@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { CommittedCommand } from '../../../src/entries/host.js';
 import type { SessionAnswer } from '../../../src/entries/host/sessions.js';
 import { defineState, orderedMap } from '../../../src/entries/state.js';
-import { commandsIn, encodeBatch, stampedBatch } from '../../../src/replication/state/batch.js';
+import { splitBatch, encodeBatch, stampedBatch } from '../../../src/replication/state/batch.js';
 import type { CallResult } from '../../../src/replication/state/call-result.js';
 import { BATCHES } from '../../../src/replication/state/programs.js';
 import { stamped } from '../../../src/replication/state/calls/stamp.js';
@@ -118,7 +118,7 @@ describe('a batch of commands', () => {
 
   it('decodes into its original commands', () => {
     const commands = [Uint8Array.of(1, 2), new Uint8Array(0), Uint8Array.of(3)];
-    expect(commandsIn(encodeBatch(commands))).toEqual(commands);
+    expect(splitBatch(encodeBatch(commands))).toEqual(commands);
   });
 });
 

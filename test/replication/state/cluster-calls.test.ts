@@ -5,7 +5,7 @@ import { RequestError } from '../../../src/entries/host.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { clusterCalls } from '../../../src/replication/state/cluster/calls.js';
 import { answerOperator } from '../../../src/replication/state/cluster/service.js';
-import { moveTo } from '../../../src/replication/state/node/moved.js';
+import { storeNewAddress } from '../../../src/replication/state/node/moved.js';
 import { hasHistory, regainVote } from '../../../src/replication/state/node/rejoin.js';
 import { StateService } from '../../../src/replication/state/service.js';
 import { VirtualTime } from '../../support/virtual-time.js';
@@ -99,7 +99,7 @@ it.each([
 ])('a %s whose address changed is re-added with the roles %j', async (role, roles) => {
   const { clock } = new VirtualTime();
   const member = { ...clusterWithRole(role), node: { status: () => ({}) }, transport: { id: 'b' } };
-  const attempts = moveTo(new Map([['b', 'new']]), member as never, { clock, report() {} });
+  const attempts = storeNewAddress(new Map([['b', 'new']]), member as never, { clock, report() {} });
   await clock.run(10);
   await attempts.close();
   expect(member.changeMembers.mock.calls).toMatchObject(roles.map(addedAs));

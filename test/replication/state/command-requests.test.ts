@@ -5,7 +5,7 @@ import { isWorthRepeating } from '../../../src/entries/host/sessions.js';
 import { counter, defineState, openClient } from '../../../src/entries/state.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { noBatchesError } from '../../../src/replication/sessions/leader-route.js';
-import { commandsIn, encodeBatch, isBatch } from '../../../src/replication/state/batch.js';
+import { splitBatch, encodeBatch, isBatch } from '../../../src/replication/state/batch.js';
 import { CommandRequests } from '../../../src/replication/state/command-requests.js';
 import { openStateRequests } from '../../../src/replication/state/service.js';
 import { ids, StateCluster } from './cluster.js';
@@ -18,7 +18,7 @@ async function start() {
   const cluster = await StateCluster.start(state);
   const requests: number[] = [];
   const transport = watched(cluster.network.transport('client'), (body) => {
-    if (isBytes(body)) requests.push(commandsIn(body).length);
+    if (isBytes(body)) requests.push(splitBatch(body).length);
   });
   const newer = defineState({ sum: counter() }, { ...commands, newer: () => {} });
   const client = openClient({ transport, members: ids, state: newer, clock: cluster.clock });
@@ -84,7 +84,7 @@ describe('falling back from batches', () => {
     const clock = new VirtualClock();
     const requests: number[] = [];
     const propose = async (bytes: Uint8Array): Promise<never> => {
-      requests.push(commandsIn(bytes).length);
+      requests.push(splitBatch(bytes).length);
       return (isBatch(bytes) ? await answerBatch() : { type: 'done' }) as never;
     };
     const sender = new CommandRequests({ propose }, clock);
@@ -126,5 +126,5 @@ it.each([
     Promise.all([1, 2, 3].map((n) => requests.propose(Uint8Array.of(0xf8, n)).catch(isWorthRepeating)));
   expect(await sendThree()).toEqual([true, true, true]);
   await sendThree();
-  expect(propose.mock.calls.map(([bytes]) => commandsIn(bytes).length)).toEqual(sizes);
+  expect(propose.mock.calls.map(([bytes]) => splitBatch(bytes).length)).toEqual(sizes);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { defineState, map, orderedMap, queue, type CommandState } from 'quorate/state';
 import { openTestCluster, openTestState } from 'quorate/state/testing';
-import { forgetWarnings } from '../../../src/base/core/report.js';
+import { resetWarnings } from '../../../src/base/core/report.js';
 import { catchWarnings } from '../../support/warnings.js';
 
 const collections = {
@@ -70,7 +70,7 @@ describe('in-place changes to stored bytes', () => {
   });
 
   it('are replicated to all members, with one warning', async () => {
-    forgetWarnings();
+    resetWarnings();
     const warnings = catchWarnings();
     await using cluster = await openTestCluster(stateWith(changeEach));
     await Promise.all([cluster.state.fill(), cluster.state.change(), cluster.state.change()]);

@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { CapacityAccount } from '../../../src/replication/state/capacity.js';
+import { CapacityMonitor } from '../../../src/replication/state/capacity.js';
 import { addDiskGauge } from '../../../src/replication/state/node/disk-gauge.js';
 
 it.each([
@@ -17,7 +17,7 @@ it.each([
     statfs.mockRestore();
     syncBuiltinESMExports();
   });
-  const replica = { node: {}, capacity: new CapacityAccount('a', new VirtualClock(), {}) };
+  const replica = { node: {}, capacity: new CapacityMonitor('a', new VirtualClock(), {}) };
   addDiskGauge(replica, 'data');
   expect(replica.capacity.read()).toMatchObject([{ used: (blocks - free) * 1e9, limit: blocks * 1e9, isNearlyFull }]);
 });

@@ -31,7 +31,8 @@ it('a command is rejected and rolled back if its changes exceed 256 MiB', async 
 
 it('a leader rejects commands with `overloaded` once 64 MiB are queued', async () => {
   await using cluster = await openTestCluster(store);
-  const clients = Array.from({ length: 30 }, () => cluster.client()); // a single client throttles itself well below the limit
+  // A single client throttles itself well below the limit.
+  const clients = Array.from({ length: 30 }, () => cluster.client());
   await Promise.all(clients.map(({ state }) => state.add()));
   const value = 'x'.repeat(4 * 2 ** 20);
   const refusals: unknown[] = [];

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import type { AddressRedirect } from '../../../src/io/driver/member-addresses.js';
-import { isolateFromOriginal, moveTo, preferConfigured } from '../../../src/replication/state/node/moved.js';
+import { isolateFromOriginal, storeNewAddress, preferConfigured } from '../../../src/replication/state/node/moved.js';
 
 const dialed = (redirect: AddressRedirect, stored: Record<string, string>) =>
   redirect(Object.entries(stored).map(([id, address]) => ({ id, address }))).map(({ address }) => address);
@@ -60,7 +60,7 @@ it('prefers each configured address until the log stores it and has a leader', a
     clusterStatus: async () => ({ members: [] }),
   };
   const unstored = new Map(Object.entries(NEW));
-  const moving = moveTo(unstored, member as never, { clock, report() {} });
+  const moving = storeNewAddress(unstored, member as never, { clock, report() {} });
   await clock.run(251);
   expect(dialed(preferConfigured(unstored), OLD)).toEqual(Object.values(NEW));
   status.leader = 'b';
@@ -74,7 +74,7 @@ it.each([
   ['old', false, ['learner']],
   ['new', true, []],
 ])(
-  '`moveTo` re-adds a member listed at its %s address (voter: %s) with the roles %j',
+  '`storeNewAddress` re-adds a member listed at its %s address (voter: %s) with the roles %j',
   async (address, voter, roles) => {
     const clock = new VirtualClock();
     const changes: object[] = [];
@@ -84,7 +84,7 @@ it.each([
       clusterStatus: async () => ({ members: [{ id: 'b' }, { id: 'a', address, voter }] }),
       changeMembers: (change: object) => changes.push(change),
     };
-    const moving = moveTo(new Map([['a', 'new']]), member as never, { clock, report() {} });
+    const moving = storeNewAddress(new Map([['a', 'new']]), member as never, { clock, report() {} });
     await clock.run(1);
     await moving.close();
     expect(changes).toEqual(roles.map((role) => ({ type: 'add', member: { id: 'a', address: 'new' }, role })));

@@ -1,17 +1,17 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
-import type { Answer } from '../../../src/replication/state/call-result.js';
-import { Outbox } from '../../../src/replication/state/updates/outbox.js';
+import type { CommandAnswer } from '../../../src/replication/state/call-result.js';
+import { UpdateSender } from '../../../src/replication/state/updates/outbox.js';
 import { decodePart, type UpdatePart } from '../../../src/replication/state/updates/update.js';
 
 /** Sends an update in parts of 1000 bytes, of which three fit into the window. */
 function sendUpdate(bytes: number) {
-  const sent: (UpdatePart & { resolve(answer: Answer): void; reject(reason: unknown): void })[] = [];
+  const sent: (UpdatePart & { resolve(answer: CommandAnswer): void; reject(reason: unknown): void })[] = [];
   const sizes = { partBytes: 1000, windowBytes: 3000 };
   const failed = vi.fn();
   const propose = (entry: Uint8Array) =>
-    new Promise<Answer>((resolve, reject) => sent.push({ ...decodePart(entry), resolve, reject }));
-  const outbox = new Outbox({ epoch: 7, sizes, propose, failed, drained() {} });
+    new Promise<CommandAnswer>((resolve, reject) => sent.push({ ...decodePart(entry), resolve, reject }));
+  const outbox = new UpdateSender({ epoch: 7, sizes, propose, failed, drained() {} });
   outbox.add(new Uint8Array(bytes));
   outbox.send();
   return { outbox, sent, sizes, failed };

@@ -5,7 +5,7 @@ import { plainCommand } from '../../../src/entries/host/sessions.js';
 import { counter, defineState, map, queue, schedule } from '../../../src/entries/state.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
-import type { Answer } from '../../../src/replication/state/call-result.js';
+import type { CommandAnswer } from '../../../src/replication/state/call-result.js';
 import { encodeCall } from '../../../src/replication/state/command.js';
 import { UPDATES } from '../../../src/replication/state/programs.js';
 import { Primary, type PrimaryOptions } from '../../../src/replication/state/updates/primary.js';
@@ -53,7 +53,7 @@ const TWO_PARTS = 1_100_000;
 class Pair {
   readonly clock = new VirtualClock(0, 1_700_000_000_000);
   readonly members = [0, 1].map(() => new StateLog(state, { clock: this.clock }));
-  readonly proposed: { data: Uint8Array; resolve(answer: Answer): void; reject(reason: unknown): void }[] = [];
+  readonly proposed: { data: Uint8Array; resolve(answer: CommandAnswer): void; reject(reason: unknown): void }[] = [];
   shouldSwitchBack = false;
   #primary = this.#newPrimary();
 
@@ -307,7 +307,7 @@ it.each([
   pair.expectBoth('line', [...texts.flat(), 'last']);
 });
 
-it.each<Answer>([
+it.each<CommandAnswer>([
   { type: 'refused', code: 'overloaded' },
   { type: 'result', result: { value: 99 } },
 ])('a primary runs nothing unless the current epoch is its own: %j', async (beginning) => {

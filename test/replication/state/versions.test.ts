@@ -2,14 +2,14 @@ import { describe, expect, it, vi } from 'vitest';
 import { defineState, type AnyState, type VersionOptions } from '../../../src/entries/state.js';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
 import { Peers } from '../../../src/replication/state/peers.js';
-import { Outbox } from '../../../src/replication/state/updates/outbox.js';
+import { UpdateSender } from '../../../src/replication/state/updates/outbox.js';
 import { Versions } from '../../../src/replication/state/versions.js';
 import { budget, seedsFor } from '../../support/budget.js';
 import { ids, logs, StateCluster } from './cluster.js';
 import { stateV1, type collections } from './versions-setup.js';
 import { dataVersions, deploy, migrations, stateV2, stateV2With, type Cluster } from './versions-setup.js';
 
-const { send } = Outbox.prototype;
+const { send } = UpdateSender.prototype;
 
 const broken = stateV2With({
   migrate(...given) {
@@ -55,7 +55,7 @@ it('queries do not see an uncommitted revert', async () => {
   await cluster.settled(cluster.client(stateV2).state['book']!('1A', 'ann'));
   const last = cluster.replicas.get('c')!;
   const seen = new Set<unknown>();
-  const revert = vi.spyOn(Outbox.prototype, 'send').mockImplementation(function (this: Outbox) {
+  const revert = vi.spyOn(UpdateSender.prototype, 'send').mockImplementation(function (this: UpdateSender) {
     if (last.status().state.dataVersion === 2) seen.add(last.local['ownerOf']!('1A'));
     send.call(this);
   });

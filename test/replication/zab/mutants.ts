@@ -10,8 +10,8 @@ function planted(file: string, suite: string, rows: readonly Row[]): Mutant[] {
 const LOG = 'consensus/leader-log';
 
 /**
- * Bugs that ZooKeeper has had. Our log has no separate epoch file, cache of commits or bare truncation: where a name says "like", the
- * bug cannot be written here as it was, and this is its nearest relative.
+ * Bugs that ZooKeeper has had. Our log has no separate epoch file, cache of commits or bare truncation: where a name
+ * says "like", the bug cannot be written here as it was, and this is its nearest relative.
  */
 const zooKeeperBugs: readonly Mutant[] = [
   ...planted('zab/discovery', 'discovery', [

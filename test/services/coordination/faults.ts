@@ -48,7 +48,8 @@ export function testFaults({ port, open, program }: FaultSetup): void {
     await using store = await open(port());
     const dead = await open(port(), { clock: { now: () => 0, wall: () => 0, after: () => () => {} } });
     const first = await new Mutex(dead, 'faults', { ttlMs: 1000, unsafe: true }).lock();
-    const next = await new Mutex(store, 'faults', { ttlMs: 60_000, unsafe: true }).lock(); // a long TTL, in case the machine is busy
+    // A long TTL, in case the machine is busy.
+    const next = await new Mutex(store, 'faults', { ttlMs: 60_000, unsafe: true }).lock();
     expect(next.token).toBeGreaterThan(first.token);
     await next.release();
     await dead.close();

@@ -37,8 +37,8 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'lets a release on Consul wait behind other calls',
     suite: 'test/services/coordination/consul/connections.test.ts',
     file: 'services/coordination/consul/client.ts',
-    find: '? this.#deletions : this.#requests',
-    replace: '? this.#requests : this.#requests',
+    find: '? this.#deletionLimiter : this.#requestLimiter',
+    replace: '? this.#requestLimiter : this.#requestLimiter',
   },
   {
     name: 'lets the log assign lease ids, which a new cluster then reuses',
@@ -72,14 +72,14 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'does not clean up after an enqueue request that may arrive late',
     suite: mutex,
     file: 'services/coordination/recipes/queue-ticket.ts',
-    find: 'if (mayArrive) void deleteLater(options, key);',
+    find: 'if (mayBeInFlight) void deleteLater(options, key);',
     replace: '',
   },
   {
     name: 'mistakes a conflict with its own first attempt for a conflict with another process',
     suite: mutex,
     file: 'services/coordination/recipes/queue-ticket.ts',
-    find: "if (!mayArrive || !isQuorateError(error, 'conflict')) {",
+    find: "if (!mayBeInFlight || !isQuorateError(error, 'conflict')) {",
     replace: 'if (error !== null) {',
   },
   {
@@ -128,8 +128,8 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'opens a barrier for processes that came too late for the round',
     suite: 'test/services/coordination/recipes/barrier.test.ts',
     file: 'services/coordination/recipes/barrier.ts',
-    find: 'if (ticket.token <= passed) break;',
-    replace: 'if (passed > 0n) break;',
+    find: 'if (ticket.token <= gateRevision) break;',
+    replace: 'if (gateRevision > 0n) break;',
   },
   {
     name: "treats a reader's token as a writer's token",
@@ -177,16 +177,16 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'sends a watch the current value for every past change',
     suite: history,
     file: 'services/coordination/embedded/read.ts',
-    find: 'later.has(key) ? later.get(key)! : ',
+    find: 'nextRows.has(key) ? nextRows.get(key)! : ',
     replace: '',
   },
   {
     name: 'undoes later changes oldest first when reading a past revision',
     suite: history,
     file: 'services/coordination/embedded/read.ts',
-    find: 'for (let at = last; at > revision; at--) {\n    for (const [key, before] of reversedChanges(state.history.get(at)!)) {\n      if (isInRange(range, key)) former',
+    find: 'for (let at = lastRevision; at > revision; at--) {\n    for (const [key, before] of reversedChanges(state.history.get(at)!)) {\n      if (isInRange(range, key)) oldRows',
     replace:
-      'for (let at = revision + 1; at <= last; at++) {\n    for (const [key, before] of reversedChanges(state.history.get(at)!)) {\n      if (isInRange(range, key)) former',
+      'for (let at = revision + 1; at <= lastRevision; at++) {\n    for (const [key, before] of reversedChanges(state.history.get(at)!)) {\n      if (isInRange(range, key)) former',
   },
   {
     name: 'answers watches on a member that is cut off',
@@ -353,8 +353,8 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'a watch reverts to the initial settings when the store loses its data',
     suite: 'test/services/coordination/recipes/settings.test.ts',
     file: 'services/coordination/recipes/settings.ts',
-    find: 'return last ?? this.#first;',
-    replace: 'return this.#first;',
+    find: 'return last ?? this.#initialVersion;',
+    replace: 'return this.#initialVersion;',
   },
   {
     name: 'settings that are null cannot be read',
@@ -522,7 +522,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'lets a late PostgreSQL response lower the highest revision',
     suite: 'test/services/coordination/postgres/engine.test.ts',
     file: 'services/coordination/postgres/tables.ts',
-    find: 'if (revision > this.#highest) ',
+    find: 'if (revision > this.#highestRevision) ',
     replace: '',
   },
   {

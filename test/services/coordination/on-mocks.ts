@@ -4,7 +4,7 @@ import { NatsLink } from '../../../src/services/coordination/nats/connection.js'
 import { NatsEngine, type NatsEngineOptions } from '../../../src/services/coordination/nats/engine.js';
 import { startStore } from '../../../src/services/coordination/server.js';
 import { ZooKeeperEngine, type ZooKeeperEngineOptions } from '../../../src/services/coordination/zookeeper/engine.js';
-import { Paths } from '../../../src/services/coordination/zookeeper/paths.js';
+import { ZnodePaths } from '../../../src/services/coordination/zookeeper/paths.js';
 import type { FakeNatsBuckets } from '../../support/servers/fake-nats-buckets.js';
 import type { FakeZooKeeper } from '../../support/servers/fake-zookeeper.js';
 
@@ -18,7 +18,7 @@ export function onFakeZooKeeper(
   options?: Partial<ZooKeeperEngineOptions>,
 ): Promise<CoordinationStore> {
   const { clock } = library;
-  const paths = new Paths('/apps/shop');
+  const paths = new ZnodePaths('/apps/shop');
   const engine = new ZooKeeperEngine({ ...settings, library, clock, paths, servers: 'mock', user: null, ...options });
   return startStore(engine, { onError: ignore }, () => engine.prepare());
 }

@@ -3,7 +3,7 @@ import { QuorateError } from '../../../src/entries/core.js';
 import type { JobEngine, NewJob } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { Adder } from '../../../src/services/jobs/adder.js';
-import { Link } from '../../../src/services/jobs/link.js';
+import { JobsLink } from '../../../src/services/jobs/link.js';
 import { newJob, newJobs } from './embedded/job-builders.js';
 import { never } from './world.js';
 
@@ -11,7 +11,7 @@ import { never } from './world.js';
 function open(add: JobEngine['add']) {
   const clock = new VirtualClock();
   const states = vi.fn<JobEngine['states']>(async (_, ids) => ids.map(() => null));
-  const link = new Link('jobs', { name: 'mock', caps: {}, add, states, close: async () => {} } as never, {
+  const link = new JobsLink('jobs', { name: 'mock', caps: {}, add, states, close: async () => {} } as never, {
     clock,
     timeoutMs: 1000,
   });

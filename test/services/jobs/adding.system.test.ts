@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Adder } from '../../../src/services/jobs/adder.js';
-import { Link } from '../../../src/services/jobs/link.js';
+import { JobsLink } from '../../../src/services/jobs/link.js';
 import { drive } from './drive.js';
 import { newJobs } from './embedded/job-builders.js';
 import { overlay } from './model-engine.js';
@@ -10,7 +10,7 @@ import { manyJobs, MIB, recordingAdd } from './adding-fixtures.js';
 describe('add', () => {
   it('is overloaded while 100,000 jobs are unsent, and recovers once they are sent', async () => {
     const { model, clock } = new World();
-    const adder = new Adder(new Link('Jobs', overlay(model, { add: async () => [] }), { clock }));
+    const adder = new Adder(new JobsLink('Jobs', overlay(model, { add: async () => [] }), { clock }));
     const jobs = newJobs(1000);
     const sent = range(100).map(() => (adder.checkCapacity(), adder.add(jobs, Promise.resolve())));
     expect(() => adder.checkCapacity()).toThrow(expect.objectContaining({ code: 'overloaded' }));

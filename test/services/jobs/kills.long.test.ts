@@ -45,7 +45,8 @@ describe.each(engines)(`after ${FAULTS} kills and freezes on %s`, (name) => {
       await using jobs = await openReplica(setup, null);
       const [orders, ticks] = [jobs.queue('orders'), jobs.queue('ticks')];
 
-      await makeFaults(async () => orders.result((await orders.add(null, { delayMs: 600 })).id)); // due after the leases expire
+      // Due after the leases expire.
+      await makeFaults(async () => orders.result((await orders.add(null, { delayMs: 600 })).id));
 
       const lines = readFileSync(setup.history, 'utf8').split('\n').slice(0, -1);
       const added = lines.filter((line) => line.startsWith('added ')).map((line) => line.split(' ')[1]!);

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Claim } from '../../../src/services/kubernetes/claim.js';
-import { recordOf, checkStored, parseLease, type Lease } from '../../../src/services/kubernetes/lease.js';
+import { LeaseClaim } from '../../../src/services/kubernetes/claim.js';
+import { fingerprintOf, checkStored, parseLease, type Lease } from '../../../src/services/kubernetes/lease.js';
 
 const metadata = { uid: 'u', resourceVersion: '1' };
 
@@ -11,7 +11,11 @@ it('a claim releases a Lease that its first write acquired late, even if the ret
     metadata,
     spec,
   }));
-  const claim = new Claim({ read, write, settings: { owner: 'a', ttlMs: 3000, clock: new VirtualClock() } } as never);
+  const claim = new LeaseClaim({
+    read,
+    write,
+    settings: { owner: 'a', ttlMs: 3000, clock: new VirtualClock() },
+  } as never);
   write.mockRejectedValueOnce(new Error('no answer')).mockResolvedValueOnce(null);
   await expect(claim.acquire(undefined)).rejects.toThrow('no answer');
   expect(await claim.acquire(undefined)).toBeNull();
@@ -27,13 +31,17 @@ it.each<Partial<Lease>>([
   { spec: { acquireTime: 'now' } },
   { spec: { leaseTransitions: 1 } },
 ])('a Lease record with %j counts as changed even if its renewTime is the same', (change) => {
-  expect(recordOf({ metadata, spec: {}, ...change })).not.toBe(recordOf({ metadata, spec: {} }));
+  expect(fingerprintOf({ metadata, spec: {}, ...change })).not.toBe(fingerprintOf({ metadata, spec: {} }));
 });
 
 it('advances renewTime by one second for each renewal made at the same instant', async () => {
   const read = async () => ({ lease: null, holder: null });
   const write = vi.fn(async (_: unknown, spec: Lease['spec']) => ({ metadata, spec }));
-  const claim = new Claim({ read, write, settings: { owner: 'a', ttlMs: 3000, clock: new VirtualClock() } } as never);
+  const claim = new LeaseClaim({
+    read,
+    write,
+    settings: { owner: 'a', ttlMs: 3000, clock: new VirtualClock() },
+  } as never);
   await claim.acquire(undefined);
   for (let count = 0; count < 3; count++) await claim.renew(new AbortController().signal);
   expect(write.mock.calls.map(([, spec]) => Date.parse(spec.renewTime!))).toEqual([0, 1000, 2000, 3000]);

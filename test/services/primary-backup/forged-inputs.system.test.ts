@@ -96,7 +96,8 @@ function run(seed: number): { roles: Set<string>; names: number } {
 describe('a machine that is given forged inputs', () => {
   it('does not throw in any role, and keeps no state for unknown peers', { timeout: 120_000 }, () => {
     const results = seedsFor(100, 1000).map(namingSeed(run));
-    expect(Math.max(...results.map(({ names }) => names))).toBeLessThanOrEqual(4); // the three members, plus one id from a record
+    // The three members, plus one id from a record.
+    expect(Math.max(...results.map(({ names }) => names))).toBeLessThanOrEqual(4);
     if (!hasDefaultSeeds) return;
     expect(new Set(results.flatMap(({ roles }) => [...roles]))).toEqual(new Set(['follower', 'candidate', 'leader']));
   });

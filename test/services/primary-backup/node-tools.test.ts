@@ -51,7 +51,8 @@ describe('an inspection', () => {
     const answered = async (asking: Promise<InspectionReply>): Promise<InspectionReply> => {
       let isAnswered = false;
       const answer = asking.finally(() => (isAnswered = true));
-      while (!isAnswered) await new Promise(setImmediate).then(() => cluster.run(1)); // reading a body needs real event-loop turns
+      // Reading a body needs real event-loop turns.
+      while (!isAnswered) await new Promise(setImmediate).then(() => cluster.run(1));
       return answer;
     };
     expect((await answered(command(inspection, 'node/promote'))).json).toMatchObject({ outcome: 'done' });

@@ -37,7 +37,8 @@ export function scenarioOf(options: ScenarioOptions): Scenario {
   const { preVote: _preVote, checkQuorum: _check, leaseReads: _lease, maxClockDrift: _drift, ...tuning } = log.options;
   const mode = drawMode(random, nodes);
   const drawn = nodes === 2 && log.founded ? drawWipe(random, log.ids, faultyMs) : [];
-  const wipes = log.faults.some(({ fault }) => fault.type === 'wipe') ? [] : drawn; // nothing survives the loss of all disks
+  // Nothing survives the loss of all disks.
+  const wipes = log.faults.some(({ fault }) => fault.type === 'wipe') ? [] : drawn;
   return {
     ...log,
     small: null,

@@ -32,7 +32,9 @@ export interface PrimaryBackupResult extends RunResult {
   readonly rewinds: number;
 }
 
-/** Runs a primary and its backups through the faults of a scenario, heals them, and requires that all are in sync again. */
+/**
+ * Runs a primary and its backups through the faults of a scenario, heals them, and requires that all are in sync again.
+ */
 export function runScenario(scenario: Scenario, onEvent?: (event: TraceEvent) => void): PrimaryBackupResult {
   const cluster = new PrimaryBackupCluster(scenario, new PrimaryBackupInvariants(scenario.options.acks === 0), onEvent);
   return { ...runCluster(cluster), ...cluster.counts() };

@@ -5,7 +5,9 @@ import { handleByKey } from '../../../src/services/stream/groups/by-key.js';
 import { range } from '../jobs/world.js';
 import { recordOf } from './samples.js';
 
-/** A partition with `count` pages of one key. Its first handler runs until the partition is lost, and then calls `end`. */
+/**
+ * A partition with `count` pages of one key. Its first handler runs until the partition is lost, and then calls `end`.
+ */
 async function lostDuringHandler(count: number, size: number, end = () => {}) {
   const clock = new VirtualClock();
   const lost = new AbortController();

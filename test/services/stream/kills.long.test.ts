@@ -54,7 +54,8 @@ describe.each(installedEngines('embedded', 'postgres', 'mariadb', 'redis', 'nats
         const linesNow = () => readFileSync(setup.history, 'utf8').split('\n').slice(0, -1);
 
         await makeFaults(async () => {
-          await stream.append(Array.from({ length: 12 }, () => ({ data: null }))); // also reaches the frozen replica's partitions
+          // Also reaches the frozen replica's partitions.
+          await stream.append(Array.from({ length: 12 }, () => ({ data: null })));
           await caughtUp();
         });
 

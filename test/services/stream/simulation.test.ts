@@ -16,7 +16,10 @@ import { overlay, World } from './world.js';
 
 const [FAULT_PHASE_MS, TTL_MS, PARTITIONS] = [budget(5000, 12_000), 1000, 3];
 
-/** Processes that append, follow and consume in two groups, while they are killed, frozen and cut off, and requests are lost or late. */
+/**
+ * Processes that append, follow and consume in two groups, while they are killed, frozen and cut off, and requests are
+ * lost or late.
+ */
 class Simulation {
   readonly world = new World();
   readonly faults: string[] = [];

@@ -95,8 +95,8 @@ export const branchesMutants: readonly Mutant[] = [
     name: 'an undo mistakes a hidden row for a deleted row',
     suite: 'test/services/transaction/at/on-servers.system.test.ts',
     file: 'services/transaction/at/changes.ts',
-    find: 'mayBeHidden || takenKeys.has(key)',
-    replace: 'takenKeys.has(key)',
+    find: 'mayBeHidden || removedKeys.has(key)',
+    replace: 'removedKeys.has(key)',
   },
   {
     name: 'a held branch that misses the commit decision rolls back',

@@ -28,7 +28,8 @@ it('retries and commits a transaction that first found the SQLite database busy'
   await first.transaction(async (query) => {
     await query("INSERT INTO notes VALUES ('first')");
     waiting = second.transaction((again) => again("INSERT INTO notes VALUES ('second')"));
-    await new Promise((resolve) => setImmediate(resolve)); // meanwhile the second transaction begins, and finds the database busy
+    // Meanwhile the second transaction begins, and finds the database busy.
+    await new Promise((resolve) => setImmediate(resolve));
   });
   await waiting;
   expect(await first.connection((query) => query('SELECT note FROM notes'))).toHaveLength(2);

@@ -115,6 +115,7 @@ describe.each(['tls', 'websocket'] as const)('attacks on %s', (transport) => {
     const { node } = await start();
     const attacker = await attackerOf(node, 'half a frame');
     void attacksOn(transport)['half a frame']!(attacker);
-    await expect.poll(() => node.status().peers.length).toBe(9); // eight attacker connections and the well-behaved client
+    // Eight attacker connections and the well-behaved client.
+    await expect.poll(() => node.status().peers.length).toBe(9);
   });
 });

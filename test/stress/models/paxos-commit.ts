@@ -57,9 +57,9 @@ type AddInstanceTransition = (action: string, next: Instance) => void;
 type Steps = readonly (readonly [action: string, next: Instance])[];
 
 /**
- * Module PaxosCommit of Gray and Lamport, "Consensus on Transaction Commit", 2006: any process may act as leader at any time.
- * Steps are counted as TLC counts them: proposing is one step for each majority of promises, and deciding is one for each way to
- * pick a majority that has accepted in each instance.
+ * Module PaxosCommit of Gray and Lamport, "Consensus on Transaction Commit", 2006: any process may act as leader at any
+ * time. Steps are counted as TLC counts them: proposing is one step for each majority of promises, and deciding is one
+ * for each way to pick a majority that has accepted in each instance.
  */
 export function paxosCommit(options: PaxosCommitOptions): Model<PaxosCommitState> {
   const { managers, acceptors, ballots, bug } = options;
@@ -179,7 +179,10 @@ function accept(instance: Instance, id: number, ballot: number, to: AddInstanceT
   });
 }
 
-/** A leader announces the outcome: commit when every instance has chosen "prepared", abort when one has chosen "aborted". */
+/**
+ * A leader announces the outcome: commit when every instance has chosen "prepared", abort when one has chosen
+ * "aborted".
+ */
 function decide(state: PaxosCommitState, deciding: readonly number[], to: AddTransition): void {
   const ways = (value: Value): readonly number[] =>
     state.instances.map(({ proposed, accepted }) => {

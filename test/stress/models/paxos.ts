@@ -12,7 +12,8 @@ export interface PaxosOptions {
   /** @defaultValue 2 */
   readonly values?: number;
   /**
-   * `lowest`: the leader takes the accepted value of the lowest ballot; `noRaise`: accepting does not raise the promise.
+   * `lowest`: the leader takes the accepted value of the lowest ballot; `noRaise`: accepting does not raise the
+   * promise.
    * @defaultValue none
    */
   readonly bug?: PaxosBug;
@@ -43,9 +44,9 @@ export interface PaxosState {
 }
 
 /**
- * Paxos as in module Paxos of Lamport, "How to Win a Turing Award" (tlaplus/Examples): a leader for each ballot, messages
- * that are never removed. Steps are counted as TLC counts them: choosing a value is one step for each quorum and for each
- * promise in it that allows the value.
+ * Paxos as in module Paxos of Lamport, "How to Win a Turing Award" (tlaplus/Examples): a leader for each ballot,
+ * messages that are never removed. Steps are counted as TLC counts them: choosing a value is one step for each quorum
+ * and for each promise in it that allows the value.
  */
 export function paxos(options: PaxosOptions): Model<PaxosState> {
   const { ballots, acceptors = 3, values = 2, bug } = options;

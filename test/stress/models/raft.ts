@@ -129,7 +129,9 @@ export type RaftModel = MachineModel<
   RaftHistory
 >;
 
-/** Servers are interchangeable: no rule of Raft prefers one. Lists of members and peers are in the order of their ids. */
+/**
+ * Servers are interchangeable: no rule of Raft prefers one. Lists of members and peers are in the order of their ids.
+ */
 export function serversSymmetry(size = 3, founders = size): NonNullable<RaftModel['symmetry']> {
   const ids = serverIds(size);
   return {

@@ -56,7 +56,8 @@ async function stopWork(): Promise<void> {
 
 async function sendContents(): Promise<void> {
   for (; ; await pause(systemClock, 100)) {
-    const contents = await Promise.resolve(workload.contents()).catch(() => undefined); // can fail in a client, which queries the members
+    // Can fail in a client, which queries the members.
+    const contents = await Promise.resolve(workload.contents()).catch(() => undefined);
     if (contents !== undefined) return sendStatus({ contents });
   }
 }

@@ -7,7 +7,10 @@ const START_MS = 120_000;
 
 export type Outcome = 'passes' | 'fails' | 'hangs';
 
-/** Runs suites in a copy of the project. Vitest stays open between them, since it takes longer to start than most suites to run. */
+/**
+ * Runs suites in a copy of the project. Vitest stays open between them, since it takes longer to start than most suites
+ * to run.
+ */
 export class SuiteRunner {
   readonly #folder: string;
   readonly #budget: string;

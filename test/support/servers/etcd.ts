@@ -75,7 +75,9 @@ export async function enableUsers(server: EtcdServer): Promise<void> {
 /** Starts three members. The leader is the first of `members`. */
 export async function startEtcdCluster() {
   const ports = await freePorts(6);
-  /** The id of a member whose messages are dropped. Each connection between peers names both ends in its first request. */
+  /**
+   * The id of a member whose messages are dropped. Each connection between peers names both ends in its first request.
+   */
   let isolated: string | null = null;
   const filter = () => {
     let request: string | undefined;

@@ -21,7 +21,10 @@ const ERRORS = {
   GROUP_AUTHORIZATION_FAILED: 30,
 };
 
-/** Three brokers of librdkafka's mock cluster, numbered from 1. It has no admin calls, and keeps 5 MiB of each partition. */
+/**
+ * Three brokers of librdkafka's mock cluster, numbered from 1. It has no admin calls, and keeps 5 MiB of each
+ * partition.
+ */
 export interface KafkaMock {
   readonly brokers: string[];
   /** A new client. */

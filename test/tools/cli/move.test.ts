@@ -7,10 +7,10 @@ import type { CoordinationStore } from '../../../src/services/coordination/store
 import type { Queue } from '../../../src/services/jobs/queue.js';
 import { moveJobs } from '../../../src/tools/cli/move/jobs.js';
 import { copyKeys } from '../../../src/tools/cli/move/keys.js';
-import { Remarks, printMoveReport } from '../../../src/tools/cli/move/report.js';
+import { ItemsByReason, printMoveReport } from '../../../src/tools/cli/move/report.js';
 
 /** Summarizes each remark as its names and the first clause of its reason. */
-const summarize = (remarks: Remarks) =>
+const summarize = (remarks: ItemsByReason) =>
   remarks.list().map(({ names, reason }) => `${names.join()} ${reason.split(/[;,]/)[0]}`);
 
 describe('jobs move', () => {
@@ -191,7 +191,7 @@ describe('kv copy', () => {
 });
 
 it('a move report lists the first 20 items left behind and counts the rest', () => {
-  const report = { counts: {}, summary: 'moved', left: new Remarks(), notes: new Remarks() };
+  const report = { counts: {}, summary: 'moved', left: new ItemsByReason(), notes: new ItemsByReason() };
   for (let n = 1; n <= 23; n++) report.left.add('is dead', String(n));
   const out = vi.fn();
   expect(printMoveReport(report, false, { out, error: out })).toBe(1);

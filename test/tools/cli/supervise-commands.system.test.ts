@@ -217,7 +217,8 @@ describe('quorate deploy', () => {
     if (end === 'its answer') writeFileSync(join(folder, 'go'), '');
     else child.kill(end);
     await expect.poll(() => pids().filter((pid) => (readProcess(pid)?.state ?? 'Z') !== 'Z')).toEqual([]);
-    if (end === 'SIGKILL') await supervise(config).said('b is ready'); // the new agent stops the programs after the test
+    // The new agent stops the programs after the test.
+    if (end === 'SIGKILL') await supervise(config).said('b is ready');
   });
 
   it('shows an options change in progress, and aborts it', async () => {

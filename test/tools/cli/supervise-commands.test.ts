@@ -114,7 +114,8 @@ describe('quorate deploy for a fleet', () => {
   async function deploy(args: string[], statuses: object[], options = {}) {
     const { path } = configWith({ fleet: await mockFleet(), ...options });
     const { after } = systemClock;
-    vi.spyOn(systemClock, 'after').mockImplementation((ms, callback) => after(ms === 200 ? 0 : ms, callback)); // no delay between polls
+    // No delay between polls.
+    vi.spyOn(systemClock, 'after').mockImplementation((ms, callback) => after(ms === 200 ? 0 : ms, callback));
     const status = vi.spyOn(Fleet.prototype, 'status').mockRejectedValue(new Error('asked too often'));
     for (const next of statuses)
       status.mockResolvedValueOnce({ hosts: [], missing: [], controller: 'one', ...next } as never);

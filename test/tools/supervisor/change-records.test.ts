@@ -3,12 +3,12 @@ import {
   confirmChange,
   firstRecord,
   keyOf,
-  startOf,
+  toStartSpec,
   withTarget,
   type ChangeMember,
 } from '../../../src/tools/supervisor/rollout/changes.js';
 
-const OLD = startOf({ command: ['web'], env: { A: '1', B: '2' } }, '1');
+const OLD = toStartSpec({ command: ['web'], env: { A: '1', B: '2' } }, '1');
 const FIRST = firstRecord({ web: OLD });
 const NEW = { starts: { web: { ...OLD, version: '2' } }, isDeployed: false };
 

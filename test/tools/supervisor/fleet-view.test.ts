@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import {
   membersOf,
   optionsIn,
-  standInOf,
+  fallbackControllerOf,
   statusOf,
   withPlan,
   type FleetView,
@@ -84,5 +84,5 @@ it.each([
 ])('when an old agent reports `controls` as %j, the stand-in controller is %s', (controls, host) => {
   const current: HostRecord = { programs: [], controls: null, changes: null };
   const hosts = new Map(Object.entries({ c: current, a: { programs: [], controls }, b: current }));
-  expect(standInOf({ ...viewWith({}), hosts })).toBe(host);
+  expect(fallbackControllerOf({ ...viewWith({}), hosts })).toBe(host);
 });

@@ -192,7 +192,7 @@ describe('Supervision', () => {
     trial.settle();
     trial.supervision.restart('a', 0);
     expect(trial.settle()).toBe('-a +a');
-    expect(trial.supervision.endsOf('a')).toBe(0);
+    expect(trial.supervision.exitCountOf('a')).toBe(0);
   });
 
   it.each(['rest', 'all'] as const)(
@@ -265,7 +265,7 @@ it('a crash just before a planned restart is not counted', () => {
   const trial = new SupervisionHarness();
   trial.settle();
   trial.supervision.restart('a', 0);
-  expect([trial.stateOf('a'), trial.crash('a'), trial.supervision.endsOf('a')]).toEqual(['stopping', '+a', 0]);
+  expect([trial.stateOf('a'), trial.crash('a'), trial.supervision.exitCountOf('a')]).toEqual(['stopping', '+a', 0]);
 });
 
 it('a job that is done does not hold up the programs after it', () => {

@@ -279,7 +279,8 @@ export function balancerSuite<Context>(name: string, traits: BalancerTraits<Cont
       const open = Array.from({ length: 8 }, () => back.pickNode('a')!);
       back.remove('a');
       back.add('a');
-      expect(picksOf(back).filter((name) => name === 'a').length).toBeLessThanOrEqual(1); // latency-based strategies may probe it once
+      // latency-based strategies may probe it once.
+      expect(picksOf(back).filter((name) => name === 'a').length).toBeLessThanOrEqual(1);
       back.remove('b');
       for (const { done } of open) done();
       back.add('b'); // b has 5 or 6 requests in flight

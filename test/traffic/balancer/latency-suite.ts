@@ -196,7 +196,8 @@ export function latencySuite(name: string, make: BalancerFactory, learn: RecordL
       const [second, third] = [balancer.pick(), balancer.pick()];
       clock.advance(1e6 * decayMs);
       second.done();
-      expect([second.node, third.node, balancer.pick().node]).toEqual(['b', 'b', 'b']); // c is skipped until it responds
+      // C is skipped until it responds.
+      expect([second.node, third.node, balancer.pick().node]).toEqual(['b', 'b', 'b']);
     });
 
     it('defaults to the system clock and random source', () => {

@@ -37,7 +37,8 @@ export function playNaive(
         if (known === undefined) {
           const turn = turns++;
           const come = { node, came: turn, weight, available: true, turn, note: 0 };
-          nodes.set(node, Object.assign(removed.get(node) ?? { inFlight: 0 }, come)); // a re-added node keeps its requests in flight
+          // A re-added node keeps its requests in flight.
+          nodes.set(node, Object.assign(removed.get(node) ?? { inFlight: 0 }, come));
         } else known.weight = weight;
         changed = true;
         break;

@@ -131,7 +131,8 @@ describe('PowerOfTwoChoices', () => {
     balancer.setAvailable('a', false);
     balancer.setAvailable('a', true);
     balancer.add('b', 2);
-    expect(Array.from({ length: 5 }, () => balancer.pick().node)).toEqual(['b', 'b', 'b', 'b', 'b']); // in flight: a 5, b 10
+    // In flight: a 5, b 10.
+    expect(Array.from({ length: 5 }, () => balancer.pick().node)).toEqual(['b', 'b', 'b', 'b', 'b']);
     balancer.remove('b');
     balancer.add('b', 2);
     expect(Array.from({ length: 10 }, () => balancer.pick().node)).toContain('a');

@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Cache } from 'quorate/cache';
-import { forgetWarnings } from '../../../src/base/core/report.js';
+import { resetWarnings } from '../../../src/base/core/report.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { ids, keyOwnedBy, setUp } from './fleet-fixtures.js';
 
-beforeEach(forgetWarnings);
+beforeEach(resetWarnings);
 
 /** Creates a fleet plus a member `d` whose member list the test controls. `b` holds stale values for x, y and z. */
 async function withLists() {

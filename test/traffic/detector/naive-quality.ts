@@ -99,10 +99,10 @@ export function steppedIntegral(setting: Setting): number {
 }
 
 /**
- * The integral of u for exponential delays, in closed form. On either side of the point where heartbeat k = ceil(shift /
- * interval) is sent each factor is 1 or `loss + (1 - loss) exp(-(shift + from - j interval) / mean) z` with
- * `z = exp(-(x - from) / mean)`. The product is a polynomial in z, and the integral of z^n over the width w is w for n = 0
- * and otherwise `mean (1 - exp(-n w / mean)) / n`. All terms are positive, so nothing cancels out.
+ * The integral of u for exponential delays, in closed form. On either side of the point where heartbeat k = ceil(shift
+ * / interval) is sent each factor is 1 or `loss + (1 - loss) exp(-(shift + from - j interval) / mean) z` with
+ * `z = exp(-(x - from) / mean)`. The product is a polynomial in z, and the integral of z^n over the width w is w for n
+ * = 0 and otherwise `mean (1 - exp(-n w / mean)) / n`. All terms are positive, so nothing cancels out.
  */
 export function exponentialIntegral({ intervalMs, shiftMs, loss }: Omit<Setting, 'delay'>, meanMs: number): number {
   const k = Math.ceil(shiftMs / intervalMs);

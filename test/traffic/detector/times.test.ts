@@ -1,9 +1,9 @@
 import { beforeEach, expect, it } from 'vitest';
 import { ChenNfdE, FixedTimeout } from 'quorate/detector';
-import { forgetWarnings } from '../../../src/base/core/report.js';
+import { resetWarnings } from '../../../src/base/core/report.js';
 import { catchWarnings } from '../../support/warnings.js';
 
-beforeEach(forgetWarnings);
+beforeEach(resetWarnings);
 
 it.each([
   [0, 1e12],

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { warnOnce } from '../../../src/base/core/report.js';
-import { checkRandom, failureIn, resultReader } from '../../../src/traffic/health/check-results.js';
+import { checkRandom, failureFromResult, resultReader } from '../../../src/traffic/health/check-results.js';
 import { catchWarnings } from '../../support/warnings.js';
 
 it('treats a `false` result as a failure only after a check has passed once', () => {
@@ -17,7 +17,7 @@ it.each([
   [200, 0],
 ])('the check result %j passes with %i warnings', (answer, count) => {
   const warnings = catchWarnings();
-  expect(failureIn(JSON.stringify(answer), answer, warnOnce)).toBeNull();
+  expect(failureFromResult(JSON.stringify(answer), answer, warnOnce)).toBeNull();
   expect(warnings).toHaveLength(count);
 });
 

@@ -26,7 +26,8 @@ it('close() still serves connections in the accept backlog', async () => {
   const web = new GracefulServer(server);
   const url = `http://127.0.0.1:${await listen(server)}`;
   const answers = Array.from({ length: 20 }, () => text(send(url, GET)));
-  await new Promise((resolve) => process.nextTick(resolve)); // the connections are now in the kernel's backlog, not yet accepted
+  // The connections are now in the kernel's backlog, not yet accepted.
+  await new Promise((resolve) => process.nextTick(resolve));
   await web.close();
   for (const answer of await Promise.all(answers)) expect(answer).toMatch(/done$/);
 });

@@ -40,7 +40,7 @@ export const httpMutants: readonly Mutant[] = [
     name: 'retries have no budget',
     suite: fetching,
     file: 'traffic/http/attempts.ts',
-    find: 'this.#nodes.tryExtraAttempt(pick)',
+    find: 'this.#tracker.tryExtraAttempt(pick)',
     replace: 'pick()',
   },
   {

@@ -3,7 +3,7 @@ import { RoundRobin } from 'quorate/balancer';
 import { retrying } from 'quorate/balancer/layers';
 import { balancedFetch } from 'quorate/http';
 import { wasNotSent, wasNotSentTo } from '../../../src/base/core/error-meaning.js';
-import { forgetWarnings } from '../../../src/base/core/report.js';
+import { resetWarnings } from '../../../src/base/core/report.js';
 import { catchWarnings } from '../../support/warnings.js';
 
 const failure = (fields: object): Error =>
@@ -36,7 +36,7 @@ it.each([
 ])(
   'after a refused connection, retrying with %o makes %d attempts and warns %d times',
   async (options, attempts, count) => {
-    forgetWarnings();
+    resetWarnings();
     const warnings = catchWarnings();
     const send = vi.fn(() => Promise.reject(failure(REFUSED)));
     await expect(retrying(new RoundRobin(['127.0.0.1:81']), send, options)).rejects.toThrow('fetch failed');

@@ -265,7 +265,8 @@ describe('a tunnel', () => {
     bench.connect().write(`${upgrade}\r\n`);
     await spinUntil(() => client.writableEnded);
     await server.idle();
-    for (let i = 0; i < 2; i++) await new Promise((resolve) => setImmediate(resolve)); // the proxy's side closes in the same turn
+    // The proxy's side closes in the same turn.
+    for (let i = 0; i < 2; i++) await new Promise((resolve) => setImmediate(resolve));
     return { clock, client, read, received };
   }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { Attempts } from '../../../src/traffic/http/attempts.js';
+import { HttpAttempts } from '../../../src/traffic/http/attempts.js';
 import { ServerPool } from '../../../src/traffic/http/server-pool.js';
 
 const GET = { url: '/', method: 'GET', headers: {}, canRepeat: true };
@@ -35,7 +35,7 @@ it('an attempt has no more time than its request has left', () => {
 describe('a request that may have arrived', () => {
   function afterReset() {
     const { pool, turn } = setUp();
-    const attempts = new Attempts(pool, GET, 900, turn);
+    const attempts = new HttpAttempts(pool, GET, 900, turn);
     return { attempts, second: attempts.afterError(turn, new Error('reset'), false) as typeof turn };
   }
 
@@ -54,14 +54,14 @@ describe('a request that may have arrived', () => {
 
 it.each([true, false])('a refused POST is retried only if its body can be resent: %s', (canRepeat) => {
   const { pool, turn } = setUp();
-  const attempts = new Attempts(pool, { ...GET, method: 'POST', canRepeat }, 900, turn);
+  const attempts = new HttpAttempts(pool, { ...GET, method: 'POST', canRepeat }, 900, turn);
   expect(attempts.afterAnswer(turn, 503, 'draining; failed') !== undefined).toBe(canRepeat);
 });
 
 it('only the statuses from 502 to 504 send a GET to another server', () => {
   const repeated = [501, 502, 503, 504, 505].filter((status) => {
     const { pool, turn } = setUp();
-    return new Attempts(pool, GET, 900, turn).afterAnswer(turn, status) !== undefined;
+    return new HttpAttempts(pool, GET, 900, turn).afterAnswer(turn, status) !== undefined;
   });
   expect(repeated).toEqual([502, 503, 504]);
 });

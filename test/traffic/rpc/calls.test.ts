@@ -98,7 +98,8 @@ describe('a call', () => {
 
   it("has the outcome `unknown` when its handler lets another component's error escape", async () => {
     const { time, client } = await scene(() => {
-      throw new QuorateError('overloaded', 'a lock was not free'); // this error's outcome describes the lock, not the whole call
+      // This error's outcome describes the lock, not the whole call.
+      throw new QuorateError('overloaded', 'a lock was not free');
     });
     expect(await time.rejection(client.say('a'))).toMatchObject({ code: 'overloaded', outcome: 'unknown' });
   });

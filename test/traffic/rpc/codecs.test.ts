@@ -82,7 +82,8 @@ describe('the codec of a call', () => {
     const [best, second, third] = [countingCodec('x/best'), countingCodec('x/second'), countingCodec('x/third')];
     const { time, client } = await scene({ codecs: [third, second] }, { codecs: [best, second, third] });
     for (let i = 0; i < 10; i++) await time.settled(client.plain('a'));
-    expect([best.written, second.written, third.written]).toEqual([1, 20, 0]); // the client tried its preferred codec once
+    // The client tried its preferred codec once.
+    expect([best.written, second.written, third.written]).toEqual([1, 20, 0]);
   });
 
   it('falls back to the next codec for methods that the first does not cover', async () => {

@@ -17,11 +17,11 @@ import {
 } from 'quorate/rpc';
 import { RateLimiter } from 'quorate/resilience';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { forgetWarnings } from '../../../src/base/core/report.js';
+import { resetWarnings } from '../../../src/base/core/report.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { messages, scene } from './connect/scene.js';
 
-beforeEach(forgetWarnings);
+beforeEach(resetWarnings);
 
 const shop = defineService('shop', { order: method({ output: type<unknown>() }) });
 

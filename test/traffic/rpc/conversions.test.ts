@@ -1,11 +1,11 @@
 import protobuf from 'protobufjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { jsonCodec, protobufCodec, protobufService } from 'quorate/rpc';
-import { forgetWarnings } from '../../../src/base/core/report.js';
+import { resetWarnings } from '../../../src/base/core/report.js';
 import { toJsonText } from '../../../src/traffic/rpc/json.js';
 import { catchWarnings } from '../../support/warnings.js';
 
-beforeEach(forgetWarnings);
+beforeEach(resetWarnings);
 
 describe('JSON encoding', () => {
   const codec = jsonCodec().of('s', 'm')!.input;

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { forgetWarnings } from '../../../src/base/core/report.js';
+import { resetWarnings } from '../../../src/base/core/report.js';
 import { answerMetadata, implement, RequestError, type CallContext } from '../../../src/entries/rpc.js';
 import { withMetadata } from '../../../src/traffic/rpc/header-metadata.js';
 import { propagateMetadata } from '../../../src/traffic/rpc/metadata.js';
@@ -7,7 +7,7 @@ import { catchWarnings } from '../../support/warnings.js';
 import { echo, messages, scene, streamOf } from './connect/scene.js';
 import { dial, send, serve } from './grpc/scene.js';
 
-beforeEach(forgetWarnings);
+beforeEach(resetWarnings);
 
 const warningAbout = (text: string) => [{ message: expect.stringContaining(text) }];
 

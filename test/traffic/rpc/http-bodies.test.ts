@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
 import { BodyWriter } from '../../../src/traffic/rpc/http/bodies.js';
-import { EMPTY_LINE, lineOf, linesIn, parseLine } from '../../../src/traffic/rpc/http/lines.js';
+import { EMPTY_LINE, encodeLine, createLineReader, parseLine } from '../../../src/traffic/rpc/http/lines.js';
 
 async function linesOf(chunks: string[], cancel = (): void => {}): Promise<unknown[]> {
   const start = (controller: ReadableStreamDefaultController<Uint8Array>): void => {
@@ -9,7 +9,7 @@ async function linesOf(chunks: string[], cancel = (): void => {}): Promise<unkno
     controller.close();
   };
   const values: unknown[] = [];
-  const lines = linesIn(new ReadableStream({ start, cancel }), 3);
+  const lines = createLineReader(new ReadableStream({ start, cancel }), 3);
   for (let line; (line = await lines.next()) !== undefined;) values.push(parseLine(line));
   return values;
 }
@@ -26,8 +26,8 @@ describe('NDJSON lines', () => {
   });
 
   it('are written up to the size limit, including falsy values', () => {
-    expect(() => lineOf(1234, 3)).toThrow(expect.objectContaining({ code: 'too-large' }));
-    const lines = [...[123, 0, ''].map((value) => lineOf(value, 3)), lineOf(false)];
+    expect(() => encodeLine(1234, 3)).toThrow(expect.objectContaining({ code: 'too-large' }));
+    const lines = [...[123, 0, ''].map((value) => encodeLine(value, 3)), encodeLine(false)];
     expect(Buffer.concat(lines).toString()).toBe('123\n0\n""\nfalse\n');
   });
 });
@@ -58,7 +58,7 @@ describe('a streamed body', () => {
   });
 
   it('rejects a pending read with the first failure reason', async () => {
-    const reader = linesIn(new ReadableStream(), 3);
+    const reader = createLineReader(new ReadableStream(), 3);
     const read = reader.next();
     for (const text of ['first', 'second']) reader.fail(new Error(text));
     await expect(read).rejects.toThrow('first');

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from 'quorate/codec';
 import { VirtualClock } from 'quorate/testing';
 import type { Channel } from '../../../src/base/core/transport.js';
-import { Link, WINDOW } from '../../../src/traffic/rpc/streams/link.js';
+import { StreamLink, WINDOW } from '../../../src/traffic/rpc/streams/link.js';
 import { Streams } from '../../../src/traffic/rpc/streams/streams.js';
 import { Scene } from './scene.js';
 
@@ -14,7 +14,7 @@ function setUp() {
     if (drops.length === 0) sent.push(message);
     return drops.shift() ?? null;
   };
-  const link = new Link(
+  const link = new StreamLink(
     7,
     'peer',
     { channel: { trySend } as Channel, clock, codec: messagePackCodec() },

@@ -70,18 +70,22 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
     name,
     async read() {
       try {
-        for (const watch of watches) await watch.renew();
+        for (const watch of watches) await watch.refresh();
         const text = await readTextFile(name, MAX_BYTES);
         // A full disk can leave an empty file. Accepting it would reset all its settings.
         if (text.trim() === '') throw fileError(name, 'the file is empty; if that is intended, add a comment to it');
-        const { lineOf, doubts, ...layer } = await parseText(text, format, variables).catch((error: unknown) => {
+        const {
+          lineOf,
+          doubts: lineWarnings,
+          ...layer
+        } = await parseText(text, format, variables).catch((error: unknown) => {
           throw error instanceof LineError ? withLikelyCause(error, text) : error;
         });
         const placeOf = (at: readonly string[]): string | undefined => {
           const line = lineOf(at);
           return line === undefined ? undefined : `${name}:${line}`;
         };
-        const warnings = doubts.flatMap((warning) =>
+        const warnings = lineWarnings.flatMap((warning) =>
           warning.message === undefined ? [] : `${name}:${warning.line}: ${warning.message}`,
         );
         return { ...layer, placeOf, warnings } as ConfigLayer;
@@ -131,10 +135,10 @@ const BARE_DOLLAR_WARNING =
 
 async function parseText(text: string, format: ConfigFormat, options: VariablesOptions): Promise<ParsedLayer> {
   if (format !== 'env') {
-    const doubts = text
+    const lineWarnings = text
       .split('\n')
       .flatMap((line, i) => (BARE_DOLLAR.test(line) ? { line: i + 1, message: BARE_DOLLAR_WARNING } : []));
-    return { ...(await PARSERS[format](text)), doubts };
+    return { ...(await PARSERS[format](text)), doubts: lineWarnings };
   }
   const parsed = parseDotenv(text);
   const definitions = groupByName(
@@ -175,7 +179,7 @@ export class FileWatcher {
   }
 
   /** Resolves the folders again and updates the watchers. Call it before each read, so that no change is missed. */
-  async renew(): Promise<void> {
+  async refresh(): Promise<void> {
     // A folder created while the watchers were being opened fires no event, so repeat until no new folder appears.
     for (let i = 0; i < MAX_LINKS && !this.#isClosed; i++) {
       const folders = await foldersOf(this.#path);

@@ -16,13 +16,13 @@ const FLAG = /^--(?!-)([^=]+)(?:=([^]*))?$/;
  */
 export function flags(args: readonly string[] = process.argv.slice(2)): ConfigSource {
   const checkedArgs = checkList('args', args, 'arguments');
-  const values = parse(checkedArgs);
+  const values = parseFlags(checkedArgs);
   const placeOf = (path: readonly string[]): string | undefined =>
     valueAt(values, path) === undefined ? undefined : `--${path.join('.')}`;
   return { name: 'flags', read: () => ({ values, placeOf }) };
 }
 
-function parse(args: readonly string[]): ConfigValues {
+function parseFlags(args: readonly string[]): ConfigValues {
   const valuesByName = new Map<string, (string | boolean)[]>();
   const end = args.includes('--') ? args.indexOf('--') : args.length;
   for (let i = 0; i < end; i++) {

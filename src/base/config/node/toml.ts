@@ -20,7 +20,7 @@ export async function parseToml(text: string): Promise<ParsedFile> {
 }
 
 /** The maximum number of characters to reparse when looking for line numbers. */
-const MAX_SEARCH = 10_000_000;
+const MAX_REPARSED_CHARS = 10_000_000;
 
 /**
  * Finds the line number of each setting, for error messages. The parser reports no positions, so this reparses the file
@@ -36,7 +36,7 @@ function linesOf(text: string, parse: Parse): LineIndex {
   const lines = text.split('\n');
   const counts = new Map<string, number>();
   let table: Path = [];
-  let budget = MAX_SEARCH;
+  let budget = MAX_REPARSED_CHARS;
   for (let first = 0, last = 0; last < lines.length && budget > 0; last++) {
     const statement = lines.slice(first, last + 1).join('\n');
     budget -= statement.length;

@@ -5,7 +5,7 @@ const NO_LEVEL = -1;
 // reverse arc. The arcs from one vertex are contiguous, so searches read memory sequentially.
 const ARC_SIZE = 4;
 const TO = 0;
-const TWIN = 1;
+const REVERSE = 1;
 const CAPACITY = 2;
 const COST = 3;
 
@@ -22,12 +22,12 @@ export class FlowNetwork {
   /** The offset of each edge's forward arc. */
   readonly #arcOf: Int32Array;
   /** The offset of each vertex's first arc. Its arcs end where the next vertex's arcs begin. */
-  readonly #first: Int32Array;
+  readonly #firstArc: Int32Array;
   #edgeCount = 0;
 
   readonly #distance: Float64Array;
   readonly #level: Int32Array;
-  readonly #current: Int32Array;
+  readonly #currentArc: Int32Array;
   readonly #queue: Int32Array;
 
   constructor(vertices: number, edges: number) {
@@ -35,9 +35,9 @@ export class FlowNetwork {
     this.#edges = new Int32Array(4 * edges);
     this.#arcs = new Int32Array(2 * ARC_SIZE * edges);
     this.#arcOf = new Int32Array(edges);
-    this.#first = new Int32Array(vertices + 1);
+    this.#firstArc = new Int32Array(vertices + 1);
     this.#level = new Int32Array(vertices);
-    this.#current = new Int32Array(vertices);
+    this.#currentArc = new Int32Array(vertices);
     this.#queue = new Int32Array(vertices);
     this.#distance = new Float64Array(vertices);
   }
@@ -50,7 +50,7 @@ export class FlowNetwork {
 
   /** How much flows through an edge after `run`. */
   flow(edge: number): number {
-    return this.#arcs[this.#arcs[this.#arcOf[edge]! + TWIN]! + CAPACITY]!;
+    return this.#arcs[this.#arcs[this.#arcOf[edge]! + REVERSE]! + CAPACITY]!;
   }
 
   /** Computes the minimum-cost maximum flow, and returns its value. */
@@ -66,7 +66,7 @@ export class FlowNetwork {
   /** Builds the residual graph, with the arcs grouped by source vertex. */
   #buildArcs(): void {
     const edges = this.#edges.subarray(0, 4 * this.#edgeCount);
-    const first = this.#first.fill(0);
+    const first = this.#firstArc.fill(0);
     for (let edge = 0; edge < edges.length; edge += 4) {
       first[edges[edge]! + 1]! += ARC_SIZE;
       first[edges[edge + 1]! + 1]! += ARC_SIZE;
@@ -77,17 +77,17 @@ export class FlowNetwork {
       const [from, to, capacity, cost] = [edges[edge]!, edges[edge + 1]!, edges[edge + 2]!, edges[edge + 3]!];
       const arc = end[from]!;
       end[from]! += ARC_SIZE;
-      const twin = end[to]!;
+      const reverse = end[to]!;
       end[to]! += ARC_SIZE;
-      this.#setArc(arc, to, twin, capacity, cost);
-      this.#setArc(twin, from, arc, 0, -cost);
+      this.#setArc(arc, to, reverse, capacity, cost);
+      this.#setArc(reverse, from, arc, 0, -cost);
       this.#arcOf[edge / 4] = arc;
     }
   }
 
-  #setArc(arc: number, to: number, twin: number, capacity: number, cost: number): void {
+  #setArc(arc: number, to: number, reverse: number, capacity: number, cost: number): void {
     this.#arcs[arc + TO] = to;
-    this.#arcs[arc + TWIN] = twin;
+    this.#arcs[arc + REVERSE] = reverse;
     this.#arcs[arc + CAPACITY] = capacity;
     this.#arcs[arc + COST] = cost;
   }
@@ -97,7 +97,7 @@ export class FlowNetwork {
    * reachable.
    */
   #findDistances(source: number, sink: number): boolean {
-    const [arcs, first] = [this.#arcs, this.#first];
+    const [arcs, first] = [this.#arcs, this.#firstArc];
     const distance = this.#distance.fill(Infinity);
     const queue = this.#queue;
     const inQueue = new Uint8Array(this.#vertices);
@@ -126,7 +126,7 @@ export class FlowNetwork {
    * Builds the level graph by breadth-first search along shortest paths. Returns whether the sink is still reachable.
    */
   #buildLevels(source: number, sink: number): boolean {
-    const [arcs, first] = [this.#arcs, this.#first];
+    const [arcs, first] = [this.#arcs, this.#firstArc];
     const level = this.#level.fill(NO_LEVEL);
     const queue = this.#queue;
     level[source] = 0;
@@ -145,7 +145,7 @@ export class FlowNetwork {
 
   /** Augments paths in the level graph until none is left. Returns the added flow. */
   #pushBlockingFlow(source: number, sink: number): number {
-    this.#current.set(this.#first.subarray(0, this.#vertices));
+    this.#currentArc.set(this.#firstArc.subarray(0, this.#vertices));
     const path: number[] = [];
     let sent = 0;
     for (let vertex = source; ;) {
@@ -155,27 +155,27 @@ export class FlowNetwork {
         vertex = source;
       }
       const arc = this.#nextArc(vertex);
-      if (arc < this.#first[vertex + 1]!) {
+      if (arc < this.#firstArc[vertex + 1]!) {
         path.push(arc);
         vertex = this.#arcs[arc + TO]!;
       } else if (vertex === source) {
         return sent;
       } else {
         this.#level[vertex] = NO_LEVEL; // a dead end
-        vertex = this.#arcs[this.#arcs[path.pop()! + TWIN]! + TO]!;
+        vertex = this.#arcs[this.#arcs[path.pop()! + REVERSE]! + TO]!;
       }
     }
   }
 
   /** The next usable arc from a vertex to the next level; the end of its arcs if there is none. */
   #nextArc(vertex: number): number {
-    const end = this.#first[vertex + 1]!;
-    let arc = this.#current[vertex]!;
+    const end = this.#firstArc[vertex + 1]!;
+    let arc = this.#currentArc[vertex]!;
     while (arc < end) {
       if (this.#level[this.#arcs[arc + TO]!] === this.#level[vertex]! + 1 && this.#isShortest(vertex, arc)) break;
       arc += ARC_SIZE;
     }
-    return (this.#current[vertex] = arc);
+    return (this.#currentArc[vertex] = arc);
   }
 
   #isShortest(from: number, arc: number): boolean {
@@ -188,7 +188,7 @@ export class FlowNetwork {
     const amount = path.reduce((least, arc) => Math.min(least, this.#arcs[arc + CAPACITY]!), Infinity);
     for (const arc of path) {
       this.#arcs[arc + CAPACITY]! -= amount;
-      this.#arcs[this.#arcs[arc + TWIN]! + CAPACITY]! += amount;
+      this.#arcs[this.#arcs[arc + REVERSE]! + CAPACITY]! += amount;
     }
     return amount;
   }

@@ -54,7 +54,7 @@ export class RangePartition {
   readonly #encoded: readonly Uint8Array[];
   /** Indexes by id. Built at the second lookup, since a scan is as fast for a single one. */
   #indexes: ReadonlyMap<number, number> | undefined;
-  #isLookedUp = false;
+  #hasHadLookup = false;
 
   constructor(
     readonly starts: readonly string[],
@@ -100,11 +100,11 @@ export class RangePartition {
   }
 
   indexOfId(id: number): number | undefined {
-    if (this.#isLookedUp) {
+    if (this.#hasHadLookup) {
       this.#indexes ??= new Map(this.ids.map((shardId, index) => [shardId, index]));
       return this.#indexes.get(id);
     }
-    this.#isLookedUp = true;
+    this.#hasHadLookup = true;
     const index = this.ids.indexOf(id);
     return index < 0 ? undefined : index;
   }

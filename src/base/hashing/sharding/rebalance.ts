@@ -1,4 +1,4 @@
-import { grouped } from '../../collections/grouped.js';
+import { groupBy } from '../../collections/grouped.js';
 import { commonDivisor, sum } from '../../core/arithmetic.js';
 import { InvalidOptionError } from '../../core/errors.js';
 import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../../core/options.js';
@@ -146,10 +146,13 @@ class PlacementSolver {
 
   #networkFor(candidates: readonly Candidates[]): FlowNetwork {
     const [shards, nodeCount] = [candidates.length, this.#nodes.length];
-    const pools = sum(candidates.map(({ size }) => size));
+    const zoneVertexCount = sum(candidates.map(({ size }) => size));
     const pairs = sum(candidates.map((zones) => sum(Array.from(zones.values(), ({ length }) => length))));
     this.#checkPairCount(pairs);
-    return new FlowNetwork(2 + shards + pools + nodeCount, shards + 2 * pools + pairs + 2 * nodeCount);
+    return new FlowNetwork(
+      2 + shards + zoneVertexCount + nodeCount,
+      shards + 2 * zoneVertexCount + pairs + 2 * nodeCount,
+    );
   }
 
   /** Throws if there are too many shard-node pairs to plan with. */
@@ -165,8 +168,8 @@ class PlacementSolver {
     /** The cost of an optional edge. It exceeds that of all copies, so minimum shares are filled first. */
     const cost = shards.length * this.#replicas + 1;
     const optional: number[] = [];
-    let pool = 2 + shards.length;
-    const firstNode = pool + sum(candidates.map(({ size }) => size));
+    let zoneVertex = 2 + shards.length;
+    const firstNode = zoneVertex + sum(candidates.map(({ size }) => size));
     this.#shares.forEach((share, nodeIndex) => {
       const least = Math.floor(share);
       network.addEdge(firstNode + nodeIndex, 1, least, 0);
@@ -177,14 +180,14 @@ class PlacementSolver {
       network.addEdge(0, 2 + shard, this.#replicas, 0);
       for (const [zone, nodeIndexes] of candidates[shard]!) {
         const { min, max } = this.#zones[zone]!;
-        if (min > 0) network.addEdge(2 + shard, pool, min, 0);
-        if (max > min) optional.push(network.addEdge(2 + shard, pool, max - min, cost));
+        if (min > 0) network.addEdge(2 + shard, zoneVertex, min, 0);
+        if (max > min) optional.push(network.addEdge(2 + shard, zoneVertex, max - min, cost));
         for (const nodeIndex of nodeIndexes) {
           const copyCost = nodes.includes(this.#nodes[nodeIndex]!.node) ? 0 : 1;
           shardEdges.places.push(nodeIndex);
-          shardEdges.edges.push(network.addEdge(pool, firstNode + nodeIndex, 1, copyCost));
+          shardEdges.edges.push(network.addEdge(zoneVertex, firstNode + nodeIndex, 1, copyCost));
         }
-        pool++;
+        zoneVertex++;
       }
       return shardEdges;
     });
@@ -202,22 +205,22 @@ class PlacementSolver {
     );
     const shares: number[] = [];
     this.#zones.forEach(({ places }, zone) => {
-      const claims = places.map((nodeIndex) => ({ weight: this.#nodes[nodeIndex]!.weight, min: 0, max: shards }));
-      fairShares(zoneShares[zone]!, claims).forEach((share, i) => (shares[places[i]!] = share));
+      const constraints = places.map((nodeIndex) => ({ weight: this.#nodes[nodeIndex]!.weight, min: 0, max: shards }));
+      fairShares(zoneShares[zone]!, constraints).forEach((share, i) => (shares[places[i]!] = share));
     });
     return shares;
   }
 }
 
 function zonesOf(nodes: readonly TargetNode[], replicas: number): Zone[] {
-  const members = [...grouped(nodes.keys(), (nodeIndex) => nodes[nodeIndex]!.zone).values()];
+  const members = [...groupBy(nodes.keys(), (nodeIndex) => nodes[nodeIndex]!.zone).values()];
   const sizes = members.map((inZone) => inZone.length);
   const limits = zoneLimits(replicas, sizes);
   return members.map((inZone, i) => ({ places: inZone, ...limits[i]! }));
 }
 
 /** The constraints on one share of a total: its relative weight, its minimum and its maximum. */
-export interface Claim {
+export interface ShareConstraint {
   readonly weight: number;
   readonly min: number;
   readonly max: number;
@@ -230,30 +233,30 @@ const TOLERANCE = 1e-6;
  * Divides an amount by weight, with each share clamped to its limits. The surplus or deficit goes to the other shares,
  * as in CSS flexbox. The limits must admit the amount. O(shares) for each of a few rounds.
  */
-export function fairShares(amount: number, claims: readonly Claim[]): number[] {
-  const shares = claims.map(() => 0);
-  let open = claims.map((_, i) => i);
-  let left = amount;
+export function fairShares(amount: number, constraints: readonly ShareConstraint[]): number[] {
+  const shares = constraints.map(() => 0);
+  let open = constraints.map((_, i) => i);
+  let remaining = amount;
   while (open.length > 0) {
-    const level = left / open.reduce((sum, i) => sum + claims[i]!.weight, 0);
-    let excess = 0;
+    const level = remaining / open.reduce((sum, i) => sum + constraints[i]!.weight, 0);
+    let clampedAmount = 0;
     for (const i of open) {
-      const { weight, min, max } = claims[i]!;
+      const { weight, min, max } = constraints[i]!;
       shares[i] = Math.min(max, Math.max(min, weight * level));
-      excess += shares[i] - weight * level;
+      clampedAmount += shares[i] - weight * level;
     }
     // If clamping added to the total, fix the shares at their minimum; otherwise those at their maximum.
     open = open.filter((i) => {
-      const over = shares[i]! - claims[i]!.weight * level;
-      const settled = excess > TOLERANCE ? over > 0 : excess < -TOLERANCE ? over < 0 : true;
-      if (settled) left -= shares[i]!;
+      const over = shares[i]! - constraints[i]!.weight * level;
+      const settled = clampedAmount > TOLERANCE ? over > 0 : clampedAmount < -TOLERANCE ? over < 0 : true;
+      if (settled) remaining -= shares[i]!;
       return !settled;
     });
   }
-  return shares.map(snap);
+  return shares.map(snapToInteger);
 }
 
-function snap(share: number): number {
+function snapToInteger(share: number): number {
   const whole = Math.round(share);
   return Math.abs(share - whole) < TOLERANCE ? whole : share;
 }
@@ -333,7 +336,7 @@ function sampleCandidates({ holders, zones, shares, replicas }: PlacementInput, 
     // Offer the node to evenly spaced shards, with a different start for each node.
     for (let i = 0; i < count; i++) chosen[(nodeIndex + Math.floor((i * shards) / count)) % shards]!.add(nodeIndex);
   });
-  return chosen.map((places) => grouped(places, (nodeIndex) => zoneOf[nodeIndex]!));
+  return chosen.map((places) => groupBy(places, (nodeIndex) => zoneOf[nodeIndex]!));
 }
 
 /**

@@ -10,7 +10,7 @@ const MAX_STATES = 50_000;
  * The work limit of `measureAssignments`, which it reaches after a few seconds. Copying one number of a state is one
  * unit of work.
  */
-const MAX_COPIED = 300_000_000;
+const MAX_WORK = 300_000_000;
 /** The units of work that each step costs in addition to copying its state. */
 const STEP_COST = 50;
 /** The maximum number of weight sums that `measureParts` visits in total. */
@@ -122,14 +122,14 @@ function measureAssignments(system: QuorumSystem, measure: SetMeasure): MeasureT
     ['-', measure.none],
   ]);
   let states = new Map<string, { readonly remainder: PartialState; readonly value: number }>();
-  let copied = 0;
+  let work = 0;
   const add = (into: typeof states, remainder: PartialState, value: number): void => {
     const { key } = remainder;
     const previous = decided.get(key) ?? into.get(key)?.value ?? measure.none;
     const combined = measure.either(previous, value);
     if (decided.has(key)) decided.set(key, combined);
     else into.set(key, { remainder, value: combined });
-    if (into.size > MAX_STATES || (copied += STEP_COST + remainder.weights.length) > MAX_COPIED) throw tooComplex();
+    if (into.size > MAX_STATES || (work += STEP_COST + remainder.weights.length) > MAX_WORK) throw tooComplex();
   };
   add(states, evaluator.start, measure.empty);
   for (const member of system.members) {

@@ -20,12 +20,12 @@ export interface Column {
   /** The variable's coefficient in the objective; never negative. */
   readonly cost: number;
   /** The variable's coefficient in each row in which it appears. */
-  readonly coefficients: readonly Entry[];
+  readonly coefficients: readonly Coefficient[];
   /** An upper bound on the variable, used if its cost is 0. */
   readonly atMost: number;
 }
 
-type Entry = readonly [row: number, value: number];
+type Coefficient = readonly [row: number, value: number];
 
 /**
  * A constraint: the weighted sum of the columns must be at most `max`, or exactly one. The columns of an equality row

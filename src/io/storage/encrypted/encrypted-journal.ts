@@ -113,8 +113,8 @@ export class EncryptedJournal implements Journal {
   async checkpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): Promise<void> {
     checkCheckpoint(group, chunks, options);
     const { records, checkpoints } = this.#ciphers;
-    const carry = options.carry.map((record) => records.seal(record));
-    await this.#journal.checkpoint(group, checkpoints.seal(group, chunks), { ...options, carry });
+    const carriedRecords = options.carry.map((record) => records.seal(record));
+    await this.#journal.checkpoint(group, checkpoints.seal(group, chunks), { ...options, carry: carriedRecords });
   }
 
   wantedCheckpoint(group: string): Pick<CheckpointOptions, 'keepFrom'> | null {

@@ -3,7 +3,7 @@ import { decodeManifest, findDamage, manifestsIn, type RecordFile } from '../../
 import { JournalError } from './errors.js';
 import type { OpenFile } from './file-layer.js';
 import { isAttached } from './recovery.js';
-import type { Store } from './store.js';
+import type { JournalState } from './store.js';
 
 const REMEDY =
   'A running member fetches damaged records from the others, so try again later, or use another member or backup. ' +
@@ -19,7 +19,7 @@ export interface SourceFile extends Pick<OpenFile, 'read'> {
  * Opens the attached files in a point-in-time view of a journal. These hold stream records, and are stored next to the
  * journal's own files.
  */
-export async function openAttachedFiles({ layer, directory }: Store): Promise<SourceFile[]> {
+export async function openAttachedFiles({ layer, directory }: JournalState): Promise<SourceFile[]> {
   const openFile = async (name: string): Promise<SourceFile> => {
     const file = await layer.open(join(directory, name), 'read');
     return { name, bytes: await file.size(), read: (target, position) => file.read(target, position) };

@@ -18,7 +18,7 @@ import { BACKUP_NAME, writeMetadata, type Metadata } from './metadata.js';
 import { nodeFileLayer } from './node-file-layer.js';
 import { checkDirectory } from './options.js';
 import { replay } from './replay.js';
-import type { Store } from './store.js';
+import type { JournalState } from './store.js';
 import { copyFailure } from './system-failure.js';
 
 const COPY_BYTES = 1024 * 1024;
@@ -75,7 +75,7 @@ export interface BackupSource {
 }
 
 /** Collects the files to back up from a journal whose segments have been verified. */
-export async function backupSourceOf(store: Store): Promise<BackupSource> {
+export async function backupSourceOf(store: JournalState): Promise<BackupSource> {
   const fileOf = (path: string, file: OpenFile, bytes: number): SourceFile => ({
     name: basename(path),
     bytes,

@@ -6,7 +6,7 @@ import { Batch } from './batch.js';
 import type { FileJournalLimits } from './options.js';
 import { frameSize } from './record-format.js';
 import { encodeSegmentHeader, Segment, segmentPath, PREALLOCATED_BYTES } from './segment.js';
-import type { Store } from './store.js';
+import type { JournalState } from './store.js';
 
 /**
  * The size limit of a batch, unless a single record is larger. Small enough that a slow disk shows regular progress,
@@ -22,7 +22,7 @@ const SYNC_BUCKETS_SECONDS = doubling(0.000125, 17);
  * together. One batch fills while another is written; more queue up if the disk falls behind.
  */
 export class BatchWriter {
-  readonly #store: Store;
+  readonly #store: JournalState;
   readonly #limits: FileJournalLimits;
   /** The batches that are not durable yet, oldest first. The first may be in flight; the last is being filled. */
   readonly #batches: Batch[] = [];
@@ -35,7 +35,7 @@ export class BatchWriter {
   /** How long the disk took to write batches and make them durable. */
   readonly syncSeconds = new Histogram(SYNC_BUCKETS_SECONDS);
 
-  constructor(store: Store, limits: FileJournalLimits) {
+  constructor(store: JournalState, limits: FileJournalLimits) {
     this.#store = store;
     this.#limits = limits;
     this.#beginBatch(store.end);

@@ -8,10 +8,10 @@ import type { OpenFile } from './file-layer.js';
 import type { GroupState } from './group-state.js';
 import { METADATA_NAME, TEMPORARY_SUFFIX, writeMetadata } from './metadata.js';
 import { requestCheckpoints, reclaim } from './reclaim.js';
-import type { Store } from './store.js';
+import type { JournalState } from './store.js';
 
 /** The checkpoint metadata that is fixed at the time of the call. */
-interface Plan {
+interface CheckpointPlan {
   readonly group: GroupState;
   readonly options: CheckpointOptions;
   readonly sequence: number;
@@ -23,7 +23,7 @@ interface Plan {
 
 /** Writes checkpoints and frees what they supersede. */
 export class CheckpointWriter {
-  readonly #store: Store;
+  readonly #store: JournalState;
   readonly #batches: BatchWriter;
   readonly #running = new Set<Promise<void>>();
   /** One per running checkpoint. Lets `stop` interrupt the wait for the next chunk. */
@@ -33,14 +33,14 @@ export class CheckpointWriter {
   /** Serializes space reclamation, which rewrites the metadata and modifies the segment list. */
   #reclaiming: Promise<void> = Promise.resolve();
 
-  constructor(store: Store, batches: BatchWriter) {
+  constructor(store: JournalState, batches: BatchWriter) {
     this.#store = store;
     this.#batches = batches;
   }
 
   /** Implements the journal's `checkpoint`. The arguments must already be validated. */
   write(group: GroupState, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): Promise<void> {
-    const plan: Plan = {
+    const plan: CheckpointPlan = {
       group,
       options,
       sequence: (group.checkpoint?.footer.sequence ?? 0) + 1,
@@ -59,7 +59,7 @@ export class CheckpointWriter {
     await Promise.allSettled(this.#running);
   }
 
-  async #write(plan: Plan, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async #write(plan: CheckpointPlan, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const store = this.#store;
     const path = checkpointPath(store.directory, plan.group.name, plan.sequence);
     const file = await store.change(() => store.layer.open(path + TEMPORARY_SUFFIX, 'create'));
@@ -78,7 +78,7 @@ export class CheckpointWriter {
   }
 
   /** Writes and syncs the whole file under its temporary name. */
-  async #writeFile(file: OpenFile, plan: Plan, chunks: AsyncIterable<Uint8Array>): Promise<CheckpointFooter> {
+  async #writeFile(file: OpenFile, plan: CheckpointPlan, chunks: AsyncIterable<Uint8Array>): Promise<CheckpointFooter> {
     const data = new CheckpointDataWriter(file);
     await this.#copy(chunks, data);
     // The footer describes all earlier appends as durable, so wait for them.
@@ -145,7 +145,7 @@ export class CheckpointWriter {
  * Builds the footer, including the records to carry over. It keeps the entries from `keepFrom` on that were appended
  * before the call and still exist.
  */
-function footerOf(plan: Plan): Omit<CheckpointFooter, 'size' | 'blocks'> {
+function footerOf(plan: CheckpointPlan): Omit<CheckpointFooter, 'size' | 'blocks'> {
   const { group, options, sequence, boundary } = plan;
   const { entries } = group;
   const last = entries.first + entries.countBefore(boundary) - 1;

@@ -16,7 +16,7 @@ import { CheckpointWriter } from './checkpoint-writer.js';
 import type { FileJournalLimits } from './options.js';
 import { readEntries } from './record-reader.js';
 import { replay, replayGroup } from './replay.js';
-import type { Store } from './store.js';
+import type { JournalState } from './store.js';
 import { stalledError } from './system-failure.js';
 
 /** The current size of a file journal. */
@@ -37,7 +37,7 @@ export interface FileJournalStatus {
  * guarantees.
  */
 export class FileJournal implements Journal {
-  readonly #store: Store;
+  readonly #store: JournalState;
   readonly #batches: BatchWriter;
   readonly #checkpoints: CheckpointWriter;
   readonly #limits: FileJournalLimits;
@@ -45,7 +45,7 @@ export class FileJournal implements Journal {
   #closing: Promise<void> | undefined;
 
   /** @internal */
-  constructor(store: Store, limits: FileJournalLimits, unlock: () => Promise<void>) {
+  constructor(store: JournalState, limits: FileJournalLimits, unlock: () => Promise<void>) {
     this.#store = store;
     this.#limits = limits;
     this.#batches = new BatchWriter(store, limits);

@@ -5,7 +5,7 @@ import { BACKUP_NAME, METADATA_NAME, readMetadata } from './metadata.js';
 import { checkDirectory } from './options.js';
 import { recover } from './recovery.js';
 import { replay } from './replay.js';
-import { Store } from './store.js';
+import { JournalState } from './store.js';
 import { openFailure } from './system-failure.js';
 
 /** A summary of the contents of a journal or a backup. */
@@ -55,7 +55,7 @@ export async function inspectFileJournal(directory: string): Promise<JournalRepo
 }
 
 /** Like {@link buildReport}, but also verifies the attached record files. */
-export async function reportWithRecords(store: Store, files: FrozenFiles): Promise<JournalReport> {
+export async function reportWithRecords(store: JournalState, files: FrozenFiles): Promise<JournalReport> {
   const journal = await buildReport(store, files);
   const attached = await openAttachedFiles(store);
   if (attached.length === 0) return journal;
@@ -73,7 +73,7 @@ interface LoadOptions {
 export async function openFrozenJournal(
   directory: string,
   options?: LoadOptions,
-): Promise<{ store: Store; files: FrozenFiles }> {
+): Promise<{ store: JournalState; files: FrozenFiles }> {
   let files: FrozenFiles | undefined;
   try {
     files = await freeze(directory);
@@ -87,7 +87,7 @@ export async function openFrozenJournal(
 /** Runs `use` on a point-in-time view of a journal. */
 export async function withFrozenJournal<T>(
   directory: string,
-  use: (store: Store, files: FrozenFiles) => Promise<T>,
+  use: (store: JournalState, files: FrozenFiles) => Promise<T>,
   options?: LoadOptions,
 ): Promise<T> {
   const { store, files } = await openFrozenJournal(directory, options);
@@ -103,17 +103,17 @@ export async function load(
   directory: string,
   { names, layer }: Pick<FrozenFiles, 'names' | 'layer'>,
   { acceptTruncated = false }: LoadOptions = {},
-): Promise<Store> {
+): Promise<JournalState> {
   const name = names.includes(BACKUP_NAME) ? BACKUP_NAME : METADATA_NAME;
   const metadata = await readMetadata(layer, join(directory, name));
-  const store = new Store(layer, directory, acceptTruncated ? { ...metadata, minEnd: 0 } : metadata);
+  const store = new JournalState(layer, directory, acceptTruncated ? { ...metadata, minEnd: 0 } : metadata);
   await recover(store, names);
   return store;
 }
 
 /** Summarizes a journal whose segments have been verified, and verifies its checkpoints. */
 export async function buildReport(
-  store: Store,
+  store: JournalState,
   { truncations }: Pick<FrozenFiles, 'truncations'>,
 ): Promise<JournalReport> {
   const unindexedCounts = await countUnindexed(store);
@@ -136,7 +136,7 @@ export async function buildReport(
 }
 
 /** How many records with index 0 each group has. Reads checkpoints too, which verifies them. */
-async function countUnindexed(store: Store): Promise<Map<string, number>> {
+async function countUnindexed(store: JournalState): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
   for await (const item of replay(store)) {
     if (item.type === 'checkpoint') {

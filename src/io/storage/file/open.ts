@@ -13,7 +13,7 @@ import {
 } from './metadata.js';
 import { checkFileJournalOptions, type CheckedFileJournalOptions, type FileJournalOptions } from './options.js';
 import { isJournalFile, recover } from './recovery.js';
-import { Store } from './store.js';
+import { JournalState } from './store.js';
 import { openFailure } from './system-failure.js';
 
 /**
@@ -40,7 +40,7 @@ export async function openFileJournal(options: FileJournalOptions): Promise<File
   }
 }
 
-async function openStore(options: CheckedFileJournalOptions): Promise<Store> {
+async function openStore(options: CheckedFileJournalOptions): Promise<JournalState> {
   const { directory, fileLayer: layer } = options;
   const allNames = await layer.list(directory);
   if (allNames.includes(BACKUP_NAME)) throw backupOpenedError(directory);
@@ -48,7 +48,7 @@ async function openStore(options: CheckedFileJournalOptions): Promise<Store> {
   const unfinished = allNames.filter(
     (name) => name.endsWith(TEMPORARY_SUFFIX) && isJournalFile(name.replace(TEMPORARY_SUFFIX, '')),
   );
-  const store = new Store(layer, directory, await loadOrCreateMetadata(options, names));
+  const store = new JournalState(layer, directory, await loadOrCreateMetadata(options, names));
   try {
     await recover(store, names, unfinished);
     return store;

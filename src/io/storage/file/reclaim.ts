@@ -1,7 +1,7 @@
 import type { GroupState } from './group-state.js';
 import { TEMPORARY_SUFFIX } from './metadata.js';
 import { encodeSegmentHeader, Segment } from './segment.js';
-import type { Store } from './store.js';
+import type { JournalState } from './store.js';
 
 /** A segment is sparse if less than this share of its bytes is still needed. */
 const SPARSE_SHARE = 1 / 4;
@@ -15,7 +15,7 @@ const MIN_PINNED_SEGMENTS = 4;
  *
  * Only durable records count: an entry in flight has not replaced anything yet.
  */
-export async function reclaim(store: Store): Promise<void> {
+export async function reclaim(store: JournalState): Promise<void> {
   for (const run of unneededRuns(store)) await replaceByStub(store, run);
 }
 
@@ -23,7 +23,7 @@ export async function reclaim(store: Store): Promise<void> {
  * After a checkpoint of one group, requests a checkpoint from each other group where that would free more bytes than it
  * writes. Otherwise each small write of a quiet group would keep a whole segment of a busy group on the disk.
  */
-export function requestCheckpoints(store: Store, checkpointedGroup: GroupState): void {
+export function requestCheckpoints(store: JournalState, checkpointedGroup: GroupState): void {
   checkpointedGroup.wantedCheckpoint = null;
   const groups = [...store.groups.values()];
   if (groups.length === 1) return;
@@ -45,7 +45,7 @@ function checkpointToFree(group: GroupState, sparse: readonly Segment[]): GroupS
   return { keepFrom: group.entries.first + group.entries.countBefore(pinned.at(-1)!.end) };
 }
 
-function unneededRuns(store: Store): Segment[][] {
+function unneededRuns(store: JournalState): Segment[][] {
   const runs: Segment[][] = [[]];
   for (const segment of store.segments.slice(0, -1)) {
     if (segment.stub || !isNeeded(store.groups.values(), segment)) runs.at(-1)!.push(segment);
@@ -66,7 +66,7 @@ function isNeeded(groups: Iterable<GroupState>, segment: Segment): boolean {
 /**
  * The rename replaces the first segment with the stub. The other segments are removed only once that rename is durable.
  */
-async function replaceByStub(store: Store, run: readonly Segment[]): Promise<void> {
+async function replaceByStub(store: JournalState, run: readonly Segment[]): Promise<void> {
   const { layer, directory } = store;
   const [first, last] = [run[0]!, run.at(-1)!];
   const file = await layer.open(first.path + TEMPORARY_SUFFIX, 'create');

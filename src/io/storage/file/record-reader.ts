@@ -5,7 +5,7 @@ import type { GroupState } from './group-state.js';
 import { decodeFrame, FRAME_HEADER_BYTES, recordOf } from './record-format.js';
 import type { Segment } from './segment.js';
 import { retainAll } from './shared-file.js';
-import type { Store } from './store.js';
+import type { JournalState } from './store.js';
 
 /**
  * Records at most this far from each other are read together: reading a little too much is cheaper than a second read.
@@ -16,7 +16,7 @@ const LARGEST_GAP_BYTES = 16 * 1024;
 const WINDOW_BYTES = 64 * 1024;
 
 /** The limit on concurrent reads. Awaiting reads one by one costs more than the reads themselves. */
-const WINDOW_RUNS = 64;
+const WINDOW_SPANS = 64;
 
 /** The location of a record in the journal. */
 export interface RecordLocation {
@@ -26,7 +26,7 @@ export interface RecordLocation {
 }
 
 /** Nearby records in one segment that are fetched with a single read. */
-interface Run {
+interface ReadSpan {
   readonly segment: Segment;
   readonly locations: RecordLocation[];
   readonly start: number;
@@ -44,49 +44,49 @@ export async function* readRecordsAt(
   salt: number,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<JournalRecord[], void, void> {
-  for (const window of windowsOf(runsOf(segments, locations))) {
+  for (const window of windowsOf(spansOf(segments, locations))) {
     signal?.throwIfAborted();
-    yield (await Promise.all(window.map((run) => readRun(run, salt)))).flat();
+    yield (await Promise.all(window.map((span) => readSpan(span, salt)))).flat();
   }
 }
 
 /** Groups nearby records into spans. */
-function* runsOf(segments: readonly Segment[], locations: Iterable<RecordLocation>): Generator<Run> {
-  let run: Run | undefined;
+function* spansOf(segments: readonly Segment[], locations: Iterable<RecordLocation>): Generator<ReadSpan> {
+  let span: ReadSpan | undefined;
   for (const location of locations) {
     const { position, size } = location;
     const joins =
-      run !== undefined &&
-      position < run.segment.end &&
-      position - run.end <= LARGEST_GAP_BYTES &&
-      position + size - run.start <= WINDOW_BYTES;
-    if (run === undefined || !joins) {
-      if (run !== undefined) yield run;
-      run = { segment: segmentAt(segments, position)!, locations: [], start: position, end: position };
+      span !== undefined &&
+      position < span.segment.end &&
+      position - span.end <= LARGEST_GAP_BYTES &&
+      position + size - span.start <= WINDOW_BYTES;
+    if (span === undefined || !joins) {
+      if (span !== undefined) yield span;
+      span = { segment: segmentAt(segments, position)!, locations: [], start: position, end: position };
     }
-    run.locations.push(location);
-    run.end = position + size;
+    span.locations.push(location);
+    span.end = position + size;
   }
-  if (run !== undefined) yield run;
+  if (span !== undefined) yield span;
 }
 
-function* windowsOf(runs: Iterable<Run>): Generator<readonly Run[]> {
-  let window: Run[] = [];
+function* windowsOf(spans: Iterable<ReadSpan>): Generator<readonly ReadSpan[]> {
+  let window: ReadSpan[] = [];
   let bytes = 0;
-  for (const run of runs) {
-    const size = run.end - run.start;
-    if (window.length === WINDOW_RUNS || (window.length > 0 && bytes + size > WINDOW_BYTES)) {
+  for (const span of spans) {
+    const size = span.end - span.start;
+    if (window.length === WINDOW_SPANS || (window.length > 0 && bytes + size > WINDOW_BYTES)) {
       yield window;
       window = [];
       bytes = 0;
     }
-    window.push(run);
+    window.push(span);
     bytes += size;
   }
   if (window.length > 0) yield window;
 }
 
-async function readRun({ segment, locations, start, end }: Run, salt: number): Promise<JournalRecord[]> {
+async function readSpan({ segment, locations, start, end }: ReadSpan, salt: number): Promise<JournalRecord[]> {
   const buffer = Buffer.allocUnsafeSlow(end - start);
   const read = await segment.read(buffer, segment.offsetOf(start));
   // Copy records out of a sparse buffer, so that holding them does not retain the gaps.
@@ -111,7 +111,7 @@ interface EntryRange {
 }
 
 /** Reads durable entries; see `read` of a journal. */
-export async function readEntries(store: Store, group: GroupState, range: EntryRange): Promise<JournalRecord[]> {
+export async function readEntries(store: JournalState, group: GroupState, range: EntryRange): Promise<JournalRecord[]> {
   const locations = locationsOf(group, range);
   const [from, to] = [locations[0]?.position ?? 0, locations.at(-1)?.position ?? 0];
   const segments = store.segments.filter(({ base, end }) => base <= to && end > from);

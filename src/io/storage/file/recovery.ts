@@ -14,7 +14,7 @@ import {
   segmentBase,
   segmentPath,
 } from './segment.js';
-import type { Store } from './store.js';
+import type { JournalState } from './store.js';
 
 const COPY_BYTES = 1024 * 1024;
 
@@ -27,7 +27,7 @@ const COPY_BYTES = 1024 * 1024;
  * caller reads it.
  */
 export async function recover(
-  store: Store,
+  store: JournalState,
   names: readonly string[],
   unfinished: readonly string[] = [],
 ): Promise<void> {
@@ -58,7 +58,7 @@ export function isAttached(name: string): boolean {
 }
 
 /** Loads the newest checkpoint of each group. Returns the file names of superseded checkpoints, for removal. */
-async function loadCheckpoints(store: Store, names: readonly string[]): Promise<string[]> {
+async function loadCheckpoints(store: JournalState, names: readonly string[]): Promise<string[]> {
   const newest = new Map<string, { readonly name: string; readonly sequence: number }>();
   const superseded: string[] = [];
   for (const name of names) {
@@ -83,7 +83,7 @@ async function loadCheckpoints(store: Store, names: readonly string[]): Promise<
 }
 
 /** Checks that each checkpoint listed in the metadata, or a newer one, still exists. */
-function requireCheckpoints(store: Store, newest: ReadonlyMap<string, { readonly sequence: number }>): void {
+function requireCheckpoints(store: JournalState, newest: ReadonlyMap<string, { readonly sequence: number }>): void {
   for (const [group, sequence] of Object.entries(store.metadata.checkpoints)) {
     const path = checkpointPath(store.directory, group, sequence);
     const found = newest.get(parseCheckpointName(basename(path))?.group ?? '');
@@ -96,7 +96,7 @@ function requireCheckpoints(store: Store, newest: ReadonlyMap<string, { readonly
  * Opens the segments, which must be contiguous. Returns the file names of segments that a stub (a header-only file that
  * stands in for freed segments) has already replaced.
  */
-async function loadSegments(store: Store, names: readonly string[]): Promise<string[]> {
+async function loadSegments(store: JournalState, names: readonly string[]): Promise<string[]> {
   const superseded: string[] = [];
   const bases = names.map(segmentBase).filter((base) => base !== undefined);
   bases.sort((a, b) => a - b);
@@ -120,7 +120,7 @@ async function loadSegments(store: Store, names: readonly string[]): Promise<str
  * The error for segments that are not contiguous: the previous segment has the wrong length, or a segment is missing.
  */
 async function brokenChainError(
-  store: Store,
+  store: JournalState,
   previous: Segment | undefined,
   path: string,
   base: number,
@@ -139,7 +139,7 @@ async function brokenChainError(
   return corruption(previous.path, offset, `it does not end where ${basename(path)} begins`);
 }
 
-async function openSegment(store: Store, base: number, isLast: boolean): Promise<Segment> {
+async function openSegment(store: JournalState, base: number, isLast: boolean): Promise<Segment> {
   const path = segmentPath(store.directory, base);
   const file = await store.layer.open(path, 'update', true);
   try {
@@ -160,7 +160,7 @@ async function openSegment(store: Store, base: number, isLast: boolean): Promise
 /**
  * The last segment may have a torn header. The header is written with the first batch, so that batch is discarded too.
  */
-async function dropTornHeader(store: Store, segment: Segment, isLast: boolean): Promise<void> {
+async function dropTornHeader(store: JournalState, segment: Segment, isLast: boolean): Promise<void> {
   const range = { from: segment.base, end: segment.end, salt: store.salt };
   const isTorn =
     isLast && (await hasUnwrittenBytes(segment, 0, SEGMENT_HEADER_BYTES)) && (await isTornWrite(segment, range));
@@ -169,7 +169,7 @@ async function dropTornHeader(store: Store, segment: Segment, isLast: boolean): 
 }
 
 /** Indexes a segment's frames, and returns the start position of its last batch. */
-async function loadFrames(store: Store, segment: Segment, isLast: boolean): Promise<number> {
+async function loadFrames(store: JournalState, segment: Segment, isLast: boolean): Promise<number> {
   const scanner = new RecordScanner(segment, { from: segment.base, end: segment.end, salt: store.salt });
   let batchStart = segment.base;
   for (let next = scanner.next(); next !== 'end'; next = scanner.next()) {
@@ -192,7 +192,7 @@ async function loadFrames(store: Store, segment: Segment, isLast: boolean): Prom
  * an entry at the same or a lower index. So an entry without its predecessor is dead too. Before a checkpoint's
  * boundary, the last frame for each kept index is the live one.
  */
-function indexFrame(store: Store, segment: Segment, frame: Frame): void {
+function indexFrame(store: JournalState, segment: Segment, frame: Frame): void {
   const { index, position, size } = frame;
   const group = store.group(frame.group);
   if (index === 0) {
@@ -208,7 +208,7 @@ function indexFrame(store: Store, segment: Segment, frame: Frame): void {
   }
 }
 
-async function dropTornTail(store: Store, segment: Segment, position: number, isLast: boolean): Promise<void> {
+async function dropTornTail(store: JournalState, segment: Segment, position: number, isLast: boolean): Promise<void> {
   const range = { from: position, end: segment.end, salt: store.salt };
   if (!isLast || !(await isTornWrite(segment, range))) {
     const problem = 'a record there is damaged or has an unknown format, and a crash cannot have caused this';
@@ -238,7 +238,7 @@ async function repairTail(segment: Segment, batchStart: number, format: number):
 }
 
 /** Checks that the journal is at least as long as at its last clean close. A crash cannot lose those records. */
-async function checkEnd({ metadata, segments, directory, end }: Store): Promise<void> {
+async function checkEnd({ metadata, segments, directory, end }: JournalState): Promise<void> {
   const { minEnd = 0, takenAt } = metadata;
   if (end >= minEnd) return;
   const when = takenAt === undefined ? 'it was last closed' : 'this backup was taken';
@@ -252,7 +252,7 @@ async function checkEnd({ metadata, segments, directory, end }: Store): Promise<
   throw corruption(last.path, last.fileBytes, `${problem}. This file ${why}. ${remedy}`);
 }
 
-function checkGroup(store: Store, group: GroupState): void {
+function checkGroup(store: JournalState, group: GroupState): void {
   if (group.checkpoint === undefined) return;
   const { path, footer } = group.checkpoint;
   if (footer.boundary > store.end) {

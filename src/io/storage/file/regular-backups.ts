@@ -70,8 +70,8 @@ export async function backUpRegularly(options: RegularBackupsOptions): Promise<v
   const keep = checkNumber('keep', options.keep ?? 7, { min: 1 });
   const clock = checkClock(options.clock);
   const onFailure = checkFunction('onFailure', options.onFailure ?? reporter(options, 'a backup failed'));
-  const last = timeOf((await listCompleteBackups(target)).at(-1) ?? '');
-  const age = clock.wall() - last;
+  const latestBackupTime = timeOf((await listCompleteBackups(target)).at(-1) ?? '');
+  const age = clock.wall() - latestBackupTime;
   let waitMs = age >= 0 && age < everyMs ? everyMs - age : 0;
   const settings = { directory, target, keep, ...(check !== undefined && { check }) };
   const release = holdProcess(clock);
@@ -92,10 +92,10 @@ export async function backUpRegularly(options: RegularBackupsOptions): Promise<v
 type BackupSettings = Pick<RegularBackupsOptions, 'directory' | 'target' | 'check'> & { readonly keep: number };
 
 async function backUpOnce({ directory, target, keep, check }: BackupSettings, wall: number): Promise<JournalReport> {
-  const last = timeOf((await listCompleteBackups(target)).at(-1) ?? '');
+  const latestBackupTime = timeOf((await listCompleteBackups(target)).at(-1) ?? '');
   await removeInterrupted(target);
   // Backups are ordered by name, so keep names increasing even if the clock was set back.
-  const path = join(target, nameOf(Number.isNaN(last) ? wall : Math.max(wall, last + 1)));
+  const path = join(target, nameOf(Number.isNaN(latestBackupTime) ? wall : Math.max(wall, latestBackupTime + 1)));
   const report = await backupFileJournal(directory, path);
   if (check !== undefined) await checkOrRemove(path, check);
   await removeOld(target, keep, report);
@@ -117,8 +117,8 @@ async function listCompleteBackups(target: string): Promise<string[]> {
   try {
     await nodeFileLayer.makeDirectory(target);
     const names = await listAllBackups(target);
-    const marks = await Promise.allSettled(names.map((name) => stat(join(target, name, BACKUP_NAME))));
-    return names.filter((_, i) => marks[i]!.status === 'fulfilled'); // an interrupted backup lacks that file
+    const metadataStats = await Promise.allSettled(names.map((name) => stat(join(target, name, BACKUP_NAME))));
+    return names.filter((_, i) => metadataStats[i]!.status === 'fulfilled'); // an interrupted backup lacks that file
   } catch (error) {
     throw copyFailure('The backup', target, error);
   }

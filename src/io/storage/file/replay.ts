@@ -6,7 +6,7 @@ import { readRecordsAt, type RecordLocation } from './record-reader.js';
 import type { Frame } from './record-format.js';
 import { RecordScanner } from './record-scanner.js';
 import { retainAll } from './shared-file.js';
-import type { Store } from './store.js';
+import type { JournalState } from './store.js';
 
 /** A snapshot of a group's state at the start of a replay. */
 type GroupView = Pick<GroupState, 'boundary' | 'entries' | 'checkpoint'>;
@@ -23,7 +23,10 @@ interface ReplayOptions {
  * that they replace stay readable until the replay ends. It is a single generator, because each nested generator would
  * cost microseconds per record.
  */
-export async function* replay(store: Store, options: ReplayOptions = {}): AsyncGenerator<ReplayItem, void, void> {
+export async function* replay(
+  store: JournalState,
+  options: ReplayOptions = {},
+): AsyncGenerator<ReplayItem, void, void> {
   options.refuse?.();
   const groups = new Map<string, GroupView>();
   for (const { name, boundary, entries, checkpoint } of store.groups.values()) {
@@ -64,7 +67,7 @@ function isAlive(frame: Frame, group: GroupView | undefined): boolean {
 
 /** Like `replay`, but reads only one group's records, using the in-memory index. */
 export async function* replayGroup(
-  store: Store,
+  store: JournalState,
   name: string,
   { signal, refuse }: ReplayOptions,
 ): AsyncGenerator<ReplayItem, void, void> {

@@ -8,7 +8,7 @@ import type { SharedFile } from './shared-file.js';
 import { alreadyFailedError, writeFailure } from './system-failure.js';
 
 /** The state shared by the components of an open file journal. */
-export class Store {
+export class JournalState {
   readonly layer: FileLayer;
   readonly directory: string;
   /** The contents of the metadata file, including the journal's owner. */

@@ -3,7 +3,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { Report } from '../../../base/core/report.js';
 import { isPromise } from '../../../base/core/callback-results.js';
 import type { PeerProblem } from '../../../base/core/transport.js';
-import { bytesIn, isFormat, type Packet } from './packet.js';
+import { asByteArray, isFormat, type Packet } from './packet.js';
 
 /** How long a problem stays visible while other packets get through. Longer than the interval between elections. */
 export const RECENT_MS = 3000;
@@ -19,7 +19,7 @@ export type DropKind = keyof typeof CODES;
 /** Tracks why incoming packets were recently dropped, and reports the first drop of each series. */
 export class DroppedPackets {
   readonly #report: Report;
-  readonly #last = new Map<DropKind, { problem: PeerProblem; at: number; accepted: number }>();
+  readonly #lastDrops = new Map<DropKind, { problem: PeerProblem; at: number; accepted: number }>();
   #accepted = 0;
 
   constructor(report: Report) {
@@ -27,7 +27,7 @@ export class DroppedPackets {
   }
 
   get problems(): PeerProblem[] {
-    return [...this.#last.values()]
+    return [...this.#lastDrops.values()]
       .filter(({ at, accepted }) => performance.now() - at < (this.#accepted > accepted ? RECENT_MS : REMEMBERED_MS))
       .map(({ problem }) => problem);
   }
@@ -38,24 +38,24 @@ export class DroppedPackets {
 
   recordDrop(kind: DropKind, problem: PeerProblem): void {
     const at = performance.now();
-    const shouldReport = at - (this.#last.get(kind)?.at ?? -Infinity) >= REMEMBERED_MS;
-    this.#last.set(kind, { problem, at, accepted: this.#accepted });
+    const shouldReport = at - (this.#lastDrops.get(kind)?.at ?? -Infinity) >= REMEMBERED_MS;
+    this.#lastDrops.set(kind, { problem, at, accepted: this.#accepted });
     if (shouldReport) this.#report(new QuorateError(CODES[kind], `${problem.message}; ${problem.remedy}`));
   }
 }
 
 /** `receive` got a value that is not a packet. The message never quotes the value, which may hold secrets. */
 export function damagedProblem(id: NodeId, value: unknown): PeerProblem {
-  const [found, remedy] = damageOf(value);
+  const [found, remedy] = describeDamage(value);
   return { reason: 'refused', message: `packets reach ${id} damaged: receive got ${found}`, remedy };
 }
 
-function damageOf(value: unknown): [found: string, remedy: string] {
+function describeDamage(value: unknown): [found: string, remedy: string] {
   const asBytes = 'send Buffer.from(packet) and receive bytes, or use base64 on both sides';
   const readBody = 'pass it the raw bytes; in Express, use express.raw({ type: () => true })';
   if (typeof value === 'string') return ['text instead of bytes', asBytes];
   if (isPromise(value)) return ['a promise instead of bytes', 'await it first'];
-  const bytes = bytesIn(value);
+  const bytes = asByteArray(value);
   if (bytes === null) {
     const object = Object(value) as { readonly type?: unknown };
     if ('arrayBuffer' in object) return ['a Blob or a request instead of bytes', 'await its arrayBuffer() first'];

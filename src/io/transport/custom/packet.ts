@@ -41,7 +41,7 @@ export function isFormat(byte: number): boolean {
 }
 
 /** The bytes of a buffer or a view, even from another realm; `null` for any other value. */
-export function bytesIn(value: unknown): Uint8Array | null {
+export function asByteArray(value: unknown): Uint8Array | null {
   if (value instanceof Uint8Array) return value;
   if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
   return Object.prototype.toString.call(value).endsWith('ArrayBuffer]') ? new Uint8Array(value as ArrayBuffer) : null;

@@ -1,6 +1,6 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { QuorateError } from '../../../base/core/errors.js';
-import { statusIn } from '../../../base/core/http-status.js';
+import { responseStatusOf } from '../../../base/core/http-status.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { reasonWithCauses } from '../../../base/core/reason.js';
 import type { PeerProblem } from '../../../base/core/transport.js';
@@ -31,7 +31,7 @@ const DECLARE_LIMIT = 'set maxMessageBytes of createTransport 1000 bytes below t
 
 /** The failure of a `send` that threw or rejected. Clients such as axios and got put the response into their error. */
 export function failureOfError(error: unknown): SendFailure {
-  const isTooLarge = statusIn((error as { readonly response?: unknown } | null)?.response) === TOO_LARGE;
+  const isTooLarge = responseStatusOf((error as { readonly response?: unknown } | null)?.response) === TOO_LARGE;
   const isExpected = isTemporary(error);
   const defaultRemedy = isExpected ? CHECK_PEER : `${CHECK_PEER}; if only large packets fail, set maxMessageBytes`;
   const remedy = isTooLarge ? DECLARE_LIMIT : defaultRemedy;
@@ -45,7 +45,7 @@ export function failureOfError(error: unknown): SendFailure {
 
 /** The failure of a `send` whose result is an HTTP error, whose body is then released; `null` for any other result. */
 export function failureOfResult(result: unknown, to: NodeId, packetBytes: number): SendFailure | null {
-  const status = statusIn(result);
+  const status = responseStatusOf(result);
   if (!(typeof status === 'number' && status >= 300 && status < 600)) return null;
   release(result as HttpResponse).catch(() => {}); // rejects if `send` has already read the body
   const isTooLarge = status === TOO_LARGE;

@@ -23,7 +23,7 @@ import {
   type DropKind,
 } from './dropped-packets.js';
 import { checkAddress, type CheckedOptions } from './options.js';
-import { bytesIn, encodePacket, parsePacket } from './packet.js';
+import { asByteArray, encodePacket, parsePacket } from './packet.js';
 import { Peer } from './peer.js';
 import { failureOfError, failureOfResult, type SendFailure } from './send-failure.js';
 
@@ -74,7 +74,7 @@ export class CustomNode implements CustomTransport, PortHost {
 
   channel(name: string, options?: ChannelOptions): Channel {
     const port = this.channels.open(name, options);
-    port.suggest(options?.codec);
+    port.setCodecIfUnset(options?.codec);
     return port;
   }
 
@@ -88,7 +88,7 @@ export class CustomNode implements CustomTransport, PortHost {
   receive(value: ArrayBufferLike | ArrayBufferView): void {
     if (this.#closing !== null) return;
     const { clusters, maxMessageBytes } = this.#options;
-    const bytes = bytesIn(value);
+    const bytes = asByteArray(value);
     const packet = bytes === null ? null : parsePacket(copyBytes(bytes));
     if (packet === null) return this.#drop('malformed', damagedProblem(this.id, value));
     if (packet.to !== this.id) return this.#refused.add('unexpected-id');

@@ -1,4 +1,4 @@
-import type { Keys } from './keyring.js';
+import type { GossipKeyring } from './keyring.js';
 import { Sealer } from './seal.js';
 
 /** The first byte of each datagram and frame. `quorate/transport/udp` uses 1. */
@@ -14,7 +14,7 @@ const SEALED = Uint8Array.of(VERSION, 1);
 export class Envelope {
   readonly #sealer: Sealer | null;
 
-  constructor(keyring: Keys | null) {
+  constructor(keyring: GossipKeyring | null) {
     this.#sealer = keyring === null ? null : new Sealer(keyring);
   }
 

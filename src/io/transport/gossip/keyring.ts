@@ -59,7 +59,7 @@ export interface Keyring {
 }
 
 /** The implementation of {@link Keyring}, which also gives access to the key material. */
-export class Keys implements Keyring {
+export class GossipKeyring implements Keyring {
   #keys: Key[];
 
   /**

@@ -12,7 +12,7 @@ import {
   type CheckedOptions,
   type UdpTransportOptions,
 } from '../udp/options.js';
-import { Keys } from './keyring.js';
+import { GossipKeyring } from './keyring.js';
 import { SEAL_BYTES } from './seal.js';
 
 /** Options of `openGossipTransport`. */
@@ -58,7 +58,7 @@ const GOSSIP_KEYS = `${DATAGRAM_KEYS} maxMessageBytes maxConnections idleTimeout
 
 /** Validated {@link GossipTransportOptions}, with defaults filled in. */
 export interface CheckedGossipOptions extends Omit<CheckedOptions, 'secrets'> {
-  readonly keyring: Keys | null;
+  readonly keyring: GossipKeyring | null;
   readonly maxMessageBytes: number;
   readonly maxConnections: number;
   readonly idleTimeoutMs: number;
@@ -71,7 +71,7 @@ export function checkGossipOptions(options: GossipTransportOptions): CheckedGoss
   const { secret, ...others } = checkOptions('options', options, 'an object with an id and a cluster');
   const { secrets: _, ...udp } = checkUdpOptions(others);
   warnOfUnsetSecret(options);
-  const keyring = secret === undefined ? null : new Keys(secret);
+  const keyring = secret === undefined ? null : new GossipKeyring(secret);
   const longestChannel = 'x'.repeat(MAX_CHANNEL_NAME_LENGTH);
   const minBytes = largestOverhead(udp.cluster, udp.id, longestChannel, keyring !== null) + MIN_MESSAGE_BYTES;
   return {

@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
-import { KEY_ID_BYTES, type Key, type Keys } from './keyring.js';
+import { KEY_ID_BYTES, type Key, type GossipKeyring } from './keyring.js';
 
 const SALT_BYTES = 12;
 const COUNTER_BYTES = 6;
@@ -35,10 +35,10 @@ interface SenderState {
  * however many members send. Random nonces would require a new key after 2^32 messages across the whole group.
  */
 export class Sealer {
-  readonly #keyring: Keys;
+  readonly #keyring: GossipKeyring;
   #sender: SenderState | null = null;
 
-  constructor(keyring: Keys) {
+  constructor(keyring: GossipKeyring) {
     this.#keyring = keyring;
   }
 

@@ -17,7 +17,7 @@ const CLOSE_GRACE_MS = 200;
 
 type StreamLimits = CheckedGossipOptions & { readonly maxFrameBytes: number };
 
-/** The transport callbacks that {@link Streams} needs. */
+/** The transport callbacks that {@link GossipConnections} needs. */
 export interface StreamsOwner {
   /** Returns the encoded greeting that starts a connection. */
   greet(to: NodeId): Buffer;
@@ -37,7 +37,7 @@ interface DialedConnection {
  * Connections that open on demand and close when idle. Each side dials its own connection if it knows the peer's
  * address, so a caller that only claims to be the peer does not get the peer's messages.
  */
-export class Streams {
+export class GossipConnections {
   readonly #server: Server;
   readonly #limits: StreamLimits;
   readonly #refused: Counters;

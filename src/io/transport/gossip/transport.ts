@@ -16,7 +16,7 @@ import type { Keyring } from './keyring.js';
 import { largestOverhead, type CheckedGossipOptions } from './options.js';
 import { encodePacket, parsePacket, type Packet, type PacketKind } from './packet.js';
 import { IdentityProbes } from './identity-probes.js';
-import { Streams, type StreamsOwner } from './streams.js';
+import { GossipConnections, type StreamsOwner } from './streams.js';
 
 /** A transport for large groups, made by `openGossipTransport`. */
 export interface GossipTransport extends Transport {
@@ -49,7 +49,7 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
   readonly #options: CheckedGossipOptions;
   readonly #envelope: Envelope;
   readonly #bound: BoundSocket;
-  readonly #streams: Streams;
+  readonly #streams: GossipConnections;
   readonly #probes: IdentityProbes;
 
   /** @param server - a TCP server that listens on the same port as the UDP socket */
@@ -61,14 +61,14 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
     this.#envelope = new Envelope(keyring);
     this.#bound = bound;
     const maxFrameBytes = maxMessageBytes + largestOverhead(options.cluster, id, 'x'.repeat(64), true);
-    this.#streams = new Streams(server, { ...options, maxFrameBytes }, this.refused, this);
+    this.#streams = new GossipConnections(server, { ...options, maxFrameBytes }, this.refused, this);
     server.on('error', options.report);
     this.#probes = new IdentityProbes(id, (to, body) => this.#post(to, this.#pack('question', '', '', body)));
   }
 
   override channel(name: string, options: ChannelOptions = {}): Channel {
     const port = this.channels.open(name, options);
-    port.suggest(options.codec);
+    port.setCodecIfUnset(options.codec);
     port.stream ||= options.stream === true;
     return port;
   }

@@ -12,7 +12,7 @@ import type {
 import { Channels } from '../channels.js';
 import { Counters } from '../counters.js';
 import { Port, type PortHost } from '../port.js';
-import { Outbox, type MemoryPacket } from './outbox.js';
+import { DeliveryQueue, type MemoryPacket } from './outbox.js';
 
 /** The state shared by all nodes of a `MemoryNetwork`. */
 export interface MemoryNetworkCore {
@@ -27,7 +27,7 @@ export interface MemoryNetworkCore {
 
 /** A node's state for one peer. */
 interface MemoryPeer {
-  readonly outbox: Outbox;
+  readonly outbox: DeliveryQueue;
   /** The peer instance last reported to listeners as connected; `null` if it was reported as disconnected. */
   reportedNode: MemoryNode | null;
   sent: number;
@@ -107,7 +107,7 @@ export class MemoryNode implements Transport, PortHost {
     return this.#linked(to) ? Math.min(this.maxMessageBytes, this.#network.nodes.get(to)!.maxMessageBytes) : undefined;
   }
 
-  #add(outbox: Outbox, to: NodeId, packet: MemoryPacket): DropReason | null {
+  #add(outbox: DeliveryQueue, to: NodeId, packet: MemoryPacket): DropReason | null {
     const maxBytes = this.maxBytesTo(to);
     if (maxBytes === undefined) return this.#open ? 'unreachable' : 'closed';
     if (maxBytes !== Number.POSITIVE_INFINITY && (packet.content as Uint8Array).length > maxBytes) return 'too-large';
@@ -137,7 +137,7 @@ export class MemoryNode implements Transport, PortHost {
 
   #addPeer(id: NodeId): MemoryPeer {
     const deliver = (packet: MemoryPacket): void => this.#network.nodes.get(id)?.receive(this.id, packet);
-    const outbox = new Outbox(this.#network, deliver);
+    const outbox = new DeliveryQueue(this.#network, deliver);
     const peer: MemoryPeer = { outbox, reportedNode: null, sent: 0, received: 0, dropped: 0 };
     this.#peers.set(id, peer);
     return peer;

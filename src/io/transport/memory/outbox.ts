@@ -11,7 +11,7 @@ export interface MemoryPacket {
  * Messages in flight from one node to another. All waiting messages arrive together: in the next microtask, or after
  * the latency, timed by one timer.
  */
-export class Outbox {
+export class DeliveryQueue {
   readonly #network: MemoryNetworkCore;
   readonly #deliver: (packet: MemoryPacket) => void;
   #queue: QueuedPacket[] = [];

@@ -21,10 +21,10 @@ export interface InboundChannel {
  */
 export class ChannelNumbers {
   readonly #holders: (NumberedPort | undefined)[] = [];
-  #last = 0;
+  #lastAssigned = 0;
 
   /** A channel's current number. It can change when numbers are reassigned. */
-  of(channel: NumberedPort): number {
+  numberOf(channel: NumberedPort): number {
     if (this.#holders[channel.number] !== channel) this.#assign(channel);
     return channel.number;
   }
@@ -32,10 +32,10 @@ export class ChannelNumbers {
   /** Assigns the next number whose channel has no listener, or simply the next number if all have listeners. */
   #assign(channel: NumberedPort): void {
     for (let tries = 0; tries <= MAX_NUMBER; tries++) {
-      this.#last = (this.#last % MAX_NUMBER) + 1;
-      if (this.#holders[this.#last]?.hasListener !== true) break;
+      this.#lastAssigned = (this.#lastAssigned % MAX_NUMBER) + 1;
+      if (this.#holders[this.#lastAssigned]?.hasListener !== true) break;
     }
-    channel.number = this.#last;
-    this.#holders[this.#last] = channel;
+    channel.number = this.#lastAssigned;
+    this.#holders[this.#lastAssigned] = channel;
   }
 }

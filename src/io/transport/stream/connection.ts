@@ -7,7 +7,7 @@ import { isChannelName } from '../port.js';
 import type { ByteStream, PeerCertificate } from './byte-stream.js';
 import type { InboundChannel } from './channel-numbers.js';
 import { FrameParser, LENGTH_BYTES } from './frame.js';
-import { Handshake, type HandshakeSelf } from './handshake.js';
+import { Handshake, type LocalIdentity } from './handshake.js';
 import { encodeRefusal, MAX_HELLO_BYTES, type Hello } from './hello.js';
 import { Liveness } from './liveness.js';
 import type { Ticker } from './ticker.js';
@@ -102,7 +102,7 @@ export class Connection {
   constructor(
     stream: ByteStream,
     dialed: NodeId | null,
-    self: HandshakeSelf & ConnectionLimits,
+    self: LocalIdentity & ConnectionLimits,
     owner: ConnectionOwner,
   ) {
     this.#stream = stream;

@@ -17,7 +17,7 @@ import type { Prover, Role, Transcript } from './prover.js';
 import type { RefusalReason } from './refusal.js';
 
 /** The local node's identity and credentials for a {@link Handshake}. */
-export interface HandshakeSelf {
+export interface LocalIdentity {
   readonly id: NodeId;
   readonly cluster: string;
   /**
@@ -68,7 +68,7 @@ export class Handshake {
   claimedId: NodeId | null = null;
   /** The reason that the peer gave for refusing this node. Untrusted. */
   refusal: string | null = null;
-  readonly #self: HandshakeSelf;
+  readonly #self: LocalIdentity;
   readonly #dialed: NodeId | null;
   readonly #certificate: () => PeerCertificate | null;
   #expected: HandshakeFrame['type'] | 'nothing' = 'hello';
@@ -80,7 +80,7 @@ export class Handshake {
    * @param dialed - the node that this side dialed; `null` for an incoming connection
    * @param certificate - returns the peer's certificate; called once its hello has arrived
    */
-  constructor(self: HandshakeSelf, dialed: NodeId | null, certificate: () => PeerCertificate | null) {
+  constructor(self: LocalIdentity, dialed: NodeId | null, certificate: () => PeerCertificate | null) {
     this.#self = self;
     this.#dialed = dialed;
     this.#certificate = certificate;
@@ -191,7 +191,7 @@ export class Handshake {
 }
 
 /** Compares the hello of the other side with this side's: why it must be refused, or `null`. */
-function findMismatch(local: HandshakeSelf, remote: Hello, dialed: NodeId | null): StreamRefusal | null {
+function findMismatch(local: LocalIdentity, remote: Hello, dialed: NodeId | null): StreamRefusal | null {
   if (local.domain && remote.domain && !isSameDomain(local.domain, remote.domain)) {
     const problem = `it is a pod of ${JSON.stringify(remote.domain)}, and this is one of "${local.domain}"`;
     return { reason: 'unexpected-id', detail: `${problem}; to move a set, restart all its pods` };

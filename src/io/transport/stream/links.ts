@@ -30,7 +30,7 @@ const CONNECT_TIMEOUT_FACTOR = 4;
 /** The lower bound of the connect timeout. */
 const MIN_CONNECT_TIMEOUT_MS = 250;
 
-/** Receives the events of {@link Links}. */
+/** Receives the events of {@link PeerConnections}. */
 export interface LinksListener {
   /** Called with each incoming message. */
   message(peer: Peer, channel: InboundChannel, body: Uint8Array): void;
@@ -39,7 +39,7 @@ export interface LinksListener {
 }
 
 /** Opens and maintains at most one connection per peer, dialed by either side. */
-export class Links implements ConnectionOwner {
+export class PeerConnections implements ConnectionOwner {
   readonly peers = new Map<NodeId, Peer>();
   readonly refused = new Counters();
   readonly ticker = new Ticker();

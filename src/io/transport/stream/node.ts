@@ -8,7 +8,7 @@ import { Channels } from '../channels.js';
 import type { Port, PortHost } from '../port.js';
 import type { StreamConnector } from './byte-stream.js';
 import { ChannelNumbers, NumberedPort, type InboundChannel } from './channel-numbers.js';
-import { Links, type LinksListener } from './links.js';
+import { PeerConnections, type LinksListener } from './links.js';
 import type { CheckedStreamOptions } from './options.js';
 import type { Peer } from './peer.js';
 
@@ -31,7 +31,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksListener {
   readonly channels: Channels<NumberedPort>;
   readonly #numbers = new ChannelNumbers();
   readonly #connector: StreamConnector;
-  readonly #links: Links;
+  readonly #links: PeerConnections;
   readonly #waiters = new WaitingCalls();
   #closing: Promise<void> | null = null;
 
@@ -39,7 +39,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksListener {
     this.id = options.id;
     this.address = connector.address;
     this.#connector = connector;
-    this.#links = new Links(options, connector, this);
+    this.#links = new PeerConnections(options, connector, this);
     const supports = { ordered: true, maxBytes: options.maxFrameBytes - 1 };
     this.channels = new Channels(this.#links.refused, (name) => new NumberedPort(name, supports, this, options));
     connector.listen(
@@ -54,7 +54,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksListener {
 
   channel(name: string, options: ChannelOptions = {}): Channel {
     const port = this.channels.open(name, options);
-    port.suggest(options.codec);
+    port.setCodecIfUnset(options.codec);
     return port;
   }
 
@@ -102,7 +102,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksListener {
     if (peer === undefined) return dropped;
     if (peer.connection !== null) {
       const body = (port as NumberedPort).encode(message);
-      dropped = peer.connection.send(this.#numbers.of(port as NumberedPort), port.name, body);
+      dropped = peer.connection.send(this.#numbers.numberOf(port as NumberedPort), port.name, body);
       if (dropped === null) peer.sentBytes += body.length;
     }
     if (dropped === null) peer.sent++;

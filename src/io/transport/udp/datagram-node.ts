@@ -44,7 +44,7 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
 
   channel(name: string, options?: ChannelOptions): Channel {
     const port = this.channels.open(name, options);
-    port.decline(options?.codec, this.#options);
+    port.ignoreCodec(options?.codec, this.#options);
     return port;
   }
 

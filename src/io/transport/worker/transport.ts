@@ -68,7 +68,7 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
 
   channel(name: string, options?: ChannelOptions): Channel {
     const port = this.channels.open(name, options);
-    port.decline(options?.codec, this.#options);
+    port.ignoreCodec(options?.codec, this.#options);
     return port;
   }
 

@@ -150,7 +150,7 @@ function identityRecord(identity: string, { state }: Server): Identity {
 }
 
 /** The records to store with a checkpoint: all durable state except the log entries. */
-export function carriedRecords(server: Server): LeaderLogRecord[] {
+export function checkpointRecords(server: Server): LeaderLogRecord[] {
   const { identity, acquaintances } = server.state;
   const ownIdentity: LeaderLogRecord[] = identity === null ? [] : [identityRecord(identity, server)];
   const others = Object.entries(acquaintances).map(([member, known]): Introduced => {

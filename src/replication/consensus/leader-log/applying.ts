@@ -4,7 +4,7 @@
  */
 import { ApplyRules } from '../applying.js';
 import { firstToKeep } from '../retention.js';
-import { carriedRecords } from './admission.js';
+import { checkpointRecords } from './admission.js';
 import { settleBacklog } from './backlog.js';
 import type { LeaderLogCommand } from './commands.js';
 import { output, saveHardState, type Server } from './context.js';
@@ -69,7 +69,7 @@ export function storeSnapshot(server: Server): void {
     term,
     configuration: configurationAt(state, index),
     firstIndex: firstIndexToKeep(server, index),
-    carry: carriedRecords(server),
+    carry: checkpointRecords(server),
   });
 }
 

@@ -69,13 +69,13 @@ export class IncomingSnapshot {
   constructor(
     journal: Journal,
     group: string,
-    { index, carry }: LeaderLogOutput & { type: 'receiveSnapshot' },
+    { index, carry: retainedRecords }: LeaderLogOutput & { type: 'receiveSnapshot' },
     protocol: ProtocolName,
     check: (header: SnapshotHeader) => void,
   ) {
     this.index = index;
     // The local log does not contain the snapshot's last entry, so the whole log is discarded (figure 13, rule 7).
-    const options = { keepFrom: Infinity, carry: encodeRecords(group, carry, protocol) };
+    const options = { keepFrom: Infinity, carry: encodeRecords(group, retainedRecords, protocol) };
     this.stored = checkpoint(journal, group, this.#validatedChunks(check), options);
     this.stored.catch(() => {}); // the node handles a rejection once it has added the first chunk
   }

@@ -10,8 +10,8 @@ import type { LeaderLogState } from './state.js';
  */
 
 /** The highest index that this server has known to be committed, including before a restart. */
-export function highestKnownCommit({ commitIndex, notedCommit = 0 }: LeaderLogState): number {
-  return Math.max(commitIndex, notedCommit);
+export function highestKnownCommit({ commitIndex, notedCommit: markedIndex = 0 }: LeaderLogState): number {
+  return Math.max(commitIndex, markedIndex);
 }
 
 /**
@@ -19,9 +19,9 @@ export function highestKnownCommit({ commitIndex, notedCommit = 0 }: LeaderLogSt
  * date. Markers reuse the record type `introduced`, which stores a string under a key.
  */
 export function takeCommitMarker(state: LeaderLogState): Introduced | null {
-  const { log, notedCommit = 0 } = state;
+  const { log, notedCommit: markedIndex = 0 } = state;
   const index = Math.min(state.commitIndex, state.storedIndex);
-  if (index <= Math.max(notedCommit, log.snapshotIndex)) return null;
+  if (index <= Math.max(markedIndex, log.snapshotIndex)) return null;
   state.notedCommit = index;
   return { type: 'introduced', ...commitMarker.set(state, { index, term: termAt(log, index)! }) };
 }

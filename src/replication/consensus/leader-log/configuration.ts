@@ -16,7 +16,7 @@ export function configurationOf(voters: readonly Member[], learners: readonly Me
 }
 
 /** Values derived from a configuration. Configurations are immutable, so the values are computed once. */
-interface Roster {
+interface MemberSummary {
   /** A majority of the voters and, during joint consensus, also a majority of the old voters (section 6). */
   readonly quorum: QuorumSystem;
   /** The ids of all members, ascending. */
@@ -25,26 +25,26 @@ interface Roster {
   readonly members: readonly Member[];
 }
 
-const rosters = new WeakMap<Configuration, Roster>();
+const summaries = new WeakMap<Configuration, MemberSummary>();
 
-function rosterOf(configuration: Configuration): Roster {
-  return rosters.get(configuration) ?? makeRoster(configuration);
+function summaryOf(configuration: Configuration): MemberSummary {
+  return summaries.get(configuration) ?? summarize(configuration);
 }
 
-function makeRoster(configuration: Configuration): Roster {
+function summarize(configuration: Configuration): MemberSummary {
   const { voters, outgoing, learners } = configuration;
   const incoming = majority(idsOf(voters));
   const quorum = outgoing.length === 0 ? incoming : joint(incoming, majority(idsOf(outgoing)));
   const byId = new Map([...outgoing, ...learners, ...voters].map((member) => [member.id, member]));
   const members = inOrder([...byId.values()]);
-  const roster = { quorum, ids: idsOf(members), members };
-  rosters.set(configuration, roster);
-  return roster;
+  const summary = { quorum, ids: idsOf(members), members };
+  summaries.set(configuration, summary);
+  return summary;
 }
 
 /** The quorum system of a configuration. */
 export function quorumIn(configuration: Configuration): QuorumSystem {
-  return rosterOf(configuration).quorum;
+  return summaryOf(configuration).quorum;
 }
 
 /** The ids of all voters, including the old voters of a joint configuration. */
@@ -54,12 +54,12 @@ export function voterIdsIn(configuration: Configuration): readonly NodeId[] {
 
 /** The ids of all members, learners too, ascending. */
 export function memberIdsIn(configuration: Configuration): readonly NodeId[] {
-  return rosterOf(configuration).ids;
+  return summaryOf(configuration).ids;
 }
 
 /** Every member once, with its address. */
 export function membersIn(configuration: Configuration): readonly Member[] {
-  return rosterOf(configuration).members;
+  return summaryOf(configuration).members;
 }
 
 /** Whether a configuration is joint: the transition from one set of voters to another (section 6). */

@@ -15,13 +15,13 @@ export interface Server<State extends LeaderLogState = LeaderLogState, Options =
   readonly options: Options;
   readonly state: State;
   /** The effects and pending work recorded since the last `take`. */
-  readonly turn: Turn;
+  readonly turn: TurnState;
   /** The time of the current step. */
   now: number;
 }
 
 /** The effects and pending work of a turn, which is all the inputs between two calls of `take`. `take` resets them. */
-export interface Turn extends PendingEffects<unknown, unknown, LeaderLogRecord> {
+export interface TurnState extends PendingEffects<unknown, unknown, LeaderLogRecord> {
   /** The term or the vote changed and is not in `writes` yet. */
   hardStateChanged: boolean;
   /** Something changed that may let the leader commit. */
@@ -48,7 +48,7 @@ export interface Acknowledgement {
 }
 
 /** An empty turn. */
-export function newTurn(): Turn {
+export function newTurn(): TurnState {
   return {
     ...NOTHING,
     hardStateChanged: false,

@@ -18,7 +18,7 @@ export function handleAppendEntries(server: Server, from: NodeId, message: Appen
   recordLeaderContact(server, from);
   if (message.round > 0) reads.askAgain(server, from);
   const { state } = server;
-  if (state.log.lastIndex === 0) join(server, message);
+  if (state.log.lastIndex === 0) saveJoinPosition(server, message);
   if (state.install?.finishing === true) {
     // A snapshot is about to replace the log, so entries are ignored. A heartbeat still gets a reply, to show that this
     // server is alive.
@@ -38,7 +38,7 @@ export function handleAppendEntries(server: Server, from: NodeId, message: Appen
 }
 
 /** Persists the leader's log position when this server joins with an empty log. */
-function join(server: Server, { term, leaderCommit: index }: AppendEntries): void {
+function saveJoinPosition(server: Server, { term, leaderCommit: index }: AppendEntries): void {
   const { id: member } = server.options;
   recordJoinPosition(server.state, member, { term, index }, (identity) =>
     write(server, { type: 'introduced', member, identity }),

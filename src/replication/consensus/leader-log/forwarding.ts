@@ -18,7 +18,7 @@ export interface ForwardingHost {
 }
 
 /** The request that the leader answers once it accepts proposals again. Every other request is a command's bytes. */
-const DRAINED = null;
+const WAIT_FOR_CAPACITY = null;
 
 /**
  * The minimum number of recent proposals tracked to detect duplicates. Duplicates are assumed to arrive within this
@@ -54,7 +54,7 @@ export class Forwarding {
           this.#rejectDuplicate(context);
           return host.propose(body, context);
         }
-        if (body === DRAINED) return host.drained(context).then(() => null);
+        if (body === WAIT_FOR_CAPACITY) return host.drained(context).then(() => null);
         throw new MalformedError('a proposal must be bytes');
       },
     });
@@ -80,8 +80,8 @@ export class Forwarding {
    *
    * @throws QuorateError `proposal-lost`
    */
-  #rejectDuplicate({ from, run, id }: RequestContext): void {
-    const key = `${from} ${run} ${id}`;
+  #rejectDuplicate({ from, run: incarnation, id }: RequestContext): void {
+    const key = `${from} ${incarnation} ${id}`;
     if (this.#recent.has(key) || this.#older.has(key)) {
       throw new QuorateError('proposal-lost', 'the network delivered this proposal twice', { outcome: 'unknown' });
     }
@@ -103,7 +103,7 @@ export class Forwarding {
     if (this.isOverloaded(leader)) return;
     this.#overloadedLeader = leader;
     // If the request fails, the callers are released anyway, and their retries show whether the leader has capacity.
-    await this.#requests.request(leader, DRAINED, { timeoutMs: this.#timeoutMs }).catch(() => {});
+    await this.#requests.request(leader, WAIT_FOR_CAPACITY, { timeoutMs: this.#timeoutMs }).catch(() => {});
     if (this.isOverloaded(leader)) this.#overloadedLeader = null;
     this.#blocked.drained();
   }

@@ -1,5 +1,5 @@
 import type { Journal } from '../../../base/core/journal.js';
-import { warner, type LogOptions } from '../../../base/core/report.js';
+import { createWarnOnce, type LogOptions } from '../../../base/core/report.js';
 import { applyError } from '../../log/log-errors.js';
 import { indexAfterRestore } from '../../log/restored-index.js';
 import { copiedChunks, snapshotOf } from '../../log/snapshot-contract.js';
@@ -53,13 +53,13 @@ export async function jumpAfterRestore(state: LeaderLogState, options: JumpOptio
   const records: LeaderLogRecord[] = [
     { type: 'hardState', term, votedFor: null },
     ownIdentity,
-    ...Object.entries(state.acquaintances).map(([member, known]) => {
-      return { type: 'introduced', member, identity: known } as const;
+    ...Object.entries(state.acquaintances).map(([member, journalIdentity]) => {
+      return { type: 'introduced', member, identity: journalIdentity } as const;
     }),
   ];
-  const carry = encodeRecords(group, records, protocol);
-  const chunks = copiedChunks(snapshotOf(stateMachine, warner(options)));
-  await journal.checkpoint(group, withHeader(header, chunks), { keepFrom: Infinity, carry });
+  const retainedRecords = encodeRecords(group, records, protocol);
+  const chunks = copiedChunks(snapshotOf(stateMachine, createWarnOnce(options)));
+  await journal.checkpoint(group, withHeader(header, chunks), { keepFrom: Infinity, carry: retainedRecords });
   replaySnapshot(state, header);
   state.history = [];
 }

@@ -25,7 +25,7 @@ const HARD_STATE = 0; // kinds 1 to 3 are log entries
 const IDENTITY = 4;
 /** The kind of record that stores the journal identity that another member announced in its introduction. */
 const INTRODUCED = 5;
-const KINDS = 16;
+const KINDS_PER_PROTOCOL = 16;
 
 const codec: Codec = messagePackCodec();
 
@@ -40,7 +40,7 @@ export function encodeRecords(
   records: readonly LeaderLogRecord[],
   protocol: ProtocolName = 'Raft',
 ): JournalRecord[] {
-  const protocolBits = KINDS * PROTOCOLS.indexOf(protocol);
+  const protocolBits = KINDS_PER_PROTOCOL * PROTOCOLS.indexOf(protocol);
   const bodies = records.map(bodyOf);
   let length = 0;
   for (const body of bodies) length += HEADER_BYTES + body.length;
@@ -82,8 +82,8 @@ export function decodeRecord({ index, data }: JournalRecord): LeaderLogRecord {
   if (data.length < HEADER_BYTES) throw malformed(index, 'it is too short');
   const term = new DataView(data.buffer, data.byteOffset, data.length).getFloat64(1);
   if (!Number.isSafeInteger(term) || term < 0) throw malformed(index, `its term is ${term}`);
-  if (data[0]! >= KINDS * PROTOCOLS.length) throw malformed(index, `its kind is ${data[0]}`);
-  const kind = data[0]! % KINDS;
+  if (data[0]! >= KINDS_PER_PROTOCOL * PROTOCOLS.length) throw malformed(index, `its kind is ${data[0]}`);
+  const kind = data[0]! % KINDS_PER_PROTOCOL;
   const body = data.subarray(HEADER_BYTES);
   if (index > 0) return entryOf(kind, index, term, body);
   if (kind === HARD_STATE) return { type: 'hardState', term, votedFor: decodeVote(body) };
@@ -94,7 +94,7 @@ export function decodeRecord({ index, data }: JournalRecord): LeaderLogRecord {
 
 /** The protocol that wrote a record. The record must be valid. */
 export function protocolOf({ data }: JournalRecord): ProtocolName {
-  return PROTOCOLS[Math.floor(data[0]! / KINDS)]!;
+  return PROTOCOLS[Math.floor(data[0]! / KINDS_PER_PROTOCOL)]!;
 }
 
 function entryOf(kind: number, index: number, term: number, body: Uint8Array): Entry {

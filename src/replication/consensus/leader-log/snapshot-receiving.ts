@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../base/core/node-id.js';
-import { carriedRecords } from './admission.js';
+import { checkpointRecords } from './admission.js';
 import { output, send, type Server } from './context.js';
 import { durableAfter } from './durability.js';
 import type { InstallSnapshot } from './messages.js';
@@ -50,7 +50,7 @@ export function emitSnapshotChunk(server: Server, { offset, data, done }: Instal
   const { install } = server.state;
   if (install === null) return;
   const { index, term, configuration } = install;
-  const carry = carriedRecords(server);
+  const carry = checkpointRecords(server);
   output(server, { type: 'receiveSnapshot', index, term, configuration, offset, data, done, carry });
 }
 

@@ -136,8 +136,8 @@ export class NetworkPosition {
     const components = this.#components;
     let squares = 0;
     for (let i = 0; i < DIMENSIONS; i++) squares += components[i]! ** 2;
-    const keep = 1 - Math.min(0.5, Math.sqrt(squares) / GRAVITY_MS ** 2);
-    for (let i = 0; i < DIMENSIONS; i++) components[i]! *= keep;
+    const scale = 1 - Math.min(0.5, Math.sqrt(squares) / GRAVITY_MS ** 2);
+    for (let i = 0; i < DIMENSIONS; i++) components[i]! *= scale;
   }
 
   /** Keeps the local coordinate valid, whatever peers report. */

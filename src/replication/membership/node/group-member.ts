@@ -26,7 +26,7 @@ export class GroupMember extends Membership {
   readonly transport: GossipTransport;
   readonly #seeds: Seeds;
   readonly #addresses: readonly string[];
-  readonly #ignoreSignals: () => void;
+  readonly #removeSignalHandlers: () => void;
   readonly #logging: LogOptions;
   #stopping: Promise<void> | null = null;
 
@@ -42,7 +42,7 @@ export class GroupMember extends Membership {
     this.#logging = { log: options.log };
     if (options.transport.keyring !== null) handleKeyQueries(this, options.transport.keyring);
     this.#seeds = new Seeds(this, options.transport, seeds);
-    this.#ignoreSignals = stopsOnSignals
+    this.#removeSignalHandlers = stopsOnSignals
       ? stopOnSignals(() => this.stop(), pickOptions(options, 'onError log'))
       : () => {};
   }
@@ -123,7 +123,7 @@ export class GroupMember extends Membership {
    * harmless.
    */
   override async close(): Promise<void> {
-    this.#ignoreSignals();
+    this.#removeSignalHandlers();
     await super.close();
     await this.transport.close();
   }

@@ -66,8 +66,8 @@ export async function openMembership(options: OpenMembershipOptions): Promise<Gr
   });
   try {
     const { host, port } = parseAddress('address', transport.address);
-    const isOneAddress = isIP(host) > 0 && host !== '0.0.0.0' && host !== '::';
-    const gpid = localGpid({ ip: isOneAddress ? host : findIp(), port });
+    const isSpecificIp = isIP(host) > 0 && host !== '0.0.0.0' && host !== '::';
+    const gpid = localGpid({ ip: isSpecificIp ? host : findIp(), port });
     return new GroupMember({ ...pickOptions(options, MEMBERSHIP_KEYS), transport, gpid }, seeds, stopOnSignals);
   } catch (error) {
     await transport.close();

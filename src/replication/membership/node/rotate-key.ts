@@ -30,19 +30,19 @@ export interface KeyRotation {
 
 /** Answers the key rotation queries by updating this member's keyring. */
 export function handleKeyQueries(membership: Membership, keyring: Keyring): void {
-  const change = (name: string, act: (value: unknown) => void): void =>
+  const register = (name: string, updateKeyring: (value: unknown) => void): void =>
     membership.answer(name, (value) => {
       try {
-        act(value);
+        updateKeyring(value);
         return true;
       } catch (error) {
         if (isQuorateError(error)) return false; // an invalid or unknown key
         throw error;
       }
     });
-  change(ADD, (secret) => void keyring.add(secret as Secret));
-  change(USE, (id) => keyring.use(id as string));
-  change(REMOVE, (id) => {
+  register(ADD, (secret) => void keyring.add(secret as Secret));
+  register(USE, (id) => keyring.use(id as string));
+  register(REMOVE, (id) => {
     for (const key of keyring.status()) if (key.id !== id) keyring.remove(key.id);
   });
 }

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { MergeShape } from '../state.js';
 import { pathOf, type Entry, type MergeStore, type StoreNode } from '../store.js';
-import { markedRunOf, runsCountedIn } from '../types/counter.js';
+import { markedActorOf, actorsCountedIn } from '../types/counter.js';
 
 /**
  * Garbage-collects the tombstones ("marks") of deleted counters. Each tombstone cancels the additions of one run, that
@@ -44,7 +44,7 @@ export class CounterMarks {
     for (const [run, marks] of this.#byRun) {
       if (marks.size > 0 && run !== this.#run && store.isKnown(run) && !store.hasEnded(run)) continue;
       for (const mark of marks) {
-        if (!counted.has(mark.place)) counted.set(mark.place, runsCountedIn(mark.place.entries));
+        if (!counted.has(mark.place)) counted.set(mark.place, actorsCountedIn(mark.place.entries));
         if (!counted.get(mark.place)!.has(run)) store.remove(mark);
       }
       this.#byRun.delete(run);
@@ -52,7 +52,7 @@ export class CounterMarks {
   }
 
   #markedRunOf(entry: Entry): NodeId | undefined {
-    return this.#isCounter(entry.place) ? markedRunOf(entry) : undefined;
+    return this.#isCounter(entry.place) ? markedActorOf(entry) : undefined;
   }
 
   #isCounter(node: StoreNode): boolean {

@@ -37,7 +37,7 @@ export class OutgoingDeltas {
 
   /** Sends new local events to all peers. */
   publish(events: CausalContext): void {
-    const message = this.messageOf(events, this.#takeCauses());
+    const message = this.messageOf(events, this.#takeDependencies());
     for (const peer of this.#node.state.peers) this.#node.send(peer, message);
   }
 
@@ -60,7 +60,7 @@ export class OutgoingDeltas {
   }
 
   /** The dependencies of a local change: the previous local change, and the events merged since. */
-  #takeCauses(): CausalContext {
+  #takeDependencies(): CausalContext {
     const { context } = this.#node.store;
     const { run } = this.#node.state;
     const before = this.#published;

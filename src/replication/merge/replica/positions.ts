@@ -31,7 +31,7 @@ export class Positions {
   }
 
   /** The newest positions, and those of `shards`. @param needed - the positions that a waiting session has seen */
-  of(shards: readonly string[], needed: Readonly<Token>, canWrite: boolean): Token {
+  positionsFor(shards: readonly string[], needed: Readonly<Token>, canWrite: boolean): Token {
     const positions = this.#newest(canWrite);
     const { vector } = this.#store.context;
     for (const shard of shards) {

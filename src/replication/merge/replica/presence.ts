@@ -23,9 +23,9 @@ const ASK_EVERY_MS = 250;
 const STOPPED_MS = 50;
 
 /** Decides when a starting replica has the group's values, and when a closing one has handed over its own. */
-export class Presence {
+export class JoinLeaveTracker {
   readonly #store: MergeStore;
-  readonly #run: NodeId;
+  readonly #incarnation: NodeId;
   readonly #clock: Clock;
   readonly #isRestored: boolean;
   /** Peers whose values this replica got while they were starting too. */
@@ -46,9 +46,9 @@ export class Presence {
   /** The events that no remaining peer has confirmed yet; `null` until the replica closes. */
   #unconfirmed: CausalContext | null = null;
 
-  constructor(store: MergeStore, run: NodeId, clock: Clock) {
+  constructor(store: MergeStore, incarnation: NodeId, clock: Clock) {
     this.#store = store;
-    this.#run = run;
+    this.#incarnation = incarnation;
     this.#clock = clock;
     this.#isRestored = !isEmpty(store.context);
   }
@@ -64,7 +64,7 @@ export class Presence {
   }
 
   get #lastChange(): number {
-    const count = newestCount(this.#store.context, this.#run);
+    const count = newestCount(this.#store.context, this.#incarnation);
     return count === this.#housekeeping.upTo ? this.#housekeeping.after : count;
   }
 
@@ -88,7 +88,7 @@ export class Presence {
 
   /** Records that a peer has these events. @param isCaughtUp - whether this replica has all of the peer's events */
   onCompared(peer: NodeId, phase: MergePhase | undefined, events: CausalContext, isCaughtUp: boolean): void {
-    this.#confirmedCount = Math.max(this.#confirmedCount, events.vector[this.#run] ?? 0);
+    this.#confirmedCount = Math.max(this.#confirmedCount, events.vector[this.#incarnation] ?? 0);
     if (this.#unconfirmed !== null && phase !== 'closing') this.#unconfirmed = without(this.#unconfirmed, events);
     if (isCaughtUp && phase === 'starting') this.#startingPeers.add(peer);
     else if (isCaughtUp) this.#isReady = true;
@@ -96,10 +96,10 @@ export class Presence {
   }
 
   /** Runs writes that change no value, so that their loss is not reported. */
-  housekeep(write: () => void): void {
+  runHousekeeping(write: () => void): void {
     const after = this.#lastChange;
     write();
-    this.#housekeeping = { after, upTo: newestCount(this.#store.context, this.#run) };
+    this.#housekeeping = { after, upTo: newestCount(this.#store.context, this.#incarnation) };
   }
 
   /** Ends all waits. */

@@ -8,7 +8,7 @@ import type { DropReason } from '../../../base/core/transport.js';
 import { checkSignal, deferred, holdProcessUntil, withLimit, type Deferred } from '../../../base/waiting/index.js';
 import { decodeBlocks } from '../../../io/driver/blocks.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
-import { reporter, warner, type Report } from '../../../base/core/report.js';
+import { reporter, createWarnOnce, type Report } from '../../../base/core/report.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { MemberAddresses } from '../../../io/driver/member-addresses.js';
 import { tellFailure } from '../../../io/driver/node-events.js';
@@ -35,7 +35,7 @@ import {
   type ResolvedMergeOptions,
 } from './options.js';
 import { Positions } from './positions.js';
-import { Presence } from './presence.js';
+import { JoinLeaveTracker } from './presence.js';
 import {
   droppedTransferError,
   lateWriteError,
@@ -113,8 +113,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #driver: ChannelDriver<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState>;
   readonly #addresses: MemberAddresses;
   readonly #state: MergeMachineState;
-  readonly #marks: CounterMarks;
-  readonly #presence: Presence;
+  readonly #counterTombstones: CounterMarks;
+  readonly #joinLeave: JoinLeaveTracker;
   readonly #positions: Positions;
   readonly #forgotten: ForgottenRuns;
   readonly #checkClock: (() => unknown) | undefined;
@@ -142,12 +142,12 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#forgotten = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
     const { actor } = replica;
     this.#state = { ...initialMergeState(actor, seedRandom(Math.floor(random() * 0x1_0000_0000))), isFresh };
-    this.#marks = new CounterMarks(store, options.shape, actor);
-    this.#presence = new Presence(store, actor, options.clock);
+    this.#counterTombstones = new CounterMarks(store, options.shape, actor);
+    this.#joinLeave = new JoinLeaveTracker(store, actor, options.clock);
     this.#positions = new Positions(store, options.group, this.#forgotten, () =>
-      this.#housekeep(() => store.addEvent(actor)),
+      this.#runHousekeeping(() => store.addEvent(actor)),
     );
-    const sweep = (): void => this.#housekeep(() => this.#marks.sweep());
+    const sweep = (): void => this.#runHousekeeping(() => this.#counterTombstones.sweep());
     const machine = new MergeMachine({ ...options, store, sweep }, this.#state);
     // Deferred, so that listeners do not run inside a write.
     replica.clockWentBack = (ms) => queueMicrotask(() => this.#report(clockWentBackError(transport.id, ms)));
@@ -156,11 +156,11 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     store.listen({
       added: (entry) => {
         machine.indexer.added(entry);
-        this.#marks.added(entry);
+        this.#counterTombstones.added(entry);
       },
       removed: (entry) => {
         machine.indexer.removed(entry);
-        this.#marks.removed(entry);
+        this.#counterTombstones.removed(entry);
       },
       written: () => this.#onWrite(),
     });
@@ -177,7 +177,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       ended: (reason) => {
         for (const { reject } of this.#flushes) reject(reason);
         this.#flushes = [];
-        this.#presence.end();
+        this.#joinLeave.end();
       },
       failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
     });
@@ -202,7 +202,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
     const limit = { clock: this.#options.clock, timeoutMs, signal: checkSignal(options.signal) };
     await withLimit({ ...limit, what: "the request for another replica's values", outcome: 'failed' }, (signal) =>
-      this.#presence.ready(() => this.#driver.command({ type: 'join' }), signal),
+      this.#joinLeave.ready(() => this.#driver.command({ type: 'join' }), signal),
     );
     this.#driver.requireOpen();
   }
@@ -224,7 +224,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#addresses.keep(this.#peers);
     this.#addresses.add(peers);
     for (const id of this.#peers) this.#unlisted.delete(id);
-    this.#presence.setPeers(this.#peers);
+    this.#joinLeave.setPeers(this.#peers);
     this.#forgotten.setPeers(this.#peers);
     this.#driver.command({ type: 'peers', peers: this.#peers });
   }
@@ -238,7 +238,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly positions: (shards?: readonly string[]) => Record<string, { epoch: number; index: number }> = (
     shards = [],
     needed = {},
-  ) => this.#positions.of(shards, needed, this.#isOpen);
+  ) => this.#positions.positionsFor(shards, needed, this.#isOpen);
 
   /**
    * Whether sessions can drop a shard from their tokens; used by `SessionReplica`. Each shard of `positions` stands for
@@ -291,19 +291,19 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   }
 
   async #close(): Promise<void> {
-    if (this.#marks.hasCounted) this.#housekeep(() => this.#store.end(this.#state.run));
+    if (this.#counterTombstones.hasCounted) this.#runHousekeeping(() => this.#store.end(this.#state.run));
     this.#isClosing = true;
     // Already closed, or the error was emitted as `failed`.
     const flush = (): Promise<void> => this.flush().catch(() => {});
     await flush();
     const hasPeers = this.#peers.length > 0;
-    const hasWaited = hasPeers && (await this.#presence.handOver(() => this.#driver.command({ type: 'leave' })));
+    const hasWaited = hasPeers && (await this.#joinLeave.handOver(() => this.#driver.command({ type: 'leave' })));
     if (hasWaited) {
       this.#driver.command({ type: 'leave' }); // confirms what peers have sent meanwhile
       await flush();
     }
     const isUnshared =
-      hasPeers && !this.#presence.isShared && (hasWaited || this.#peers.every((id) => this.#laggingPeers.has(id)));
+      hasPeers && !this.#joinLeave.isShared && (hasWaited || this.#peers.every((id) => this.#laggingPeers.has(id)));
     if (isUnshared && this.#options.journal === null) this.#report(unsharedError(this.#options.transport.id));
     this.#laggingPeers.clear();
     this.#driver.close();
@@ -319,12 +319,12 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     return !this.#isClosing && this.#driver.over === null;
   }
 
-  #housekeep(write: () => void): void {
-    if (this.#isOpen) this.#presence.housekeep(write);
+  #runHousekeeping(write: () => void): void {
+    if (this.#isOpen) this.#joinLeave.runHousekeeping(write);
   }
 
   #withPhase(message: MergeMessage): MergeMessage {
-    const { phase } = this.#presence;
+    const { phase } = this.#joinLeave;
     return phase === undefined ? message : { ...message, phase };
   }
 
@@ -338,7 +338,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   /** Comparisons recover what an outage drops. They cannot help if the transport is closed, or a message too large. */
   #onDropped(to: NodeId, { type }: MergeMessage, reason: DropReason): void {
-    this.#presence.onPeerLost(to);
+    this.#joinLeave.onPeerLost(to);
     if (type === 'delta') this.#laggingPeers.add(to);
     if (type === 'part' && reason === 'too-large') this.#driver.command({ type: 'too-large', peer: to });
     const isPermanent = reason === 'too-large' || (reason === 'closed' && type === 'delta' && !this.#isClosing);
@@ -350,7 +350,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   #onReceived(from: NodeId, message: MergeMessage): void {
     if (message.type === 'fetch' || message.type === 'ask') this.#laggingPeers.delete(from);
-    if (this.#peers.includes(from)) this.#presence.onMessage(from, message.phase);
+    if (this.#peers.includes(from)) this.#joinLeave.onMessage(from, message.phase);
     else if (message.type === 'compare') this.#trackUnlisted(from, message.run);
   }
 
@@ -385,7 +385,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
         if (this.#forgotten.recordReport(output.peer, output.answered, this.#peers)) this.#notifyListeners();
         return;
       case 'compared':
-        return this.#presence.onCompared(output.peer, output.phase, output.events, output.isCaughtUp);
+        return this.#joinLeave.onCompared(output.peer, output.phase, output.events, output.isCaughtUp);
       case 'rejoined':
         return this.#report(rejoinedError(this.#options.transport.id));
       case 'outdated':
@@ -448,7 +448,7 @@ export async function openMergeReplica<Shape extends MergeShape>(
     random,
     maxValueBytes: Math.floor(maxMessageBytes / 2),
   });
-  state.store.warnOnce = warner(resolved);
+  state.store.warnOnce = createWarnOnce(resolved);
   let isFresh: boolean | undefined;
   if (journal !== null) {
     const merge = replayInto(state.store);

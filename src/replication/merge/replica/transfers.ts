@@ -34,15 +34,15 @@ interface OutgoingTransfer {
 export class OutgoingTransfers {
   readonly #store: MergeStore;
   readonly #removals: Removals;
-  readonly #run: NodeId;
+  readonly #incarnation: NodeId;
   readonly #maxBytes: number;
   readonly #byPeer = new Map<NodeId, OutgoingTransfer>();
   #count = 0;
 
-  constructor(store: MergeStore, removals: Removals, run: NodeId, maxBytes: number) {
+  constructor(store: MergeStore, removals: Removals, incarnation: NodeId, maxBytes: number) {
     this.#store = store;
     this.#removals = removals;
-    this.#run = run;
+    this.#incarnation = incarnation;
     this.#maxBytes = maxBytes;
   }
 
@@ -80,7 +80,7 @@ export class OutgoingTransfers {
     const events = copyContext(newEvents);
     mergeContext(events, this.#removals.unknownTo(theirs));
     const snapshot = this.#store.snapshotOf(events);
-    const name = `${this.#run} ${++this.#count}`;
+    const name = `${this.#incarnation} ${++this.#count}`;
     return {
       name,
       after: intersection(context, theirs),
@@ -113,7 +113,7 @@ export const PART_OVERHEAD_BYTES = 256;
 /**
  * How long a peer is not asked after its transfer was dropped, in milliseconds: the next one is likely to be as large.
  */
-export const PAUSE_MS = 60_000;
+export const DROPPED_BACKOFF_MS = 60_000;
 
 interface IncomingTransfer {
   readonly name: string;
@@ -183,7 +183,7 @@ export class IncomingTransfers {
   /** Called once per comparison round. Returns the peers whose transfers have stalled and need a retry. */
   tick(compareEveryMs: number): NodeId[] {
     for (const [peer, rounds] of this.#paused) {
-      if (rounds * compareEveryMs >= PAUSE_MS) this.#paused.delete(peer);
+      if (rounds * compareEveryMs >= DROPPED_BACKOFF_MS) this.#paused.delete(peer);
       else this.#paused.set(peer, rounds + 1);
     }
     const stalled: NodeId[] = [];

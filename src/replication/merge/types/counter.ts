@@ -89,7 +89,7 @@ export class MergedCounter {
  * has none.
  */
 function sinceShareOf(actor: NodeId, entries: readonly Entry[]): readonly Entry[] {
-  const at = entries.findLastIndex((entry) => entry.actor === actor && markedRunOf(entry) === undefined);
+  const at = entries.findLastIndex((entry) => entry.actor === actor && markedActorOf(entry) === undefined);
   return at <= 0 ? entries : entries.slice(at);
 }
 
@@ -97,13 +97,13 @@ function sinceShareOf(actor: NodeId, entries: readonly Entry[]): readonly Entry[
 const THREE_ITEMS = 0x93;
 
 /** If the entry is a deletion mark, returns the actor whose share it removes; otherwise `undefined`. */
-export function markedRunOf(entry: Entry): NodeId | undefined {
+export function markedActorOf(entry: Entry): NodeId | undefined {
   const part = entry.value[0] === THREE_ITEMS ? parse(entry) : null;
   return part?.run === null ? part.owner : undefined;
 }
 
 /** The actors that have a share in a counter. */
-export function runsCountedIn(entries: readonly Entry[]): Set<NodeId> {
+export function actorsCountedIn(entries: readonly Entry[]): Set<NodeId> {
   const shares = Array.from(new CounterParts(entries).shares.values());
   return new Set(shares.flatMap(({ owner, taken }) => [owner, ...taken.map(([other]) => other)]));
 }

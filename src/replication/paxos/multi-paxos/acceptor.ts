@@ -58,7 +58,7 @@ export function predatesJoin({ state, options }: Node, chosenIndex: number): boo
  * Persists the leader's chosen index when this node joins with an empty log. An `acquaintance` record stores a string
  * under a member's id.
  */
-function join(node: Node, { chosenIndex: index }: Accept): void {
+function saveJoinPosition(node: Node, { chosenIndex: index }: Accept): void {
   const { id: member } = node.options;
   const save = (identity: string): number => write(node, { type: 'acquaintance', member, identity });
   recordJoinPosition(node.state, member, { term: 0, index }, save);
@@ -176,7 +176,7 @@ export function handleAccept(node: Node, from: NodeId, message: Accept): void {
   becomeFollower(node, from);
   state.leaderContact = node.now;
   resetElectionTimer(node);
-  if (node.quorums === null && lastIndex(state.log) === 0) join(node, message);
+  if (node.quorums === null && lastIndex(state.log) === 0) saveJoinPosition(node, message);
   const missing = isDiskBehind(node) ? NO_ENTRIES : missingEntries(node, entries);
   if (missing.length > 0) accept(node, missing);
   learn(node, Math.min(message.chosenIndex, state.acceptedIndex));

@@ -80,7 +80,7 @@ function admit(node: Node): void {
 }
 
 /** The records for all durable state other than votes. A checkpoint must carry them over. */
-export function carriedRecords({ state }: Node): MultiPaxosRecord[] {
+export function checkpointRecords({ state }: Node): MultiPaxosRecord[] {
   const { promised, begun, chosenIndex, identity, admitted, introduced, acquaintances } = state;
   const records: MultiPaxosRecord[] = [{ type: 'ballots', promised, begun, chosenIndex }];
   const membership = currentMembership(state).data;

@@ -92,10 +92,10 @@ export class CheckpointTransfers {
     check: (header: SnapshotHeader) => void,
   ): Promise<SnapshotHeader> {
     const { journal, group } = this.#options;
-    const { keepFrom, carry } = output;
+    const { keepFrom, carry: retainedRecords } = output;
     let header!: SnapshotHeader;
     const chunks = this.#remoteChunks(output, (localHeader) => check((header = localHeader)));
-    await checkpoint(journal, group, chunks, { keepFrom, carry: encodeRecords(group, carry) });
+    await checkpoint(journal, group, chunks, { keepFrom, carry: encodeRecords(group, retainedRecords) });
     return header;
   }
 

@@ -27,13 +27,13 @@ export interface Node {
   /** The ids of the voters in the latest known membership. */
   voters: readonly NodeId[];
   /** The effects and pending work since the last `take`. */
-  readonly turn: Turn;
+  readonly turn: TurnState;
   /** The time of the current step. */
   now: number;
 }
 
 /** The effects and pending work of a turn, which is all the inputs between two calls of `take`. */
-export interface Turn extends PendingEffects<MultiPaxosMessage, MultiPaxosOutput, MultiPaxosRecord> {
+export interface TurnState extends PendingEffects<MultiPaxosMessage, MultiPaxosOutput, MultiPaxosRecord> {
   /**
    * The promised ballot, the last ballot that this node started (`begun`) or the membership has changed, and the change
    * is not in `writes` yet.
@@ -56,7 +56,7 @@ export interface CheckpointSource {
 }
 
 /** Returns an empty turn. */
-export function newTurn(): Turn {
+export function newTurn(): TurnState {
   return { ...NOTHING, ballotsChanged: false, answered: false, accepted: false, unstored: null, fetch: null };
 }
 

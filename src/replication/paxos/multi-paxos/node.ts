@@ -41,7 +41,7 @@ import { machineStatus, quorumsStatus, diagnosticsOf, type MultiPaxosNodeStatus 
 import { parseMultiPaxosMessage } from './parse.js';
 import { decodeEntry, encodeRecords, snapshotHeader } from './record-codec.js';
 import { currentMembership, type MultiPaxosState } from './state.js';
-import { firstNumberFrom } from './vote-log.js';
+import { lowestVoteNumberFrom } from './vote-log.js';
 
 /** The events of a {@link MultiPaxosNode}, with the arguments of their listeners. */
 export interface MultiPaxosNodeEvents extends LogNodeEvents {
@@ -290,7 +290,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   #storeSnapshot(output: MultiPaxosOutput & { type: 'checkpoint' }): void {
     const { index, membership, firstIndex: first } = output.header;
     const firstIndex = this.#host.snapshots.firstToKeep(index, first);
-    const keepFrom = firstNumberFrom(this.#state.log, firstIndex);
+    const keepFrom = lowestVoteNumberFrom(this.#state.log, firstIndex);
     const history = this.#state.history?.filter((start) => start.index <= index) ?? [];
     const header = snapshotHeader.encode({ index, firstIndex, voteCount: keepFrom - 1, membership, history });
     this.#host.storeSnapshot({ index, header, keepFrom }, firstIndex, output.carry);

@@ -2,13 +2,13 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { firstToKeep } from '../../consensus/retention.js';
 import type { Membership } from '../../log/membership.js';
 import { compareBallots } from '../ballot.js';
-import { carriedRecords } from './admission.js';
+import { checkpointRecords } from './admission.js';
 import type { Kept } from './commands.js';
 import { isRecentlyActive, output, useMembership, type CheckpointSource, type Node } from './context.js';
 import type { Truncated } from './messages.js';
 import { becomeFollower } from './roles.js';
 import { extendAccepted, membershipAt, resetToSnapshot, storedIndex } from './state.js';
-import { compact, firstNumberFrom } from './vote-log.js';
+import { compact, lowestVoteNumberFrom } from './vote-log.js';
 
 /** Records that the host took a snapshot of the state machine. */
 export function handleSnapshotTaken({ state }: Node, index: number): void {
@@ -43,7 +43,7 @@ function firstNeeded(node: Node, index: number): number {
  * (`carry`).
  */
 function recordsToKeep(node: Node, firstIndex: number): Kept {
-  return { keepFrom: firstNumberFrom(node.state.log, firstIndex), carry: carriedRecords(node) };
+  return { keepFrom: lowestVoteNumberFrom(node.state.log, firstIndex), carry: checkpointRecords(node) };
 }
 
 /** The snapshot at `index` is durable, and the journal keeps the votes from `firstIndex` on. */

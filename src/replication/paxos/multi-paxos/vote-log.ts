@@ -145,7 +145,7 @@ export function locateVotes(log: VoteLog, index: number): { readonly number: num
  * The lowest journal sequence number among the votes for log indexes from `index` on. The journal must keep all votes
  * from that number on.
  */
-export function firstNumberFrom(log: VoteLog, index: number): number {
+export function lowestVoteNumberFrom(log: VoteLog, index: number): number {
   if (index > lastIndex(log)) return log.voteCount + 1;
   const position = runAt(log.runs, index);
   const numbers = log.runs.slice(position + 1).map(({ number }) => number);

@@ -24,7 +24,7 @@ export interface LoopbackItem {
 }
 
 /** The effects and pending work of a turn, which is all the inputs since the last `take`. */
-export interface Turn {
+export interface TurnState {
   writes: RegisterRecord[];
   outputs: Decision<RegisterOutput>[];
   messages: Outgoing<RegisterMessage>[];
@@ -42,14 +42,14 @@ export interface Turn {
 export interface Context {
   readonly options: ResolvedRegisterOptions;
   readonly state: RegisterState;
-  turn: Turn;
+  turn: TurnState;
   now: number;
   /** The sorted keys, cached while this node sends its registers to a recovering member. */
   order: KeyOrder | null;
 }
 
 /** Returns an empty turn. */
-export function newTurn(): Turn {
+export function newTurn(): TurnState {
   return { writes: [], outputs: [], messages: [], bundles: [], loopbackRequests: [], ready: [], unstored: null };
 }
 

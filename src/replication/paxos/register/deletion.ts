@@ -20,11 +20,11 @@ const MAX_REPROPOSALS = 1000;
 
 /** Asks all members to remove a tombstone, once every member has accepted it and no member still needs it. */
 export function collectIfAllAccepted(context: Context, key: string, fastPath: FastPath): void {
-  const { found, votes, mustStay } = fastPath;
+  const { found: chosen, votes, mustStay: isStillNeeded } = fastPath;
   const { state, options } = context;
-  if (found.value !== null || mustStay || !options.members.every((member) => votes[member] === true)) return;
+  if (chosen.value !== null || isStillNeeded || !options.members.every((member) => votes[member] === true)) return;
   delete state.fastPaths[key];
-  for (const member of options.members) send(context, member, 'collect', { key, ballot: found.accepted! });
+  for (const member of options.members) send(context, member, 'collect', { key, ballot: chosen.accepted! });
 }
 
 /** Removes the tombstone that was accepted in this ballot, unless a later proposal has replaced it. */

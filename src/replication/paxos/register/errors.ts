@@ -46,7 +46,7 @@ export function callError(
         'too-large',
         output.cause === null
           ? `the value would have more than ${maxValueBytes} bytes, see maxValueBytes`
-          : `the value would have more than ${output.cause} bytes, the most that member ${smallest(limits)} accepts in a message: raise the limit of its transport (maxFrameBytes over TCP and WebSocket, else maxMessageBytes)`,
+          : `the value would have more than ${output.cause} bytes, the most that member ${memberWithLowestLimit(limits)} accepts in a message: raise the limit of its transport (maxFrameBytes over TCP and WebSocket, else maxMessageBytes)`,
       );
     case 'overloaded':
       return new OverloadedError('pending changes', maxPendingChanges);
@@ -75,6 +75,6 @@ export function callError(
   }
 }
 
-function smallest(limits: Readonly<Record<NodeId, number>>): NodeId | undefined {
+function memberWithLowestLimit(limits: Readonly<Record<NodeId, number>>): NodeId | undefined {
   return Object.entries(limits).sort(([, a], [, b]) => a - b)[0]?.[0];
 }

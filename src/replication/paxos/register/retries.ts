@@ -34,8 +34,8 @@ export function handleRefused(context: Context, _from: NodeId, refusal: Refusal)
  * Whether the acceptor refused a late prepare because it has already accepted this round's proposal. Any other ballot
  * of this node does block the round: removing another register can raise the acceptor's `floor` to such a ballot.
  */
-function isLatePrepare({ question }: Round, { promised }: Refusal): boolean {
-  return question?.type === 'accept' && compareBallots(promised, question.item.next) === 0;
+function isLatePrepare({ question: request }: Round, { promised }: Refusal): boolean {
+  return request?.type === 'accept' && compareBallots(promised, request.item.next) === 0;
 }
 
 /** Restarts the refused rounds whose back-off has ended. */
@@ -64,10 +64,10 @@ export function resendPending(context: Context): void {
   if (Object.keys(state.rounds).length > 0) state.timers.repeat = now + options.repeatMs;
 }
 
-function resendRequest(context: Context, { question, votes }: Round): void {
-  if (question === null) return;
+function resendRequest(context: Context, { question: request, votes }: Round): void {
+  if (request === null) return;
   for (const member of context.options.members) {
-    if (votes[member] === undefined) send(context, member, question.type, question.item);
+    if (votes[member] === undefined) send(context, member, request.type, request.item);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { registerIdentity, recordIntroductionReply } from '../../consensus/admission.js';
-import { othersOf, output, sendDurably, write, type Paxos } from './context.js';
+import { othersOf, output, sendDurably, write, type PaxosContext } from './context.js';
 import type { Inquiry, InquiryReply } from './messages.js';
 
 /*
@@ -13,27 +13,27 @@ import type { Inquiry, InquiryReply } from './messages.js';
  * Sends all other members an inquiry: a message that asks for the chosen value, and announces this node's journal
  * identity. Repeats every `inquiryMs` until the value is known.
  */
-export function inquire(paxos: Paxos): void {
+export function inquire(paxos: PaxosContext): void {
   const { state, options, now } = paxos;
   state.timers.inquiry = now + options.inquiryMs;
   for (const other of othersOf(options)) sendInquiry(paxos, other);
 }
 
 /** Sends an inquiry to one member, unless the chosen value is already known. */
-export function sendInquiry(paxos: Paxos, other: NodeId): void {
+export function sendInquiry(paxos: PaxosContext, other: NodeId): void {
   const { identity, chosen } = paxos.state;
   if (identity !== null && chosen === null) sendDurably(paxos, other, { type: 'inquiry', identity });
 }
 
 /** Records the sender's journal identity at first contact. Replies with the recorded identity once that is durable. */
-export function handleInquiry(paxos: Paxos, from: NodeId, { identity }: Inquiry): void {
+export function handleInquiry(paxos: PaxosContext, from: NodeId, { identity }: Inquiry): void {
   const persist = (): void => write(paxos, { type: 'introduced', member: from, identity });
   const known = registerIdentity(paxos.state, from, identity, persist);
   sendDurably(paxos, from, { type: 'inquiryReply', identity, known });
 }
 
 /** Handles the reply to an inquiry. This node is denied if the sender has recorded a different journal for it. */
-export function handleInquiryReply(paxos: Paxos, from: NodeId, reply: InquiryReply): void {
+export function handleInquiryReply(paxos: PaxosContext, from: NodeId, reply: InquiryReply): void {
   const { state } = paxos;
   if (recordIntroductionReply(state, from, reply) !== false) return;
   setAdmitted(paxos, false);
@@ -43,12 +43,12 @@ export function handleInquiryReply(paxos: Paxos, from: NodeId, reply: InquiryRep
 }
 
 /** Whether every other member has confirmed this node's journal identity. `state.introductions` holds their replies. */
-export function isIntroduced({ state, options }: Paxos): boolean {
+export function isIntroduced({ state, options }: PaxosContext): boolean {
   return state.identity !== null && othersOf(options).every((other) => state.introductions[other] === true);
 }
 
 /** Sets whether this node may vote and propose, and writes any change to the journal. */
-export function setAdmitted(paxos: Paxos, admitted: boolean): void {
+export function setAdmitted(paxos: PaxosContext, admitted: boolean): void {
   const { state } = paxos;
   if (state.admitted === admitted) return;
   state.admitted = admitted;

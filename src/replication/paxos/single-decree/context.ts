@@ -22,7 +22,7 @@ export interface PaxosRules {
 }
 
 /** The context of a step: the machine's options, rules, state and pending effects. */
-export interface Paxos extends PendingEffects<PaxosMessage, PaxosOutput, PaxosRecord> {
+export interface PaxosContext extends PendingEffects<PaxosMessage, PaxosOutput, PaxosRecord> {
   readonly options: ResolvedPaxosOptions;
   readonly rules: PaxosRules;
   readonly state: PaxosState;
@@ -31,7 +31,7 @@ export interface Paxos extends PendingEffects<PaxosMessage, PaxosOutput, PaxosRe
 }
 
 /** Queues a record to be written to the journal. */
-export function write(paxos: Paxos, record: PaxosRecord): void {
+export function write(paxos: PaxosContext, record: PaxosRecord): void {
   paxos.writes = addEffect(paxos.writes, record);
   paxos.state.writeCount++;
 }
@@ -40,14 +40,14 @@ export function write(paxos: Paxos, record: PaxosRecord): void {
  * Sends a message once all earlier writes are durable. Messages from a node to itself wait too: its own promise, like
  * any other, must be durable before it counts.
  */
-export function sendDurably(paxos: Paxos, to: NodeId, message: PaxosMessage): void {
+export function sendDurably(paxos: PaxosContext, to: NodeId, message: PaxosMessage): void {
   const after = paxos.state.writeCount;
   if (to === paxos.options.id) paxos.state.toSelf.push({ message, after });
   else paxos.messages = addEffect(paxos.messages, { to, message, after });
 }
 
 /** Sends a message to all other members at once. The message must not depend on a pending write. */
-export function broadcast(paxos: Paxos, message: PaxosMessage): void {
+export function broadcast(paxos: PaxosContext, message: PaxosMessage): void {
   for (const to of othersOf(paxos.options)) paxos.messages = addEffect(paxos.messages, { to, message, after: 0 });
 }
 
@@ -57,6 +57,6 @@ export function othersOf({ id, members }: ResolvedPaxosOptions): NodeId[] {
 }
 
 /** Emits an output to the host without waiting for pending writes. */
-export function output(paxos: Paxos, value: PaxosOutput): void {
+export function output(paxos: PaxosContext, value: PaxosOutput): void {
   paxos.outputs = addEffect(paxos.outputs, { output: value, after: 0 });
 }

@@ -3,7 +3,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { takeEffects } from '../../consensus/turn.js';
 import { accept } from './acceptor.js';
 import { sendInquiry } from './admission.js';
-import type { Paxos, PaxosRules } from './context.js';
+import type { PaxosContext, PaxosRules } from './context.js';
 import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
 import { resolveOptions, type PaxosOptions, type ResolvedPaxosOptions } from './options.js';
 import { valueToKeep } from './proposer.js';
@@ -21,7 +21,7 @@ import type { PaxosState } from './state.js';
  * @group Machine
  */
 export class PaxosMachine implements Machine<PaxosMessage, PaxosCommand, PaxosOutput, PaxosRecord, PaxosState> {
-  readonly #paxos: Paxos;
+  readonly #paxos: PaxosContext;
 
   /** Use {@link createPaxos}. @internal */
   constructor(options: ResolvedPaxosOptions, state: PaxosState, rules: PaxosRules) {

@@ -11,7 +11,7 @@ import { exponentialMs } from '../../../base/waiting/index.js';
 import { ballotAbove, compareBallots } from '../ballot.js';
 import { promise } from './acceptor.js';
 import { handleInquiry, inquire, isIntroduced, handleInquiryReply, setAdmitted } from './admission.js';
-import { othersOf, output, sendDurably, broadcast, write, type Paxos } from './context.js';
+import { othersOf, output, sendDurably, broadcast, write, type PaxosContext } from './context.js';
 import { isChosen, recordAccepted } from './learner.js';
 import type { Accept, Accepted, PaxosMessage, Prepare, PromiseReply, Refused } from './messages.js';
 
@@ -19,7 +19,7 @@ import type { Accept, Accepted, PaxosMessage, Prepare, PromiseReply, Refused } f
 const MAX_DOUBLINGS = 6;
 
 /** Handles a message from a member. */
-export function receive(paxos: Paxos, from: NodeId, message: PaxosMessage): void {
+export function receive(paxos: PaxosContext, from: NodeId, message: PaxosMessage): void {
   if (message.type === 'chosen') return learn(paxos, message.value);
   if (paxos.state.chosen !== null) return replyWithChosen(paxos, from, message);
   switch (message.type) {
@@ -41,21 +41,21 @@ export function receive(paxos: Paxos, from: NodeId, message: PaxosMessage): void
 }
 
 /** Once the chosen value is known, answers every request with that value. */
-function replyWithChosen(paxos: Paxos, to: NodeId, { type }: PaxosMessage): void {
+function replyWithChosen(paxos: PaxosContext, to: NodeId, { type }: PaxosMessage): void {
   const { chosen } = paxos.state;
   const isRequest = type === 'prepare' || type === 'accept' || type === 'inquiry';
   if (isRequest) sendDurably(paxos, to, { type: 'chosen', value: chosen! });
 }
 
 /** Handles a proposal from the host. If the host proposes several values, only the first is used. */
-export function propose(paxos: Paxos, value: Uint8Array): void {
+export function propose(paxos: PaxosContext, value: Uint8Array): void {
   const { state } = paxos;
   if (state.chosen !== null) return output(paxos, { type: 'chosen', value: state.chosen });
   state.wanted ??= value;
 }
 
 /** Runs at the end of each step: delivers this node's messages to itself, and starts a due inquiry or attempt. */
-export function finishStep(paxos: Paxos): void {
+export function finishStep(paxos: PaxosContext): void {
   const { state, options, now } = paxos;
   while (state.toSelf.length > 0 && state.toSelf[0]!.after <= state.storedCount) {
     receive(paxos, options.id, state.toSelf.shift()!.message);
@@ -78,7 +78,7 @@ export function finishStep(paxos: Paxos): void {
  * crashed, and the value may be chosen although no node knows that. To find out, a learner "can have a proposer issue a
  * proposal" (section 2.3). A node that has just started sends an inquiry first.
  */
-function reproposeAccepted({ state }: Paxos): void {
+function reproposeAccepted({ state }: PaxosContext): void {
   const { acceptor, timers } = state;
   if (acceptor.accepted !== null && timers.inquiry !== -Infinity) state.wanted ??= acceptor.accepted.value;
 }
@@ -87,7 +87,7 @@ function reproposeAccepted({ state }: Paxos): void {
  * Phase 1 (a): picks a ballot above all known ballots, and sends a prepare request to all acceptors. This node promises
  * first, and the requests wait until that promise is durable, so the node never reuses a ballot after a restart.
  */
-function startAttempt(paxos: Paxos): void {
+function startAttempt(paxos: PaxosContext): void {
   const { state, options, rules, now } = paxos;
   const isDiskStalled = state.toSelf.length > 0; // add no writes while the disk is stalled
   if (!isDiskStalled) state.attempts++;
@@ -106,7 +106,7 @@ function startAttempt(paxos: Paxos): void {
  * Starts the fast round, which needs no phase 1. The requests wait until this node's own vote is durable, so the node
  * never proposes a second value in the fast round.
  */
-function startFastRound(paxos: Paxos): void {
+function startFastRound(paxos: PaxosContext): void {
   const { state, options } = paxos;
   const value = state.wanted!;
   state.attempt = { ballot: null, promises: {}, value, outbid: null };
@@ -114,12 +114,12 @@ function startFastRound(paxos: Paxos): void {
   for (const other of othersOf(options)) sendDurably(paxos, other, { type: 'accept', ballot: null, value });
 }
 
-function attemptTimeoutMs({ state, options }: Paxos): number {
+function attemptTimeoutMs({ state, options }: PaxosContext): number {
   return exponentialMs(options.attemptMs, Math.min(state.attempts - 1, MAX_DOUBLINGS));
 }
 
 /** Phase 1 (b). */
-function handlePrepare(paxos: Paxos, from: NodeId, { ballot }: Prepare): void {
+function handlePrepare(paxos: PaxosContext, from: NodeId, { ballot }: Prepare): void {
   const { state } = paxos;
   if (!state.admitted) return;
   const promised = promise(state.acceptor, ballot);
@@ -133,7 +133,7 @@ function handlePrepare(paxos: Paxos, from: NodeId, { ballot }: Prepare): void {
  * Phase 2 (a): once a quorum has promised the current ballot, proposes the value that may already be chosen, or else
  * this node's own value.
  */
-function handlePromise(paxos: Paxos, from: NodeId, promised: PromiseReply): void {
+function handlePromise(paxos: PaxosContext, from: NodeId, promised: PromiseReply): void {
   const { state, options, rules } = paxos;
   const { attempt } = state;
   if (attempt === null || attempt.value !== null || compareBallots(promised.ballot, attempt.ballot) !== 0) return;
@@ -147,7 +147,7 @@ function handlePromise(paxos: Paxos, from: NodeId, promised: PromiseReply): void
 }
 
 /** Phase 2 (b). */
-function handleAccept(paxos: Paxos, from: NodeId, { ballot, value }: Accept): void {
+function handleAccept(paxos: PaxosContext, from: NodeId, { ballot, value }: Accept): void {
   const { state, options, rules, now } = paxos;
   if (!state.admitted) return;
   const before = state.acceptor.accepted;
@@ -164,7 +164,7 @@ function handleAccept(paxos: Paxos, from: NodeId, { ballot, value }: Accept): vo
  * Counts a vote, and announces the value once it is chosen. The proposer is the distinguished learner of its own
  * ballots (section 2.3).
  */
-function handleAccepted(paxos: Paxos, from: NodeId, { ballot }: Accepted): void {
+function handleAccepted(paxos: PaxosContext, from: NodeId, { ballot }: Accepted): void {
   const { state, rules } = paxos;
   const { attempt, acceptances } = state;
   recordAccepted(acceptances, from, ballot);
@@ -174,7 +174,7 @@ function handleAccepted(paxos: Paxos, from: NodeId, { ballot }: Accepted): void 
   learn(paxos, attempt.value);
 }
 
-function refuse(paxos: Paxos, to: NodeId, ballot: Refused['ballot']): void {
+function refuse(paxos: PaxosContext, to: NodeId, ballot: Refused['ballot']): void {
   sendDurably(paxos, to, { type: 'refused', ballot, promised: paxos.state.acceptor.promised });
 }
 
@@ -182,7 +182,7 @@ function refuse(paxos: Paxos, to: NodeId, ballot: Refused['ballot']): void {
  * Handles a refusal: another proposer has preempted this ballot. The next attempt starts after a random fraction of the
  * current timeout. Until then the current attempt can still succeed, if the other acceptors form a quorum.
  */
-function backOff(paxos: Paxos, { ballot, promised }: Refused): void {
+function backOff(paxos: PaxosContext, { ballot, promised }: Refused): void {
   const { state, now } = paxos;
   const { attempt, timers } = state;
   if (attempt === null || compareBallots(ballot, attempt.ballot) !== 0) return;
@@ -191,7 +191,7 @@ function backOff(paxos: Paxos, { ballot, promised }: Refused): void {
 }
 
 /** Records the chosen value. From now on the node only answers requests with that value. */
-function learn(paxos: Paxos, value: Uint8Array): void {
+function learn(paxos: PaxosContext, value: Uint8Array): void {
   const { state } = paxos;
   if (state.chosen !== null) return;
   state.chosen = value;

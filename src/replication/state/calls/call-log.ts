@@ -1,7 +1,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { CommittedCommand } from '../../log/state-machine.js';
-import { commandsIn, isBatch } from '../batch.js';
-import type { Answer, CallResult } from '../call-result.js';
+import { splitBatch, isBatch } from '../batch.js';
+import type { CommandAnswer, CallResult } from '../call-result.js';
 import { readCall, type StateCall } from '../command.js';
 import type { StateContents } from '../contents.js';
 import type { MachineParts } from '../machine.js';
@@ -9,7 +9,7 @@ import { ANNOUNCEMENT, BATCHES, UPDATES } from '../programs.js';
 import type { Warn } from '../store.js';
 import { DeterminismCheck } from './determinism-check.js';
 import { CommandEffects } from './comparison.js';
-import { withLogPlatform } from './log-platform.js';
+import { withDeterministicGlobals } from './log-platform.js';
 import { Stamps } from './stamp.js';
 
 /**
@@ -37,13 +37,13 @@ export class CallLog {
    *
    * @returns whether it stopped because the log switched to updates
    */
-  apply(entries: readonly CommittedCommand[], answers: Answer[]): boolean {
+  apply(entries: readonly CommittedCommand[], answers: CommandAnswer[]): boolean {
     const contents = this.#parts.contents();
     const { changes, context } = contents.store;
     this.#hasSwitched = false;
     changes.sharesBytes = true;
     try {
-      withLogPlatform(context, () => {
+      withDeterministicGlobals(context, () => {
         while (answers.length < entries.length && !this.#hasSwitched)
           answers.push(this.#applyEntry(contents, entries[answers.length]!));
       });
@@ -54,19 +54,19 @@ export class CallLog {
   }
 
   /** Until batching is enabled in the log, a batch is treated as one unreadable command. */
-  #applyEntry(contents: StateContents, entry: CommittedCommand): Answer {
+  #applyEntry(contents: StateContents, entry: CommittedCommand): CommandAnswer {
     if (contents.programs.batches !== true) return this.#applyCommands([entry])[0]!;
     // A command's number is its log index, or the next free number if batches have used that index.
     const numbered = (data: Uint8Array): CommittedCommand => ({
       index: (contents.number = Math.max(contents.number + 1, entry.index)),
       data,
     });
-    const answers = this.#applyCommands(commandsIn(entry.data).map(numbered));
+    const answers = this.#applyCommands(splitBatch(entry.data).map(numbered));
     // The answer goes to the member that proposed the batch, which expects an array.
-    return isBatch(entry.data) ? (answers as unknown as Answer) : answers[0]!;
+    return isBatch(entry.data) ? (answers as unknown as CommandAnswer) : answers[0]!;
   }
 
-  #applyCommands(commands: readonly CommittedCommand[]): readonly Answer[] {
+  #applyCommands(commands: readonly CommittedCommand[]): readonly CommandAnswer[] {
     this.#stamps.begin(commands);
     return this.#parts.throughSessions(commands, this.#run);
   }

@@ -4,19 +4,19 @@ import type { StateContext } from '../context.js';
 let current: StateContext | null = null;
 let usedGlobal: string | null = null;
 
-function use(name: string): StateContext {
+function recordUse(name: string): StateContext {
   usedGlobal = name;
   return current!;
 }
 
-const now = (): number => use('Date.now()').time;
-const random = (): number => use('Math.random()').random();
+const now = (): number => recordUse('Date.now()').time;
+const random = (): number => recordUse('Math.random()').random();
 
 /** A `Date` whose current time is the time of the log. */
 const LogDate = /* @__PURE__ */ new Proxy(Date, {
   construct: (target, args: [], newTarget) =>
-    Reflect.construct(target, args.length === 0 ? [use('new Date()').time] : args, newTarget) as object,
-  apply: (Target) => new Target(use('Date()').time).toString(),
+    Reflect.construct(target, args.length === 0 ? [recordUse('new Date()').time] : args, newTarget) as object,
+  apply: (Target) => new Target(recordUse('Date()').time).toString(),
   get: (target, name) => (name === 'now' ? now : (Reflect.get(target, name) as unknown)),
 });
 
@@ -26,7 +26,7 @@ const LogDate = /* @__PURE__ */ new Proxy(Date, {
  *
  * Compatibility: stored logs of calls replay correctly only with this. Replace no further global.
  */
-export function withLogPlatform<Result>(context: StateContext, run: () => Result): Result {
+export function withDeterministicGlobals<Result>(context: StateContext, run: () => Result): Result {
   const { Date: realDate } = globalThis;
   const { random: realRandom } = Math;
   current = context;

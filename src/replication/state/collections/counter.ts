@@ -23,7 +23,7 @@ export function counter(): CollectionKind<ReplicatedCounter, CounterReader> {
   return { kind: 'counter', create: (changes) => new CounterCollection(changes) };
 }
 
-function checkExact(name: string, value: number): number {
+function checkSafeInteger(name: string, value: number): number {
   return Number.isSafeInteger(value) ? value : checkNumber(name, value, { min: Number.MIN_SAFE_INTEGER });
 }
 
@@ -42,7 +42,7 @@ class CounterCollection implements Collection, ReplicatedCounter {
 
   add(amount = 1): number {
     this.#changes.requireOpen();
-    const sum = checkExact('the sum of a counter', this.#value + checkExact('amount', amount));
+    const sum = checkSafeInteger('the sum of a counter', this.#value + checkSafeInteger('amount', amount));
     this.redo(undefined, sum);
     return sum;
   }

@@ -41,7 +41,7 @@ export function timeOfExpiry(expiry: Expiry, now: number): number {
     throw new InvalidOptionError('ttlMs', ttlMs, 'left out when expiresAt is given');
   }
   if ((ttlMs ?? expiresAt ?? Infinity) === Infinity) return Infinity;
-  if (ttlMs === undefined) return checkTimeOfDay('expiresAt', expiresAt);
+  if (ttlMs === undefined) return checkTimestamp('expiresAt', expiresAt);
   return Math.min(now + checkDuration('ttlMs', ttlMs, 1), MAX_TIME_MS);
 }
 
@@ -51,7 +51,7 @@ export function checkDuration(name: string, ms: unknown, min: number): number {
 }
 
 /** Validates a timestamp, and rounds it up to whole milliseconds. @throws InvalidOptionError */
-export function checkTimeOfDay(name: string, ms: unknown): number {
+export function checkTimestamp(name: string, ms: unknown): number {
   if (typeof ms === 'number' && Math.abs(ms) <= MAX_TIME_MS) return Math.ceil(ms);
   throw new InvalidOptionError(name, ms, 'milliseconds since the Unix epoch, such as date.getTime()');
 }

@@ -65,21 +65,21 @@ export function checkStateKey<K extends StateKey>(key: K): K {
  * A key that is looked up, in the form that {@link checkStateKey} stores. An invalid key stays as it is, and matches no
  * entry.
  */
-export function storedKey<K>(key: K): K {
+export function normalizeKey<K>(key: K): K {
   if (typeof key === 'string') return wellFormed(key) as K;
   const isIllFormed = isTuple(key) && key.some((part) => typeof part === 'string' && part !== wellFormed(part));
-  return isIllFormed ? (key.map(storedKey) as K) : key;
+  return isIllFormed ? (key.map(normalizeKey) as K) : key;
 }
 
 /** Normalizes the bounds of a range like stored keys. Returns the same object if nothing changes. */
-export function storedRange<K>(range: Range<K> | undefined): Range<K> | undefined {
-  let stored = range;
+export function normalizeRange<K>(range: Range<K> | undefined): Range<K> | undefined {
+  let normalized = range;
   for (const name of ['from', 'to', 'prefix'] as const) {
     const original: unknown = range?.[name];
-    const bound = name === 'prefix' ? storedPrefix(original) : storedBound(original);
-    if (bound !== original) stored = { ...stored, [name]: bound };
+    const bound = name === 'prefix' ? normalizePrefix(original) : normalizeBound(original);
+    if (bound !== original) normalized = { ...normalized, [name]: bound };
   }
-  return stored;
+  return normalized;
 }
 
 /**
@@ -91,18 +91,18 @@ export function isUnordered(bound: unknown): boolean {
 }
 
 /** Normalizes a prefix like a key. A trailing high surrogate is kept, since it is a prefix of a whole character. */
-function storedPrefix(prefix: unknown): unknown {
-  return typeof prefix === 'string' && /[\uD800-\uDBFF]$/.test(prefix) ? prefix : storedKey(prefix);
+function normalizePrefix(prefix: unknown): unknown {
+  return typeof prefix === 'string' && /[\uD800-\uDBFF]$/.test(prefix) ? prefix : normalizeKey(prefix);
 }
 
 /**
  * Normalizes all but the last part of a tuple bound. A string, or the last part of a tuple, only marks a position in
  * the order, so it stays unchanged.
  */
-function storedBound(bound: unknown): unknown {
+function normalizeBound(bound: unknown): unknown {
   if (!isTuple(bound)) return bound;
   const leading = bound.slice(0, -1);
-  return storedKey(leading) === leading ? bound : [...storedKey(leading), bound.at(-1)];
+  return normalizeKey(leading) === leading ? bound : [...normalizeKey(leading), bound.at(-1)];
 }
 
 function checkPart(part: Key, at: number): Key {

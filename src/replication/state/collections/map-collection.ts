@@ -5,7 +5,7 @@ import type { Collection } from './collection.js';
 import type { ExpiredEntries, SkipsPage } from './expired.js';
 import type { Expiries, Expiry } from './expiry.js';
 import { copyForStorage } from './stored-value.js';
-import { checkStateKey, isUnordered, storedKey, storedRange, type Range, type StateKey } from './keys.js';
+import { checkStateKey, isUnordered, normalizeKey, normalizeRange, type Range, type StateKey } from './keys.js';
 
 /** The base class of insertion-ordered and sorted maps. */
 export abstract class MapCollection<K extends StateKey, V> implements Collection, ValueOwner<K, V> {
@@ -39,12 +39,12 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   get(given: K): V | undefined {
-    const key = this.#normalized(given, storedKey(given));
+    const key = this.#normalized(given, normalizeKey(given));
     return this.changes.lend(this.#lookUp(key), this, key);
   }
 
   has(key: K): boolean {
-    return this.#lookUp(this.#normalized(key, storedKey(key))) !== undefined;
+    return this.#lookUp(this.#normalized(key, normalizeKey(key))) !== undefined;
   }
 
   expiresAt(key: K): number | undefined {
@@ -62,7 +62,7 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
 
   delete(given: K): boolean {
     this.changes.requireOpen();
-    const key = this.#normalized(given, storedKey(given));
+    const key = this.#normalized(given, normalizeKey(given));
     return this.#expired?.has(key) !== true && this.discard(key);
   }
 
@@ -108,7 +108,7 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   #visible(requested: Range<K> | undefined): Iterable<[K, V]> {
     this.#checkBound('from', requested?.from);
     this.#checkBound('to', requested?.to);
-    const range = this.#normalized(requested, storedRange(requested));
+    const range = this.#normalized(requested, normalizeRange(requested));
     return this.#expired?.omitFrom((skips) => this.read(range, skips), this.count) ?? this.read(range);
   }
 

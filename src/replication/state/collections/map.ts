@@ -62,7 +62,7 @@ export function expiresAt<K extends StateKey>(collection: MapReader<K>, key: NoI
 }
 
 /** A map entry. It is updated in place unless a snapshot shares it. */
-class Entry<K, V> {
+class MapEntry<K, V> {
   /** The entry's position in insertion order. */
   readonly number: number;
   readonly key: K;
@@ -81,8 +81,8 @@ class Entry<K, V> {
 /** The implementation of {@link map}. Each write is recorded with `changes.note`, for rollback and replication. */
 export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K, V> implements ReplicatedMap<K, V> {
   /** The entries in insertion order. */
-  readonly #entries = new SortedPages<number, Entry<K, V>>();
-  readonly #index = new KeyIndex<Key, Entry<K, V>>();
+  readonly #entries = new SortedPages<number, MapEntry<K, V>>();
+  readonly #index = new KeyIndex<Key, MapEntry<K, V>>();
   #lastNumber = 0;
   #epoch = 0;
 
@@ -97,7 +97,7 @@ export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K,
   protected put(key: K, value: V): void {
     const entry = this.#index.get(identityOf(key));
     if (entry === undefined) {
-      const added = new Entry(++this.#lastNumber, key, value, this.#epoch);
+      const added = new MapEntry(++this.#lastNumber, key, value, this.#epoch);
       this.#store(added);
       this.changes.note(this, added.number, undefined, key, value);
     } else {
@@ -106,18 +106,18 @@ export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K,
     }
   }
 
-  #store(entry: Entry<K, V>): void {
+  #store(entry: MapEntry<K, V>): void {
     this.#entries.set(entry.number, entry);
     this.#index.set(identityOf(entry.key), entry);
   }
 
-  #update(entry: Entry<K, V>, value: V): void {
+  #update(entry: MapEntry<K, V>, value: V): void {
     if (entry.epoch === this.#epoch) entry.value = value;
-    else this.#store(new Entry(entry.number, entry.key, value, this.#epoch));
+    else this.#store(new MapEntry(entry.number, entry.key, value, this.#epoch));
   }
 
   override load([key, value]: [K, V]): void {
-    const entry = new Entry(++this.#lastNumber, checkStateKey(key), copyForStorage(value), this.#epoch);
+    const entry = new MapEntry(++this.#lastNumber, checkStateKey(key), copyForStorage(value), this.#epoch);
     this.#index.load(identityOf(key), entry);
     this.#entries.set(entry.number, entry);
   }
@@ -141,17 +141,17 @@ export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K,
     return this.records(skips && ((page) => skips(page, () => page.values.map(({ key }) => key))));
   }
 
-  records(skips?: (page: Page<number, Entry<K, V>>) => boolean): Iterable<[K, V]> {
+  records(skips?: (page: Page<number, MapEntry<K, V>>) => boolean): Iterable<[K, V]> {
     this.#epoch++;
     return pairsOf(entriesOf(this.#entries.snapshot(), {}, skips));
   }
 
   /** @param before - the entry if it was deleted, otherwise the value */
-  undo(number: number, before: Entry<K, V> | V | undefined): void {
+  undo(number: number, before: MapEntry<K, V> | V | undefined): void {
     if (before === undefined) {
       this.#index.delete(identityOf(this.#entries.delete(number)!.key));
       this.#lastNumber = number - 1; // insertions are undone in reverse order
-    } else if (before instanceof Entry) {
+    } else if (before instanceof MapEntry) {
       this.#store(before);
     } else {
       this.#update(this.#entries.get(number)!, before);
@@ -159,6 +159,6 @@ export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K,
   }
 }
 
-function* pairsOf<K, V>(entries: Iterable<[number, Entry<K, V>]>): Generator<[K, V]> {
+function* pairsOf<K, V>(entries: Iterable<[number, MapEntry<K, V>]>): Generator<[K, V]> {
   for (const [, { key, value }] of entries) yield [key, value];
 }

@@ -3,7 +3,7 @@ import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { StateCall } from '../command.js';
 import type { Plain } from '../plain.js';
 import type { CollectionKind } from './collection.js';
-import { checkDuration, checkTimeOfDay } from './expiry.js';
+import { checkDuration, checkTimestamp } from './expiry.js';
 import { InsertionOrderedMap } from './map.js';
 
 /** When a scheduled command runs. Give `delayMs` or `at`. */
@@ -63,7 +63,7 @@ class ScheduleCollection extends InsertionOrderedMap<string, StateCall> implemen
     if ((delayMs === undefined) === (at === undefined)) {
       throw new InvalidOptionError('delayMs', delayMs, 'set if at is not set, and left out otherwise');
     }
-    const waitMs = at === undefined ? checkDuration('delayMs', delayMs, 0) : checkTimeOfDay('at', at) - commands.time();
+    const waitMs = at === undefined ? checkDuration('delayMs', delayMs, 0) : checkTimestamp('at', at) - commands.time();
     const trimmedArgs = args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1);
     // Wait at least 1 ms, so that a command that reschedules itself does not starve others.
     this.set(id, { name, args: trimmedArgs }, { ttlMs: Math.max(waitMs, 1) });

@@ -43,8 +43,8 @@ export class SortedPages<K extends StateKey, V> {
   #size = 0;
   /** The key of the last lookup; `null` if none. Cached because most changes follow a `get`. */
   #cachedKey: K | null = null;
-  #pageIndex = 0;
-  #at = 0;
+  #cachedPageIndex = 0;
+  #cachedOffset = 0;
 
   get size(): number {
     return this.#size;
@@ -62,8 +62,8 @@ export class SortedPages<K extends StateKey, V> {
 
   get(key: K): V | undefined {
     this.#seek(key);
-    const page = this.#pages[this.#pageIndex];
-    return isSameKey(page?.keys[this.#at], key) ? page?.values[this.#at] : undefined;
+    const page = this.#pages[this.#cachedPageIndex];
+    return isSameKey(page?.keys[this.#cachedOffset], key) ? page?.values[this.#cachedOffset] : undefined;
   }
 
   #seek(key: K): void {
@@ -71,17 +71,17 @@ export class SortedPages<K extends StateKey, V> {
     // Fast path: queues and expiry read the first key repeatedly. Not for strings, since comparing them would slow all
     // searches.
     const isFirst = typeof key !== 'string' && key === this.firstKey;
-    this.#pageIndex = isFirst ? 0 : this.#bounds.lowerBound(key);
-    this.#at = isFirst ? 0 : (this.#pages[this.#pageIndex]?.lowerBound(key) ?? 0);
+    this.#cachedPageIndex = isFirst ? 0 : this.#bounds.lowerBound(key);
+    this.#cachedOffset = isFirst ? 0 : (this.#pages[this.#cachedPageIndex]?.lowerBound(key) ?? 0);
     this.#cachedKey = isTuple(key) ? null : key; // the caller may mutate a tuple
   }
 
   /** Returns the previous value. */
   set(key: K, value: V): V | undefined {
     this.#seek(key);
-    const at = this.#at;
-    const page = this.#writablePage(this.#pageIndex);
-    if (!isSameKey(page.keys[at], key)) return void this.#insert(this.#pageIndex, page, at, key, value);
+    const at = this.#cachedOffset;
+    const page = this.#writablePage(this.#cachedPageIndex);
+    if (!isSameKey(page.keys[at], key)) return void this.#insert(this.#cachedPageIndex, page, at, key, value);
     const before = page.values[at];
     page.values[at] = value;
     return before;
@@ -110,8 +110,8 @@ export class SortedPages<K extends StateKey, V> {
   delete(key: K): V | undefined {
     const before = this.get(key);
     if (before === undefined) return undefined;
-    const pageIndex = this.#pageIndex;
-    const at = this.#at;
+    const pageIndex = this.#cachedPageIndex;
+    const at = this.#cachedOffset;
     this.#size--;
     this.#cachedKey = null;
     const page = this.#writablePage(pageIndex);

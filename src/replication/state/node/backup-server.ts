@@ -13,7 +13,7 @@ export type BackupStep =
   | { readonly type: 'end'; readonly id: string };
 
 /** The answer to `begin`. */
-export interface BackupOffer {
+export interface BackupManifest {
   readonly id: string;
   readonly metadata: BackupSource['metadata'];
   readonly files: readonly Pick<SourceFile, 'name' | 'bytes'>[];
@@ -60,7 +60,7 @@ export class BackupServer {
     return this.#begin();
   };
 
-  async #begin(): Promise<BackupOffer> {
+  async #begin(): Promise<BackupManifest> {
     if (this.#open.size + this.#opening >= MAX_BACKUPS)
       throw new QuorateError('overloaded', `${MAX_BACKUPS} backups are being taken; wait until one has ended`);
     this.#opening++;

@@ -11,7 +11,7 @@ import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
 import { checkDirectory } from '../../../io/storage/file/options.js';
 import { isAttached, isJournalFile } from '../../../io/storage/file/recovery.js';
 import { askLeader, type OperatorRoute } from '../cluster/calls.js';
-import type { BackupOffer, BackupStep } from './backup-server.js';
+import type { BackupManifest, BackupStep } from './backup-server.js';
 
 /** Options of {@link BackupCall.backUp}. */
 export interface BackUpOptions extends CallOptions {
@@ -44,10 +44,10 @@ export async function fetchBackup(
   const onProgress = checkFunction('onProgress', options.onProgress ?? (() => {}));
   const to = checkDirectory('directory', directory);
   const ask = (step: BackupStep): Promise<unknown> => askLeader(operator, { $cluster: 'backup', step }, signal);
-  const { id, metadata, files, groups } = parseOffer(await ask({ type: 'begin' }));
+  const { id, metadata, files, groups } = parseManifest(await ask({ type: 'begin' }));
   const totalBytes = files.reduce((sum, { bytes }) => sum + bytes, 0);
   let receivedBytes = 0;
-  const fileOf = ({ name, bytes }: BackupOffer['files'][number]): SourceFile => ({
+  const fileOf = ({ name, bytes }: BackupManifest['files'][number]): SourceFile => ({
     name,
     bytes,
     async read(target, position) {
@@ -75,9 +75,9 @@ export async function fetchBackup(
 }
 
 /** Validates only the file list. The rest is verified when the copy is read back. @throws MalformedError */
-function parseOffer(answer: unknown): BackupOffer {
+function parseManifest(answer: unknown): BackupManifest {
   const { files } = Object(answer) as { readonly files?: unknown };
-  if (Array.isArray(files) && files.every(isFileOfJournal)) return answer as BackupOffer;
+  if (Array.isArray(files) && files.every(isFileOfJournal)) return answer as BackupManifest;
   throw new MalformedError('the leader sent an invalid list of backup files');
 }
 

@@ -1,6 +1,6 @@
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { resourceLimits } from 'node:worker_threads';
-import type { CapacityAccount } from '../capacity.js';
+import type { CapacityMonitor } from '../capacity.js';
 
 const MIB = 1024 ** 2;
 
@@ -46,20 +46,20 @@ export function usableHeapBytes(): number {
 /**
  * Adds the heap to a member's capacity. It is measured after full garbage collections, so that garbage does not count.
  */
-export function watchHeap(account: CapacityAccount): { close(): Promise<void> } {
+export function watchHeap(monitor: CapacityMonitor): { close(): Promise<void> } {
   const limit = usableHeapBytes();
   const remedy = 'delete data from your state, or raise --max-old-space-size on all members';
   let used = usedOldBytes();
   let isCollected = false;
-  account.add(() => ({ resource: 'heap', used, limit, remedy, ...(!isCollected && { isNearlyFull: false }) }));
+  monitor.add(() => ({ resource: 'heap', used, limit, remedy, ...(!isCollected && { isNearlyFull: false }) }));
   // V8 finalizes objects only in a full collection.
   const collections = new FinalizationRegistry(() => {
     [used, isCollected] = [usedOldBytes(), true];
-    collections.register({}, null, account);
-    account.check();
+    collections.register({}, null, monitor);
+    monitor.check();
   });
-  collections.register({}, null, account);
-  return { close: async () => void collections.unregister(account) };
+  collections.register({}, null, monitor);
+  return { close: async () => void collections.unregister(monitor) };
 }
 
 function usedOldBytes(): number {

@@ -34,7 +34,7 @@ import { DEFAULT_CLUSTER, connect, CONNECT_KEYS, TRANSPORT_KEYS, type Connection
 import { wasStartedWithoutJoin } from './forgotten-join.js';
 import { addDiskGauge } from './disk-gauge.js';
 import { watchHeap } from './heap.js';
-import { isolateFromOriginal, moveTo, preferConfigured } from './moved.js';
+import { isolateFromOriginal, storeNewAddress, preferConfigured } from './moved.js';
 import { claimDirectory } from './claim-directory.js';
 import {
   checkClusterName,
@@ -219,11 +219,11 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     const connection = pickOptions(options, TRANSPORT_KEYS);
     const transport = await openTcpTransportIn(set?.domain, { ...connection, id, cluster, listen, addresses: members });
     opened.push(reloadingTls(transport, options));
-    const unstored = new Map(Object.entries(members));
+    const pendingAddresses = new Map(Object.entries(members));
     if (set === null)
       setRedirect(
         transport,
-        options.moved === true ? preferConfigured(unstored) : isolateFromOriginal(options, transport),
+        options.moved === true ? preferConfigured(pendingAddresses) : isolateFromOriginal(options, transport),
       );
     const open = nodeOpener({ ...options, cluster }, { set, openNode, opened });
     const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
@@ -239,7 +239,10 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     }
     if (options.moved === true)
       opened.push(
-        moveTo(unstored, replica, { clock, report: reporter(options, `${id} cannot store its new address yet`) }),
+        storeNewAddress(pendingAddresses, replica, {
+          clock,
+          report: reporter(options, `${id} cannot store its new address yet`),
+        }),
       );
     if (options.stopOnSignals === true) {
       const release = stopOnSignals(() => replica.stop(), reporting);

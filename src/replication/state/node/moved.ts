@@ -28,8 +28,8 @@ interface AddressOptions extends LogOptions {
 }
 
 /** For a member with `moved`: the given addresses that the log does not have yet override the log's. */
-export function preferConfigured(unstored: ReadonlyMap<NodeId, string>): AddressRedirect {
-  return (stored) => stored.map(({ id, address }) => ({ id, address: unstored.get(id) ?? address }));
+export function preferConfigured(pendingAddresses: ReadonlyMap<NodeId, string>): AddressRedirect {
+  return (stored) => stored.map(({ id, address }) => ({ id, address: pendingAddresses.get(id) ?? address }));
 }
 
 /** Looks up the IP addresses of a host. */
@@ -58,7 +58,7 @@ export function isolateFromOriginal(
   };
   return (stored) => {
     if (original === undefined) {
-      original = originalOf(options, stored);
+      original = findOriginalMembers(options, stored);
       // A name does not resolve: the member stays isolated, as its warning says.
       admitUnlisted(original).catch(() => {});
     }
@@ -82,7 +82,7 @@ async function isSameServer(stored: unknown, configured: unknown, resolve: Resol
  * Returns the stored members if the options put the whole cluster at other addresses, or else an empty list. Warns if
  * no address matches.
  */
-function originalOf(options: AddressOptions, stored: readonly Member[]): readonly Member[] {
+function findOriginalMembers(options: AddressOptions, stored: readonly Member[]): readonly Member[] {
   const { id, members, listen } = options;
   const ownAddress = stored.find((member) => member.id === id)?.address;
   if (!ownAddress || stored.length === 1 || stored.some((member) => member.address === members[member.id])) return [];
@@ -101,11 +101,11 @@ function originalOf(options: AddressOptions, stored: readonly Member[]): readonl
 /**
  * Asks the cluster to store the address of this member.
  *
- * @param unstored - the given addresses; each is deleted once the log has it
+ * @param pendingAddresses - the given addresses; each is deleted once the log has it
  * @returns a handle whose `close` stops the attempts
  */
-export function moveTo(
-  unstored: Map<NodeId, string>,
+export function storeNewAddress(
+  pendingAddresses: Map<NodeId, string>,
   {
     node,
     transport,
@@ -114,10 +114,11 @@ export function moveTo(
   }: ClusterCalls & { readonly node: ReplicaNode; readonly transport: Transport },
   { clock, report }: { readonly clock: Clock; readonly report: Report },
 ): { close(): Promise<void> } {
-  const address = unstored.get(transport.id);
+  const address = pendingAddresses.get(transport.id);
   const check = async (): Promise<void> => {
     const { leader, addresses: stored } = node.status();
-    for (const [id, configured] of unstored) if (leader !== null && stored[id] === configured) unstored.delete(id);
+    for (const [id, configured] of pendingAddresses)
+      if (leader !== null && stored[id] === configured) pendingAddresses.delete(id);
   };
   const stopChecking = every(clock, CHECK_MS, check);
   const store = async (signal: AbortSignal): Promise<void> => {

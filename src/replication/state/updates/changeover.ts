@@ -4,7 +4,7 @@ import { soon } from '../../../base/waiting/index.js';
 import type { ReplicatedLog } from '../../log/replicated-log.js';
 import type { StateContents } from '../contents.js';
 import { encodeSnapshot } from '../snapshot.js';
-import type { Chain } from './update.js';
+import type { UpdateChain } from './update.js';
 
 /**
  * A member's follow-up work after its log has switched from calls (every member runs each command) to updates (the
@@ -28,11 +28,11 @@ export function beginChangeover({ store, chain }: StateContents, index: number, 
   if (chain!.version === 0 && !hasRunCalls) return { needsSnapshot: false, work: [] };
   const collections = store.collections.sort((a, b) => (a.name < b.name ? -1 : 1));
   const blocks = encodeSnapshot({ time: 0, programs: {} }, collections);
-  return { needsSnapshot: hasRunCalls, work: recordOrigin(chain!, index, blocks) };
+  return { needsSnapshot: hasRunCalls, work: recordChecksum(chain!, index, blocks) };
 }
 
 /** Computes the checksum one block at a time, and stores it with the index of the switch in `chain.origin`. */
-function* recordOrigin(chain: Chain, index: number, blocks: Iterable<Uint8Array>): Generator<void> {
+function* recordChecksum(chain: UpdateChain, index: number, blocks: Iterable<Uint8Array>): Generator<void> {
   let checksum = 0;
   for (const block of blocks) {
     checksum = crc32(block, checksum);

@@ -6,7 +6,7 @@ import type { Report } from '../../../base/core/report.js';
 import { after } from '../../../base/waiting/index.js';
 import { NotLeaderError } from '../../log/log-errors.js';
 import type { ReplicatedLog } from '../../log/replicated-log.js';
-import type { Answer } from '../call-result.js';
+import type { CommandAnswer } from '../call-result.js';
 import { every } from '../every.js';
 import type { CollectionMachine } from '../machine.js';
 import type { Peers } from '../peers.js';
@@ -17,7 +17,7 @@ import { Primary } from './primary.js';
 
 /** The dependencies of a {@link Dispatcher}. */
 export interface DispatcherOptions {
-  readonly log: ReplicatedLog<Answer>;
+  readonly log: ReplicatedLog<CommandAnswer>;
   readonly machine: CollectionMachine;
   readonly versions: Versions;
   readonly kind: LogKind;
@@ -87,7 +87,9 @@ export class Dispatcher {
       ...options,
       id: peers.id,
       propose: (entry) =>
-        this.#isFollower ? (peers.ask(peers.leader!, { $propose: entry }) as Promise<Answer>) : log.propose(entry),
+        this.#isFollower
+          ? (peers.ask(peers.leader!, { $propose: entry }) as Promise<CommandAnswer>)
+          : log.propose(entry),
       async prepare(index) {
         if ((machine.contents.chain?.epoch ?? 0) < index) await log.read();
         await confirmTime();
@@ -110,7 +112,7 @@ export class Dispatcher {
    *
    * @throws NotLeaderError; the errors of `Primary.submit`
    */
-  submit(commands: readonly Uint8Array[]): Promise<readonly Answer[]> {
+  submit(commands: readonly Uint8Array[]): Promise<readonly CommandAnswer[]> {
     const { peers } = this.#options;
     if (this.#isFollower) peers.refresh();
     if (this.#isFollower) return Promise.reject(new NotLeaderError(peers.leader));
@@ -174,12 +176,12 @@ export class Dispatcher {
     this.#isRenewing = false;
   }
 
-  async #delegate(deputy: NodeId, commands: readonly Uint8Array[]): Promise<readonly Answer[]> {
+  async #delegate(deputy: NodeId, commands: readonly Uint8Array[]): Promise<readonly CommandAnswer[]> {
     const { peers, clock } = this.#options;
     if (commands.length > 0) this.delegated++;
     const timeoutMs = ANSWER_TIMEOUT_MS + (clock.now() < this.#slow.until ? 2 * this.#slow.ms : 0);
     try {
-      return (await peers.ask(deputy, { $run: commands }, { timeoutMs })) as readonly Answer[];
+      return (await peers.ask(deputy, { $run: commands }, { timeoutMs })) as readonly CommandAnswer[];
     } catch (error) {
       const { kind } = meaningOf(error);
       if (kind === 'no-answer' || kind === 'not-taken' || kind === 'stopped') this.#skipMember(deputy);

@@ -4,7 +4,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import type { CommittedCommand } from '../../log/state-machine.js';
 import { parseSessionCommand } from '../../sessions/session-command.js';
 import type { DueCall } from '../scheduler.js';
-import { isRefused, refusalOf, type Answer, type CallResult, type Refusal } from '../call-result.js';
+import { isRefused, refusalOf, type CommandAnswer, type CallResult, type Refusal } from '../call-result.js';
 import type { ExpirySlot } from '../collections/timetable.js';
 import { readCall, type StateCall } from '../command.js';
 import type { StateContents } from '../contents.js';
@@ -27,7 +27,7 @@ export interface PreparedUpdate {
   readonly update: Update;
   readonly bytes: Uint8Array;
   /** One answer per command. */
-  readonly answers: readonly Answer[];
+  readonly answers: readonly CommandAnswer[];
   /** The errors of scheduled commands. */
   readonly failures: readonly QuorateError[];
   /** The version that the data had, if the update migrates or reverts it. */
@@ -45,13 +45,13 @@ export class Epoch {
   version: number;
   #number: number;
   #time: number;
-  readonly #sessions: (commands: readonly CommittedCommand[]) => readonly Answer[];
+  readonly #sessions: (commands: readonly CommittedCommand[]) => readonly CommandAnswer[];
   readonly #writer = new UpdateWriter();
   /** Scheduled commands that this program lacks, and that were reported. */
   readonly #reportedUnknown = new Set<string>();
   #commands: Uint8Array[] = [];
   #results: CallResult[] = [];
-  #answers: readonly Answer[] = [];
+  #answers: readonly CommandAnswer[] = [];
   #failures: QuorateError[] = [];
   readonly #clock: Clock;
   readonly #lostRuns: LostRuns;
@@ -59,7 +59,7 @@ export class Epoch {
   #migratedFrom: number | null = null;
   #slowest: SlowRun | null = null;
   /** When the update began, or its last run ended. */
-  #lapAt = 0;
+  #lastMeasuredAt = 0;
   /** The scheduler's size after the last step, if that step left a backlog of due entries. */
   #sizeWithBacklog = Infinity;
 
@@ -80,7 +80,7 @@ export class Epoch {
   begin(time: number): void {
     this.contents.speculation.show();
     this.#time = Math.max(this.#time, time);
-    this.#lapAt = this.#clock.now();
+    this.#lastMeasuredAt = this.#clock.now();
     this.#migratedFrom = null;
     this.#slowest = null;
   }
@@ -123,8 +123,8 @@ export class Epoch {
    */
   runDue(runsCalls: boolean): void {
     const { scheduler } = this.contents.store;
-    const until = this.#lapAt + SLOW_MS;
-    const shouldContinue = (): boolean => this.#lapAt < until && (runsCalls ? this.hasDue : this.hasExpired);
+    const until = this.#lastMeasuredAt + SLOW_MS;
+    const shouldContinue = (): boolean => this.#lastMeasuredAt < until && (runsCalls ? this.hasDue : this.hasExpired);
     // Commands do not wait for a backlog, so a step also deletes as many entries as they have added.
     const added = Math.max(scheduler.size - this.#sizeWithBacklog, 0);
     let last: number | undefined;
@@ -176,11 +176,11 @@ export class Epoch {
   }
 
   /** Runs a call, unless it was abandoned as too slow. */
-  #runCall(call: StateCall, index: number, origin: Origin): CallResult {
-    const error = this.#lostRuns.refusesAny ? this.#lostRuns.refusalOf(idOf(origin)) : undefined;
+  #runCall(call: StateCall, index: number, source: CallSource): CallResult {
+    const error = this.#lostRuns.refusesAny ? this.#lostRuns.refusalOf(idOf(source)) : undefined;
     if (error !== undefined) return this.#refuse(error);
     const result = this.contents.store.run(call, index, this.#time);
-    this.#endRun(origin);
+    this.#endRun(source);
     return result;
   }
 
@@ -189,11 +189,11 @@ export class Epoch {
     return this.contents.store.changes.during(() => ({ error }));
   }
 
-  #endRun(origin: Origin): void {
-    const ms = this.#clock.now() - this.#lapAt;
-    this.#lapAt += ms;
+  #endRun(source: CallSource): void {
+    const ms = this.#clock.now() - this.#lastMeasuredAt;
+    this.#lastMeasuredAt += ms;
     if (ms >= (this.#slowest?.ms ?? SLOW_MS))
-      this.#slowest = { id: `${this.index} ${this.#number}`, call: idOf(origin), ms };
+      this.#slowest = { id: `${this.index} ${this.#number}`, call: idOf(source), ms };
   }
 
   /** Adds the changes of a command that has no caller. Returns its refusal, or `null` on success. */
@@ -269,11 +269,11 @@ export class Epoch {
 }
 
 /** The id of a call, or the command of a session that holds the call. */
-type Origin = string | Uint8Array;
+type CallSource = string | Uint8Array;
 
 /** A call id that stays the same when a client retries the command. */
-function idOf(origin: Origin): string {
-  if (typeof origin === 'string') return origin;
-  const command = parseSessionCommand(origin);
-  return command?.type === 'command' ? `${command.session} ${command.sequence}` : `${crc32(origin)}`;
+function idOf(source: CallSource): string {
+  if (typeof source === 'string') return source;
+  const command = parseSessionCommand(source);
+  return command?.type === 'command' ? `${command.session} ${command.sequence}` : `${crc32(source)}`;
 }

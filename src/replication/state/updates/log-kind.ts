@@ -60,14 +60,14 @@ export class LogKind {
 
   /** Whether a member's checksum at the changeover differs from a checksum that more members share. */
   isOutvoted(member: NodeId): boolean {
-    const own = this.#originOf(member);
+    const own = this.#checksumOf(member);
     if (own === null) return false;
-    const origins = this.#peers.all.map((id) => this.#originOf(id));
-    const countOf = (origin: string | null): number => origins.filter((other) => other === origin).length;
-    return origins.some((other) => differ(own, other) && countOf(other) > countOf(own));
+    const checksums = this.#peers.all.map((id) => this.#checksumOf(id));
+    const countOf = (origin: string | null): number => checksums.filter((other) => other === origin).length;
+    return checksums.some((other) => differ(own, other) && countOf(other) > countOf(own));
   }
 
-  #originOf(member: NodeId): string | null {
+  #checksumOf(member: NodeId): string | null {
     const { chain, programs } = this.#machine.contents;
     return (member === this.#peers.id ? chain?.origin : programs.factsOf(member)?.origin) ?? null;
   }
@@ -75,7 +75,7 @@ export class LogKind {
   get problems(): MemberProblem[] {
     const { id, others } = this.#peers;
     const { chain } = this.#machine.contents;
-    const differing = others.filter((member) => differ(this.#originOf(id), this.#originOf(member)));
+    const differing = others.filter((member) => differ(this.#checksumOf(id), this.#checksumOf(member)));
     const problems = differing.map((member) => divergedProblem(member, id));
     const obstacle = this.wantsCalls && chain !== null ? this.#obstacle(chain.version) : null;
     if (obstacle === null) return problems;

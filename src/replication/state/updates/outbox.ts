@@ -1,6 +1,6 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import { lostError, replacedError } from '../../log/log-errors.js';
-import type { Answer } from '../call-result.js';
+import type { CommandAnswer } from '../call-result.js';
 import { encodePart } from './update.js';
 
 const WINDOW_BYTES = 4 * 1024 ** 2;
@@ -19,11 +19,11 @@ export class ProposalLimits {
 /** The limits never shrink below this size. */
 const MIN_BYTES = 128;
 
-/** Options of an {@link Outbox}. */
-export interface OutboxOptions {
+/** Options of an {@link UpdateSender}. */
+export interface UpdateSenderOptions {
   readonly epoch: number;
   readonly sizes: ProposalLimits;
-  readonly propose: (entry: Uint8Array) => Promise<Answer>;
+  readonly propose: (entry: Uint8Array) => Promise<CommandAnswer>;
   /** Called when a part is committed, which frees capacity. */
   readonly drained: () => void;
   /**
@@ -34,14 +34,14 @@ export interface OutboxOptions {
 }
 
 /** Splits the updates of an epoch into parts, and proposes them in order, a few megabytes at a time. */
-export class Outbox {
-  readonly #options: OutboxOptions;
+export class UpdateSender {
+  readonly #options: UpdateSenderOptions;
   /** The parts that were not proposed yet. */
   #waiting: Uint8Array[] = [];
   #sequence = 0;
   #inFlightBytes = 0;
 
-  constructor(options: OutboxOptions) {
+  constructor(options: UpdateSenderOptions) {
     this.#options = options;
   }
 

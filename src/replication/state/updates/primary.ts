@@ -3,13 +3,13 @@ import { OverloadedError, type QuorateError } from '../../../base/core/errors.js
 import type { Report } from '../../../base/core/report.js';
 import { soon } from '../../../base/waiting/index.js';
 import { replacedError } from '../../log/log-errors.js';
-import { notRunError, type Answer } from '../call-result.js';
+import { notRunError, type CommandAnswer } from '../call-result.js';
 import type { CollectionMachine } from '../machine.js';
 import type { Versions } from '../versions.js';
 import { Epoch, type PreparedUpdate } from './epoch.js';
 import type { LogKind } from './log-kind.js';
 import { LostRuns, SLOW_MS, type SlowRun } from './lost-runs.js';
-import { Outbox, ProposalLimits } from './outbox.js';
+import { UpdateSender, ProposalLimits } from './outbox.js';
 import { EPOCH_START } from './update.js';
 
 /** The dependencies of a {@link Primary}. */
@@ -20,7 +20,7 @@ export interface PrimaryOptions {
   readonly kind: LogKind;
   readonly clock: Clock;
   /** Proposes an entry, and resolves with its answer. */
-  readonly propose: (entry: Uint8Array) => Promise<Answer>;
+  readonly propose: (entry: Uint8Array) => Promise<CommandAnswer>;
   /** Resolves when this member has applied the entry at `index`, and has confirmed its clock. */
   readonly prepare: (index: number) => Promise<void>;
   /** Called when an update failed to commit, possibly because its commands took `ms` milliseconds. */
@@ -35,11 +35,11 @@ export interface PrimaryOptions {
 }
 
 /** Commands that were submitted together. */
-interface Request {
+interface QueuedRequest {
   readonly commands: readonly Uint8Array[];
   readonly bytes: number;
   readonly callsFunctions: boolean;
-  readonly resolve: (answers: readonly Answer[]) => void;
+  readonly resolve: (answers: readonly CommandAnswer[]) => void;
   readonly reject: (reason: unknown) => void;
 }
 
@@ -59,8 +59,8 @@ export class Primary {
   readonly lostRuns = new LostRuns();
   readonly #options: PrimaryOptions;
   readonly #sizes = new ProposalLimits();
-  #current: { readonly epoch: Epoch; readonly outbox: Outbox } | null = null;
-  #waiting: Request[] = [];
+  #current: { readonly epoch: Epoch; readonly outbox: UpdateSender } | null = null;
+  #waiting: QueuedRequest[] = [];
   #waitingBytes = 0;
   /**
    * The current round: the first `requests` queued requests run at `time`, after all scheduled calls that are due by
@@ -73,7 +73,7 @@ export class Primary {
    * The uncommitted update that deletes expired entries. Only one is in flight at a time, so that commands do not queue
    * behind many.
    */
-  #dueStep: PreparedUpdate | null = null;
+  #expiryUpdate: PreparedUpdate | null = null;
 
   constructor(options: PrimaryOptions) {
     this.#options = options;
@@ -84,7 +84,7 @@ export class Primary {
    *
    * @throws the log's errors; the machine's error for a command that it refuses
    */
-  submit(commands: readonly Uint8Array[]): Promise<readonly Answer[]> {
+  submit(commands: readonly Uint8Array[]): Promise<readonly CommandAnswer[]> {
     return new Promise((resolve, reject) => {
       let [bytes, callsFunctions] = [0, false];
       for (const command of commands) {
@@ -137,7 +137,7 @@ export class Primary {
     const { epoch, outbox } = this.#current;
     if (!outbox.hasCapacity) return;
     const begunAt = clock.now();
-    const requests: Request[] = [];
+    const requests: QueuedRequest[] = [];
     const prepared = this.#prepareUpdate(epoch, requests);
     if (prepared !== null) this.#send(epoch, outbox, prepared, requests, clock.now() - begunAt);
     if (prepared?.update.isLast === true) this.resign(replacedError());
@@ -156,8 +156,8 @@ export class Primary {
       const index = answer.type === 'result' ? (Object(answer.result) as { readonly value?: unknown }).value : null;
       if (typeof index === 'number') await prepare(index);
       if (machine.contents.chain?.epoch !== index) throw (displaced(), replacedError());
-      this.#dueStep = null;
-      this.#current = { epoch: new Epoch(machine, clock, this.lostRuns), outbox: this.#outboxOf(index as number) };
+      this.#expiryUpdate = null;
+      this.#current = { epoch: new Epoch(machine, clock, this.lostRuns), outbox: this.#createSender(index as number) };
       this.wake();
     } catch (error) {
       this.#rejectWaiting(error);
@@ -166,10 +166,10 @@ export class Primary {
     }
   }
 
-  #outboxOf(epoch: number): Outbox {
+  #createSender(epoch: number): UpdateSender {
     const { machine, propose } = this.#options;
     const { contents } = machine;
-    const outbox: Outbox = new Outbox({
+    const outbox: UpdateSender = new UpdateSender({
       epoch,
       sizes: this.#sizes,
       propose,
@@ -187,13 +187,13 @@ export class Primary {
    * Builds the next update, and appends the requests that it answers to `requests`. Returns `null` if there is nothing
    * to do.
    */
-  #prepareUpdate(epoch: Epoch, requests: Request[]): PreparedUpdate | null {
+  #prepareUpdate(epoch: Epoch, requests: QueuedRequest[]): PreparedUpdate | null {
     const { machine, versions, kind } = this.#options;
     const round = (this.#round ??= { time: machine.time.read(), requests: this.#waiting.length });
     epoch.begin(round.time);
     const { version } = epoch;
     if (kind.shouldSwitchBack(version)) return epoch.take(true);
-    const mayDelete = this.#dueStep === null;
+    const mayDelete = this.#expiryUpdate === null;
     const hasDeleted = this.#migrate(epoch, mayDelete);
     const refusal = versions.refusalOfCall(epoch);
     const serves = refusal === null;
@@ -212,7 +212,7 @@ export class Primary {
     if (requests.length === 0 && !hadDue && epoch.version === version) return null;
     epoch.runCommands(requests.flatMap(({ commands }) => commands));
     const prepared = epoch.take();
-    if (hadDue) this.#dueStep = prepared;
+    if (hadDue) this.#expiryUpdate = prepared;
     return prepared;
   }
 
@@ -232,7 +232,13 @@ export class Primary {
     return deletes;
   }
 
-  #send(epoch: Epoch, outbox: Outbox, prepared: PreparedUpdate, requests: readonly Request[], ms: number): void {
+  #send(
+    epoch: Epoch,
+    outbox: UpdateSender,
+    prepared: PreparedUpdate,
+    requests: readonly QueuedRequest[],
+    ms: number,
+  ): void {
     const { report, tooSlow, migrated, versions } = this.#options;
     const { update, bytes, answers, failures, migratedFrom, slowest } = prepared;
     const committed = (): void => {
@@ -240,8 +246,8 @@ export class Primary {
       for (const { commands, resolve } of requests) resolve(answers.slice(at, (at += commands.length)));
       for (const failure of failures) queueMicrotask(() => report(failure));
       if (migratedFrom !== null) queueMicrotask(() => migrated(migratedFrom, update.version));
-      if (prepared !== this.#dueStep) return;
-      this.#dueStep = null;
+      if (prepared !== this.#expiryUpdate) return;
+      this.#expiryUpdate = null;
       // A migration waits for the next step.
       if (this.#current !== null && epoch.version !== versions.program) this.wake();
     };

@@ -2,7 +2,7 @@ import { joinBytes } from '../../../base/core/bytes.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { replacedError } from '../../log/log-errors.js';
 import type { CommittedCommand } from '../../log/state-machine.js';
-import type { Answer, CallResult } from '../call-result.js';
+import type { CommandAnswer, CallResult } from '../call-result.js';
 import { redo, visit } from '../change-log.js';
 import { readCall } from '../command.js';
 import type { StateContents } from '../contents.js';
@@ -11,10 +11,10 @@ import { ANNOUNCEMENT } from '../programs.js';
 import type { Store } from '../store.js';
 import { decodePart, decodeUpdate, isEpochStart, type UpdatePart, type Update } from './update.js';
 
-const APPLIED: Answer = { type: 'done' };
+const APPLIED: CommandAnswer = { type: 'done' };
 
 /** The answer to an entry that had no effect. It makes clients of all versions resend their command. */
-export const NOT_APPLIED: Answer = { type: 'refused', code: 'overloaded' };
+export const NOT_APPLIED: CommandAnswer = { type: 'refused', code: 'overloaded' };
 
 /** The queue that buffers the parts of an incomplete update, so that snapshots include them. */
 const PARTS_QUEUE = '$parts';
@@ -32,7 +32,7 @@ export class UpdateLog {
   }
 
   /** Applies a part of an update, or the start of an epoch, which is answered with the epoch's index. */
-  apply({ index, data }: CommittedCommand): Answer {
+  apply({ index, data }: CommittedCommand): CommandAnswer {
     const contents = this.#parts.contents();
     const { store, speculation } = contents;
     const chain = contents.chain!;

@@ -11,7 +11,7 @@ import type { Store } from '../store.js';
 import { readValue, writeValue } from '../values.js';
 
 /** The current position in a log of updates. Plain data. */
-export interface Chain {
+export interface UpdateChain {
   /** The index of the entry that started the current epoch; 0 before the first epoch. */
   epoch: number;
   /** How many parts of the current epoch were applied. */

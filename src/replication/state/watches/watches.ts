@@ -144,9 +144,9 @@ export class Watches {
   async #ask(request: WatchRequest, closed: AbortSignal): Promise<WatchAnswer> {
     const { ask, currentMember } = this.#options;
     if (this.#target?.member !== currentMember()) this.#dropTarget();
-    const { left } = (this.#target ??= { member: currentMember(), left: new AbortController() });
+    const { left: targetChanged } = (this.#target ??= { member: currentMember(), left: new AbortController() });
     const answer = await this.#rounds.during((round, lost) =>
-      withAnySignal([closed, left.signal, lost], (signal) =>
+      withAnySignal([closed, targetChanged.signal, lost], (signal) =>
         ask({ ...request, round }, { signal, timeoutMs: WATCH_TIMEOUT_MS }),
       ),
     );
@@ -196,7 +196,7 @@ class Watch implements QueryWatch<unknown> {
   #digest: string | null = null;
   /** The error that the next read throws. */
   #failure: { readonly reason: unknown } | null = null;
-  #last: Promise<unknown> = Promise.resolve();
+  #lastRead: Promise<unknown> = Promise.resolve();
 
   constructor(
     ask: (digest: string | null, closed: AbortSignal) => Promise<WatchAnswer>,
@@ -210,7 +210,7 @@ class Watch implements QueryWatch<unknown> {
 
   next(): Promise<IteratorResult<unknown, undefined>> {
     const read = (): Promise<IteratorResult<unknown, undefined>> => this.#read();
-    return (this.#last = this.#last.then(read, read));
+    return (this.#lastRead = this.#lastRead.then(read, read));
   }
 
   async #read(): Promise<IteratorResult<unknown, undefined>> {

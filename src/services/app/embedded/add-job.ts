@@ -1,15 +1,15 @@
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { createDraft, type JobOptions } from '../../jobs/draft.js';
-import type { Writable } from '../../jobs/embedded/rows.js';
+import type { WritableState } from '../../jobs/embedded/rows.js';
 import type { JobsState } from '../../jobs/embedded/state.js';
-import type { Link } from '../../jobs/link.js';
+import type { JobsLink } from '../../jobs/link.js';
 import { resolveQueueRules } from '../../jobs/rules.js';
 
 /** Adds `context.addJob`, with which user commands can add jobs to these queues. */
-export function withAddJob(jobs: JobsState, { clock, reporting }: Pick<Link, 'clock' | 'reporting'>): JobsState {
+export function withAddJob(jobs: JobsState, { clock, reporting }: Pick<JobsLink, 'clock' | 'reporting'>): JobsState {
   const addJob = (
-    state: Writable,
+    state: WritableState,
     queue: string,
     input: unknown,
     options: Omit<JobOptions, 'children'> & { readonly maxJobs?: number } = {},

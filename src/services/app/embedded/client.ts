@@ -17,30 +17,30 @@ import { partsOfState, type EmbeddedParts, type AppOptionsOf } from './parts.js'
 import { appState, GROUP, STORE_GROUP, STREAMS_GROUP } from './state.js';
 
 /** The parts of an application whose members are other processes. */
-export interface AppClient<State extends AnyState = AnyState, More = object> extends EmbeddedParts<State> {
+export interface AppClient<State extends AnyState = AnyState, ExtraCalls = object> extends EmbeddedParts<State> {
   readonly store: StoreClient;
   readonly jobs: ClientJobs;
   readonly streams: ClientStreams;
   /** The client of the user's state, which also operates the cluster. */
-  readonly cluster: StateClient<State> & More;
+  readonly cluster: StateClient<State> & ExtraCalls;
   readonly connectionProblems: () => readonly string[];
 }
 
 /**
  * Opens a client of all parts on a transport, which stays open when the client closes.
  *
- * @param more - creates additional administrative calls
+ * @param extraCalls - creates additional administrative calls
  * @throws whatever `openClient` throws
  */
-export function openAppClient<State extends AnyState, More extends object = object>(
+export function openAppClient<State extends AnyState, ExtraCalls extends object = object>(
   options: AppOptionsOf<ClientOptions, State>,
-  more: (operator: OperatorRoute) => More = () => ({}) as More,
-): AppClient<State, More> {
+  extraCalls: (operator: OperatorRoute) => ExtraCalls = () => ({}) as ExtraCalls,
+): AppClient<State, ExtraCalls> {
   const clientOptions = { ...pickOptions(options, `${CLIENT_KEYS} transport`), members: [...options.members] };
   let route: LeaderRoute;
   const cluster = openClientWith({ ...clientOptions, group: GROUP, state: appState<State>(options) }, (operator) => {
     route = operator.route;
-    return more(operator);
+    return extraCalls(operator);
   });
   try {
     const operator = clusterCallsOf(cluster);

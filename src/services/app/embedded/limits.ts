@@ -119,9 +119,9 @@ function chargeKey(state: Buckets, charge: Charge, capacity: number, now: number
 }
 
 function deleteFullBuckets(state: Buckets, now: number): void {
-  let left = 2 * BATCH_SIZE;
+  let remaining = 2 * BATCH_SIZE;
   for (const [fullAt, key] of state.byTime.keys()) {
-    if (fullAt > now || left-- === 0) return;
+    if (fullAt > now || remaining-- === 0) return;
     deleteBucket(state, key);
   }
 }

@@ -114,7 +114,7 @@ class Replicas<State extends AnyState> {
     leaderSince = clock.now();
     host.node.on('leader', () => (leaderSince = clock.now()));
     this.#records.watchCapacity(host);
-    return this.#partsOn(host);
+    return this.#createParts(host);
   }
 
   /**
@@ -157,17 +157,19 @@ class Replicas<State extends AnyState> {
     return node!;
   }
 
-  #partsOn(host: Replica<State>): AppMember<State> {
+  #createParts(host: Replica<State>): AppMember<State> {
     const member = operatorViewOf(host);
     const parts = partsOfState<State>(host, this.#options);
     const jobs = Object.assign(parts.jobs, { member });
     const storeGuest = this.#guests.get(STORE_GROUP)!;
-    const store = Object.assign(this.#storeOn(storeGuest), member, { contents: () => storeGuest.service.contents() });
+    const store = Object.assign(this.#createStore(storeGuest), member, {
+      contents: () => storeGuest.service.contents(),
+    });
     const streamsGuest = this.#guests.get(STREAMS_GROUP)!;
     capacityOf(host).add(() => storeGuest.service.usage('store'));
     capacityOf(host).add(() => streamsGuest.service.usage('consumer-groups'));
     for (const { replica } of [storeGuest, streamsGuest]) replica.onApplied(() => capacityOf(host).checkSoon());
-    const groups = this.#storeOn(streamsGuest);
+    const groups = this.#createStore(streamsGuest);
     const streams = Object.assign(
       this.#records.createStreams(streamsGuest.replica, groups, () => groups.close()),
       { member },
@@ -177,7 +179,7 @@ class Replicas<State extends AnyState> {
   }
 
   /** Closing this store ends only its own sessions: the member keeps serving the other processes. */
-  #storeOn({ access }: Guest): CoordinationStore {
+  #createStore({ access }: Guest): CoordinationStore {
     return createEmbeddedStore({ ...access, close: async () => {} }, this.#options);
   }
 

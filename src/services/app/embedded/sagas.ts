@@ -147,11 +147,11 @@ function ensureCapacity(state: Sagas, { name, input }: NewTransaction, maxBytes:
 function catchUp(state: Sagas): void {
   const { ended, rows, indexedUntil, context } = state;
   let until = context.time;
-  let left = BATCH_SIZE;
+  let remaining = BATCH_SIZE;
   if (until <= indexedUntil.value) return;
   unindexDeleted(state, BATCH_SIZE);
   for (const [endedKey, id] of ended.entries({ from: timeKey(indexedUntil.value, ''), to: timeKey(until, '') })) {
-    if (left-- <= 0 && rows.get(id)!.at > indexedUntil.value) {
+    if (remaining-- <= 0 && rows.get(id)!.at > indexedUntil.value) {
       until = rows.get(id)!.at;
       break;
     }
@@ -177,9 +177,9 @@ function unindex({ compactable, compactableBytes }: Sagas, key: readonly [number
 
 function unindexDeleted(state: Sagas, limit: number): void {
   for (const stage of [STEPS, PAYLOADS]) {
-    let left = limit;
+    let remaining = limit;
     for (const key of state.compactable.keys({ prefix: [stage] })) {
-      if (left-- === 0 || state.ended.has(key[1])) break;
+      if (remaining-- === 0 || state.ended.has(key[1])) break;
       unindex(state, key);
     }
   }

@@ -62,12 +62,12 @@ const IS_FREE = `SELECT 1 WHERE to_regrole(quote_ident($1)) IS NULL AND current_
 
 const LOCK_TIMEOUT_MS = 5000;
 
-const has = (schema: Schema | undefined, part: AppPartName): boolean => schema?.parts?.includes(part) === true;
+const hasPart = (schema: Schema | undefined, part: AppPartName): boolean => schema?.parts?.includes(part) === true;
 const hasApp = (schema: Schema): boolean =>
-  has(schema, 'jobs') && has(schema, 'streams') && has(schema, 'transactions');
+  hasPart(schema, 'jobs') && hasPart(schema, 'streams') && hasPart(schema, 'transactions');
 
 /** Finds the tables of an app. On PostgreSQL it also settles the kind of store, for all later processes. */
-export async function prepareLayout(database: Database, naming: TableNaming, owner: LogOptions): Promise<Layout> {
+export async function prepareLayout(database: Database, naming: TableNaming, logging: LogOptions): Promise<Layout> {
   if (database.dialect !== 'postgres') {
     const schema = await database.connection((query) => findSchema(database, query, naming));
     return { schemaOf: () => schema, hasStoreSchema: false };
@@ -87,7 +87,7 @@ export async function prepareLayout(database: Database, naming: TableNaming, own
     result = await scan();
   }
   const problem = problemOf(result, naming);
-  if (problem !== undefined) warn(owner, 'unsafe-setting', problem);
+  if (problem !== undefined) warn(logging, 'unsafe-setting', problem);
   return { schemaOf: (part) => result.schemaOf(part).name, hasStoreSchema: result.store === 'schema' };
 }
 
@@ -134,22 +134,22 @@ async function scanSchemas(
   // The store schema that version 0.3.0 created may precede the app's schema in the search path.
   const isStoreFirst = schema === undefined && first === storeSchema;
   const shadowed = isStoreFirst ? path.find((each) => each !== first && hasApp(each)) : named(located['inherited']);
-  const home = isStoreFirst && !has(first, 'jobs') ? (shadowed ?? first) : first;
+  const home = isStoreFirst && !hasPart(first, 'jobs') ? (shadowed ?? first) : first;
   const searched = home.writable ? path.slice(0, path.indexOf(home) + 1) : path;
   const schemaOf = (part: AppPartName): Schema =>
-    part === 'jobs' ? home : (searched.find((each) => has(each, part)) ?? home);
+    part === 'jobs' ? home : (searched.find((each) => hasPart(each, part)) ?? home);
   const others = all.filter((each) => each !== home && hasApp(each));
   // A new app takes over a store of `connectPostgres`, unless that belongs to another app.
-  const usesSchema = storeSchema !== undefined && (hasApp(home) || others.every((each) => has(each, 'store')));
-  const store = has(schemaOf('store'), 'store') ? 'tables' : usesSchema ? 'schema' : undefined;
+  const usesSchema = storeSchema !== undefined && (hasApp(home) || others.every((each) => hasPart(each, 'store')));
+  const store = hasPart(schemaOf('store'), 'store') ? 'tables' : usesSchema ? 'schema' : undefined;
   return { home, schemaOf, store, others, shadowed: others.find((each) => each === shadowed) };
 }
 
 /** Creates enough of a store that other processes find it. */
 async function createStore(query: Query, home: Schema, { prefix = 'quorate', isUrl }: TableNaming): Promise<void> {
   // Compatibility: programs share the locks of an app through `connectPostgres` with the same URL.
-  const isUsual = isUrl && (home.writable ? home.name === 'public' : hasApp(home));
-  if (isUsual && (await query(IS_FREE, [prefix])).length > 0)
+  const isDefaultSetup = isUrl && (home.writable ? home.name === 'public' : hasApp(home));
+  if (isDefaultSetup && (await query(IS_FREE, [prefix])).length > 0)
     return void (await query(createSchemaSql(prefix, LOCK_TIMEOUT_MS)));
   if (!home.writable) {
     const remedy = 'grant it CREATE on that schema, or open the app once with a role that has this permission';
@@ -166,11 +166,11 @@ function problemOf({ home, store, others, shadowed }: SchemaScan, naming: TableN
   if (shadowed !== undefined && hasApp(home))
     return `this app has tables in two schemas: it uses those in ${home.name}, and does not see the jobs, records and sagas in ${shadowed.name}; follow "Recover a split app" in ${guide}`;
   const nearby = others.find(({ position, personal }) => position !== null || personal);
-  if (nearby !== undefined && !has(home, 'jobs') && naming.schema === undefined)
+  if (nearby !== undefined && !hasPart(home, 'jobs') && naming.schema === undefined)
     return `a new app is created in the schema ${home.name}, separate from the app in ${nearby.name}; if they should be one, name its schema as ${guide} shows`;
-  const sharer = others.find((each) => !has(each, 'store'));
-  if (sharer !== undefined && store === 'schema' && naming.prefix === undefined)
-    return `the apps in the schemas ${home.name} and ${sharer.name} share the store in the schema quorate; add prefix=quorate to the URL to keep it so, or separate them as ${guide} shows`;
+  const sharingApp = others.find((each) => !hasPart(each, 'store'));
+  if (sharingApp !== undefined && store === 'schema' && naming.prefix === undefined)
+    return `the apps in the schemas ${home.name} and ${sharingApp.name} share the store in the schema quorate; add prefix=quorate to the URL to keep it so, or separate them as ${guide} shows`;
   return undefined;
 }
 

@@ -15,9 +15,9 @@ import type { ServerLocation } from './location.js';
 /** Opens all parts that Redis supports. */
 export async function openRedis(location: ServerLocation, options: AppOptions): Promise<AppEngine> {
   const { url, prefix = 'quorate:', tls = false } = location;
-  const link = { ...pickOptions(options, LINK_KEYS), url, prefix, tls };
-  const settings = checkScriptOptions(link);
-  const limits = limitsOn(await loadRedis('an app on Redis'), settings);
+  const engineOptions = { ...pickOptions(options, LINK_KEYS), url, prefix, tls };
+  const settings = checkScriptOptions(engineOptions);
+  const limits = createLimiters(await loadRedis('an app on Redis'), settings);
   const opened: Part[] = [];
   try {
     const store = await connectRedis({
@@ -27,9 +27,9 @@ export async function openRedis(location: ServerLocation, options: AppOptions): 
       keyPrefix: prefix,
     });
     opened.push(store);
-    const jobs = await connectRedisJobs(link);
+    const jobs = await connectRedisJobs(engineOptions);
     opened.push(jobs);
-    const parts = { store, jobs, streams: await connectRedisStreams(link) };
+    const parts = { store, jobs, streams: await connectRedisStreams(engineOptions) };
     return { ...parts, rateLimiter: limits.rateLimiter, close: closerOf(parts, () => limits.close()) };
   } catch (error) {
     await Promise.all(opened.map((part) => part.close()));
@@ -38,7 +38,7 @@ export async function openRedis(location: ServerLocation, options: AppOptions): 
 }
 
 /** Creates the app's rate limiter factory. All named limiters run the same script, so they share one client. */
-function limitsOn(Redis: RedisClient, settings: ScriptSettings): Pick<AppEngine, 'rateLimiter' | 'close'> {
+function createLimiters(Redis: RedisClient, settings: ScriptSettings): Pick<AppEngine, 'rateLimiter' | 'close'> {
   const keyPrefix = `${settings.prefix}limit:`;
   let client: ScriptClient | undefined;
   let isClosed = false;

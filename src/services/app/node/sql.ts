@@ -65,15 +65,15 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
   const { database } = pool;
   const size = knownPoolOf(database)?.size ?? POOL_SIZE;
   const tables = tablesOf(naming.prefix);
-  const link = pickOptions(options, LINK_KEYS);
+  const engineOptions = pickOptions(options, LINK_KEYS);
   const storeOptions = pickOptions(options, `${COMMON_KEYS} callTimeoutMs pollMs`);
   const limit = { clock: database.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'the database' };
   return withLimit(limit, async () => {
     const { schemaOf, hasStoreSchema } = await prepareLayout(database, naming, options);
     const poolFor = (part: AppPartName): Connections => ({ ...pool, schema: schemaOf(part), log: options.log });
     const tableOf = (part: AppPartName): string => qualifierIn(database.dialect, schemaOf(part)) + tables[part];
-    const jobs = new SqlJobs(poolFor('jobs'), { ...link, prefix: tables.jobs });
-    const streams = new SqlStreams(poolFor('streams'), { ...link, prefix: tables.streams });
+    const jobs = new SqlJobs(poolFor('jobs'), { ...engineOptions, prefix: tables.jobs });
+    const streams = new SqlStreams(poolFor('streams'), { ...engineOptions, prefix: tables.streams });
     const { forUser = database } = pool;
     if (naming.schema !== undefined)
       namedSchemas.set(streams.engine, { database: forUser, qualifier: qualifierIn(database.dialect, naming.schema) });

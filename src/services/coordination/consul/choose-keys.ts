@@ -2,14 +2,14 @@ import { QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import type { ConsulClient } from './client.js';
-import { isLiteral, Keys } from './keys.js';
+import { isLiteral, KeyCodec } from './keys.js';
 
 /**
  * Chooses how to store the prefix. By default it is encoded, like keys. But operators write ACL policies for the
  * literal prefix, so the literal form is used if the ACL token has more permissions on that form.
  */
-export async function chooseKeys(client: ConsulClient, prefix: string, report: Report): Promise<Keys> {
-  const [encoded, literal] = [new Keys(prefix, true), new Keys(prefix, false)];
+export async function chooseKeys(client: ConsulClient, prefix: string, report: Report): Promise<KeyCodec> {
+  const [encoded, literal] = [new KeyCodec(prefix, true), new KeyCodec(prefix, false)];
   if (encoded.stored === prefix || !isLiteral(prefix)) return encoded;
   const permission = await probePermission(client, encoded);
   if (permission === WRITE || (await probePermission(client, literal)) <= permission) return encoded;
@@ -23,7 +23,7 @@ export async function chooseKeys(client: ConsulClient, prefix: string, report: R
 const [NONE, READ, WRITE] = [0, 1, 2];
 
 /** Returns the token's permission on the keys (`NONE`, `READ` or `WRITE`), by trying a write and then a read. */
-async function probePermission(client: ConsulClient, keys: Keys): Promise<number> {
+async function probePermission(client: ConsulClient, keys: KeyCodec): Promise<number> {
   // No key has the index 0, so this deletes nothing.
   const deletion = client.transact([{ KV: { Verb: 'delete-cas', Key: keys.encode('quorate'), Index: 0 } }]);
   if ((await unlessRefused('unauthorized', deletion)) !== null) return WRITE;

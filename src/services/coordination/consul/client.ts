@@ -68,25 +68,25 @@ export class ConsulClient {
   readonly #options: ConsulSettings;
   readonly #endpoints: Endpoints;
   readonly #calls: EngineCalls;
-  readonly #waits: EngineCalls;
-  readonly #requests = new RequestLimiter(16);
-  readonly #deletions = new RequestLimiter(8);
-  #hidesKeys = false;
+  readonly #blockingCalls: EngineCalls;
+  readonly #requestLimiter = new RequestLimiter(16);
+  readonly #deletionLimiter = new RequestLimiter(8);
+  #hasWarnedOfHiddenKeys = false;
 
   constructor(options: ConsulSettings) {
     const { endpoints, callTimeoutMs, clock } = options;
     this.#options = options;
     this.#endpoints = new Endpoints(endpoints);
     this.#calls = new EngineCalls({ engine: 'Consul', clock, timeoutMs: callTimeoutMs });
-    this.#waits = new EngineCalls({ engine: 'Consul', clock, timeoutMs: callTimeoutMs + MAX_WAIT_MS });
+    this.#blockingCalls = new EngineCalls({ engine: 'Consul', clock, timeoutMs: callTimeoutMs + MAX_WAIT_MS });
   }
 
   /** @throws QuorateError; the reason of the signal */
   ask<Result>(request: ConsulRequest<Result>): Promise<Result> {
     const { kind = request.body === undefined ? 'read' : 'write' } = request;
     if (kind === 'wait' || kind === 'upkeep') return this.#send(request, true);
-    const lane = kind === 'deletion' ? this.#deletions : this.#requests;
-    return lane.run(request.signal, () => this.#send(request, kind === 'read'));
+    const limiter = kind === 'deletion' ? this.#deletionLimiter : this.#requestLimiter;
+    return limiter.run(request.signal, () => this.#send(request, kind === 'read'));
   }
 
   /**
@@ -113,7 +113,7 @@ export class ConsulClient {
   #send<Result>(request: ConsulRequest<Result>, isRepeatable: boolean): Promise<Result> {
     const { path, body } = request;
     const isWait = request.kind === 'wait';
-    const calls = isWait ? this.#waits : this.#calls;
+    const calls = isWait ? this.#blockingCalls : this.#calls;
     const { token, fetch } = this.#options;
     const method = body === undefined ? 'GET' : 'PUT';
     const headers = token === '' ? {} : { 'x-consul-token': token };
@@ -137,8 +137,8 @@ export class ConsulClient {
 
   /** Warns once if ACLs filtered keys out of a response. Newer Consul versions send this header, but 1.7 does not. */
   #warnOfHiddenKeys({ headers }: Response): void {
-    if (this.#hidesKeys || headers.get('x-consul-results-filtered-by-acls') !== 'true') return;
-    this.#hidesKeys = true;
+    if (this.#hasWarnedOfHiddenKeys || headers.get('x-consul-results-filtered-by-acls') !== 'true') return;
+    this.#hasWarnedOfHiddenKeys = true;
     const problem = 'Consul leaves out keys that the token may not read, so listings, watches and locks miss them';
     this.#options.warn(new QuorateError('unauthorized', `${problem}; deny nothing below the prefix`));
   }
@@ -146,7 +146,7 @@ export class ConsulClient {
   /** Rejects in-flight and future calls. */
   close(): void {
     this.#calls.close();
-    this.#waits.close();
+    this.#blockingCalls.close();
     this.#options.closeConnections();
   }
 }

@@ -8,10 +8,10 @@ import { RollbackDetector } from '../rollback-detector.js';
 import { DEFAULT_CAPS, type Guard, type Listing, type StoreCapabilities } from '../store.js';
 import { ConsulClient, type ConsulSettings } from './client.js';
 import { chooseKeys } from './choose-keys.js';
-import { Keys } from './keys.js';
-import { Reader } from './reader.js';
-import { Sessions } from './sessions.js';
-import { Waits } from './waits.js';
+import { KeyCodec } from './keys.js';
+import { ConsulReader } from './reader.js';
+import { ConsulSessions } from './sessions.js';
+import { ChangeWaiter } from './waits.js';
 
 /** One operation of a transaction. For a condition, `unmet` creates the error to throw if it fails. */
 interface Step {
@@ -38,20 +38,20 @@ export class ConsulEngine implements StoreEngine {
   readonly clock: Clock;
   readonly minTtlMs: number;
   readonly #client: ConsulClient;
-  readonly #keys: Keys;
-  readonly #reader: Reader;
-  readonly #waits: Waits;
-  readonly #sessions: Sessions;
+  readonly #keys: KeyCodec;
+  readonly #reader: ConsulReader;
+  readonly #waits: ChangeWaiter;
+  readonly #sessions: ConsulSessions;
   readonly #rollbacks: RollbackDetector;
 
-  private constructor(client: ConsulClient, keys: Keys, settings: ConsulSettings) {
+  private constructor(client: ConsulClient, keys: KeyCodec, settings: ConsulSettings) {
     this.clock = settings.clock;
     this.minTtlMs = settings.minTtlMs;
     this.#client = client;
     this.#keys = keys;
-    this.#reader = new Reader(client, keys);
-    this.#waits = new Waits(this.#reader, settings.clock);
-    this.#sessions = new Sessions(client, settings);
+    this.#reader = new ConsulReader(client, keys);
+    this.#waits = new ChangeWaiter(this.#reader, settings.clock);
+    this.#sessions = new ConsulSessions(client, settings);
     this.#rollbacks = new RollbackDetector(this.name, settings.report);
   }
 
@@ -60,7 +60,8 @@ export class ConsulEngine implements StoreEngine {
     const { prefix, encodePrefix, warn } = settings;
     const client = new ConsulClient(settings);
     try {
-      const keys = encodePrefix === undefined ? await chooseKeys(client, prefix, warn) : new Keys(prefix, encodePrefix);
+      const keys =
+        encodePrefix === undefined ? await chooseKeys(client, prefix, warn) : new KeyCodec(prefix, encodePrefix);
       return new ConsulEngine(client, keys, settings);
     } catch (error) {
       client.close();

@@ -5,7 +5,7 @@ const SLASH = 0x2f;
 const PLAIN = /[\w-]/;
 
 /** Maps store keys to Consul keys and back. */
-export class Keys {
+export class KeyCodec {
   readonly #prefix: string;
   readonly #encodedLength: number;
   /** The prefix as it is stored in Consul. */
@@ -28,7 +28,7 @@ export class Keys {
     return this.encode(key).split('/').map(encodeURIComponent).join('/');
   }
 
-  /** The inverse of {@link Keys.encode}. */
+  /** The inverse of {@link KeyCodec.encode}. */
   decode(name: string): string {
     const encoded = name.slice(this.stored.length);
     if (!encoded.includes('.')) return encoded;

@@ -3,7 +3,7 @@ import { unavailableError } from '../../../io/client/errors.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import type { Listing } from '../store.js';
 import { WAIT_MS, type ConsulClient, type ConsulPair } from './client.js';
-import type { Keys } from './keys.js';
+import type { KeyCodec } from './keys.js';
 
 /** How many operations a transaction may have. */
 export const MAX_OPERATIONS = 64;
@@ -14,11 +14,11 @@ export const PROBE_KEY = 'quorate';
 const byKey = (a: Entry, b: Entry): number => (a.key < b.key ? -1 : 1);
 
 /** Performs consistent reads: Consul's leader confirms its leadership before it answers each read. */
-export class Reader {
+export class ConsulReader {
   readonly #client: ConsulClient;
-  readonly #keys: Keys;
+  readonly #keys: KeyCodec;
 
-  constructor(client: ConsulClient, keys: Keys) {
+  constructor(client: ConsulClient, keys: KeyCodec) {
     this.#client = client;
     this.#keys = keys;
   }
@@ -35,7 +35,7 @@ export class Reader {
   /**
    * Reads all entries under a prefix.
    *
-   * @param after - see {@link Reader.key}
+   * @param after - see {@link ConsulReader.key}
    */
   async tree(prefix: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
     const listing = await this.#listing(prefix, '&recurse', signal, after);
@@ -49,7 +49,7 @@ export class Reader {
       path: `kv/${this.#keys.path(prefix)}?consistent&keys`,
       signal,
       accept: 404,
-      decode: (answer, response) => ({ names: (answer ?? []) as string[], revision: indexOf(response) }),
+      decode: (answer, response) => ({ names: (answer ?? []) as string[], revision: consulIndexOf(response) }),
     });
     await this.#checkAccessIfEmpty(found.names, signal);
     return found;
@@ -69,7 +69,7 @@ export class Reader {
     }
     return {
       entries,
-      revision: entries.reduce((last, entry) => (entry.revision > last ? entry.revision : last), revision),
+      revision: entries.reduce((highest, entry) => (entry.revision > highest ? entry.revision : highest), revision),
     };
   }
 
@@ -99,7 +99,7 @@ export class Reader {
       ...(after !== undefined && { kind: 'wait' }),
       decode: (answer, response) => ({
         entries: ((answer ?? []) as readonly ConsulPair[]).map((pair) => this.#entry(pair)).sort(byKey),
-        revision: indexOf(response),
+        revision: consulIndexOf(response),
       }),
     });
   }
@@ -109,7 +109,7 @@ export class Reader {
   }
 }
 
-function indexOf({ headers }: Response): bigint {
+function consulIndexOf({ headers }: Response): bigint {
   const index = BigInt(headers.get('x-consul-index')!);
   return index > 0n ? index : 1n; // a query with index 0 would not block
 }

@@ -38,13 +38,13 @@ export class RequestLimiter {
   async #waitForSlot(signal: AbortSignal | undefined): Promise<void> {
     signal?.throwIfAborted();
     if (this.#queue.size >= MAX_QUEUED) throw new OverloadedError('the queue of calls to Consul', MAX_QUEUED);
-    const turn = deferred();
-    this.#queue.add(turn);
+    const waiter = deferred();
+    this.#queue.add(waiter);
     try {
-      await unlessAborted(turn.promise, signal);
+      await unlessAborted(waiter.promise, signal);
     } catch (error) {
       // The request may have been granted a slot just as it was aborted. If so, release the slot.
-      if (!this.#queue.delete(turn)) turn.promise.then(() => this.#releaseSlot()).catch(() => {});
+      if (!this.#queue.delete(waiter)) waiter.promise.then(() => this.#releaseSlot()).catch(() => {});
       throw error;
     }
   }

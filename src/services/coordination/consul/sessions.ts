@@ -18,7 +18,7 @@ interface CatalogNode {
 }
 
 /** Opens the sessions of a store. */
-export class Sessions {
+export class ConsulSessions {
   /** Whether all sessions so far live for their TTL, whatever happens to the agent. */
   keepsTtl = true;
   /**

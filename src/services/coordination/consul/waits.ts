@@ -3,7 +3,7 @@ import { deferred, pauseInBackground, unlessAborted, type Deferred } from '../..
 import type { Entry } from '../entry.js';
 import type { Listing } from '../store.js';
 import { MAX_WAIT_MS } from './client.js';
-import { MAX_OPERATIONS, type Reader } from './reader.js';
+import { MAX_OPERATIONS, type ConsulReader } from './reader.js';
 
 /**
  * The maximum number of blocking queries per store. Each holds one of the 200 connections that an agent allows per
@@ -12,9 +12,9 @@ import { MAX_OPERATIONS, type Reader } from './reader.js';
 export const MAX_BLOCKING = 32;
 
 /** The delay before each round of polls, in milliseconds. */
-const ROUND_MS = 200;
+const ROUND_DELAY_MS = 200;
 /** The delay before each request within a round, in milliseconds. */
-const REQUEST_MS = 50;
+const REQUEST_DELAY_MS = 50;
 
 /** A wait that is served by polling instead of a blocking query. */
 interface PolledWait extends Deferred<void> {
@@ -27,8 +27,8 @@ interface PolledWait extends Deferred<void> {
  * Waits for keys to change. Up to `MAX_BLOCKING` waits get a blocking query each. Additional waits are polled in
  * batches of 64 per request.
  */
-export class Waits {
-  readonly #reader: Reader;
+export class ChangeWaiter {
+  readonly #reader: ConsulReader;
   readonly #clock: Clock;
   readonly #polled = new Set<PolledWait>();
   /**
@@ -38,7 +38,7 @@ export class Waits {
   readonly #queries = new Set<{ freeAt: number }>();
   #isPolling = false;
 
-  constructor(reader: Reader, clock: Clock) {
+  constructor(reader: ConsulReader, clock: Clock) {
     this.#reader = reader;
     this.#clock = clock;
   }
@@ -93,9 +93,9 @@ export class Waits {
   async #pollAll(): Promise<void> {
     this.#isPolling = true;
     while (this.#polled.size > 0) {
-      await pauseInBackground(this.#clock, ROUND_MS);
+      await pauseInBackground(this.#clock, ROUND_DELAY_MS);
       for (const round = [...this.#polled]; round.length > 0;) {
-        await pauseInBackground(this.#clock, REQUEST_MS);
+        await pauseInBackground(this.#clock, REQUEST_DELAY_MS);
         await this.#pollBatch(round.splice(0, MAX_OPERATIONS).filter((wait) => this.#polled.has(wait)));
       }
     }

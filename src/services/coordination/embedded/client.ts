@@ -60,8 +60,8 @@ export function toStoreClient(
       return readChangesPaged(async (skip) => (await client.ask({ watch, skip, roomBytes }, settings)) as ChangesPage);
     },
     grant: createLeaseGranter(client, random),
-    renew: async (renew, signal) => (await client.ask({ renew }, { signal, idempotent: true })) as readonly number[],
-    left: async (left) => (await client.ask({ left }, { idempotent: true })) as readonly number[],
+    renew: async (ids, signal) => (await client.ask({ renew: ids }, { signal, idempotent: true })) as readonly number[],
+    left: async (ids) => (await client.ask({ left: ids }, { idempotent: true })) as readonly number[],
     revoke: (id) => client.state.revoke(id),
     status: async (signal) => (await client.ask('status', { signal, idempotent: true })) as StoreStatus,
     close: () => client.close(),

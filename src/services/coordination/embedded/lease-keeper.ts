@@ -103,9 +103,9 @@ export class LeaseKeeper {
   onApplied(): void {
     if (this.#epoch === null) return;
     const { local } = this.#replica;
-    const { keeper, lastLease } = local.head();
+    const { keeper: currentEpoch, lastLease } = local.head();
     // A former leader's delayed `keep` command replaced this member's epoch, so start a new epoch.
-    if (keeper !== this.#epoch) return void (this.#takeover = this.#leaderChanged());
+    if (currentEpoch !== this.#epoch) return void (this.#takeover = this.#leaderChanged());
     while (lastLease > this.#lastLease) {
       const leases = local.leasesAfter(this.#lastLease);
       if (leases.length === 0) return void (this.#lastLease = lastLease);

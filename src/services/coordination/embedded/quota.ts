@@ -1,8 +1,8 @@
 import { OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { parseSessionCommand } from '../../../replication/sessions/session-command.js';
-import { commandsIn } from '../../../replication/state/batch.js';
-import type { Answer } from '../../../replication/state/call-result.js';
+import { splitBatch } from '../../../replication/state/batch.js';
+import type { CommandAnswer } from '../../../replication/state/call-result.js';
 import type { StateCall } from '../../../replication/state/command.js';
 import type { LocalQueries } from '../../../replication/state/define.js';
 import { ROW_BYTES } from './history.js';
@@ -64,7 +64,7 @@ export class StoreQuota {
   /**
    * The lane of each session's last queued command. The session's next command uses the same lane, to preserve order.
    */
-  readonly #lastWaiting = new Map<number | undefined, { readonly lane: WriteLane }>();
+  readonly #lastQueued = new Map<number | undefined, { readonly lane: WriteLane }>();
   /** An upper bound on the bytes that in-flight proposals may add to the store. */
   #reservedBytes = 0;
   /** The cached size of the store, or `null` if entries have been applied since it was read. */
@@ -82,25 +82,26 @@ export class StoreQuota {
   }
 
   /** Proposes a client's command or batch, or rejects with `store-full` or `overloaded`. */
-  admit(command: Uint8Array, propose: () => Promise<Answer>): Promise<Answer> {
-    const { limit, isLeader, callsIn } = this.#options;
-    const bySize = this.#laneOf(command.length);
-    const session = bySize.hasCapacity && this.#lastWaiting.size === 0 ? undefined : sessionOf(command);
-    const previous = this.#lastWaiting.get(session);
-    const lane = previous?.lane ?? bySize;
+  admit(command: Uint8Array, propose: () => Promise<CommandAnswer>): Promise<CommandAnswer> {
+    const { limit, isLeader, callsIn: decodeNewCalls } = this.#options;
+    const laneForSize = this.#laneOf(command.length);
+    const session = laneForSize.hasCapacity && this.#lastQueued.size === 0 ? undefined : sessionOf(command);
+    const previous = this.#lastQueued.get(session);
+    const lane = previous?.lane ?? laneForSize;
     if (lane.bytes >= limit.budgetBytes) {
-      if (isLeader() && callsIn(command).some(mayAddData)) return Promise.reject(overloadedError(limit.budgetBytes));
+      if (isLeader() && decodeNewCalls(command).some(mayAddData))
+        return Promise.reject(overloadedError(limit.budgetBytes));
       if (previous === undefined) return this.#propose(command, propose);
     }
     const queueEntry = { lane };
-    if (session !== undefined) this.#lastWaiting.set(session, queueEntry);
+    if (session !== undefined) this.#lastQueued.set(session, queueEntry);
     return lane.run(command.length, () => {
-      if (this.#lastWaiting.get(session) === queueEntry) this.#lastWaiting.delete(session);
+      if (this.#lastQueued.get(session) === queueEntry) this.#lastQueued.delete(session);
       return this.#propose(command, propose);
     });
   }
 
-  #propose(command: Uint8Array, propose: () => Promise<Answer>): Promise<Answer> {
+  #propose(command: Uint8Array, propose: () => Promise<CommandAnswer>): Promise<CommandAnswer> {
     const reservation = this.#reservationFor(command);
     if (typeof reservation !== 'number') return this.#options.isLeader() ? Promise.reject(reservation) : propose();
     const answer = propose();
@@ -115,14 +116,14 @@ export class StoreQuota {
    * is near its limit.
    */
   #reservationFor(command: Uint8Array): number | QuorateError {
-    const { local, limit, callsIn } = this.#options;
+    const { local, limit, callsIn: decodeNewCalls } = this.#options;
     const { bytes, leases } = (this.#size ??= local.size());
     const allowsLease = limit.allowsLease(leases);
     const estimate = MAX_GROWTH_FACTOR * command.length;
     // Leave headroom, so that overestimates for larger commands do not crowd out tiny commands.
     const headroom = command.length > TINY_BYTES ? limit.budgetBytes : 0;
     if (allowsLease && bytes + this.#reservedBytes + estimate + headroom <= limit.maxBytes(bytes)) return estimate;
-    const calls = callsIn(command);
+    const calls = decodeNewCalls(command);
     if (!allowsLease && calls.some(({ name }) => name === 'grant')) {
       const remedy = 'close sessions, or raise maxBytes and the heap of the members';
       return new QuorateError('store-full', `the store has ${leases} leases, the most that maxBytes allows; ${remedy}`);
@@ -142,7 +143,7 @@ type RowReader = Pick<StoreQuotaOptions['local'], 'get'>;
 
 /** Returns the session id of a command or batch. All commands in a client's batch have the same session. */
 function sessionOf(data: Uint8Array): number | undefined {
-  const command = parseSessionCommand(commandsIn(data)[0] ?? data);
+  const command = parseSessionCommand(splitBatch(data)[0] ?? data);
   return command !== null && 'session' in command ? command.session : undefined;
 }
 

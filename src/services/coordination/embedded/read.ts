@@ -21,31 +21,32 @@ export type Change = readonly [key: string, revision: number, row: Row | null];
  * @throws Error with code `compacted` or `future-revision`
  */
 export function rowsAt(state: ReadableStore, range: KeyRange, revision: number): Iterable<KeyRow> {
-  const { revision: last, compacted } = headOf(state);
-  if (revision === last) return state.rows.entries(boundsOf(range));
-  if (revision > last) throw refusal('future-revision', `the last revision is ${last}, and ${revision} is asked for`);
+  const { revision: lastRevision, compacted } = headOf(state);
+  if (revision === lastRevision) return state.rows.entries(boundsOf(range));
+  if (revision > lastRevision)
+    throw refusal('future-revision', `the last revision is ${lastRevision}, and ${revision} is asked for`);
   if (revision < compacted) {
     throw refusal('compacted', `revision ${revision} is forgotten; ${compacted} is the first that can be read`);
   }
-  const former = new Map<string, Row | null>();
-  for (let at = last; at > revision; at--) {
+  const oldRows = new Map<string, Row | null>();
+  for (let at = lastRevision; at > revision; at--) {
     for (const [key, before] of reversedChanges(state.history.get(at)!)) {
-      if (isInRange(range, key)) former.set(key, before);
+      if (isInRange(range, key)) oldRows.set(key, before);
     }
   }
-  return rollBack(state.rows.entries(boundsOf(range)), former);
+  return rollBack(state.rows.entries(boundsOf(range)), oldRows);
 }
 
 /**
  * Yields rows in key order, replacing changed rows with their versions in `oldRows`, where `null` means that the key
  * did not exist.
  */
-function* rollBack(rows: Iterable<KeyRow>, former: ReadonlyMap<string, Row | null>): Generator<KeyRow> {
-  const restored = [...former].filter((entry): entry is [string, Row] => entry[1] !== null);
+function* rollBack(rows: Iterable<KeyRow>, oldRows: ReadonlyMap<string, Row | null>): Generator<KeyRow> {
+  const restored = [...oldRows].filter((entry): entry is [string, Row] => entry[1] !== null);
   restored.sort(([a], [b]) => (a < b ? 1 : -1));
   for (const keyRow of rows) {
     while (restored.length > 0 && restored.at(-1)![0] <= keyRow[0]) yield restored.pop()!;
-    if (!former.has(keyRow[0])) yield keyRow;
+    if (!oldRows.has(keyRow[0])) yield keyRow;
   }
   yield* restored.reverse();
 }
@@ -61,20 +62,20 @@ export function isInRange({ from, to }: KeyRange, key: string): boolean {
 
 /** Returns all changes after a revision, in order, or `null` if some were compacted. */
 export function changesAfter(state: ReadableStore, revision: number, range: KeyRange = { from: '' }): Change[] | null {
-  const { revision: last, compacted } = headOf(state);
+  const { revision: lastRevision, compacted } = headOf(state);
   if (revision < compacted) return null;
   const found: Change[] = [];
   /**
    * The history stores only previous rows. Walking backwards, the row that a change wrote is the previous row of the
    * key's next change.
    */
-  const later = new Map<string, Row | null>();
-  for (let at = last; at > revision; at--) {
+  const nextRows = new Map<string, Row | null>();
+  for (let at = lastRevision; at > revision; at--) {
     for (const [key, before] of reversedChanges(state.history.get(at)!)) {
       if (!isInRange(range, key)) continue;
-      const row = later.has(key) ? later.get(key)! : (state.rows.get(key) ?? null);
+      const row = nextRows.has(key) ? nextRows.get(key)! : (state.rows.get(key) ?? null);
       found.push([key, at, row]);
-      later.set(key, before);
+      nextRows.set(key, before);
     }
   }
   return found.reverse();
@@ -84,9 +85,9 @@ export function changesAfter(state: ReadableStore, revision: number, range: KeyR
  * Returns the previous row of each changed key, in the order of the changes. It covers the revisions after `after`, up
  * to `lastRevision`. Returns `null` if some of those revisions were compacted.
  */
-export function rowsBefore(state: ReadableStore, after: number, last: number): (Row | null)[] | null {
+export function rowsBefore(state: ReadableStore, after: number, lastRevision: number): (Row | null)[] | null {
   const rows: (Row | null)[] = [];
-  for (let revision = after + 1; revision <= last; revision++) {
+  for (let revision = after + 1; revision <= lastRevision; revision++) {
     const changes = state.history.get(revision);
     if (changes === undefined) return null;
     if (changes.length === 2) rows.push(changes[1] as Row | null);
@@ -105,9 +106,9 @@ export function rowsBefore(state: ReadableStore, after: number, last: number): (
 export function compactionTarget(state: ReadableStore, maxBytes: number): number | null {
   let remaining = state.historyBytes.value;
   if (remaining <= maxBytes || state.history.size <= 1) return null;
-  const { revision: last, compacted } = headOf(state);
+  const { revision: lastRevision, compacted } = headOf(state);
   let revision = compacted;
-  while (remaining > maxBytes / 2 && revision < last - 1) remaining -= state.history.bytesOf(++revision);
+  while (remaining > maxBytes / 2 && revision < lastRevision - 1) remaining -= state.history.bytesOf(++revision);
   return revision;
 }
 

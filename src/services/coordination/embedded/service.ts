@@ -77,8 +77,8 @@ const LARGE_BYTES = 64 * 1024;
 export class StoreService {
   readonly clientUrls: ClientUrls;
   readonly #replica: Replica<typeof storeState, ReplicaNode>;
-  readonly #hub: WatchHub;
-  readonly #keeper: LeaseKeeper;
+  readonly #watchHub: WatchHub;
+  readonly #leaseKeeper: LeaseKeeper;
   readonly #limit: SizeLimit;
   readonly #maintenance: MaintenanceCalls;
   readonly #report: Report;
@@ -94,23 +94,28 @@ export class StoreService {
     this.#nextTurn = createTurnQueue(options.clock);
     this.#report = options.report;
     this.#maintenance = maintenanceCalls(replica.node);
-    this.#hub = new WatchHub(replica.local, options.clock);
-    this.#keeper = new LeaseKeeper({ ...options, replica, maintenance: this.#maintenance });
+    this.#watchHub = new WatchHub(replica.local, options.clock);
+    this.#leaseKeeper = new LeaseKeeper({ ...options, replica, maintenance: this.#maintenance });
     const logReplica = replica as LogReplica<typeof storeState, ReplicaNode>;
     this.clientUrls = new ClientUrls(logReplica.peers);
-    const callsIn = logReplica.newCallsIn.bind(logReplica);
-    const quota = new StoreQuota({ local: replica.local, limit, isLeader: () => this.#isLeader, callsIn });
+    const decodeNewCalls = logReplica.newCallsIn.bind(logReplica);
+    const quota = new StoreQuota({
+      local: replica.local,
+      limit,
+      isLeader: () => this.#isLeader,
+      callsIn: decodeNewCalls,
+    });
     logReplica.guard((command, propose) => quota.admit(command, propose));
     this.#unsubscribe = replica.onApplied(() => {
       quota.onApplied();
       this.#compact();
-      this.#hub.onApplied();
-      this.#keeper.onApplied();
+      this.#watchHub.onApplied();
+      this.#leaseKeeper.onApplied();
     });
-    replica.node.on('leader', () => this.#hub.release());
+    replica.node.on('leader', () => this.#watchHub.release());
     onNodeFailure(replica.node, () => {
       this.#hasFailed = true;
-      this.#hub.release();
+      this.#watchHub.release();
     });
   }
 
@@ -119,8 +124,8 @@ export class StoreService {
     if (body === CLIENT_URLS) return [...this.clientUrls.own].flatMap((urlOf) => urlOf() ?? []);
     const request = parse(body);
     if (request === 'status') return this.#status();
-    if ('renew' in request) return this.#keeper.renew(request.renew);
-    if ('left' in request) return this.#keeper.remainingMs(request.left);
+    if ('renew' in request) return this.#leaseKeeper.renew(request.renew);
+    if ('left' in request) return this.#leaseKeeper.remainingMs(request.left);
     this.#requireLeader(); // a partitioned member would miss changes
     return this.watch(request.watch, signal).then((answer) => {
       const page = pageOfChanges(answer, request.skip, request.roomBytes);
@@ -182,7 +187,7 @@ export class StoreService {
   /** Returns statistics of this member's local copy. */
   contents(): StoreContents {
     const { local } = this.#replica;
-    return { ...this.#size(), leasedKeys: local.leased(), watches: this.#hub.waiting };
+    return { ...this.#size(), leasedKeys: local.leased(), watches: this.#watchHub.waiting };
   }
 
   /** Waits for changes that this member applies. */
@@ -190,13 +195,13 @@ export class StoreService {
     if (this.#hasFailed) await this.#replica.node.read(); // throws, since a failed member receives no more changes
     // If the watch is ahead of this member, catch up first. If it is still ahead afterwards, the store has lost data.
     if (request.after > this.#replica.local.head().revision) await this.#replica.node.read({ signal });
-    return this.#hub.changes(request, signal);
+    return this.#watchHub.changes(request, signal);
   }
 
   close(): void {
     this.#unsubscribe();
-    this.#hub.close();
-    this.#keeper.close();
+    this.#watchHub.close();
+    this.#leaseKeeper.close();
   }
 }
 

@@ -1,4 +1,4 @@
-import { warner, type LogOptions, type WarnOnce } from '../../../base/core/report.js';
+import { createWarnOnce, type LogOptions, type WarnOnce } from '../../../base/core/report.js';
 import { MAX_BYTES } from './write.js';
 
 /** Returns how many more bytes of heap the process may use. */
@@ -32,7 +32,7 @@ export class SizeLimit {
     this.budgetBytes = overheadBudget(maxBytes);
     this.#initialMaxBytes = maxBytes;
     this.#maxBytes = maxBytes;
-    this.#warnOnce = warner({ log });
+    this.#warnOnce = createWarnOnce({ log });
     this.#heapHeadroom = heapHeadroom;
   }
 

@@ -13,7 +13,7 @@ import {
 } from './read.js';
 import { collections, headOf, rangeOf, type Head, type ReadableStore, type Row, type WritableStore } from './rows.js';
 import { transact, type Transaction, type TransactionResult } from './transaction.js';
-import { compactOldest, refusal, Write } from './write.js';
+import { compactOldest, refusal, RevisionWriter } from './write.js';
 
 /**
  * The preconditions of a write: the key's revision (0 if it must not exist), and a lock key with the revision that it
@@ -31,14 +31,14 @@ export const storeState = defineState(
     /** Stores a value; returns the revision. */
     put(state, key: string, value: string, lease?: string, conditions?: Conditions): number {
       if (conditions !== undefined) requireConditions(state, key, conditions);
-      const write = new Write(state);
+      const write = new RevisionWriter(state);
       write.put(key, value, lease ?? '');
       return write.commit();
     },
     /** Creates a key. Returns its revision and its predecessor: the most recently written row under the prefix. */
     enqueue(state, prefix: string, key: string, value: string, lease?: string): readonly [number, KeyRow | null] {
       requireConditions(state, key, { ifRevision: 0 });
-      const write = new Write(state);
+      const write = new RevisionWriter(state);
       const previous = lastBefore(state.rows, prefix, write.revision);
       write.put(key, value, lease ?? '');
       return [write.commit(), previous];
@@ -47,7 +47,7 @@ export const storeState = defineState(
     remove(state, key: string, conditions?: Conditions): boolean {
       if (!state.rows.has(key)) return false;
       if (conditions !== undefined) requireConditions(state, key, conditions);
-      const write = new Write(state);
+      const write = new RevisionWriter(state);
       write.delete(key);
       write.commit();
       return true;
@@ -145,7 +145,7 @@ function requireConditions({ rows }: WritableStore, key: string, { ifRevision, g
 
 /** Revokes leases in a single revision. Returns how many of them existed. */
 function revoke(state: WritableStore, ids: readonly string[]): number {
-  const write = new Write(state);
+  const write = new RevisionWriter(state);
   let count = 0;
   for (const id of ids) if (write.revoke(id)) count++;
   write.commit();

@@ -1,6 +1,6 @@
 import { boundsOf, readRange, type KeyRange, type KeyRow, type RangeRequest, type RangeResult } from './read.js';
 import { ROW_FIELDS, type Row, type WritableStore } from './rows.js';
-import { refusal, Write } from './write.js';
+import { refusal, RevisionWriter } from './write.js';
 
 /** A condition on all rows of a range. */
 export interface Comparison extends KeyRange {
@@ -60,36 +60,46 @@ const NO_ROW: Row = ['', 0, 0, 0, ''];
  * these semantics must not change.
  */
 export function transact(state: WritableStore, transaction: Transaction): TransactionResult {
-  const write = new Write(state);
-  const result = run(state, transaction, write, new Set());
+  const write = new RevisionWriter(state);
+  const result = runBranch(state, transaction, write, new Set());
   return { ...result, revision: write.commit() };
 }
 
 type BranchResult = Omit<TransactionResult, 'revision'>;
 
-function run(state: WritableStore, transaction: Transaction, write: Write, keys: Set<string>): BranchResult {
+function runBranch(
+  state: WritableStore,
+  transaction: Transaction,
+  write: RevisionWriter,
+  writtenKeys: Set<string>,
+): BranchResult {
   const { compare, success, failure } = transaction;
   if (Math.max(compare.length, success.length, failure.length) > MAX_OPERATIONS) {
     throw refusal('too-large', `a transaction has at most ${MAX_OPERATIONS} steps; split it`);
   }
   const succeeded = compare.every((comparison) => holds(state, comparison));
   const operations = succeeded ? success : failure;
-  return { succeeded, results: operations.map((operation) => runOperation(state, operation, write, keys)) };
+  return { succeeded, results: operations.map((operation) => runOperation(state, operation, write, writtenKeys)) };
 }
 
-function runOperation(state: WritableStore, operation: Operation, write: Write, keys: Set<string>): OperationResult {
+function runOperation(
+  state: WritableStore,
+  operation: Operation,
+  write: RevisionWriter,
+  writtenKeys: Set<string>,
+): OperationResult {
   switch (operation.type) {
     case 'range':
       return { type: 'range', result: readRange(state, operation.request) };
     case 'put':
-      return put(state, operation, write, keys);
+      return put(state, operation, write, writtenKeys);
     case 'delete': {
       const rows = [...state.rows.entries(boundsOf(operation.range))];
       for (const [key] of rows) write.delete(key);
       return { type: 'delete', count: rows.length, previous: operation.withPrevious ? rows : [] };
     }
     case 'transaction': {
-      const result = run(state, operation.transaction, write, keys);
+      const result = runBranch(state, operation.transaction, write, writtenKeys);
       return { type: 'transaction', result: { ...result, revision: write.revision } };
     }
   }
@@ -98,11 +108,11 @@ function runOperation(state: WritableStore, operation: Operation, write: Write, 
 function put(
   state: WritableStore,
   { key, value, lease, withPrevious }: Extract<Operation, { type: 'put' }>,
-  write: Write,
-  keys: Set<string>,
+  write: RevisionWriter,
+  writtenKeys: Set<string>,
 ): OperationResult {
-  if (keys.has(key)) throw refusal('duplicate-key', 'a transaction writes each key once');
-  keys.add(key);
+  if (writtenKeys.has(key)) throw refusal('duplicate-key', 'a transaction writes each key once');
+  writtenKeys.add(key);
   const before = state.rows.get(key);
   if (before === undefined && (value === null || lease === null)) {
     throw refusal('no-such-key', 'a key that is not there has no value or lease to keep');
@@ -121,10 +131,10 @@ function holds(state: WritableStore, comparison: Comparison): boolean {
 }
 
 /** Whether a row (`undefined` for a missing key) satisfies a comparison. */
-export function satisfies(row: Row | undefined, { what, is, than }: Comparison): boolean {
-  if (row === undefined && what === 'value') return false;
-  const value = (row ?? NO_ROW)[ROW_FIELDS[what]];
-  if (is === '=') return value === than;
-  if (is === '!=') return value !== than;
-  return is === '<' ? value < than : value > than;
+export function satisfies(row: Row | undefined, { what: field, is: operator, than: operand }: Comparison): boolean {
+  if (row === undefined && field === 'value') return false;
+  const value = (row ?? NO_ROW)[ROW_FIELDS[field]];
+  if (operator === '=') return value === operand;
+  if (operator === '!=') return value !== operand;
+  return operator === '<' ? value < operand : value > operand;
 }

@@ -13,7 +13,7 @@ export const MAX_HISTORY_BYTES = 64 * 1024 ** 2;
  * Writes one revision: all changes of a command, which become visible together. A row is the tuple
  * `[value, created, modified, version, lease]`.
  */
-export class Write {
+export class RevisionWriter {
   readonly revision: number;
   readonly #state: WritableStore;
   /** The changes so far, in the history's `Changes` format, or `null` if there are none. */
@@ -85,8 +85,8 @@ export class Write {
 }
 
 /** Removes the oldest revision from the history. */
-export function compactOldest({ history, historyBytes, forgotten }: WritableStore): void {
-  historyBytes.add(-history.forget(FIRST_REVISION + forgotten.add()));
+export function compactOldest({ history, historyBytes, forgotten: compactedCount }: WritableStore): void {
+  historyBytes.add(-history.forget(FIRST_REVISION + compactedCount.add()));
 }
 
 /** Creates the error that rejects a command. A rejected command has no effect. */

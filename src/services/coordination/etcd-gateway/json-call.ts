@@ -3,7 +3,7 @@ import { encoder } from '../../../base/core/utf8.js';
 import { onAbort, soon } from '../../../base/waiting/index.js';
 import { SMALL_BYTES } from '../../../traffic/rpc/budget.js';
 import { BodyMessages, wholeBody } from '../../../traffic/rpc/http/bodies.js';
-import { buffersFull, InputQuota, type MessageMemory } from '../../../traffic/rpc/memory.js';
+import { buffersFullError, InputQuota, type MessageMemory } from '../../../traffic/rpc/memory.js';
 import { sizeOf, type EtcdResponse } from './responses.js';
 import { jsonParts, toJson } from './json.js';
 import type { WatchFeed } from './watch-feed.js';
@@ -21,7 +21,7 @@ export class JsonCall {
   readonly #memory: MessageMemory;
   readonly #clock: Clock;
   /** Aborts the response stream. Set once streaming has started. */
-  #reset: ((reason: unknown) => void) | undefined;
+  #abortStream: ((reason: unknown) => void) | undefined;
 
   constructor(request: Request, memory: MessageMemory, clock: Clock) {
     this.#request = request;
@@ -44,7 +44,7 @@ export class JsonCall {
     } finally {
       unwatch();
       quota.release();
-      if (this.#reset === undefined) this.#release();
+      if (this.#abortStream === undefined) this.#release();
     }
   }
 
@@ -55,7 +55,7 @@ export class JsonCall {
 
   /** Called when the client has stopped reading. Aborts the response to free its memory. */
   stalled(): void {
-    this.#reset?.(buffersFull('a client of the etcd gateway stopped reading a large answer'));
+    this.#abortStream?.(buffersFullError('a client of the etcd gateway stopped reading a large answer'));
   }
 
   /**
@@ -67,7 +67,7 @@ export class JsonCall {
     const bytes = sizeOf(objects);
     if (bytes <= SMALL_BYTES)
       return new Response(objects.map((object) => JSON.stringify(toJson(object)) + end).join(''), { headers: HEADERS });
-    if (!sending.mayOverdraw(this)) throw buffersFull('the answer to a call that took effect was dropped');
+    if (!sending.mayOverdraw(this)) throw buffersFullError('the answer to a call that took effect was dropped');
     sending.take(this, bytes);
     return this.#stream(() => this.#chunks(objects, end));
   }
@@ -140,7 +140,7 @@ export class JsonCall {
       { start, pull: () => pull().catch(reset), cancel: end },
       { highWaterMark: 0 },
     );
-    this.#reset = reset;
+    this.#abortStream = reset;
     return new Response(body, { headers: HEADERS });
   }
 

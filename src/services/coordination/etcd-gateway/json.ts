@@ -51,14 +51,14 @@ const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*(?:"|\\?$)|-?\d[\d.eE+-]*|[{}]/gs;
  * @throws QuorateError with code `malformed`
  */
 export function parseObjects(body: string): Fields[] {
-  const exact = body.replace(TOKENS, (token) => (/^-?\d{16,}$/.test(token) ? `"${token}"` : token));
+  const quotedBody = body.replace(TOKENS, (token) => (/^-?\d{16,}$/.test(token) ? `"${token}"` : token));
   const documents: string[] = [];
   let [begin, depth] = [0, 0];
-  for (const { 0: token, index } of exact.matchAll(TOKENS)) {
+  for (const { 0: token, index } of quotedBody.matchAll(TOKENS)) {
     if (token === '{') depth++;
-    else if (token === '}' && --depth === 0) documents.push(exact.slice(begin, (begin = index + 1)));
+    else if (token === '}' && --depth === 0) documents.push(quotedBody.slice(begin, (begin = index + 1)));
   }
-  if (exact.slice(begin).trim() !== '') documents.push(exact.slice(begin));
+  if (quotedBody.slice(begin).trim() !== '') documents.push(quotedBody.slice(begin));
   return documents.map((text) => new JsonFields(parseJson(text)));
 }
 

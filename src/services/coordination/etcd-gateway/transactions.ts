@@ -61,7 +61,7 @@ export function checkReadable(head: Head, revision: number): void {
 }
 
 /** Whether a comparison applies `<` or `>` to lease ids. `what` is the compared field, and `is` the operator. */
-function ordersLeases({ what, is }: Comparison): boolean {
+function isLeaseOrdering({ what, is }: Comparison): boolean {
   return what === 'lease' && (is === '<' || is === '>');
 }
 
@@ -71,7 +71,7 @@ function revisionOf(step: Operation): number | undefined {
 
 /** Whether the transaction has the same semantics in the store's log as in etcd. */
 function canRunDirectly({ compare, success, failure }: Transaction, isAfterWrite = false): boolean {
-  if (compare.some((comparison) => isAfterWrite || ordersLeases(comparison))) return false;
+  if (compare.some((comparison) => isAfterWrite || isLeaseOrdering(comparison))) return false;
   return [success, failure].every((steps) =>
     steps.every((step, index) => {
       if (step.type !== 'transaction') return revisionOf(step) === undefined;
@@ -84,9 +84,9 @@ function canRunDirectly({ compare, success, failure }: Transaction, isAfterWrite
 }
 
 /** The branches that a transaction takes. */
-interface Path {
+interface BranchPath {
   readonly succeeded: boolean;
-  readonly steps: readonly (Operation | Path)[];
+  readonly steps: readonly (Operation | BranchPath)[];
 }
 
 /**
@@ -94,10 +94,10 @@ interface Path {
  *
  * @param conditions - collects comparisons that hold as long as the path is unchanged
  */
-async function resolvePath(calls: StoreCalls, transaction: Transaction, conditions: Comparison[]): Promise<Path> {
+async function resolvePath(calls: StoreCalls, transaction: Transaction, conditions: Comparison[]): Promise<BranchPath> {
   let succeeded = true;
   for (const comparison of transaction.compare) succeeded &&= await holds(calls, comparison, conditions);
-  const steps: (Operation | Path)[] = [];
+  const steps: (Operation | BranchPath)[] = [];
   for (const step of succeeded ? transaction.success : transaction.failure) {
     steps.push(step.type === 'transaction' ? await resolvePath(calls, step.transaction, conditions) : step);
   }
@@ -109,7 +109,7 @@ async function holds(calls: StoreCalls, comparison: Comparison, conditions: Comp
   const range = { from, ...(to !== undefined && { to }) };
   const { rows, revision } = await calls.range({ ...range, keysOnly: what !== 'value' });
   const isMet = (row: KeyRow[1] | undefined): boolean => {
-    if (!ordersLeases(comparison)) return satisfies(row, comparison);
+    if (!isLeaseOrdering(comparison)) return satisfies(row, comparison);
     const [lease, operand] = [BigInt(row?.[4] ?? ''), BigInt(comparison.than)];
     return comparison.is === '<' ? lease < operand : lease > operand;
   };
@@ -126,7 +126,7 @@ async function holds(calls: StoreCalls, comparison: Comparison, conditions: Comp
   }
   const failingRow = rows.find(([, row]) => !isMet(row));
   if (failingRow !== undefined) conditions.push(unchanged(failingRow));
-  else if (!ordersLeases(comparison)) conditions.push(comparison);
+  else if (!isLeaseOrdering(comparison)) conditions.push(comparison);
   else conditions.push(unchanged(rows[0]!), { ...range, what: 'modified', is: '<', than: revision + 1 });
   return failingRow === undefined;
 }
@@ -135,7 +135,11 @@ async function holds(calls: StoreCalls, comparison: Comparison, conditions: Comp
  * Runs the steps of a path, starting with the reads at a revision. Returns `null`, with no effect, if a condition
  * fails.
  */
-async function runPath(calls: StoreCalls, path: Path, conditions: Comparison[]): Promise<TransactionResult | null> {
+async function runPath(
+  calls: StoreCalls,
+  path: BranchPath,
+  conditions: Comparison[],
+): Promise<TransactionResult | null> {
   const all = stepsOf(path);
   const historicalReads = all.filter((step) => revisionOf(step) !== undefined);
   if (historicalReads.length > 0) {
@@ -147,7 +151,7 @@ async function runPath(calls: StoreCalls, path: Path, conditions: Comparison[]):
   const results = resultsOf(answer);
   if (results === null) return null;
   const byStep = new Map(steps.map((step, index) => [step, results[index]!]));
-  const resultOf = ({ succeeded, steps: taken }: Path): TransactionResult => ({
+  const resultOf = ({ succeeded, steps: taken }: BranchPath): TransactionResult => ({
     succeeded,
     results: taken.map((step) =>
       'steps' in step ? { type: 'transaction', result: resultOf(step) } : byStep.get(step)!,
@@ -157,7 +161,7 @@ async function runPath(calls: StoreCalls, path: Path, conditions: Comparison[]):
   return resultOf(path);
 }
 
-function stepsOf({ steps }: Path): Operation[] {
+function stepsOf({ steps }: BranchPath): Operation[] {
   return steps.flatMap((step) => ('steps' in step ? stepsOf(step) : [step]));
 }
 

@@ -32,7 +32,7 @@ export interface EtcdStream<Result> {
 }
 
 /** A request that is ready to send. */
-interface Request {
+interface PreparedRequest {
   readonly path: string;
   readonly body: object;
   /** Aborts when the call is cancelled or times out. */
@@ -123,7 +123,7 @@ export class EtcdClient {
    * Sends a request with the cached token, and retries once with a new token if it is rejected. etcd's tokens expire
    * within minutes.
    */
-  async #sendAuthorized<Result>(request: Request, read: ResponseReader<Result>): Promise<Result> {
+  async #sendAuthorized<Result>(request: PreparedRequest, read: ResponseReader<Result>): Promise<Result> {
     const token = this.#token ?? this.#renewToken();
     try {
       return await this.#ask(request, await token, read);
@@ -158,7 +158,7 @@ export class EtcdClient {
   }
 
   #ask<Result>(
-    { path, body, signal, isRepeatable }: Request,
+    { path, body, signal, isRepeatable }: PreparedRequest,
     token: string,
     read: ResponseReader<Result>,
   ): Promise<Result> {

@@ -8,7 +8,7 @@ import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } fro
 import type { StoreChange } from '../watches.js';
 import type { Header, RangeAnswer, TxnAnswer } from './responses.js';
 import { EtcdClient, type EtcdSettings } from './client.js';
-import { Keys, NEWEST } from './keys.js';
+import { EtcdKeyCodec, NEWEST } from './keys.js';
 import { followRange, type RangeWatch } from './watch.js';
 
 /** The number of entries per page. Larger pages keep etcd busy long enough to delay other clients. */
@@ -26,13 +26,13 @@ export class EtcdEngine implements StoreEngine {
   };
   readonly clock: Clock;
   readonly #client: EtcdClient;
-  readonly #keys: Keys;
+  readonly #keys: EtcdKeyCodec;
   readonly #random: (() => number) | undefined;
 
   constructor(settings: EtcdSettings) {
     this.#random = settings.random;
     this.#client = new EtcdClient(settings);
-    this.#keys = new Keys(settings.prefix);
+    this.#keys = new EtcdKeyCodec(settings.prefix);
     this.clock = settings.clock;
   }
 

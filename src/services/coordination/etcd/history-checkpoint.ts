@@ -4,11 +4,11 @@ import { isRefusal } from '../../../io/client/errors.js';
 import type { StoreChange } from '../watches.js';
 import type { RangeAnswer } from './responses.js';
 import type { EtcdClient } from './client.js';
-import { NEWEST, type Keys } from './keys.js';
+import { NEWEST, type EtcdKeyCodec } from './keys.js';
 
 interface WatchTarget {
   readonly client: EtcdClient;
-  readonly keys: Keys;
+  readonly keys: EtcdKeyCodec;
   readonly prefix: string;
 }
 

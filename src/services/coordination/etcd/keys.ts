@@ -13,7 +13,7 @@ interface KeyRange {
 export const NEWEST = { sort_target: 'MOD', sort_order: 'DESCEND', limit: 1 };
 
 /** Maps store keys to etcd keys and back, by adding and removing the store's prefix. */
-export class Keys {
+export class EtcdKeyCodec {
   readonly #namespace: string;
 
   constructor(namespace: string) {

@@ -6,13 +6,13 @@ import { throttleReports } from '../../../io/client/errors.js';
 import { revisionOf, type StoreChange } from '../watches.js';
 import { refusedWatchError, type WatchAnswer } from './responses.js';
 import type { EtcdClient, EtcdStream } from './client.js';
-import type { Keys } from './keys.js';
+import type { EtcdKeyCodec } from './keys.js';
 import { verifyCheckpoint, readCheckpoint, checkpointOf, type HistoryCheckpoint } from './history-checkpoint.js';
 
 /** Options of {@link followRange}. */
 export interface RangeWatch {
   readonly client: EtcdClient;
-  readonly keys: Keys;
+  readonly keys: EtcdKeyCodec;
   readonly clock: Clock;
   readonly random: (() => number) | undefined;
   /** Cancels the opening of the first stream. */
@@ -58,12 +58,12 @@ export async function followRange(watch: RangeWatch): Promise<() => void> {
 
 async function follow(
   watch: RangeWatch,
-  first: Stream,
+  initialStream: Stream,
   checkpoint: HistoryCheckpoint,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, random } = watch;
-  let { revision } = first.first;
+  let { revision } = initialStream.first;
   const reopen = (): Promise<Stream> => {
     const reportFailure = throttleReports(clock, watch.report);
     const attempt = async (): Promise<Stream> => {
@@ -74,11 +74,12 @@ async function follow(
     return retryTemporary({ ...BACKOFF, clock, random, signal }, attempt, mayRetry);
   };
   try {
-    for (let stream = first; ; stream = await reopen()) {
+    for (let stream = initialStream; ; stream = await reopen()) {
       const cancel = onDeadline(clock, STREAM_MS, stream.end);
       try {
         // A different cluster id means that etcd was replaced. A lower revision means that it lost data.
-        if (stream.first.cluster !== first.first.cluster || stream.first.revision < revision) return watch.gap();
+        if (stream.first.cluster !== initialStream.first.cluster || stream.first.revision < revision)
+          return watch.gap();
         for await (const { changes, revision: upTo, isCanceled } of stream.others) {
           if (isCanceled) return watch.gap();
           for (const change of changes) if (revisionOf(change) > revision) watch.push(change);

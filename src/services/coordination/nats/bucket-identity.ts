@@ -35,7 +35,7 @@ export class BucketIdentity {
   readonly #options: BucketIdentityOptions;
   #created: string | undefined;
   /** The sequence of this process's last write. A server that reports a lower sequence is stale. */
-  #latest = 0;
+  #lastWritten = 0;
 
   constructor(options: BucketIdentityOptions) {
     this.#options = options;
@@ -47,7 +47,7 @@ export class BucketIdentity {
    * @throws QuorateError with code `unavailable` if the state is stale
    */
   async read(signal: AbortSignal, readState: () => Promise<BucketState>): Promise<BucketState> {
-    const written = this.#latest;
+    const written = this.#lastWritten;
     const state = await readState();
     this.replicas = state.config.num_replicas;
     const mayBeRecreated = state.created !== this.#created;
@@ -57,7 +57,7 @@ export class BucketIdentity {
       [this.id, this.#created] = [id, state.created];
       if (isRecreated) this.#reportLoss('was recreated');
     }
-    if (state.last >= Math.min(written, this.#latest)) return state;
+    if (state.last >= Math.min(written, this.#lastWritten)) return state;
     const mayBeOldLeader = this.replicas > 1 && (this.id !== undefined || !mayBeRecreated);
     if (mayBeOldLeader) throw unavailableError('NATS', 'an outdated leader answered', { outcome: 'failed' });
     this.#reportLoss(`went back from revision ${written} to ${state.last}`);
@@ -66,10 +66,10 @@ export class BucketIdentity {
 
   /** Writes a message, and checks its sequence for data loss. */
   async write(signal: AbortSignal, write: () => Promise<number | null>): Promise<number | null> {
-    const written = this.#latest;
+    const written = this.#lastWritten;
     const sequence = await write();
     if (sequence === null) return null;
-    if (sequence <= Math.min(written, this.#latest)) {
+    if (sequence <= Math.min(written, this.#lastWritten)) {
       this.#reportLoss(`went back from revision ${written} to ${sequence}`);
       await this.read(signal, () => this.#options.bucket.state(signal, null)).catch((cause: unknown) => {
         throw unavailableError('NATS', 'it lost data, and the write may be in the old bucket or the new one', {
@@ -77,13 +77,13 @@ export class BucketIdentity {
         });
       });
     }
-    this.#latest = Math.max(this.#latest, sequence);
+    this.#lastWritten = Math.max(this.#lastWritten, sequence);
     return sequence;
   }
 
   #reportLoss(description: string): void {
     const { bucket, report, onLoss } = this.#options;
-    this.#latest = 0;
+    this.#lastWritten = 0;
     onLoss();
     const effect = 'so entries and locks are lost, and tokens and ids may repeat';
     report(

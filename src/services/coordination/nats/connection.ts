@@ -38,9 +38,9 @@ export class NatsLink {
   /** Aborts when the connection drops. */
   #disconnected = new AbortController();
   #isUp = true;
-  #up = deferred();
+  #reconnected = deferred();
   /** Why the last reconnect attempt was rejected. */
-  #refusal: Error | null = null;
+  #reconnectError: Error | null = null;
   /** How many requests have succeeded. */
   #successes = 0;
   /** When requests started failing for lack of a leader, or `null` if they are not. */
@@ -63,15 +63,15 @@ export class NatsLink {
     if (status.type === 'error') this.#onError(status.error);
     if (status.type === 'disconnect' && this.#isUp) {
       this.#isUp = false;
-      this.#up = deferred();
+      this.#reconnected = deferred();
       this.#disconnected.abort(storeError(new Error('the connection was cut'), 'unknown'));
     }
     if (status.type === 'reconnect') {
       this.#disconnected = new AbortController();
       this.#isUp = this.#mayPublish = true;
-      this.#refusal = this.#leaderlessSince = null;
+      this.#reconnectError = this.#leaderlessSince = null;
       if (this.#subscribed === 'refused') this.#subscribed = 'no';
-      this.#up.resolve();
+      this.#reconnected.resolve();
       this.#options.onReconnect?.();
     }
   }
@@ -82,7 +82,7 @@ export class NatsLink {
     if (subject !== undefined && subject !== this.#options.hints) return;
     if (operation === 'publish') this.#mayPublish = false;
     if (operation === 'subscription') this.#subscribed = 'refused';
-    if (!this.#isUp) this.#refusal = error;
+    if (!this.#isUp) this.#reconnectError = error;
     this.#options.report(storeError(error, 'failed'));
   }
 
@@ -99,9 +99,9 @@ export class NatsLink {
   ): Promise<Result> {
     while (!this.#isUp) {
       // A server that has just started may not know its users yet, so this is not final.
-      const cause = this.#refusal;
+      const cause = this.#reconnectError;
       if (cause !== null) throw unavailableError('NATS', cause.message, { cause, outcome: 'failed' });
-      await unlessAborted(this.#up.promise, signal);
+      await unlessAborted(this.#reconnected.promise, signal);
     }
     signal.throwIfAborted();
     const before = this.#successes;

@@ -12,7 +12,7 @@ import { RevisionPoller } from '../revision-poller.js';
 import { DEFAULT_CAPS, type Listing, type StoreCapabilities } from '../store.js';
 import { risksOf } from './bucket.js';
 import type { NatsLink } from './connection.js';
-import { Entries, sessionsOf, type OwnedEntry } from './entries.js';
+import { NatsEntries, sessionsOf, type OwnedEntry } from './entries.js';
 import type { OpenSession } from './sessions.js';
 
 /** Options of {@link NatsEngine}. */
@@ -56,7 +56,7 @@ export class NatsEngine implements StoreEngine {
   readonly #options: NatsEngineOptions;
   readonly #calls: EngineCalls;
   readonly #poller: RevisionPoller;
-  readonly #entries: Entries;
+  readonly #entries: NatsEntries;
   /** The keys and revisions that this process has written, by live session. */
   readonly #keysBySession = new Map<string, Map<string, bigint>>();
   readonly #waiters = new Set<Waiter>();
@@ -72,7 +72,7 @@ export class NatsEngine implements StoreEngine {
       pollMs,
       readRevision: () => this.#calls.run(undefined, (callSignal) => this.#readRevision(callSignal)),
     });
-    this.#entries = new Entries({
+    this.#entries = new NatsEntries({
       ...options,
       inBackground: (action) => this.#inBackground(action),
       onLoss: () => {

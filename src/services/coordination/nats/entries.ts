@@ -11,9 +11,9 @@ import { decodeKey, encodeKey, filterOf } from './keys.js';
 import { BucketIdentity } from './bucket-identity.js';
 import { BucketQuota } from './quota.js';
 import { lastBefore } from './search.js';
-import { Sessions } from './sessions.js';
+import { NatsSessions } from './sessions.js';
 
-/** Options of {@link Entries}. */
+/** Options of {@link NatsEntries}. */
 export interface EntriesOptions {
   readonly link: NatsLink;
   /** Creates an empty set of message headers. */
@@ -29,10 +29,10 @@ export interface EntriesOptions {
 }
 
 /** The header that names the session of an entry. */
-const SESSION = 'Quorate-Session';
+const SESSION_HEADER = 'Quorate-Session';
 
 /** The header by which buckets mark deleted keys. */
-const OPERATION = 'KV-Operation';
+const OPERATION_HEADER = 'KV-Operation';
 
 /** The number of concurrent reads per listing. It is limited because session renewals queue behind them. */
 const READ_CONCURRENCY = 256;
@@ -47,7 +47,7 @@ export class OwnedEntry extends StoredEntry {
 
   constructor(key: string, { data, sequence, headers }: Message) {
     super(key, data, BigInt(sequence));
-    this.session = headers?.get(SESSION) ?? '';
+    this.session = headers?.get(SESSION_HEADER) ?? '';
   }
 }
 
@@ -62,8 +62,8 @@ interface KeyLookup {
  * Stores entries as bucket messages, with a header that names the owning session. The server does not report session
  * expiry, so the first reader to notice it deletes the entry.
  */
-export class Entries {
-  readonly sessions: Sessions;
+export class NatsEntries {
+  readonly sessions: NatsSessions;
   readonly #options: EntriesOptions;
   readonly #bucket: Bucket;
   readonly #identity: BucketIdentity;
@@ -81,7 +81,7 @@ export class Entries {
     this.#bucket = new Bucket(link, { name, replicas, maxAgeMs: 0 });
     this.#identity = new BucketIdentity({ link, bucket: this.#bucket, report, onLoss });
     this.#keyCache = new FirstKeysCache(this.#bucket, (signal, filter) => this.state(signal, filter));
-    this.sessions = new Sessions(link, name, replicas);
+    this.sessions = new NatsSessions(link, name, replicas);
   }
 
   /** An id that distinguishes the bucket from all others, including earlier buckets with the same name. */
@@ -115,7 +115,10 @@ export class Entries {
   async #read(signal: AbortSignal, key: string): Promise<KeyLookup> {
     const message = await this.#bucket.last(signal, encodeKey(key));
     if (message === null) return { entry: null, sequence: 0 };
-    return { entry: message.headers?.has(OPERATION) ? null : new OwnedEntry(key, message), sequence: message.sequence };
+    return {
+      entry: message.headers?.has(OPERATION_HEADER) ? null : new OwnedEntry(key, message),
+      sequence: message.sequence,
+    };
   }
 
   /**
@@ -146,19 +149,24 @@ export class Entries {
   }
 
   /** @param gone - collects the keys that have no entry */
-  async #listOf(signal: AbortSignal, { keys, last }: FirstKeys, limit: number, gone?: Set<string>): Promise<Listing> {
+  async #listOf(
+    signal: AbortSignal,
+    { keys, last: lastSequence }: FirstKeys,
+    limit: number,
+    gone?: Set<string>,
+  ): Promise<Listing> {
     const entries: OwnedEntry[] = [];
     for (let offset = 0; offset < keys.length && entries.length < limit;) {
       const batch = keys.slice(offset, offset + Math.min(limit - entries.length, READ_CONCURRENCY));
       for (const [n, { entry, sequence }] of (await this.#findAll(signal, batch)).entries()) {
         if (entry !== null) entries.push(entry);
         else gone?.add(batch[n]!);
-        if (entry === null && sequence > 0 && sequence < last - STALE_TOMBSTONE_AGE)
+        if (entry === null && sequence > 0 && sequence < lastSequence - STALE_TOMBSTONE_AGE)
           this.#removeTombstone(batch[n]!, sequence);
       }
       offset += batch.length;
     }
-    return { entries, revision: BigInt(last) };
+    return { entries, revision: BigInt(lastSequence) };
   }
 
   /** Counts the keys under a prefix, possibly including recently deleted keys. */
@@ -192,7 +200,7 @@ export class Entries {
     { expected, session }: { readonly expected: number | undefined; readonly session: string | undefined },
   ): Promise<number | null> {
     const headers = this.#options.headers();
-    if (session !== undefined) headers.set(SESSION, session);
+    if (session !== undefined) headers.set(SESSION_HEADER, session);
     const write = (): Promise<number | null> => this.#write(signal, key, value, expected, headers);
     // An escaped key byte takes three characters.
     return this.#quota.use(3 * byteLength(key) + byteLength(value), () => this.state(signal), write);
@@ -201,7 +209,7 @@ export class Entries {
   /** Deletes an entry unless it was written again. */
   async remove(signal: AbortSignal, { key, revision }: OwnedEntry): Promise<boolean> {
     const headers = this.#options.headers();
-    headers.set(OPERATION, 'DEL');
+    headers.set(OPERATION_HEADER, 'DEL');
     try {
       const sequence = await this.#write(signal, key, '', Number(revision), headers);
       if (sequence !== null) this.#removeTombstone(key, sequence);

@@ -27,20 +27,20 @@ const MAX_UPDATES = 100;
  */
 export class FirstKeysCache {
   readonly #bucket: Bucket;
-  readonly #state: (signal: AbortSignal, filter: string | null) => Promise<BucketState>;
+  readonly #readState: (signal: AbortSignal, filter: string | null) => Promise<BucketState>;
   readonly #cache = new Map<string, FirstKeys>();
 
   /** @param state - works like {@link Bucket.state} */
   constructor(bucket: Bucket, state: (signal: AbortSignal, filter: string | null) => Promise<BucketState>) {
     this.#bucket = bucket;
-    this.#state = state;
+    this.#readState = state;
   }
 
   /** All keys under a prefix. */
   async all(signal: AbortSignal, prefix: string): Promise<FirstKeys> {
-    const { keys, last } = await this.#state(signal, filterOf(prefix));
+    const { keys, last: lastSequence } = await this.#readState(signal, filterOf(prefix));
     const matching = keys.map(decodeKey).filter((key) => key.startsWith(prefix));
-    return { keys: matching.sort(), isAll: true, last };
+    return { keys: matching.sort(), isAll: true, last: lastSequence };
   }
 
   /**
@@ -50,12 +50,12 @@ export class FirstKeysCache {
    */
   async first(signal: AbortSignal, prefix: string, needsAll: boolean): Promise<FirstKeys> {
     // Read this first: a listing's early pages may miss writes that its last page reflects.
-    const { last } = await this.#state(signal, null);
-    const all = async (): Promise<FirstKeys> => ({ ...(await this.all(signal, prefix)), last });
+    const { last: lastSequence } = await this.#readState(signal, null);
+    const all = async (): Promise<FirstKeys> => ({ ...(await this.all(signal, prefix)), last: lastSequence });
     const cached = this.#cache.get(prefix);
     if (cached === undefined || needsAll) return all();
     const keys = new Set(cached.keys);
-    for (let seen = cached.last, updates = 0; seen < last; updates++) {
+    for (let seen = cached.last, updates = 0; seen < lastSequence; updates++) {
       if (updates === MAX_UPDATES) return all();
       const message = await this.#bucket.next(signal, filterOf(prefix), seen + 1);
       if (message === null) break;
@@ -63,7 +63,7 @@ export class FirstKeysCache {
       if (key.startsWith(prefix) && key < cached.keys.at(-1)!) keys.add(key);
       seen = message.sequence;
     }
-    return { keys: [...keys].sort(), isAll: false, last };
+    return { keys: [...keys].sort(), isAll: false, last: lastSequence };
   }
 
   /**
@@ -71,12 +71,12 @@ export class FirstKeysCache {
    *
    * @param gone - keys found deleted after the listing; if one is written again, it shows up as a new message
    */
-  remember(prefix: string, { keys, isAll, last }: FirstKeys, gone: ReadonlySet<string>): void {
+  remember(prefix: string, { keys, isAll, last: lastSequence }: FirstKeys, gone: ReadonlySet<string>): void {
     this.#cache.delete(prefix);
     const remaining = keys.filter((key) => !gone.has(key));
     if (remaining.length <= (isAll ? MAX_KEYS : 0)) return;
     evictOldest(this.#cache, MAX_PREFIXES - 1);
-    this.#cache.set(prefix, { keys: remaining.slice(0, MAX_KEYS), isAll: false, last });
+    this.#cache.set(prefix, { keys: remaining.slice(0, MAX_KEYS), isAll: false, last: lastSequence });
   }
 
   /** Clears the cache after the bucket has lost data. */

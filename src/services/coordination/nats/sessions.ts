@@ -23,7 +23,7 @@ export interface OpenSession {
 }
 
 /** The sessions of a store: keys in buckets whose messages expire. */
-export class Sessions {
+export class NatsSessions {
   readonly #link: NatsLink;
   readonly #name: string;
   readonly #replicas: () => number;

@@ -7,8 +7,8 @@ import { rangeOf, type KeyRange } from '../key-range.js';
 import { RevisionPoller } from '../revision-poller.js';
 import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
 import type { PostgresRow, PostgresSettings, PostgresValue, StatementKind } from './statements.js';
-import { Tables } from './tables.js';
-import { Writes } from './writes.js';
+import { StoreTables } from './tables.js';
+import { WriteBatcher } from './writes.js';
 
 /**
  * A store in PostgreSQL tables. It calls the SQL functions in `schema.ts`, where `look` reads the revision and `lock`
@@ -20,16 +20,16 @@ export class PostgresEngine implements StoreEngine {
   readonly caps: StoreCapabilities = { ...DEFAULT_CAPS };
   readonly clock: Clock;
   readonly #settings: PostgresSettings;
-  readonly #tables: Tables;
-  readonly #writes: Writes;
+  readonly #tables: StoreTables;
+  readonly #writes: WriteBatcher;
   readonly #poller: RevisionPoller;
 
   constructor(settings: PostgresSettings) {
     const { clock, pollMs } = settings;
     this.clock = clock;
     this.#settings = settings;
-    this.#tables = new Tables(settings);
-    this.#writes = new Writes(this.#tables, settings);
+    this.#tables = new StoreTables(settings);
+    this.#writes = new WriteBatcher(this.#tables, settings);
     this.#poller = new RevisionPoller({ clock, pollMs, readRevision: () => this.#readRevision() });
   }
 

@@ -77,7 +77,7 @@ const COLLISION_BACKOFF = { backoffMs: 2, maxBackoffMs: 50 };
 const [LOCK_SHARE, STUCK_SHARE] = [0.8, 0.9];
 
 /** The longest `lock_timeout`, in milliseconds. */
-const MAX_MS = 2 ** 31 - 1;
+const MAX_LOCK_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** Finds waits that `lock_timeout` does not end: for a standby, for the disk, or for a table lock during planning. */
 const FIND_STUCK_SQL = `SELECT wait_event FROM pg_stat_activity
@@ -90,7 +90,7 @@ const FIND_STUCK_SQL = `SELECT wait_event FROM pg_stat_activity
  * in a failover. So the server times out lock waits, and no new write is sent while a write is stuck for another
  * reason.
  */
-export class Statements {
+export class StatementRunner {
   /** The `lock_timeout` of statements, in milliseconds. */
   readonly lockTimeoutMs: number;
   readonly calls: EngineCalls;
@@ -102,7 +102,7 @@ export class Statements {
     const { clock, callTimeoutMs: timeoutMs } = settings;
     this.#settings = settings;
     this.calls = new EngineCalls({ engine: 'PostgreSQL', clock, timeoutMs });
-    this.lockTimeoutMs = Math.min(Math.ceil(timeoutMs * LOCK_SHARE), MAX_MS);
+    this.lockTimeoutMs = Math.min(Math.ceil(timeoutMs * LOCK_SHARE), MAX_LOCK_TIMEOUT_MS);
   }
 
   /** Runs one or more statements as a single call. @throws QuorateError with one of the codes of `CoordinationStore` */
@@ -144,7 +144,7 @@ export class Statements {
    */
   async findStuck(send: Send): Promise<string | null> {
     const { schema, callTimeoutMs } = this.#settings;
-    const age = `${Math.min(Math.ceil(callTimeoutMs * STUCK_SHARE), MAX_MS)} ms`;
+    const age = `${Math.min(Math.ceil(callTimeoutMs * STUCK_SHARE), MAX_LOCK_TIMEOUT_MS)} ms`;
     const event = (await firstRowIfAllowed(send(FIND_STUCK_SQL, () => [`"${schema}"[.][a-z]`, age])))?.['wait_event'];
     this.#mayBeStuck = typeof event === 'string';
     return typeof event === 'string' ? event : null;

@@ -3,12 +3,12 @@ import { warn } from '../../../base/core/report.js';
 import type { EngineCalls } from '../../../io/client/engine-calls.js';
 import { MICROS } from '../../../io/sql/time.js';
 import { createAndWarnOfOtherStore } from '../other-store.js';
-import { isUnprepared } from '../../../io/sql/postgres-errors.js';
+import { needsSchemaSetup } from '../../../io/sql/postgres-errors.js';
 import { isMarked, prepared } from '../../../io/sql/prepared.js';
 import { createSchemaSql, FORMAT, upgradeSchemaSql } from './schema.js';
 import {
   firstRowIfAllowed,
-  Statements,
+  StatementRunner,
   type LazyValues,
   type PostgresRow,
   type PostgresSettings,
@@ -43,22 +43,22 @@ const raiseToClockSql = (schema: string, lockTimeoutMs: number, condition: strin
  * Access to a store's tables. A statement runs only on the server incarnation that was last checked. After a restart, a
  * failover or a recreation of the tables, the server is checked again first.
  */
-export class Tables {
+export class StoreTables {
   /** The id that the tables got when they were created or upgraded. */
   cluster: string | undefined;
   readonly #settings: PostgresSettings;
-  readonly #statements: Statements;
+  readonly #statements: StatementRunner;
   /** An SQL expression whose value changes on a server restart, on a failover, and when the tables are recreated. */
   readonly #incarnationSql: string;
   #incarnation: string | undefined;
   /** The incarnation whose revision this process has raised to the clock. */
   #raisedIncarnation: string | undefined;
-  #highest = 0n;
+  #highestRevision = 0n;
   #preparing: Promise<void> | null = null;
 
   constructor(settings: PostgresSettings) {
     this.#settings = settings;
-    this.#statements = new Statements(settings);
+    this.#statements = new StatementRunner(settings);
     this.#incarnationSql = `concat(extract(epoch FROM pg_postmaster_start_time()), ' ', to_regclass('"${settings.schema}".store')::oid)`;
   }
 
@@ -116,7 +116,9 @@ export class Tables {
       return rows;
     };
     return this.#statements.runWithin(kind, callSignal, async (send) => {
-      const first = await attempt(send).catch((error: unknown) => (isUnprepared(error) ? null : Promise.reject(error)));
+      const first = await attempt(send).catch((error: unknown) =>
+        needsSchemaSetup(error) ? null : Promise.reject(error),
+      );
       const rows = first ?? (await this.prepare().then(() => attempt(send)));
       if (rows !== null) return rows;
       throw new QuorateError(
@@ -132,7 +134,7 @@ export class Tables {
    */
   recordRevision(value: unknown): bigint {
     const revision = BigInt(value as string | number | bigint);
-    if (revision > this.#highest) this.#highest = revision;
+    if (revision > this.#highestRevision) this.#highestRevision = revision;
     return revision;
   }
 
@@ -146,7 +148,7 @@ export class Tables {
   async #prepare(send: Send): Promise<void> {
     const { schema, isNamed = false, log } = this.#settings;
     const table = `"${schema}".store`;
-    const seen = this.#highest;
+    const seen = this.#highestRevision;
     const [found] = await send(`SELECT to_regclass('${table}') IS NOT NULL AS is_there`);
     const isMissing = found!['is_there'] !== true;
     await createAndWarnOfOtherStore({ opener: 'connectPostgres', table, isNamed, query: send, log }, async () => {

@@ -5,7 +5,7 @@ import type { PutConditions } from '../engine.js';
 import type { KeyRange } from '../key-range.js';
 import { sendBatch, type BatchedCall } from '../sql/send-batch.js';
 import type { PostgresRow, PostgresSettings, PostgresValue } from './statements.js';
-import type { Tables } from './tables.js';
+import type { StoreTables } from './tables.js';
 
 /** The maximum number of writes per statement. Other processes wait while a statement runs. */
 const MAX_WRITES = 100;
@@ -13,7 +13,7 @@ const MAX_WRITES = 100;
 const MAX_WRITE_BYTES = 1024 ** 2;
 
 /** A put, or a delete if `value` is `null`. */
-interface Write {
+interface KeyWrite {
   readonly key: string;
   readonly value: Uint8Array | null;
   readonly conditions: PutConditions;
@@ -21,18 +21,18 @@ interface Write {
   readonly queue?: KeyRange;
 }
 
-type WriteCall = BatchedCall<PostgresRow> & { readonly write: Write };
+type WriteCall = BatchedCall<PostgresRow> & { readonly write: KeyWrite };
 
 /**
  * Batches a store's writes. A transaction holds the global write lock until its commit is on disk, so the server cannot
  * group commits. Instead one statement is in flight, and the writes that arrive meanwhile share the next.
  */
-export class Writes {
+export class WriteBatcher {
   readonly #schema: string;
-  readonly #tables: Tables;
+  readonly #tables: StoreTables;
   readonly #batch: Batch<WriteCall>;
 
-  constructor(tables: Tables, { schema, clock }: PostgresSettings) {
+  constructor(tables: StoreTables, { schema, clock }: PostgresSettings) {
     this.#schema = schema;
     this.#tables = tables;
     this.#batch = new Batch(MAX_WRITES, (calls) => sendBatch(calls, this.#send.bind(this)), {
@@ -45,7 +45,7 @@ export class Writes {
    * Resolves with a row that has `refusal` and the new `revision`. For an enqueue, the new revision is in `place`, and
    * the other columns describe the previous entry.
    */
-  run(write: Write, callerSignal: AbortSignal | undefined): Promise<PostgresRow> {
+  run(write: KeyWrite, callerSignal: AbortSignal | undefined): Promise<PostgresRow> {
     return this.#tables.calls.run(callerSignal, (signal) => {
       const result = deferred<PostgresRow>();
       void this.#batch.add({ write, signal, result });
@@ -66,7 +66,7 @@ export class Writes {
 }
 
 /** The statement for one write, which is cheaper to plan than {@link batchSql}. */
-function singleWriteSql(schema: string, { key, value, conditions, queue }: Write): [string, PostgresValue[]] {
+function singleWriteSql(schema: string, { key, value, conditions, queue }: KeyWrite): [string, PostgresValue[]] {
   const { session = null, ifRevision, guard } = conditions;
   if (queue !== undefined) {
     const text = `SELECT place.refusal, place.revision AS place, before.*

@@ -5,7 +5,7 @@ import { checkName } from '../checks.js';
 import { SessionLostError } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, withLockOptions, type LockOptions } from '../waits.js';
-import { checkOwnerOptions, Queue, type OwnerOptions, type Turn } from './queue.js';
+import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from './queue.js';
 
 const REVISION = /^\d{1,24}$/;
 
@@ -26,7 +26,7 @@ export class Barrier {
   readonly #parties: number;
   readonly #queue: Queue;
   /** The key that holds the revision of the last arrival allowed to pass. It outlives the processes. */
-  readonly #gate: string;
+  readonly #gateKey: string;
 
   /**
    * @param parties - how many processes must arrive; use the same number in all processes
@@ -37,7 +37,7 @@ export class Barrier {
     this.#store = store;
     this.#parties = checkNumber('parties', parties, { min: 1 });
     this.#queue = new Queue(store, `barriers/${checkName(name)}/`, checkOwnerOptions('Barrier', options));
-    this.#gate = `${this.#queue.prefix}gate`;
+    this.#gateKey = `${this.#queue.prefix}gate`;
   }
 
   /**
@@ -62,33 +62,33 @@ export class Barrier {
     }
     let ownKey: string | undefined;
     try {
-      await this.#queue.join((turn) => this.#pass(turn), signal, { waits: true, onKey: (key) => (ownKey = key) });
+      await this.#queue.join((turn) => this.#waitAtGate(turn), signal, { waits: true, onKey: (key) => (ownKey = key) });
     } catch (error) {
       if (ownKey !== undefined) abandoned.add(ownKey);
       throw error;
     }
   }
 
-  async #pass({ place: ticket, signal }: Turn): Promise<void> {
+  async #waitAtGate({ place: ticket, signal }: QueuePosition): Promise<void> {
     const store = this.#store;
     for (;;) {
       const { entries } = await retryCall(store, signal, () => store.list(this.#queue.prefix, { signal }));
       if (!entries.some(({ key }) => key === ticket.key)) throw new SessionLostError('the engine has ended it');
-      const gate = entries.find(({ key }) => key === this.#gate);
-      const passed = gate !== undefined && REVISION.test(gate.text) ? BigInt(gate.text) : 0n;
-      if (ticket.token <= passed) break;
-      const arrivals = entries.filter((entry) => entry !== gate && entry.revision > passed);
-      const last = arrivals.map(({ revision }) => revision).sort((a, b) => (a < b ? -1 : 1))[this.#parties - 1];
+      const gate = entries.find(({ key }) => key === this.#gateKey);
+      const gateRevision = gate !== undefined && REVISION.test(gate.text) ? BigInt(gate.text) : 0n;
+      if (ticket.token <= gateRevision) break;
+      const arrivals = entries.filter((entry) => entry !== gate && entry.revision > gateRevision);
+      const lastArrival = arrivals.map(({ revision }) => revision).sort((a, b) => (a < b ? -1 : 1))[this.#parties - 1];
       const known = gate?.revision ?? 0n;
-      if (last === undefined) await untilChanged(store, this.#gate, known, { signal });
-      else await this.#open(last, known, signal);
+      if (lastArrival === undefined) await untilChanged(store, this.#gateKey, known, { signal });
+      else await this.#openGate(lastArrival, known, signal);
     }
     void ticket.release();
   }
 
   /** Lets all arrivals up to a revision pass, unless another process has moved the gate first. */
-  async #open(last: bigint, ifRevision: bigint, signal: AbortSignal): Promise<void> {
-    const put = (): Promise<bigint> => this.#store.put(this.#gate, `${last}`, { ifRevision, signal });
+  async #openGate(lastArrival: bigint, ifRevision: bigint, signal: AbortSignal): Promise<void> {
+    const put = (): Promise<bigint> => this.#store.put(this.#gateKey, `${lastArrival}`, { ifRevision, signal });
     await unlessRefused('conflict', retryCall(this.#store, signal, put));
   }
 }

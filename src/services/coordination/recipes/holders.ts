@@ -16,7 +16,7 @@ let runningCount = 0;
  * Tracks the callbacks that run under the locks and permits of an app's store, so that they finish before the app
  * closes its sessions.
  */
-export class Holders implements LockSupervisor {
+export class LockHolders implements LockSupervisor {
   readonly #running = new Map<LockTicket, Deferred>();
   #isDraining = false;
 

@@ -139,9 +139,9 @@ export class IdBlocks {
     for (;;) {
       const reservedEnd = this.#end; // capture first: the read may miss a block that is reserved concurrently
       const { entry, skipped } = await this.#read(options);
-      const stored = entry === null ? null : this.#parse(entry.text);
-      const jumps = this.#mayJump(stored, MIN_RESTORED_INDEX);
-      const first = this.#firstFree(stored) + (jumps ? skipped : 0);
+      const counter = entry === null ? null : this.#parse(entry.text);
+      const jumps = this.#mayJump(counter, MIN_RESTORED_INDEX);
+      const first = this.#firstFree(counter) + (jumps ? skipped : 0);
       if (first < reservedEnd) throw this.#rollbackError(first);
       const end = first + this.#size;
       if (end > Number.MAX_SAFE_INTEGER) throw new OverloadedError(this.#key, Number.MAX_SAFE_INTEGER);
@@ -169,18 +169,20 @@ export class IdBlocks {
    * Returns the first unreserved id. On an engine that may lose writes, it follows the clock. But a counter that
    * started low stays low, because its ids may have to fit in 32 bits.
    */
-  #firstFree(stored: number | null): number {
+  #firstFree(counter: number | null): number {
     const followsClock =
-      this.#mayLoseWrites && (stored === null || stored >= MIN_CLOCK_BASED) && this.#mayJump(stored, MIN_CLOCK_BASED);
-    return Math.max(this.#first, stored ?? 0, followsClock ? Math.floor(1000 * this.#store.clock.wall()) : 0);
+      this.#mayLoseWrites &&
+      (counter === null || counter >= MIN_CLOCK_BASED) &&
+      this.#mayJump(counter, MIN_CLOCK_BASED);
+    return Math.max(this.#first, counter ?? 0, followsClock ? Math.floor(1000 * this.#store.clock.wall()) : 0);
   }
 
   /**
    * Whether the counter may jump to ids of this magnitude. An explicit `first` forbids that, unless the counter has
    * jumped there before.
    */
-  #mayJump(stored: number | null, size: number): boolean {
-    return !this.#hasFirst || (this.#first < size && Math.max(stored ?? 0, this.#end) >= size);
+  #mayJump(counter: number | null, magnitude: number): boolean {
+    return !this.#hasFirst || (this.#first < magnitude && Math.max(counter ?? 0, this.#end) >= magnitude);
   }
 
   #warnOfRestore(first: number): void {

@@ -48,7 +48,7 @@ export class LocalLockQueue {
 
   /** Runs `wait` when it is the turn of this call. @throws OverloadedError; the reason of the signal */
   async enter<Result>(isShared: boolean, signal: AbortSignal, wait: () => Promise<Result>): Promise<Result> {
-    if (this.#waiters.size === 0 && this.#canAdmit(isShared)) this.#count(isShared);
+    if (this.#waiters.size === 0 && this.#canAdmit(isShared)) this.#markAdmitted(isShared);
     else await this.#untilAdmitted(isShared, signal);
     try {
       return await wait();
@@ -85,7 +85,7 @@ export class LocalLockQueue {
     return this.#admitted === 0 || (isShared && this.#areShared && this.#admitted < MAX_SHARED);
   }
 
-  #count(isShared: boolean): void {
+  #markAdmitted(isShared: boolean): void {
     this.#admitted++;
     this.#areShared = isShared;
   }
@@ -97,7 +97,7 @@ export class LocalLockQueue {
       next = this.#waiters.first
     ) {
       this.#waiters.delete(next);
-      this.#count(next.isShared);
+      this.#markAdmitted(next.isShared);
       next.admit();
     }
     if (this.#admitted === 0) this.#byPrefix.delete(this.#prefix);

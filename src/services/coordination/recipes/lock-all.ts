@@ -49,7 +49,7 @@ export class HeldLocks implements AsyncDisposable {
 export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): Promise<HeldLocks> {
   const requested = checkLocks(checkList('locks', locks, 'locks'));
   const ordered = requested.toSorted((a, b) => (a.prefix < b.prefix ? -1 : 1));
-  const what = `the locks ${ordered.map(({ prefix }) => prefix).join(' ')}`;
+  const description = `the locks ${ordered.map(({ prefix }) => prefix).join(' ')}`;
   const { store } = requested[0]!;
   const takeAll = async (signal: AbortSignal | undefined, timeoutMs = Infinity): Promise<HeldLocks> => {
     const grants = new Map<QueueLock, Grant>();
@@ -68,14 +68,14 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
   };
   const wait = (signal: AbortSignal | undefined): Promise<HeldLocks> =>
     retryWhenLost(store, signal, () => takeAll(signal));
-  const take = (signal: AbortSignal | undefined): Promise<HeldLocks | null> =>
+  const tryTakeAll = (signal: AbortSignal | undefined): Promise<HeldLocks | null> =>
     takeAll(signal, 0).catch((error: unknown) => {
       if (!(error instanceof TimeoutError) || signal?.aborted === true) throw error;
       if (error.cause === undefined) return null;
       throw error.cause as Error;
     });
-  const about = { call: 'lockAll', what, logging: loggingOf(store) };
-  return withLockOptions(store, about, options, wait, take);
+  const callInfo = { call: 'lockAll', what: description, logging: loggingOf(store) };
+  return withLockOptions(store, callInfo, options, wait, tryTakeAll);
 }
 
 function checkLocks(locks: readonly QueueLock[]): readonly QueueLock[] {

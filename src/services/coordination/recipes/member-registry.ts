@@ -98,10 +98,10 @@ export class MemberRegistry implements ServiceRegistry {
     this.#membership.ended.throwIfAborted();
     const liveMembers = this.#membership.members().filter(({ state }) => state === 'alive' || state === 'suspect');
     // As in a store, the newest registration of an address wins: the latest entry of the member that started last.
-    const entries = liveMembers.flatMap(({ metadata, run }) =>
+    const entries = liveMembers.flatMap(({ metadata, run: processId }) =>
       Object.entries(metadata)
         .filter(([key]) => key.startsWith(prefix))
-        .map(([key, text]) => ({ key: `${run} ${key}`, text, revision: startTimeOf(run) }))
+        .map(([key, text]) => ({ key: `${processId} ${key}`, text, revision: startTimeOf(processId) }))
         .reverse(),
     );
     return cache.replace(entries).list();
@@ -130,8 +130,8 @@ function prefixOf(service: string): string {
  * Extracts the start time from a member's global process id (its `run` field). Using `parseGpid` would pull all address
  * parsing into bundles.
  */
-function startTimeOf(run: string): bigint {
-  return BigInt(/:(\d+):[^:]*$/.exec(run)?.[1] ?? 0);
+function startTimeOf(processId: string): bigint {
+  return BigInt(/:(\d+):[^:]*$/.exec(processId)?.[1] ?? 0);
 }
 
 /** An entry in the metadata of a member. */

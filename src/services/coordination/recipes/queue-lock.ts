@@ -6,14 +6,14 @@ import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
 import { runSupervised, type Grant } from './grant.js';
 import { readTicketRevision } from './queue-ticket.js';
-import type { TicketKind, Queue, Turn } from './queue.js';
+import type { TicketKind, Queue, QueuePosition } from './queue.js';
 import { heldKeysOf } from './shared-session.js';
 
 /** The key prefix of the readers' tickets (queue entries) in a `ReadWriteLock`. */
 export const READERS = 'readers/';
 
 /** How long a call may wait behind its own process's read lock before a warning, in milliseconds. */
-const OWN_READER_MS = 60_000;
+const NESTED_READ_WARNING_MS = 60_000;
 
 /** How a {@link QueueLock} uses its queue. */
 export interface QueueLockOptions extends TicketKind {
@@ -61,7 +61,7 @@ export class QueueLock {
       this.store,
       { call: 'lock', what: `the lock ${this.prefix}`, logging: this.#queue.logging },
       options,
-      (signal) => this.#queue.wait((turn) => this.#untilFirst(turn), signal, this.#kind),
+      (signal) => this.#queue.wait((position) => this.#untilFirst(position), signal, this.#kind),
       (signal) => this.tryLock({ signal }),
     );
   }
@@ -71,9 +71,9 @@ export class QueueLock {
    * after a lost response.
    */
   async tryLock(options?: CallOptions): Promise<Grant | null> {
-    const take = async (turn: Turn): Promise<Grant | null> => {
-      if ((await this.#blockerOf(turn)) === null) return turn.place;
-      await turn.place.release();
+    const take = async (position: QueuePosition): Promise<Grant | null> => {
+      if ((await this.#blockerOf(position)) === null) return position.place;
+      await position.place.release();
       return null;
     };
     return this.#queue.join(take, signalOf('tryLock', options, this.#queue.logging), this.#kind);
@@ -87,13 +87,13 @@ export class QueueLock {
     return runSupervised(this.store, await this.lock(options), action);
   }
 
-  async #untilFirst(turn: Turn): Promise<Grant> {
-    const { place: ticket, signal } = turn;
+  async #untilFirst(position: QueuePosition): Promise<Grant> {
+    const { place: ticket, signal } = position;
     const { store } = this.#queue;
     const findBlocker = (): Promise<Entry | null> => store.previous(this.#conflictPrefix, ticket.token, { signal });
-    const first = await retryCall(store, signal, () => this.#blockerOf(turn));
+    const first = await retryCall(store, signal, () => this.#blockerOf(position));
     for (let blocker = first; blocker !== null; blocker = await retryCall(store, signal, findBlocker)) {
-      const cancel = after(store.clock, OWN_READER_MS, () => void this.#warnOfOwnReader(turn));
+      const cancel = after(store.clock, NESTED_READ_WARNING_MS, () => void this.#warnOfOwnReader(position));
       try {
         await store.untilGone(blocker.key, { signal });
       } finally {
@@ -110,13 +110,13 @@ export class QueueLock {
    * Warns of a likely nested read lock. Unlike other nested locks, it passes tests, because it deadlocks only if a
    * writer queues in between.
    */
-  async #warnOfOwnReader({ session, place: ticket, signal }: Turn): Promise<void> {
+  async #warnOfOwnReader({ session, place: ticket, signal }: QueuePosition): Promise<void> {
     const keys = Array.from(heldKeysOf(session) ?? [], ({ key }) => key);
     const readers = keys.filter((key) => key !== ticket.key && key.startsWith(this.prefix + READERS));
     if (readers.length === 0) return;
     const holder = await this.#queue.first(signal).catch(() => null); // the session reports outages
     if (holder === null || !readers.includes(holder.key)) return;
-    const problem = `a call has waited ${OWN_READER_MS} ms for ${this.prefix}, which this process holds for reading`;
+    const problem = `a call has waited ${NESTED_READ_WARNING_MS} ms for ${this.prefix}, which this process holds for reading`;
     warnerOf(this.#queue.logging)(
       problem,
       'timeout',
@@ -125,7 +125,7 @@ export class QueueLock {
   }
 
   /** Returns the nearest conflicting entry ahead of a ticket, or `null` if there is none. */
-  async #blockerOf({ place: ticket, previous, signal }: Turn): Promise<Entry | null> {
+  async #blockerOf({ place: ticket, previous, signal }: QueuePosition): Promise<Entry | null> {
     if (previous === null || previous.key.startsWith(this.#conflictPrefix)) return previous;
     return this.#queue.store.previous(this.#conflictPrefix, ticket.token, { signal });
   }

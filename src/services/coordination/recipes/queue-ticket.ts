@@ -74,17 +74,17 @@ export async function takeTicket(
   const { store, prefix, name, owner, session, waits, line: localQueue } = options;
   const key = prefix + name;
   /** Whether an unanswered request may still create the key, even after it has been deleted. */
-  let mayArrive = false;
+  let mayBeInFlight = false;
   const cleanUp = (): void => {
-    if (mayArrive) void deleteLater(options, key);
-    mayArrive = false;
+    if (mayBeInFlight) void deleteLater(options, key);
+    mayBeInFlight = false;
   };
   const attempt = async (): Promise<Enqueued> => {
     try {
       return await store.enqueue(prefix, name, owner, { session, signal });
     } catch (error) {
-      if (!mayArrive || !isQuorateError(error, 'conflict')) {
-        mayArrive = true;
+      if (!mayBeInFlight || !isQuorateError(error, 'conflict')) {
+        mayBeInFlight = true;
         if (!signal.aborted) localQueue?.note(error);
         throw error;
       }

@@ -48,7 +48,7 @@ export interface Holder extends Guard {
 }
 
 /** A newly created ticket, with the context needed to wait for its turn. */
-export interface Turn {
+export interface QueuePosition {
   /** The ticket: this call's entry in the queue. */
   readonly place: QueueTicket;
   /** The session that owns the ticket. */
@@ -109,7 +109,7 @@ export class Queue {
 
   /** Joins the end of the queue and runs `action`. Leaves the queue if `action` fails. */
   async join<Result>(
-    action: (turn: Turn) => Promise<Result>,
+    action: (turn: QueuePosition) => Promise<Result>,
     given?: AbortSignal,
     options: JoinOptions = {},
   ): Promise<Result> {
@@ -128,7 +128,7 @@ export class Queue {
   }
 
   async #runWithTicket<Result>(
-    action: (turn: Turn) => Promise<Result>,
+    action: (turn: QueuePosition) => Promise<Result>,
     {
       session,
       signal,
@@ -167,7 +167,11 @@ export class Queue {
    *
    * @throws QuorateError with code `unavailable` or `timeout` when the store has never answered
    */
-  wait<Result>(action: (turn: Turn) => Promise<Result>, signal?: AbortSignal, kind?: TicketKind): Promise<Result> {
+  wait<Result>(
+    action: (turn: QueuePosition) => Promise<Result>,
+    signal?: AbortSignal,
+    kind?: TicketKind,
+  ): Promise<Result> {
     return retryWhenLost(this.store, signal, () => this.join(action, signal, { ...kind, waits: true, linesUp: true }));
   }
 

@@ -6,7 +6,7 @@ import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
 import { runSupervised, type Grant } from './grant.js';
 import { QueueLock } from './queue-lock.js';
-import { checkOwnerOptions, Queue, type OwnerOptions, type Turn } from './queue.js';
+import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from './queue.js';
 
 const SHARED = { isShared: true };
 
@@ -18,7 +18,7 @@ const SHARED = { isShared: true };
  */
 export class Semaphore {
   readonly #store: CoordinationStore;
-  readonly #count: number;
+  readonly #maxPermits: number;
   /** The queue of permit holders, followed by the next process to get a permit. */
   readonly #permits: Queue;
   /** The queue of waiters. Only its head watches the permits, so a release wakes just one process. */
@@ -33,7 +33,7 @@ export class Semaphore {
     const prefix = `semaphores/${checkName(name)}/`;
     const checked = checkOwnerOptions('Semaphore', options);
     this.#store = store;
-    this.#count = checkNumber('permits', permits, { min: 1 });
+    this.#maxPermits = checkNumber('permits', permits, { min: 1 });
     this.#permits = new Queue(store, `${prefix}permits/`, checked);
     this.#turnstile = new QueueLock(new Queue(store, `${prefix}line/`, checked));
   }
@@ -48,22 +48,22 @@ export class Semaphore {
   acquire(options: LockOptions = {}): Promise<Grant> {
     const what = `a permit of ${this.#permits.prefix}`;
     const wait = async (signal: AbortSignal | undefined): Promise<Grant> => {
-      const first = await this.#turnstile.lock({ signal });
+      const turnstileGrant = await this.#turnstile.lock({ signal });
       try {
-        return await this.#permits.wait((turn) => this.#untilFree(turn), signal, SHARED);
+        return await this.#permits.wait((position) => this.#untilFree(position), signal, SHARED);
       } finally {
-        void first.release();
+        void turnstileGrant.release();
       }
     };
-    const about = { call: 'acquire', what, logging: this.#permits.logging };
-    return withLockOptions(this.#store, about, options, wait, (signal) => this.tryAcquire({ signal }));
+    const callInfo = { call: 'acquire', what, logging: this.#permits.logging };
+    return withLockOptions(this.#store, callInfo, options, wait, (signal) => this.tryAcquire({ signal }));
   }
 
   /** Takes a permit if one is free; otherwise resolves with null. Retries only after a lost response. */
   async tryAcquire(options?: CallOptions): Promise<Grant | null> {
-    const take = async (turn: Turn): Promise<Grant | null> => {
-      if (await this.#hasPermit(turn)) return turn.place;
-      await turn.place.release();
+    const take = async (position: QueuePosition): Promise<Grant | null> => {
+      if (await this.#hasPermit(position)) return position.place;
+      await position.place.release();
       return null;
     };
     return this.#permits.join(take, signalOf('tryAcquire', options, this.#permits.logging), SHARED);
@@ -74,9 +74,9 @@ export class Semaphore {
     return runSupervised(this.#store, await this.acquire(options), action);
   }
 
-  async #untilFree(turn: Turn): Promise<Grant> {
-    const { place: ticket, signal } = turn;
-    const checkPermit = (): Promise<boolean> => retryCall(this.#store, signal, () => this.#hasPermit(turn));
+  async #untilFree(position: QueuePosition): Promise<Grant> {
+    const { place: ticket, signal } = position;
+    const checkPermit = (): Promise<boolean> => retryCall(this.#store, signal, () => this.#hasPermit(position));
     if (!(await checkPermit())) {
       for await (const event of this.#store.watch(this.#permits.prefix, { signal })) {
         if (event.type !== 'put' && (await checkPermit())) break;
@@ -87,9 +87,9 @@ export class Semaphore {
   }
 
   /** Whether a ticket is among the first `#maxPermits` in the queue, and so holds a permit. */
-  async #hasPermit({ place: ticket, signal }: Turn): Promise<boolean> {
+  async #hasPermit({ place: ticket, signal }: QueuePosition): Promise<boolean> {
     const { entries } = await this.#store.list(this.#permits.prefix, { signal });
     if (!entries.some(({ key }) => key === ticket.key)) throw new SessionLostError('the engine has ended it');
-    return entries.filter(({ revision }) => revision <= ticket.token).length <= this.#count;
+    return entries.filter(({ revision }) => revision <= ticket.token).length <= this.#maxPermits;
   }
 }

@@ -84,13 +84,13 @@ export class Settings<Value> {
   readonly #store: CoordinationStore;
   readonly #prefix: string;
   readonly #key: string;
-  readonly #first: SettingsVersion<Value>;
+  readonly #initialVersion: SettingsVersion<Value>;
   readonly #initial: Value;
   readonly #hasCheck: boolean;
   readonly #check: (value: unknown) => Value;
   readonly #historyLimit: number;
   readonly #cacheAfterMs: number;
-  readonly #lastSeen: LastSeen;
+  readonly #lastSeen: LastSeenCache;
   readonly #report: Report;
   readonly #owner: JsonOwner;
   readonly #reportWatch: Report;
@@ -106,12 +106,12 @@ export class Settings<Value> {
     this.#initial = options.initial;
     this.#hasCheck = options.check !== undefined;
     this.#check = options.check ?? ((value) => value as Value);
-    this.#first = { version: 0, value: this.#check(options.initial), changedAt: 0, note: '' };
+    this.#initialVersion = { version: 0, value: this.#check(options.initial), changedAt: 0, note: '' };
     this.#historyLimit = checkNumber('historyLimit', historyLimit, { min: 0, max: 1000 });
     this.#cacheAfterMs = checkNumber('cacheAfterMs', cacheAfterMs, { min: 0, integer: false });
     this.#report = reporterOf(store, options, 'settings could not be read or cached');
     this.#reportWatch = reporterOf(store, options, WATCH_FAILED);
-    this.#lastSeen = new LastSeen(cache, this.#report);
+    this.#lastSeen = new LastSeenCache(cache, this.#report);
   }
 
   /**
@@ -132,7 +132,7 @@ export class Settings<Value> {
       const cached = entry === undefined ? await this.#fromCache() : null;
       if (cached !== null) return cached;
       const found = await request;
-      return found === null ? this.#first : this.#accept(found.text);
+      return found === null ? this.#initialVersion : this.#accept(found.text);
     } finally {
       unlink();
       if (this.#lastSeen.hasCache) controller.abort(new ClosedError('the read of the settings'));
@@ -199,7 +199,7 @@ export class Settings<Value> {
     const store = this.#store;
     for (;;) {
       const entry = await store.get(this.#key, call);
-      const { version } = entry === null ? this.#first : parseVersion(entry);
+      const { version } = entry === null ? this.#initialVersion : parseVersion(entry);
       if (ifVersion !== undefined && version !== ifVersion) {
         const problem = `the settings ${this.#prefix} have version ${version}, not ${ifVersion}`;
         throw new QuorateError('conflict', `${problem}; read them again before you change them`);
@@ -302,7 +302,7 @@ export class Settings<Value> {
   #read(event: WatchEvent, last: SettingsVersion<Value> | null): SettingsVersion<Value> | null {
     if (event.type === 'delete') return null;
     const entry = event.type === 'put' ? event.entry : event.entries[0];
-    if (entry === undefined) return last ?? this.#first;
+    if (entry === undefined) return last ?? this.#initialVersion;
     try {
       return this.#accept(entry.text);
     } catch (error) {
@@ -336,7 +336,7 @@ function parseVersion({ key, text }: Pick<Entry, 'key' | 'text'>): SettingsVersi
 }
 
 /** The last settings that this process saw. A cache that fails is reported, and does no other harm. */
-class LastSeen {
+class LastSeenCache {
   readonly #cache: SettingsCache | undefined;
   readonly #report: Report;
   #saved = '';

@@ -124,8 +124,8 @@ export class RedisEngine implements StoreEngine {
 
   async put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
     const { session = '' } = conditions;
-    const [refusal, revision] = await this.#run(signal, 'put', key, value, session, ...argsOf(conditions));
-    requireWritten(textOf(refusal), key, conditions);
+    const [errorCode, revision] = await this.#run(signal, 'put', key, value, session, ...argsOf(conditions));
+    requireWritten(textOf(errorCode), key, conditions);
     return BigInt(textOf(revision));
   }
 
@@ -137,15 +137,15 @@ export class RedisEngine implements StoreEngine {
     signal?: AbortSignal,
   ): Promise<Enqueued> {
     const key = prefix + name;
-    const [refusal, revision, ...previous] = await this.#run(signal, 'enqueue', prefix, key, value, session);
-    requireWritten(textOf(refusal), key, { ifRevision: 0n });
+    const [errorCode, revision, ...previous] = await this.#run(signal, 'enqueue', prefix, key, value, session);
+    requireWritten(textOf(errorCode), key, { ifRevision: 0n });
     return { revision: BigInt(textOf(revision)), previous: entriesOf(previous)[0] ?? null };
   }
 
   async delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {
-    const refusal = textOf((await this.#run(signal, 'delete', key, ...argsOf(conditions)))[0]);
-    if (refusal === 'missing') return false;
-    requireWritten(refusal, key, conditions);
+    const errorCode = textOf((await this.#run(signal, 'delete', key, ...argsOf(conditions)))[0]);
+    if (errorCode === 'missing') return false;
+    requireWritten(errorCode, key, conditions);
     return true;
   }
 

@@ -11,9 +11,9 @@ import { rangeOf, type KeyRange } from '../key-range.js';
 import { RevisionPoller } from '../revision-poller.js';
 import { RollbackDetector, WRITES_LOST } from '../rollback-detector.js';
 import { DEFAULT_CAPS, type Listing } from '../store.js';
-import { storeSchemaOf, StoreTables, type Search } from './tables.js';
+import { storeSchemaOf, StoreTables, type RangeQuery } from './tables.js';
 import { sendBatch, type BatchedCall } from './send-batch.js';
-import { applyWrites, NothingWrittenError, type Write, type SqlWriteResult } from './writes.js';
+import { applyWrites, NothingWrittenError, type SqlWrite, type SqlWriteResult } from './writes.js';
 
 /** How many reads share a statement. */
 const MAX_READS = 32;
@@ -27,7 +27,7 @@ const MAX_WRITES = 200;
 const MAX_WRITE_BYTES = 2 * 1024 ** 2;
 
 /** Options of {@link SqlStoreEngine}. */
-interface Settings {
+interface SqlEngineOptions {
   readonly prefix: string;
   readonly clock: Clock;
   /** @defaultValue 250 */
@@ -60,13 +60,13 @@ export class SqlStoreEngine implements StoreEngine {
   /** One detector per schema, since each tenant's tables have their own revisions. */
   readonly #rollbacks = new Map<string, RollbackDetector>();
   readonly #report: Report;
-  readonly #reads: Batch<Search & BatchedCall<Listing>>;
-  readonly #writes: Batch<Write & BatchedCall<SqlWriteResult>>;
+  readonly #reads: Batch<RangeQuery & BatchedCall<Listing>>;
+  readonly #writes: Batch<SqlWrite & BatchedCall<SqlWriteResult>>;
   readonly #sessionChanges: Batch<SessionChange & BatchedCall<string>>;
 
   constructor(
     connections: Connections,
-    { prefix, clock, pollMs = 250, callTimeoutMs = 5000, report = () => {}, aroundCreation }: Settings,
+    { prefix, clock, pollMs = 250, callTimeoutMs = 5000, report = () => {}, aroundCreation }: SqlEngineOptions,
   ) {
     const { dialect } = connections.database;
     this.name = dialect;
@@ -125,8 +125,8 @@ export class SqlStoreEngine implements StoreEngine {
   }
 
   #changeAll(changes: readonly SessionChange[], signal: AbortSignal): Promise<readonly string[]> {
-    return this.#change(changes.length, signal, async (tables, first) => {
-      const revisions = changes.map((_, index) => String(first + BigInt(index)));
+    return this.#change(changes.length, signal, async (tables, firstRevision) => {
+      const revisions = changes.map((_, index) => String(firstRevision + BigInt(index)));
       for (const [index, { apply }] of changes.entries()) await apply(tables, revisions[index]!);
       return revisions;
     });
@@ -139,19 +139,23 @@ export class SqlStoreEngine implements StoreEngine {
   async #change<Result>(
     count: number,
     signal: AbortSignal,
-    work: (tables: StoreTables, first: bigint) => Promise<Result>,
+    work: (tables: StoreTables, firstRevision: bigint) => Promise<Result>,
   ): Promise<Result> {
     const {
       note: checkRevision,
-      last,
+      last: lastRevision,
       result,
     } = await this.access.transaction(signal, async (tables) => {
       const checkRevision = this.#expectRevision(tables);
       checkRevision(await tables.revision());
-      const first = await tables.begin(count);
-      return { note: checkRevision, last: first + BigInt(count - 1), result: await work(tables, first) };
+      const firstRevision = await tables.begin(count);
+      return {
+        note: checkRevision,
+        last: firstRevision + BigInt(count - 1),
+        result: await work(tables, firstRevision),
+      };
     });
-    checkRevision(last);
+    checkRevision(lastRevision);
     return result;
   }
 
@@ -182,7 +186,7 @@ export class SqlStoreEngine implements StoreEngine {
     });
   }
 
-  async #listAll(searches: readonly Search[], signal: AbortSignal): Promise<readonly Listing[]> {
+  async #listAll(searches: readonly RangeQuery[], signal: AbortSignal): Promise<readonly Listing[]> {
     const list = (): ReturnType<StoreTables['list']> =>
       this.access.read(signal, async (tables) => {
         const checkRevision = this.#expectRevision(tables);
@@ -220,9 +224,11 @@ export class SqlStoreEngine implements StoreEngine {
     return written;
   }
 
-  async #writeAll(writes: readonly Write[], signal: AbortSignal): Promise<readonly SqlWriteResult[]> {
+  async #writeAll(writes: readonly SqlWrite[], signal: AbortSignal): Promise<readonly SqlWriteResult[]> {
     try {
-      return await this.#change(writes.length, signal, (tables, first) => applyWrites(tables, writes, first));
+      return await this.#change(writes.length, signal, (tables, firstRevision) =>
+        applyWrites(tables, writes, firstRevision),
+      );
     } catch (error) {
       if (error instanceof NothingWrittenError) return error.results;
       throw error;

@@ -31,7 +31,7 @@ export function storeSchemaOf(dialect: SqlDialect, prefix: string): readonly str
 const toRevision = (value: unknown): bigint => BigInt(value as string | number);
 
 /** A query for the first `limit` entries of a range. */
-export interface Search {
+export interface RangeQuery {
   readonly range: KeyRange;
   readonly limit: number;
 }
@@ -39,9 +39,9 @@ export interface Search {
 /** Access to a store's tables over one connection. */
 export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
   /** Runs all queries on one snapshot. `isStale` means that an expired session's keys have not been deleted yet. */
-  async list(searches: readonly Search[]): Promise<{ readonly listings: Listing[]; readonly isStale: boolean }> {
+  async list(queries: readonly RangeQuery[]): Promise<{ readonly listings: Listing[]; readonly isStale: boolean }> {
     const expired = sql`SELECT count(*) FROM ${this.table('sessions')} WHERE ends_at <= ${this.now}`;
-    const found = searches.map(
+    const found = queries.map(
       ({ range: [from, to], limit }, index) => sql`SELECT * FROM (
         SELECT ${index} AS listing, path, base64, revision, 0 AS expired FROM ${this.table('entries')}
         WHERE path >= ${from} AND path < ${to} ORDER BY path LIMIT ${limit}) found`,
@@ -49,7 +49,7 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
     const rows = await this.run`${joinSql(found, ' UNION ALL ')}
       UNION ALL SELECT NULL, NULL, NULL, coalesce(max(revision), 0), (${expired}) FROM ${this.table('head')}`;
     const head = rows.find((row) => row['path'] === null)!;
-    const listings = searches.map(() => ({ entries: [] as StoredEntry[], revision: toRevision(head['revision']) }));
+    const listings = queries.map(() => ({ entries: [] as StoredEntry[], revision: toRevision(head['revision']) }));
     for (const { listing, path, base64, revision } of rows.filter((row) => row !== head)) {
       const entry = new StoredEntry(textOf(path), fromBase64(textOf(base64)), toRevision(revision));
       listings[Number(listing)]!.entries.push(entry);

@@ -5,7 +5,7 @@ import { conflictError, notHeldError, SessionLostError } from '../errors.js';
 import type { StoreTables } from './tables.js';
 
 /** A put, or a delete if `base64` is `null`. */
-export interface Write {
+export interface SqlWrite {
   readonly key: string;
   readonly base64: string | null;
   readonly conditions: PutConditions;
@@ -30,13 +30,13 @@ export class NothingWrittenError extends Error {
  * Applies writes in one transaction as if they ran one after another, each with its own revision. Skips aborted writes
  * and deletes of missing keys.
  *
- * @param first - the result of `tables.begin`
+ * @param firstRevision - the result of `tables.begin`
  * @throws NothingWrittenError
  */
 export async function applyWrites(
   tables: StoreTables,
-  writes: readonly Write[],
-  first: bigint,
+  writes: readonly SqlWrite[],
+  firstRevision: bigint,
 ): Promise<readonly SqlWriteResult[]> {
   const revisions = await tables.revisionsOf(
     writes.flatMap(({ key, conditions: { guard } }) => [key, guard?.key ?? key]),
@@ -46,19 +46,19 @@ export async function applyWrites(
   const rows = new Map<string, Columns>();
   const deleted = new Set<string>();
   const results = writes.map(({ key, base64, conditions, signal }, index): SqlWriteResult => {
-    const { guard, ifRevision, session: owner = null } = conditions;
+    const { guard, ifRevision, session: sessionId = null } = conditions;
     if (signal.aborted || (base64 === null && !revisions.has(key))) return null;
     if (guard !== undefined && revisionOf(guard.key) !== guard.token) return notHeldError(guard);
     if (ifRevision !== undefined && revisionOf(key) !== ifRevision) return conflictError(key, ifRevision);
-    if (owner !== null && !sessions.has(owner)) return new SessionLostError('the engine has ended it');
-    const revision = first + BigInt(index);
+    if (sessionId !== null && !sessions.has(sessionId)) return new SessionLostError('the engine has ended it');
+    const revision = firstRevision + BigInt(index);
     if (base64 === null) {
       revisions.delete(key);
       rows.delete(key);
       deleted.add(key);
     } else {
       revisions.set(key, revision);
-      rows.set(key, { path: key, revision: raw(String(revision)), owner, base64 });
+      rows.set(key, { path: key, revision: raw(String(revision)), owner: sessionId, base64 });
     }
     return revision;
   });

@@ -6,7 +6,7 @@ import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { ZooKeeperEngine } from './engine.js';
 import { loadZooKeeper } from './load.js';
-import { Paths } from './paths.js';
+import { ZnodePaths } from './paths.js';
 
 /** Options of {@link connectZooKeeper}. */
 export interface ZooKeeperOptions extends ServerStoreOptions {
@@ -36,7 +36,7 @@ export async function connectZooKeeper(options: ZooKeeperOptions = {}): Promise<
   const engine = new ZooKeeperEngine({
     ...settings,
     servers: checkServers(servers),
-    paths: new Paths(checkRoot(root)),
+    paths: new ZnodePaths(checkRoot(root)),
     user: checkUser(options),
     library: await loadZooKeeper(),
   });

@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import type { Stat } from './load.js';
-import type { Nodes } from './nodes.js';
+import type { ZnodeRequests } from './nodes.js';
 
 /*
  * A folder is the parent znode of keys. Its version distinguishes a key from an earlier key with the same name, but it
@@ -31,7 +31,7 @@ export function isDisposable(folder: string): boolean {
  * @param now - the stat of a znode that was just written, which carries the leader's time
  */
 export async function cleanUpFolder(
-  nodes: Nodes,
+  nodes: ZnodeRequests,
   { folder, path, stat }: { readonly folder: string; readonly path: string; readonly stat: Stat },
   now: Stat,
 ): Promise<void> {

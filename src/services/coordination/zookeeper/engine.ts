@@ -12,17 +12,17 @@ import { RollbackDetector } from '../rollback-detector.js';
 import { DEFAULT_CAPS, type Listing, type StoreCapabilities } from '../store.js';
 import { Connection, type ConnectionOptions } from './connection.js';
 import { isDisposable } from './empty-folders.js';
-import { listEntries, readEntry, type Reader } from './listing.js';
+import { listEntries, readEntry, type ZnodeReader } from './listing.js';
 import type { AccessList, Stat, Transaction, Watcher } from './load.js';
-import { EMPTY, Nodes, revisionOf } from './nodes.js';
-import { split, type Paths } from './paths.js';
+import { EMPTY, ZnodeRequests, revisionOf } from './nodes.js';
+import { split, type ZnodePaths } from './paths.js';
 import { Predecessors } from './predecessors.js';
 import { Renewals } from './renewals.js';
 
 /** Options of {@link ZooKeeperEngine}. */
 export interface ZooKeeperEngineOptions
   extends Omit<ConnectionOptions, 'ttlMs' | 'isOwner' | 'report'>, ServerSettings {
-  readonly paths: Paths;
+  readonly paths: ZnodePaths;
 }
 
 /**
@@ -40,7 +40,7 @@ const NO_SESSION = '0'.repeat(16);
 type KeyStats = readonly [folder: Stat | null, value: Stat | null];
 
 /** A write to a key. */
-interface Write extends WriteConditions {
+interface ZnodeWrite extends WriteConditions {
   readonly key: string;
   /** Whether this is a deletion, which does nothing if the key is missing. */
   readonly isDeletion: boolean;
@@ -63,15 +63,15 @@ export class ZooKeeperEngine implements StoreEngine {
   };
   readonly clock: Clock;
   readonly #options: ZooKeeperEngineOptions;
-  readonly #paths: Paths;
-  readonly #access: AccessList;
+  readonly #paths: ZnodePaths;
+  readonly #acl: AccessList;
   readonly #calls: EngineCalls;
   readonly #waiters = new Set<Waiter>();
   /** One watcher for all requests, because the package registers the same function only once per znode. */
   readonly #watcher: Watcher = ({ path }) => {
     for (const { paths, pause } of this.#waiters) if (paths.has(path)) pause.wake();
   };
-  readonly #owners = new Map<string, Connection>();
+  readonly #sessionConnections = new Map<string, Connection>();
   readonly #predecessors = new Predecessors();
   readonly #rollbacks: RollbackDetector;
   #connection: Connection;
@@ -83,7 +83,7 @@ export class ZooKeeperEngine implements StoreEngine {
     this.clock = clock;
     this.#paths = paths;
     this.#rollbacks = new RollbackDetector(this.name, options.report);
-    this.#access = user === null ? library.ACL.OPEN_ACL_UNSAFE : library.ACL.CREATOR_ALL_ACL;
+    this.#acl = user === null ? library.ACL.OPEN_ACL_UNSAFE : library.ACL.CREATOR_ALL_ACL;
     this.#calls = new EngineCalls({ engine: this.name, clock, timeoutMs: callTimeoutMs });
     this.#connection = this.#connect();
   }
@@ -106,11 +106,11 @@ export class ZooKeeperEngine implements StoreEngine {
   /** Runs an action on `owner`, or else on the shared connection, which is replaced when its session expires. */
   #run<Result>(
     callerSignal: AbortSignal | undefined,
-    action: (nodes: Nodes) => Promise<Result>,
+    action: (nodes: ZnodeRequests) => Promise<Result>,
     owner?: Connection,
   ): Promise<Result> {
     return this.#call(callerSignal, owner, async (signal) =>
-      action(new Nodes(owner ?? (await this.#connected(signal)), signal)),
+      action(new ZnodeRequests(owner ?? (await this.#connected(signal)), signal)),
     );
   }
 
@@ -152,7 +152,7 @@ export class ZooKeeperEngine implements StoreEngine {
     const openedAt = clock.now();
     const connection = new Connection({ ...this.#options, ttlMs, isOwner: true });
     const end = async (): Promise<void> => {
-      this.#owners.delete(connection.id);
+      this.#sessionConnections.delete(connection.id);
       await this.#calls.run(undefined, (signal) => connection.close(signal));
     };
     const abandon = (error: unknown): never => {
@@ -161,12 +161,12 @@ export class ZooKeeperEngine implements StoreEngine {
     };
     const { czxid } = await this.#run(callerSignal, (nodes) => this.#sync(nodes), connection).catch(abandon);
     const { id } = connection;
-    this.#owners.set(id, connection);
+    this.#sessionConnections.set(id, connection);
     const renewals = new Renewals(connection.ttlMs, openedAt);
     const renew = async (signal: AbortSignal): Promise<boolean> => {
       const sentAt = clock.now();
       // Must be a write: a partitioned follower still serves reads.
-      const now = await new Nodes(connection, signal).write(this.#paths.now, EMPTY, -1);
+      const now = await new ZnodeRequests(connection, signal).write(this.#paths.now, EMPTY, -1);
       if (now?.czxid.equals(czxid) !== true) abandon(new SessionLostError('the root node of the store was deleted'));
       renewals.add({ sentAt, answeredAt: clock.now() });
       return true;
@@ -187,7 +187,7 @@ export class ZooKeeperEngine implements StoreEngine {
    *
    * @returns the stat of the written znode, which has the store's revision
    */
-  async #sync(nodes: Nodes): Promise<Stat> {
+  async #sync(nodes: ZnodeRequests): Promise<Stat> {
     const { now } = this.#paths;
     for (;;) {
       const stat = await nodes.write(now, EMPTY, -1);
@@ -196,11 +196,11 @@ export class ZooKeeperEngine implements StoreEngine {
         return stat;
       }
       const { PERSISTENT } = this.#options.library.CreateMode;
-      for (const path of await nodes.missing(now)) await nodes.create(path, this.#access, PERSISTENT);
+      for (const path of await nodes.missing(now)) await nodes.create(path, this.#acl, PERSISTENT);
     }
   }
 
-  #reader(nodes: Nodes, waiter?: Waiter): Reader {
+  #reader(nodes: ZnodeRequests, waiter?: Waiter): ZnodeReader {
     const watch = waiter && ((path: string): Watcher => (waiter.paths.add(path), this.#watcher));
     return { nodes, paths: this.#paths, watch };
   }
@@ -212,7 +212,7 @@ export class ZooKeeperEngine implements StoreEngine {
     callerSignal?: AbortSignal,
   ): Promise<bigint> {
     const { session = NO_SESSION } = conditions;
-    const owner = this.#owners.get(session);
+    const owner = this.#sessionConnections.get(session);
     if (owner === undefined && session !== NO_SESSION) throw new SessionLostError('ZooKeeper has ended it');
     const { EPHEMERAL, PERSISTENT } = this.#options.library.CreateMode;
     const mode = owner === undefined ? PERSISTENT : EPHEMERAL;
@@ -225,7 +225,7 @@ export class ZooKeeperEngine implements StoreEngine {
         return transaction.check(this.#paths.folder(key), folder!.version).setData(path, data, -1);
       if (found !== null) transaction.remove(path, -1); // a znode's session cannot be changed
       return transaction
-        .create(path, EMPTY, this.#access, mode)
+        .create(path, EMPTY, this.#acl, mode)
         .setData(path, data, -1) // only the response to setData includes the revision
         .setData(this.#paths.folder(key), EMPTY, -1);
     };
@@ -246,7 +246,7 @@ export class ZooKeeperEngine implements StoreEngine {
    *
    * @returns the revision, or `null` if there was nothing to delete
    */
-  async #write(nodes: Nodes, write: Write): Promise<bigint | null> {
+  async #write(nodes: ZnodeRequests, write: ZnodeWrite): Promise<bigint | null> {
     const { key, guard, ifRevision, isDeletion, add } = write;
     const { PERSISTENT } = this.#options.library.CreateMode;
     for (let isSynced = false; ; isSynced = true) {
@@ -268,7 +268,7 @@ export class ZooKeeperEngine implements StoreEngine {
       const missing = folder === null ? await nodes.missing(this.#paths.folder(key)) : [];
       const revision = await nodes.commit((transaction) => {
         // Create folders in the same transaction as the key, since a listing may remove an empty folder.
-        for (const path of missing) transaction.create(path, EMPTY, this.#access, PERSISTENT);
+        for (const path of missing) transaction.create(path, EMPTY, this.#acl, PERSISTENT);
         if (lock !== null) this.#requireUnchanged(transaction, guard!.key, lock);
         if (value !== null && ifRevision !== undefined) this.#requireUnchanged(transaction, key, target);
         add(transaction, target);
@@ -280,7 +280,7 @@ export class ZooKeeperEngine implements StoreEngine {
   }
 
   /** Removes the ancestors of a deleted key, as long as they are empty and disposable. */
-  async #removeFolders(nodes: Nodes, key: string): Promise<void> {
+  async #removeFolders(nodes: ZnodeRequests, key: string): Promise<void> {
     for (let { folder } = split(key); isDisposable(folder); { folder } = split(folder.slice(0, -1))) {
       const removed = await nodes
         .remove(this.#paths.folder(folder), -1)
@@ -290,7 +290,7 @@ export class ZooKeeperEngine implements StoreEngine {
   }
 
   /** Reads the stats of a key and its folder. Retries if the key was created between the two requests. */
-  async #find(nodes: Nodes, key: string): Promise<KeyStats> {
+  async #find(nodes: ZnodeRequests, key: string): Promise<KeyStats> {
     for (;;) {
       const found = await Promise.all([nodes.stat(this.#paths.folder(key)), nodes.stat(this.#paths.value(key))]);
       const [folder, value] = found;
@@ -372,7 +372,7 @@ export class ZooKeeperEngine implements StoreEngine {
 }
 
 function conditionError(
-  { key, ifRevision, guard }: Write,
+  { key, ifRevision, guard }: ZnodeWrite,
   found: Stat | null,
   lock: KeyStats | null,
 ): QuorateError | null {

@@ -2,13 +2,13 @@ import { StoredEntry, type Entry } from '../entry.js';
 import type { Listing } from '../store.js';
 import { cleanUpFolder } from './empty-folders.js';
 import type { Stat, Watcher } from './load.js';
-import { EMPTY, revisionOf, type Nodes } from './nodes.js';
-import { readName, split, type Paths } from './paths.js';
+import { EMPTY, revisionOf, type ZnodeRequests } from './nodes.js';
+import { readName, split, type ZnodePaths } from './paths.js';
 
 /** The context for reading keys. */
-export interface Reader {
-  readonly nodes: Nodes;
-  readonly paths: Paths;
+export interface ZnodeReader {
+  readonly nodes: ZnodeRequests;
+  readonly paths: ZnodePaths;
   /** Called with each path that is read. Returns the watcher to notify of its next change. */
   readonly watch?: ((path: string) => Watcher) | undefined;
   /** The keys that a listing reads. @defaultValue all */
@@ -25,7 +25,7 @@ interface Child {
 const READ_CONCURRENCY = 256;
 
 /** Reads the entry of a key, or `null` if it does not exist. */
-export async function readEntry({ nodes, paths, watch }: Reader, key: string): Promise<Entry | null> {
+export async function readEntry({ nodes, paths, watch }: ZnodeReader, key: string): Promise<Entry | null> {
   const path = paths.value(key);
   const answer = await nodes.read(path, watch?.(path));
   return answer === null ? null : new StoredEntry(key, answer[0] ?? EMPTY, revisionOf(answer[1]));
@@ -35,9 +35,14 @@ export async function readEntry({ nodes, paths, watch }: Reader, key: string): P
  * Lists the first entries under a prefix. Walks the tree in key order, so that the number of requests depends on the
  * limit, and cleans up empty folders on the way.
  *
- * @param now - the stat of a znode that was just written
+ * @param syncStat - the stat of a znode that was just written
  */
-export async function listEntries(reader: Reader, prefix: string, limit: number, now: Stat): Promise<Listing> {
+export async function listEntries(
+  reader: ZnodeReader,
+  prefix: string,
+  limit: number,
+  syncStat: Stat,
+): Promise<Listing> {
   const entries: Entry[] = [];
   const stack = (await childrenOf(reader, prefix)).children.reverse();
   let emptyFolders = 0;
@@ -45,7 +50,7 @@ export async function listEntries(reader: Reader, prefix: string, limit: number,
     if (!child.isFolder) return [child];
     const { children, path, stat } = await childrenOf(reader, child.key);
     if (children.length === 0) emptyFolders++;
-    if (stat?.numChildren === 0) await cleanUpFolder(reader.nodes, { folder: child.key, path, stat }, now);
+    if (stat?.numChildren === 0) await cleanUpFolder(reader.nodes, { folder: child.key, path, stat }, syncStat);
     return children;
   };
   while (stack.length > 0 && entries.length < limit) {
@@ -61,13 +66,16 @@ export async function listEntries(reader: Reader, prefix: string, limit: number,
     for (const entry of read) if (entry !== null) entries.push(entry);
     for (const child of rest.flat().reverse()) stack.push(child);
   }
-  const revision = entries.reduce((last, entry) => (entry.revision > last ? entry.revision : last), revisionOf(now));
+  const revision = entries.reduce(
+    (last, entry) => (entry.revision > last ? entry.revision : last),
+    revisionOf(syncStat),
+  );
   return { entries, revision };
 }
 
 /** Lists the direct children of a prefix's folder that start with the prefix, in order. */
 async function childrenOf(
-  { nodes, paths, watch }: Reader,
+  { nodes, paths, watch }: ZnodeReader,
   prefix: string,
 ): Promise<{ readonly children: Child[]; readonly path: string; readonly stat: Stat | undefined }> {
   const { folder, name: namePrefix } = split(prefix);

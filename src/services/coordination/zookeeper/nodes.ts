@@ -11,7 +11,7 @@ export const revisionOf = (stat: Stat | null | undefined): bigint => stat?.mzxid
 /**
  * The znode requests of one call. A request resolves with `null` if the znodes are not in the state that it expects.
  */
-export class Nodes {
+export class ZnodeRequests {
   readonly #connection: Connection;
   readonly #signal: AbortSignal;
 

@@ -5,7 +5,7 @@ import { tryOrUndefined } from '../../../base/core/callback-results.js';
  * (`+`) of the same name are separate znodes. Names are escaped because ZooKeeper rejects some characters, `.` and
  * `..`.
  */
-export class Paths {
+export class ZnodePaths {
   /** The store's root znode. */
   readonly root: string;
 

@@ -1,6 +1,6 @@
 import { evictOldest } from '../../../base/collections/evict.js';
 import type { Entry } from '../entry.js';
-import { listEntries, type Reader } from './listing.js';
+import { listEntries, type ZnodeReader } from './listing.js';
 import type { Stat } from './load.js';
 import { revisionOf } from './nodes.js';
 
@@ -15,24 +15,24 @@ const MAX_CACHED = 256;
  * entry. No entry can get an earlier revision afterwards, so later searches read only the remaining earlier entries.
  */
 export class Predecessors {
-  readonly #earlier = new Map<bigint, { readonly prefix: string; readonly keys: ReadonlySet<string> }>();
+  readonly #earlierKeys = new Map<bigint, { readonly prefix: string; readonly keys: ReadonlySet<string> }>();
 
   /** @param now - the stat of a znode that was just written, which carries the current revision */
-  async find(reader: Reader, prefix: string, revision: bigint, now: Stat): Promise<Entry | null> {
-    const cached = this.#earlier.get(revision);
-    const only = cached !== undefined && prefix.startsWith(cached.prefix) ? cached.keys : undefined;
-    const { entries } = await listEntries({ ...reader, only }, prefix, Infinity, now);
+  async find(reader: ZnodeReader, prefix: string, revision: bigint, now: Stat): Promise<Entry | null> {
+    const cached = this.#earlierKeys.get(revision);
+    const candidateKeys = cached !== undefined && prefix.startsWith(cached.prefix) ? cached.keys : undefined;
+    const { entries } = await listEntries({ ...reader, only: candidateKeys }, prefix, Infinity, now);
     const earlier = entries.filter((entry) => entry.revision < revision);
-    this.#earlier.delete(revision);
+    this.#earlierKeys.delete(revision);
     if (earlier.length === 0) return null;
     if (revision <= revisionOf(now))
-      this.#earlier.set(revision, { prefix, keys: new Set(earlier.map(({ key }) => key)) });
-    evictOldest(this.#earlier, MAX_CACHED);
+      this.#earlierKeys.set(revision, { prefix, keys: new Set(earlier.map(({ key }) => key)) });
+    evictOldest(this.#earlierKeys, MAX_CACHED);
     return earlier.reduce((last, entry) => (entry.revision > last.revision ? entry : last));
   }
 
   /** Clears the cache, since the servers may have lost data and may reuse revisions. */
   clear(): void {
-    this.#earlier.clear();
+    this.#earlierKeys.clear();
   }
 }

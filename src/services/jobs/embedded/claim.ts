@@ -9,10 +9,10 @@ import {
   statsOf,
   TOP_PRIORITY,
   prefixRange,
-  type Readable,
+  type ReadableState,
   type Row,
 } from './rows.js';
-import type { Write } from './write.js';
+import type { JobWriter } from './write.js';
 
 /**
  * The grace period for renewing a lease that expired while the cluster had no leader. It exceeds the workers' retry
@@ -29,8 +29,8 @@ export interface ClaimScope {
 }
 
 /** Starts jobs, and returns them with their size. */
-export function claimJobs(write: Write, scope: ClaimScope, claim: Claim): { jobs: WireJob[]; bytes: number } {
-  const { state, now } = write;
+export function claimJobs(writer: JobWriter, scope: ClaimScope, claim: Claim): { jobs: WireJob[]; bytes: number } {
+  const { state, now } = writer;
   const { queue } = scope;
   const until = now + claim.ttlMs;
   const claimed = { jobs: [] as WireJob[], bytes: 0 };
@@ -41,17 +41,17 @@ export function claimJobs(write: Write, scope: ClaimScope, claim: Claim): { jobs
   for (const number of claim.isRepeat ? [...state.leases.values(prefixRange(queue))] : []) {
     const row = rowAt(state, number);
     if (row.claim !== claim.id) continue;
-    write.move(row, 'running', until);
+    writer.move(row, 'running', until);
     take(row);
   }
   if (claimed.jobs.length > 0 || statsOf(state, queue).isPaused) return claimed;
   const { rate } = scope.limits;
   const hasCapacity = (): boolean =>
     claimed.jobs.length < claim.maxJobs && claimed.bytes <= MAX_RESPONSE_BYTES && rateWaitMs(state, queue, rate) === 0;
-  startJobs(write, scope, hasCapacity, (row) => {
-    const next = write.start(row, claim.id, until);
-    spendToken(write, queue, rate);
-    if (row.key !== null) spendToken(write, indexKey(queue, row.key), scope.limits.keyRate);
+  startJobs(writer, scope, hasCapacity, (row) => {
+    const next = writer.start(row, claim.id, until);
+    spendToken(writer, queue, rate);
+    if (row.key !== null) spendToken(writer, indexKey(queue, row.key), scope.limits.keyRate);
     take(row);
     return next;
   });
@@ -63,12 +63,12 @@ export function claimJobs(write: Write, scope: ClaimScope, claim: Claim): { jobs
  * is used for one claim or query.
  */
 class KeySlots {
-  readonly #state: Readable;
+  readonly #state: ReadableState;
   readonly #scope: ClaimScope;
   /** The unexpired leases of each key. They are counted only once a key is over its limit. */
   #leases: Map<string | null, number> | undefined;
 
-  constructor(state: Readable, scope: ClaimScope) {
+  constructor(state: ReadableState, scope: ClaimScope) {
     this.#state = state;
     this.#scope = scope;
   }
@@ -96,21 +96,21 @@ class KeySlots {
  * @param start - starts a job, and returns the next job of its key if that became ready
  */
 function startJobs(
-  write: Write,
+  writer: JobWriter,
   scope: ClaimScope,
   hasCapacity: () => boolean,
   start: (row: Row) => Row | undefined,
 ): void {
-  const { state, now } = write;
+  const { state, now } = writer;
   const { queue, limits } = scope;
   const { concurrency = Infinity, keyConcurrency = 1 } = limits;
-  const stats = write.stats(queue);
+  const stats = writer.stats(queue);
   const slots = new KeySlots(state, scope);
   stats.windowMs = limits.rate?.windowMs;
   if (stats.keyConcurrency !== keyConcurrency) {
     stats.keyConcurrency = keyConcurrency;
     for (const queueKey of state.started.keys(prefixRange(queue)))
-      write.advance(queue, queueKey.slice(queue.length + 1));
+      writer.advance(queue, queueKey.slice(queue.length + 1));
   }
   for (const number of state.leases.values(prefixRange(queue))) {
     const row = rowAt(state, number);
@@ -119,8 +119,8 @@ function startJobs(
     slots.take(row);
     start(row);
   }
-  for (let left = MAX_BATCH, row; left > 0 && (row = firstOverThrottled(state, scope)); left--)
-    write.move(row, 'waiting', now);
+  for (let remaining = MAX_BATCH, row; remaining > 0 && (row = firstOverThrottled(state, scope)); remaining--)
+    writer.move(row, 'waiting', now);
   let priority = TOP_PRIORITY;
   let postponed = 0;
   while (stats.running < concurrency && postponed < MAX_BATCH && hasCapacity()) {
@@ -129,19 +129,19 @@ function startJobs(
     const delayMs = keyWaitMs(state, scope, row);
     priority = row.priority;
     if (slots.isFull(row)) {
-      write.move(row, 'waiting', now + KEY_FULL_DELAY_MS);
+      writer.move(row, 'waiting', now + KEY_FULL_DELAY_MS);
       postponed++;
     } else if (delayMs === 0) {
       slots.take(row);
       priority = Math.max(priority, start(row)?.priority ?? priority);
     } else {
-      write.throttle(row, now + delayMs);
+      writer.throttle(row, now + delayMs);
       postponed++;
     }
   }
 }
 
-function firstDue(state: Readable, queue: string, priority: number): Row | undefined {
+function firstDue(state: ReadableState, queue: string, priority: number): Row | undefined {
   for (const row of priorityHeads(state, queue, priority)) if (row.at! <= state.context.time) return row;
   return undefined;
 }
@@ -149,13 +149,13 @@ function firstDue(state: Readable, queue: string, priority: number): Row | undef
 /**
  * The first job that is throttled for longer than the current key rate allows, because the rate was raised or removed.
  */
-function firstOverThrottled(state: Readable, { queue, limits: { keyRate } }: ClaimScope): Row | undefined {
+function firstOverThrottled(state: ReadableState, { queue, limits: { keyRate } }: ClaimScope): Row | undefined {
   const longestMs = keyRate === undefined ? 0 : Math.ceil(keyRate.windowMs / keyRate.limit);
   return firstRow(state, state.throttled, prefixRange(queue, sortableInt(state.context.time + longestMs + 1)));
 }
 
 /** The time until a claim would find work, unless the queue changes: 0 for now, `null` for never. */
-export function nextInMs(state: Readable, scope: ClaimScope): number | null {
+export function nextInMs(state: ReadableState, scope: ClaimScope): number | null {
   const { queue, limits } = scope;
   const { concurrency = Infinity, keyConcurrency = 1 } = limits;
   const { time } = state.context;
@@ -175,7 +175,7 @@ export function nextInMs(state: Readable, scope: ClaimScope): number | null {
   return soonest === Infinity ? null : Math.max(soonest, rateWaitMs(state, queue, limits.rate));
 }
 
-export function stallsOf(state: Readable, queue: string): JobStalls {
+export function stallsOf(state: ReadableState, queue: string): JobStalls {
   const { windowMs } = statsOf(state, queue);
   return {
     now: state.context.time,
@@ -186,36 +186,36 @@ export function stallsOf(state: Readable, queue: string): JobStalls {
 }
 
 /** The time until a job with an expired lease can start again. */
-function reclaimInMs(state: Readable, scope: ClaimScope, row: Row, slots: KeySlots): number {
+function reclaimInMs(state: ReadableState, scope: ClaimScope, row: Row, slots: KeySlots): number {
   const graceMs = row.at! <= scope.ledSince ? scope.ledSince + GRACE_MS - state.context.time : 0;
   return Math.max(graceMs, keyWaitMs(state, scope, row), slots.isFull(row) ? KEY_FULL_DELAY_MS : 0);
 }
 
-function keyWaitMs(state: Readable, { queue, limits }: ClaimScope, { key }: Row): number {
+function keyWaitMs(state: ReadableState, { queue, limits }: ClaimScope, { key }: Row): number {
   return key === null ? 0 : rateWaitMs(state, indexKey(queue, key), limits.keyRate);
 }
 
 /** The time until the token bucket of a queue or key allows one more start. */
-function rateWaitMs(state: Readable, owner: string, rate: JobRate | undefined): number {
+function rateWaitMs(state: ReadableState, queueOrKey: string, rate: JobRate | undefined): number {
   if (rate === undefined) return 0;
   const stepMs = rate.windowMs / rate.limit;
   const slackMs = Math.min(0.001, stepMs / 2); // allows for floating-point error
-  return Math.max(0, Math.ceil(refillMs(state, bucketOf(owner, rate)) + stepMs - slackMs - rate.windowMs));
+  return Math.max(0, Math.ceil(refillMs(state, bucketOf(queueOrKey, rate)) + stepMs - slackMs - rate.windowMs));
 }
 
 /** The key of a token bucket. It includes the window, because the stored deficit is only meaningful for that window. */
-function bucketOf(owner: string, { windowMs }: Pick<JobRate, 'windowMs'>): string {
-  return indexKey(String(windowMs), owner);
+function bucketOf(queueOrKey: string, { windowMs }: Pick<JobRate, 'windowMs'>): string {
+  return indexKey(String(windowMs), queueOrKey);
 }
 
-function refillMs({ buckets, context }: Readable, bucket: string): number {
+function refillMs({ buckets, context }: ReadableState, bucket: string): number {
   const [at, ms] = buckets.get(bucket) ?? [0, 0];
   return Math.max(0, ms - (context.time - at));
 }
 
-function spendToken({ state, now }: Write, owner: string, rate: JobRate | undefined): void {
+function spendToken({ state, now }: JobWriter, queueOrKey: string, rate: JobRate | undefined): void {
   if (rate === undefined) return;
-  const bucket = bucketOf(owner, rate);
+  const bucket = bucketOf(queueOrKey, rate);
   const ms = refillMs(state, bucket) + rate.windowMs / rate.limit;
   // Round the expiry up to a whole second, so that one log entry removes many buckets.
   state.buckets.set(bucket, [now, ms], { expiresAt: Math.ceil((now + ms + 1) / 1000) * 1000 });

@@ -8,7 +8,7 @@ import { isSessionFailure, isTooLarge } from '../../../replication/sessions/retr
 import type { WithPayloadLimit } from '../../../replication/state/client.js';
 import type { Calls } from '../../../replication/state/define.js';
 import { BACK_OFF } from '../../engine-client/link.js';
-import type * as Seam from '../engine.js';
+import type * as Engine from '../engine.js';
 import type { EngineResult, Page } from '../engine-parts.js';
 import { fromWireJob, type SweepRule } from './read.js';
 import type { Topic } from './rows.js';
@@ -41,7 +41,7 @@ interface LocalWorker {
 const OLD_LEADER_MS = 1000;
 
 /** The engine whose queues are a replicated state. */
-export class EmbeddedEngine implements Seam.JobEngine {
+export class EmbeddedEngine implements Engine.JobEngine {
   readonly name = 'the embedded engine';
   readonly caps = {
     wakes: true,
@@ -75,7 +75,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
     this.#random = random ?? systemRandom;
   }
 
-  add(jobs: readonly Seam.NewJob[], options?: CallOptions): EngineResult<'add'> {
+  add(jobs: readonly Engine.NewJob[], options?: CallOptions): EngineResult<'add'> {
     const add = (): EngineResult<'add'> => this.#call(options, (state) => state.add(jobs));
     if (!this.#wakeFor(jobs)) return add();
     // The add waits for the worker's claim, so that one commit stores both. Any other call also sends it, to keep the
@@ -88,7 +88,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
   }
 
   /** Wakes an idle worker for jobs that are about to be added. Returns whether there was one. */
-  #wakeFor(jobs: readonly Seam.NewJob[]): boolean {
+  #wakeFor(jobs: readonly Engine.NewJob[]): boolean {
     for (const worker of this.#workers) {
       const { queue, isIdle } = worker;
       if (!isIdle || !jobs.some((job) => job.queue === queue && job.delayMs + job.runAt === 0)) continue;
@@ -111,7 +111,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
     for (const worker of this.#workers) if (worker.queue === queue) worker.isIdle = isIdle;
   }
 
-  upsert(_queue: string, jobs: readonly Seam.UpsertedJob[], options?: CallOptions): EngineResult<'upsert'> {
+  upsert(_queue: string, jobs: readonly Engine.UpsertedJob[], options?: CallOptions): EngineResult<'upsert'> {
     return this.#call(options, async (state) => {
       const result = await state.upsert(jobs);
       const ids = result.ids ?? (await fetchAll(result.numbers, state.ids));
@@ -119,7 +119,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
     });
   }
 
-  claim(queue: string, claim: Seam.Claim, options?: CallOptions): Promise<Seam.Claimed> {
+  claim(queue: string, claim: Engine.Claim, options?: CallOptions): Promise<Engine.Claimed> {
     const followsAdd = this.#sendAdd !== undefined;
     return this.#call(options, async (state) => {
       if (!this.#likelyReady.delete(queue) && !claim.isRepeat) {
@@ -137,7 +137,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
   async #decodeClaim(
     state: Calls<JobsState>,
     queue: string,
-    { id }: Seam.Claim,
+    { id }: Engine.Claim,
     result: ClaimResult,
   ): EngineResult<'claim'> {
     if (result.nextInMs === 0) this.#likelyReady.add(queue);
@@ -150,8 +150,8 @@ export class EmbeddedEngine implements Seam.JobEngine {
 
   async exchange(
     queue: string,
-    settlements: readonly Seam.Settlement[],
-    claim: Seam.Claim | null,
+    settlements: readonly Engine.Settlement[],
+    claim: Engine.Claim | null,
     options?: CallOptions,
   ): EngineResult<'exchange'> {
     if (settlements.length === 0 && claim !== null)
@@ -172,7 +172,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
     return { answers, claimed: claim && (await this.claim(queue, claim, options).catch(throwAsUnknown)) };
   }
 
-  settle(queue: string, settlements: readonly Seam.Settlement[], options?: CallOptions): EngineResult<'settle'> {
+  settle(queue: string, settlements: readonly Engine.Settlement[], options?: CallOptions): EngineResult<'settle'> {
     return this.#call(options, (state) => state.settle(queue, settlements));
   }
 
@@ -230,7 +230,12 @@ export class EmbeddedEngine implements Seam.JobEngine {
     return this.#call(options, (state) => state.runNow(queue, ids));
   }
 
-  cancel(queue: string, ids: readonly string[], mode: Seam.CancelMode, options?: CallOptions): EngineResult<'cancel'> {
+  cancel(
+    queue: string,
+    ids: readonly string[],
+    mode: Engine.CancelMode,
+    options?: CallOptions,
+  ): EngineResult<'cancel'> {
     return this.#call(options, (state) => state.cancel(queue, ids, mode));
   }
 
@@ -238,7 +243,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
     return this.#call(options, (state) => state.remove(queue, ids));
   }
 
-  sweep(queue: string, rule: SweepRule, options?: Parameters<Seam.JobEngine['sweep']>[2]): EngineResult<'sweep'> {
+  sweep(queue: string, rule: SweepRule, options?: Parameters<Engine.JobEngine['sweep']>[2]): EngineResult<'sweep'> {
     return this.#call(options, async (state) => {
       const swept = (await state.hasOutdated(queue, rule)) ? await state.sweep(queue, rule, true) : 0;
       if (typeof swept === 'number') return swept; // version 0.3 always returns a number
@@ -263,7 +268,7 @@ export class EmbeddedEngine implements Seam.JobEngine {
     return this.#call(options, (state) => state.dueSchedules(queue, limit, this.#maxResponseBytes));
   }
 
-  changeSchedule(queue: string, change: Seam.ScheduleChange, options?: CallOptions): EngineResult<'changeSchedule'> {
+  changeSchedule(queue: string, change: Engine.ScheduleChange, options?: CallOptions): EngineResult<'changeSchedule'> {
     const command = change.dueAt === undefined ? 'changeSchedule' : 'changeDueSchedule';
     return this.#call(options, (state) => state[command](queue, change));
   }
@@ -357,6 +362,6 @@ function throwAsUnknown(error: unknown): never {
  * Defaults `keepsDead` to `false`, which permits the eviction of cancelled jobs. The value must be explicit, because a
  * version 0.3 worker never sends the field.
  */
-function withKeepsDead(claim: Seam.Claim): Seam.Claim {
+function withKeepsDead(claim: Engine.Claim): Engine.Claim {
   return { keepsDead: false, ...claim };
 }

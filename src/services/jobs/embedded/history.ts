@@ -1,18 +1,21 @@
 import { CANCELLED_OUTCOME, MAX_BATCH } from '../engine.js';
-import { indexKey, rowAt, prefixRange, type History, type Readable, type Row, type QueueStats } from './rows.js';
+import { indexKey, rowAt, prefixRange, type History, type ReadableState, type Row, type QueueStats } from './rows.js';
 
 /**
  * Returns a copy of the counters that track the size of a queue's finished jobs. A version 0.3 leader does not update
  * them, so if it has changed those jobs, the counters restart, and the existing jobs become "uncounted".
  */
-export function historyOf({ sequence }: Readable, { history, done, dead, finished }: Readonly<QueueStats>): History {
+export function historyOf(
+  { sequence }: ReadableState,
+  { history, done, dead, finished }: Readonly<QueueStats>,
+): History {
   const jobs = done + dead;
   if (history?.jobs === jobs && history.finished === finished && jobs > 0) return { ...history };
   const since = sequence.value;
   return { since, jobs, finished, uncountedDone: done, uncountedDead: dead, doneBytes: 0, cancelledBytes: 0 };
 }
 
-export function isCancelled({ outcome }: Readable, number: number): boolean {
+export function isCancelled({ outcome }: ReadableState, number: number): boolean {
   return outcome.get(number) === CANCELLED_OUTCOME;
 }
 
@@ -20,14 +23,14 @@ export function isCancelled({ outcome }: Readable, number: number): boolean {
  * Finds a queue's oldest cancelled job. The dead list also holds failed jobs, so the cursor `failedUntil` advances past
  * them, and each is read only once.
  */
-export function oldestCancelled(state: Readable, queue: string, tally: QueueStats): Row | undefined {
-  if (tally.dead === 0) return undefined;
+export function oldestCancelled(state: ReadableState, queue: string, stats: QueueStats): Row | undefined {
+  if (stats.dead === 0) return undefined;
   const list = indexKey(queue, 'dead');
-  let left = MAX_BATCH;
-  for (const [key, number] of state.finished.entries(prefixRange(list, `${tally.failedUntil ?? ''}\0`))) {
+  let remaining = MAX_BATCH;
+  for (const [key, number] of state.finished.entries(prefixRange(list, `${stats.failedUntil ?? ''}\0`))) {
     if (isCancelled(state, number)) return rowAt(state, number);
-    tally.failedUntil = key.slice(list.length + 1);
-    if (--left === 0) break;
+    stats.failedUntil = key.slice(list.length + 1);
+    if (--remaining === 0) break;
   }
   return undefined;
 }

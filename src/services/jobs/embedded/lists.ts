@@ -1,6 +1,6 @@
 import { MAX_RESPONSE_BYTES, type JobPage, type JobState } from '../engine.js';
 import { bytesOf, toWireJob, type WireJob } from './read.js';
-import { sortableInt, isQueuedByKey, indexKey, rowAt, statsOf, prefixRange, type Readable } from './rows.js';
+import { sortableInt, isQueuedByKey, indexKey, rowAt, statsOf, prefixRange, type ReadableState } from './rows.js';
 
 type Cursor = string | null;
 
@@ -17,7 +17,7 @@ const MAX_SCANNED = 10_000;
  * states.
  */
 export function pageOf(
-  state: Readable,
+  state: ReadableState,
   queue: string,
   wanted: JobState,
   after: Cursor,
@@ -33,7 +33,7 @@ export function pageOf(
 
 /** See `JobEngine.listKey`. */
 export function pageOfKey(
-  state: Readable,
+  state: ReadableState,
   queue: string,
   key: string,
   after: Cursor,
@@ -48,7 +48,7 @@ export function pageOfKey(
   return { ...pageFrom(state, scan, limit, maxBytes), started: state.started.get(queueKey) ?? 0 };
 }
 
-function pageFrom(state: Readable, scan: Scan, limit: number, maxBytes = Infinity): JobPage<WireJob> {
+function pageFrom(state: ReadableState, scan: Scan, limit: number, maxBytes = Infinity): JobPage<WireJob> {
   const jobs: WireJob[] = [];
   let next: Cursor = null;
   let bytes = 0;
@@ -74,7 +74,7 @@ function pageFrom(state: Readable, scan: Scan, limit: number, maxBytes = Infinit
 const KEY_CURSOR = /^~(\d+)~(.*)$/s;
 
 /** Scans waiting jobs: first those without a key or awaiting a retry, by id, and then each key's queued jobs. */
-function* scanWaiting(state: Readable, queue: string, after: Cursor): Scan {
+function* scanWaiting(state: ReadableState, queue: string, after: Cursor): Scan {
   const [, order, key] = KEY_CURSOR.exec(after ?? '') ?? [];
   if (key !== undefined)
     return yield* scanQueuedByKey(state, prefixRange(queue, indexKey(key, sortableInt(Number(order) + 1))));
@@ -86,19 +86,19 @@ function* scanWaiting(state: Readable, queue: string, after: Cursor): Scan {
 }
 
 /** Scans `state.lines`, the index of the jobs that are queued under each key, in FIFO order. */
-function* scanQueuedByKey(state: Readable, range: ReturnType<typeof prefixRange>): Scan {
+function* scanQueuedByKey(state: ReadableState, range: ReturnType<typeof prefixRange>): Scan {
   for (const number of state.lines.values(range)) {
     const { order, key } = rowAt(state, number);
     yield [`~${order}~${key!}`, number];
   }
 }
 
-function scanRunning(state: Readable, queue: string, after: Cursor): Scan {
+function scanRunning(state: ReadableState, queue: string, after: Cursor): Scan {
   const numbers = [...state.leases.values(prefixRange(queue))].filter((number) => number > Number(after));
   return numbers.sort((a, b) => a - b).map((number) => [String(number), number] as const);
 }
 
-function* scanFinished(state: Readable, list: string, after: Cursor): Scan {
+function* scanFinished(state: ReadableState, list: string, after: Cursor): Scan {
   const range = { ...prefixRange(list), ...(after !== null && { to: indexKey(list, after) }), reverse: true };
   for (const [key, number] of state.finished.entries(range)) yield [key.slice(list.length + 1), number];
 }

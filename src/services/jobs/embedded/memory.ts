@@ -49,10 +49,10 @@ export class MemoryAccess implements JobsAccess {
   }
 
   async *watch(query: string, args: readonly unknown[], { signal }: CallOptions): AsyncGenerator<unknown> {
-    for (let last: unknown; ;) {
+    for (let lastAnswer: unknown; ;) {
       const changed = this.#changed.promise;
       const answer = this.#query(query, args);
-      if (answer !== last) yield (last = answer);
+      if (answer !== lastAnswer) yield (lastAnswer = answer);
       await unlessAborted(changed, signal);
     }
   }

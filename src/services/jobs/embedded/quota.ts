@@ -10,11 +10,11 @@ import {
   indexKey,
   rowAt,
   prefixRange,
-  type Readable,
+  type ReadableState,
   type Row,
   type QueueStats,
 } from './rows.js';
-import { ENTRY_BYTES, jobBytes, type Write } from './write.js';
+import { ENTRY_BYTES, jobBytes, type JobWriter } from './write.js';
 
 /** A result up to this length is stored even when the quota is full. */
 const SMALL_OUTCOME = 1024;
@@ -34,14 +34,14 @@ const SAMPLE_SIZE = 32;
 const USAGE_SAMPLE_SIZE = 256;
 
 /** How much of the quota holds jobs that cannot be evicted. */
-export function usageOf(state: Readable, maxBytes: number): Usage {
+export function usageOf(state: ReadableState, maxBytes: number): Usage {
   let used = state.bytes.value;
   for (const [queue, stats] of state.queues) used -= evictableBytes(state, queue, stats);
   return { resource: 'jobs', used: Math.max(used, 0), limit: maxBytes, remedy: REMEDY };
 }
 
 /** The bytes that eviction can free in a queue. */
-function evictableBytes(state: Readable, queue: string, stats: Readonly<QueueStats>): number {
+function evictableBytes(state: ReadableState, queue: string, stats: Readonly<QueueStats>): number {
   const history = historyOf(state, stats);
   const uncounted = (list: string, count: number): number =>
     uncountedBytes(state, indexKey(queue, list), count, history.since);
@@ -53,23 +53,23 @@ function evictableBytes(state: Readable, queue: string, stats: Readonly<QueueSta
   if (oldest === undefined) return 0;
   // This estimate assumes that jobs are cancelled at a steady rate.
   const { maxAgeMs, maxCount } = stats.keepDone;
-  const kept = Math.min(1, maxAgeMs / Math.max(state.context.time - oldest.at!, 1), maxCount / stats.dead);
-  return Math.floor(cancelledBytes * (1 - kept));
+  const retainedFraction = Math.min(1, maxAgeMs / Math.max(state.context.time - oldest.at!, 1), maxCount / stats.dead);
+  return Math.floor(cancelledBytes * (1 - retainedFraction));
 }
 
 /**
  * Estimates the size of the done or cancelled jobs among the first `count` jobs of a list, from a sample. `maxOrder` is
  * the highest `order` among those jobs.
  */
-function uncountedBytes(state: Readable, list: string, count: number, last: number): number {
+function uncountedBytes(state: ReadableState, list: string, count: number, maxOrder: number): number {
   if (count === 0) return 0;
-  const from = (order: number): Row | undefined =>
+  const firstRowFrom = (order: number): Row | undefined =>
     firstRow(state, state.finished, prefixRange(list, sortableInt(order)));
   const size = Math.min(count, Math.ceil(USAGE_SAMPLE_SIZE / state.queues.size));
   let [bytes, sampled] = [0, 0];
-  for (let row = from(0); row !== undefined && row.order <= last && sampled < size; sampled++) {
+  for (let row = firstRowFrom(0); row !== undefined && row.order <= maxOrder && sampled < size; sampled++) {
     if (row.state === 'done' || isCancelled(state, row.number)) bytes += jobBytes(state, row);
-    row = from(row.order + 1 + (size === count ? 0 : Math.floor((last - row.order) / (size - sampled))));
+    row = firstRowFrom(row.order + 1 + (size === count ? 0 : Math.floor((maxOrder - row.order) / (size - sampled))));
   }
   return Math.floor((bytes * count) / Math.max(sampled, 1));
 }
@@ -80,13 +80,13 @@ function uncountedBytes(state: Readable, list: string, count: number, last: numb
  *
  * @throws QuorateError with code `queue-full` if that is not possible. The removals are undone with the command.
  */
-export function enforceQuota(write: Write, maxBytes: number): void {
-  const { growth, state } = write;
+export function enforceQuota(writer: JobWriter, maxBytes: number): void {
+  const { growth, state } = writer;
   const usedBytes = state.bytes.value + state.buckets.size * ENTRY_BYTES;
-  const fits = (): boolean => write.growth <= 0 || usedBytes + write.growth <= maxBytes;
+  const fits = (): boolean => writer.growth <= 0 || usedBytes + writer.growth <= maxBytes;
   if (fits()) return;
   const queueBytes = (): number =>
-    Math.max(growth, ...Array.from(write.addedTo, (queue) => estimateBytes(write, queue)));
+    Math.max(growth, ...Array.from(writer.addedTo, (queue) => estimateBytes(writer, queue)));
   // Once the reserve is in use, a large queue may evict only its own jobs. Otherwise it would take over the reserve by
   // evicting the finished jobs of small queues.
   const reserveThreshold = maxBytes + maxBytes / 32;
@@ -94,9 +94,9 @@ export function enforceQuota(write: Write, maxBytes: number): void {
     usedBytes > reserveThreshold &&
     usageOf(state, maxBytes).used > reserveThreshold &&
     !fitsReserve(maxBytes, 0, queueBytes());
-  const queues = [...state.queues].filter(([queue]) => !isConfined || write.addedTo.has(queue));
-  for (const list of evictionOrder(state)) if (!fits()) evict(write, queues, list, fits);
-  if (fits() || fitsReserve(maxBytes, usedBytes + write.growth, queueBytes())) return;
+  const queues = [...state.queues].filter(([queue]) => !isConfined || writer.addedTo.has(queue));
+  for (const list of evictionOrder(state)) if (!fits()) evict(writer, queues, list, fits);
+  if (fits() || fitsReserve(maxBytes, usedBytes + writer.growth, queueBytes())) return;
   const problem = `all queues hold ${usedBytes} bytes, and ${growth} more exceed the limit of ${maxBytes}`;
   throw new QuorateError('queue-full', `${problem}; ${REMEDY}`);
 }
@@ -105,7 +105,7 @@ export function enforceQuota(write: Write, maxBytes: number): void {
  * Chooses the list to evict from first. Done jobs go first, unless they make up less than a quarter of the done and
  * cancelled bytes: otherwise new results would be evicted immediately.
  */
-function evictionOrder(state: Readable): ('done' | 'dead')[] {
+function evictionOrder(state: ReadableState): ('done' | 'dead')[] {
   let surplus = 0;
   for (const stats of state.queues.values()) {
     const { cancelledBytes, doneBytes, uncountedDead, uncountedDone } = historyOf(state, stats);
@@ -115,9 +115,9 @@ function evictionOrder(state: Readable): ('done' | 'dead')[] {
   return surplus > 0 ? ['dead', 'done'] : ['done', 'dead'];
 }
 
-function estimateBytes(write: Write, queue: string): number {
-  const { state } = write;
-  const { waiting, running, done, dead } = write.stats(queue);
+function estimateBytes(writer: JobWriter, queue: string): number {
+  const { state } = writer;
+  const { waiting, running, done, dead } = writer.stats(queue);
   let [bytes, count] = [0, 0];
   for (const number of state.numbers.values(prefixRange(queue))) {
     bytes += jobBytes(state, rowAt(state, number));
@@ -128,17 +128,17 @@ function estimateBytes(write: Write, queue: string): number {
 
 /** Evicts jobs of these queues, oldest first, until that is enough or none may be evicted. */
 function evict(
-  write: Write,
+  writer: JobWriter,
   queues: readonly (readonly [string, Readonly<QueueStats>])[],
   list: 'done' | 'dead',
   isEnough: () => boolean,
 ): void {
-  const heads = queues.flatMap(([queue, stats]) => oldestEvictable(write, list, queue, { ...stats }));
+  const heads = queues.flatMap(([queue, stats]) => oldestEvictable(writer, list, queue, { ...stats }));
   let minRemovals = Math.floor(queues.length / QUEUES_PER_REMOVAL);
   while (heads.length > 0 && (minRemovals-- > 0 || !isEnough())) {
     const oldest = heads.reduce((a, b) => (a.order < b.order ? a : b));
-    write.remove(oldest);
-    heads.splice(heads.indexOf(oldest), 1, ...oldestEvictable(write, list, oldest.queue, write.stats(oldest.queue)));
+    writer.remove(oldest);
+    heads.splice(heads.indexOf(oldest), 1, ...oldestEvictable(writer, list, oldest.queue, writer.stats(oldest.queue)));
   }
 }
 
@@ -146,7 +146,7 @@ function evict(
  * A queue's oldest job that may be evicted. An explicit `keep.done` also protects cancelled jobs, since their ids
  * deduplicate too.
  */
-function oldestEvictable({ state, now }: Write, list: 'done' | 'dead', queue: string, stats: QueueStats): Row[] {
+function oldestEvictable({ state, now }: JobWriter, list: 'done' | 'dead', queue: string, stats: QueueStats): Row[] {
   const { [list]: count, keepDone, keepsDead } = stats;
   if (count === 0 || (list === 'dead' && keepsDead !== false)) return [];
   const row =
@@ -158,7 +158,7 @@ function oldestEvictable({ state, now }: Write, list: 'done' | 'dead', queue: st
 }
 
 /** Whether a claim changes the queue's stored retention settings. A queue without jobs stores none. */
-export function changesRetention({ queues }: Readable, queue: string, claim: Claim | undefined): boolean {
+export function changesRetention({ queues }: ReadableState, queue: string, claim: Claim | undefined): boolean {
   const stats = queues.get(queue);
   if (stats === undefined) return false;
   const [stored, requested] = [stats.keepDone, claim?.keepDone];
@@ -171,10 +171,10 @@ export function changesRetention({ queues }: Readable, queue: string, claim: Cla
  * Replaces a large result with an error when the state is far over its quota. Workers continue beyond `maxBytes`, but
  * their results must not fill the heap, or the member could not even restart.
  */
-export function dropOversizedResult(write: Write, settlement: Settlement, maxBytes: number): Settlement {
+export function dropOversizedResult(writer: JobWriter, settlement: Settlement, maxBytes: number): Settlement {
   const { type, outcome = '' } = settlement;
   if (type !== 'done' || outcome.length <= SMALL_OUTCOME) return settlement;
-  const usedBytes = write.state.bytes.value + write.growth;
+  const usedBytes = writer.state.bytes.value + writer.growth;
   if (usedBytes + outcome.length <= 1.5 * maxBytes + MAX_CALL_BYTES) return settlement;
   const message = `the result was not kept, since all queues hold ${usedBytes} bytes; keep fewer finished jobs, or raise maxBytes (${maxBytes})`;
   const error = { name: 'QuorateError', message, code: 'too-large' };

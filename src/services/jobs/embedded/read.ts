@@ -18,7 +18,7 @@ import {
   TOP_PRIORITY,
   unpack,
   prefixRange,
-  type Readable,
+  type ReadableState,
   type Row,
 } from './rows.js';
 
@@ -38,7 +38,7 @@ export type WireJob = readonly [
 /** The overhead of each child in a response, in addition to its outcome. */
 const CHILD_BYTES = 32;
 
-export function toWireJob(state: Readable, number: number): WireJob {
+export function toWireJob(state: ReadableState, number: number): WireJob {
   const { rows, input, meta, progress, checkpoint, outcome } = state;
   return [
     number,
@@ -74,7 +74,11 @@ export function bytesOf(values: readonly (number | NullableString)[]): number {
 }
 
 /** The first job in `ready` for each priority, from `priority` downwards. These jobs may not be due yet. */
-export function* priorityHeads(state: Readable, queue: string, priority = TOP_PRIORITY): Generator<Row, undefined> {
+export function* priorityHeads(
+  state: ReadableState,
+  queue: string,
+  priority = TOP_PRIORITY,
+): Generator<Row, undefined> {
   for (;;) {
     const row = firstRow(state, state.ready, prefixRange(queue, sortablePriority(priority)));
     if (row === undefined) return;
@@ -83,7 +87,7 @@ export function* priorityHeads(state: Readable, queue: string, priority = TOP_PR
   }
 }
 
-export function countsOf(state: Readable, queue: string): JobCounts {
+export function countsOf(state: ReadableState, queue: string): JobCounts {
   const { waiting, running, done, dead, isPaused, ...stats } = statsOf(state, queue);
   const { time } = state.context;
   let { delayed } = stats;
@@ -98,23 +102,23 @@ export function countsOf(state: Readable, queue: string): JobCounts {
  * Finds the key whose next job has waited longest behind a started job. `state.lines` holds each key's queued jobs. See
  * `JobStalls.blocked`.
  */
-export function longestBlocked(state: Readable, queue: string): JobStalls['blocked'] {
+export function longestBlocked(state: ReadableState, queue: string): JobStalls['blocked'] {
   let blocked: JobStalls['blocked'] = null;
   let earliest = state.context.time + 1;
-  let left = MAX_BATCH;
+  let remaining = MAX_BATCH;
   for (const queueKey of state.started.keys(prefixRange(queue))) {
     const next = firstRow(state, state.lines, prefixRange(queueKey));
     if (next?.at === null && next.runAt !== null && next.runAt < earliest) {
       earliest = next.runAt;
       blocked = { key: next.key!, dueAt: next.runAt };
     }
-    if (--left === 0) break;
+    if (--remaining === 0) break;
   }
   return blocked;
 }
 
 export function outcomesOf(
-  state: Readable,
+  state: ReadableState,
   queue: string,
   id: string,
   from: number,
@@ -140,7 +144,7 @@ export interface SweepRule {
 }
 
 /** Up to `limit` of the oldest finished jobs that a rule does not keep. */
-export function expiredJobs(state: Readable, queue: string, rule: SweepRule, limit: number): Row[] {
+export function expiredJobs(state: ReadableState, queue: string, rule: SweepRule, limit: number): Row[] {
   const excess = statsOf(state, queue)[rule.state] - rule.maxCount;
   const rows: Row[] = [];
   for (const number of state.finished.values(prefixRange(indexKey(queue, rule.state)))) {

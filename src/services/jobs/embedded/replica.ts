@@ -78,11 +78,11 @@ export async function openMemberJobs(
   electedAt = clock.now();
   replica.node.on('leader', () => (electedAt = clock.now()));
   const { watch } = replica;
-  const { roomBytes } = replica as WithPayloadLimit;
+  const { roomBytes: maxPayloadBytes } = replica as WithPayloadLimit;
   const access = {
     with: replica.with.bind(replica),
     watch,
-    roomBytes,
+    roomBytes: maxPayloadBytes,
     readsLocally: true,
     close: () => replica.stop(),
   };

@@ -54,8 +54,8 @@ export const collections = {
   bytes: counter(),
 };
 
-export type Readable = QueryState<typeof collections>;
-export type Writable = CommandState<typeof collections>;
+export type ReadableState = QueryState<typeof collections>;
+export type WritableState = CommandState<typeof collections>;
 
 /** The kinds of change that can be watched. */
 export type Topic = 'ready' | 'finished' | 'cancelled' | 'due';
@@ -199,18 +199,18 @@ export function unpack(number: number, text: string): Row {
 }
 
 /** The row of a job that is known to exist. */
-export function rowAt({ rows }: Readable, number: number): Row {
+export function rowAt({ rows }: ReadableState, number: number): Row {
   return unpack(number, rows.get(number)!);
 }
 
-export function rowOf(state: Readable, queue: string, id: string): Row | undefined {
+export function rowOf(state: ReadableState, queue: string, id: string): Row | undefined {
   const number = state.numbers.get(indexKey(queue, id));
   return number === undefined ? undefined : rowAt(state, number);
 }
 
 /** The first row in a range of an index. */
 export function firstRow(
-  state: Readable,
+  state: ReadableState,
   index: OrderedMapReader<string, number>,
   range: Range<string>,
 ): Row | undefined {
@@ -218,7 +218,7 @@ export function firstRow(
   return undefined;
 }
 
-export function statsOf({ queues }: Readable, queue: string): Readonly<QueueStats> {
+export function statsOf({ queues }: ReadableState, queue: string): Readonly<QueueStats> {
   return queues.get(queue) ?? EMPTY_STATS;
 }
 

@@ -1,7 +1,7 @@
 import { MAX_RESPONSE_BYTES, type ScheduleChange, type StoredSchedule } from '../engine.js';
 import { bytesOf } from './read.js';
-import { sortableInt, indexKey, statsOf, prefixRange, type Readable } from './rows.js';
-import { ENTRY_BYTES, type Write } from './write.js';
+import { sortableInt, indexKey, statsOf, prefixRange, type ReadableState } from './rows.js';
+import { ENTRY_BYTES, type JobWriter } from './write.js';
 
 /** A list of schedules, with the engine's current time. */
 export interface Schedules {
@@ -10,23 +10,23 @@ export interface Schedules {
 }
 
 /** Sets or deletes a schedule. */
-export function setSchedule(write: Write, queue: string, { name, text, dueAt }: ScheduleChange): void {
-  const { schedules } = write.state;
+export function setSchedule(writer: JobWriter, queue: string, { name, text, dueAt }: ScheduleChange): void {
+  const { schedules } = writer.state;
   const key = indexKey(queue, name);
   const previous = schedules.get(key) ?? null;
   if (text === null) schedules.delete(key);
   else schedules.set(key, text);
   const change = Number(text !== null) - Number(previous !== null);
-  write.stats(queue).schedules += change;
-  write.growth += change * ENTRY_BYTES + (text?.length ?? 0) - (previous?.length ?? 0);
-  setDueAt(write, queue, name, text === null ? undefined : dueAt);
+  writer.stats(queue).schedules += change;
+  writer.growth += change * ENTRY_BYTES + (text?.length ?? 0) - (previous?.length ?? 0);
+  setDueAt(writer, queue, name, text === null ? undefined : dueAt);
 }
 
 /** The largest number that `sortableInt` can encode. As a time, it is in the year 10889. */
 const MAX_TIME = 2 ** 48 - 1;
 
-function setDueAt(write: Write, queue: string, name: string, dueAt: number | undefined): void {
-  const { due, dueTimes } = write.state;
+function setDueAt(writer: JobWriter, queue: string, name: string, dueAt: number | undefined): void {
+  const { due, dueTimes } = writer.state;
   const key = indexKey(queue, name);
   const dueKey = (time: number): string => indexKey(queue, sortableInt(Math.min(time, MAX_TIME)), name);
   const previous = dueTimes.get(key);
@@ -34,18 +34,19 @@ function setDueAt(write: Write, queue: string, name: string, dueAt: number | und
   if (dueAt === undefined) return void dueTimes.delete(key);
   dueTimes.set(key, dueAt);
   due.set(dueKey(dueAt), name);
-  if (dueAt < (previous ?? Infinity)) write.wake(queue, 'due');
+  if (dueAt < (previous ?? Infinity)) writer.wake(queue, 'due');
 }
 
 /** Reads the schedule named `onlyName`, or all of the queue's schedules if that is `null`. */
-export function schedulesOf({ schedules, context }: Readable, queue: string, only: string | null): Schedules {
-  const range = only === null ? prefixRange(queue) : { from: indexKey(queue, only), to: indexKey(queue, `${only}\0`) };
+export function schedulesOf({ schedules, context }: ReadableState, queue: string, onlyName: string | null): Schedules {
+  const range =
+    onlyName === null ? prefixRange(queue) : { from: indexKey(queue, onlyName), to: indexKey(queue, `${onlyName}\0`) };
   const found = Array.from(schedules.entries(range), ([key, text]) => ({ name: key.slice(queue.length + 1), text }));
   return { now: context.time, schedules: found };
 }
 
 export function listSchedules(
-  state: Readable,
+  state: ReadableState,
   queue: string,
   after: string | null,
   limit: number,
@@ -58,7 +59,7 @@ export function listSchedules(
 }
 
 export function dueSchedules(
-  state: Readable,
+  state: ReadableState,
   queue: string,
   limit: number,
   maxBytes?: number,

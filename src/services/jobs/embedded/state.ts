@@ -25,13 +25,13 @@ import {
   rowOf,
   PAYLOADS,
   prefixRange,
-  type Readable,
+  type ReadableState,
   type Row,
   type Topic,
-  type Writable,
+  type WritableState,
 } from './rows.js';
 import { dueSchedules, listSchedules, schedulesOf, setSchedule } from './schedules.js';
-import { Write } from './write.js';
+import { JobWriter } from './write.js';
 
 /** The size limit of an embedded job engine. */
 export interface JobsLimits {
@@ -73,42 +73,43 @@ export type JobsState = ReturnType<typeof jobsState>;
 // eslint-disable-next-line @typescript-eslint/explicit-module-boundary-types -- it is inferred from the functions
 export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: Settings = {}) {
   checkNumber('maxBytes', maxBytes, { min: 1, max: MAX_BYTES });
-  const scopeOf = ({ context }: Readable, queue: string, limits: JobLimits): ClaimScope => {
+  const scopeOf = ({ context }: ReadableState, queue: string, limits: JobLimits): ClaimScope => {
     return { queue, limits, ledSince: context.time - Math.floor(ledForMs()) };
   };
-  const settle = (write: Write, queue: string, settlements: readonly Settlement[]) =>
-    settlements.map((settlement) => settleJob(write, queue, settlement, maxBytes));
-  const changeSchedule = withWrite((write, queue: string, change: ScheduleChange) => {
-    if ((write.state.schedules.get(indexKey(queue, change.name)) ?? null) !== change.expected) return false;
-    addJobs(write, change.jobs, maxBytes);
-    setSchedule(write, queue, change);
+  const settle = (writer: JobWriter, queue: string, settlements: readonly Settlement[]) =>
+    settlements.map((settlement) => settleJob(writer, queue, settlement, maxBytes));
+  const changeSchedule = withWriter((writer, queue: string, change: ScheduleChange) => {
+    if ((writer.state.schedules.get(indexKey(queue, change.name)) ?? null) !== change.expected) return false;
+    addJobs(writer, change.jobs, maxBytes);
+    setSchedule(writer, queue, change);
     return true;
   });
   const definition = defineState(
     collections,
     {
       ...commands,
-      add: withWrite((write, jobs: readonly NewJob[]) => addJobs(write, jobs, maxBytes)),
-      upsert: withWrite((write, jobs: readonly UpsertedJob[]) => {
-        const found = jobs.map((job) => upsertJob(write, job));
-        enforceQuota(write, maxBytes);
+      add: withWriter((writer, jobs: readonly NewJob[]) => addJobs(writer, jobs, maxBytes)),
+      upsert: withWriter((writer, jobs: readonly UpsertedJob[]) => {
+        const found = jobs.map((job) => upsertJob(writer, job));
+        enforceQuota(writer, maxBytes);
         const ids = found.map((row) => row?.id ?? null);
         return bytesOf(ids) <= MAX_RESULT_BYTES ? { ids } : { numbers: found.map((row) => row?.number ?? null) };
       }),
-      settle: withWrite((write, queue: string, settlements: readonly Settlement[]) =>
-        settle(write, queue, settlements).map(Boolean),
+      settle: withWriter((writer, queue: string, settlements: readonly Settlement[]) =>
+        settle(writer, queue, settlements).map(Boolean),
       ),
       changeSchedule,
       /** A separate name, so that a version 0.2 leader rejects the command instead of ignoring `dueAt`. */
       changeDueSchedule: changeSchedule,
       claim: (state, queue: string, claim: Claim) =>
-        claimAndCommit(new Write(state), scopeOf(state, queue, claim.limits), claim, MAX_RESULT_BYTES),
+        claimAndCommit(new JobWriter(state), scopeOf(state, queue, claim.limits), claim, MAX_RESULT_BYTES),
       exchange(state, queue: string, settlements: readonly Settlement[], claim: Claim | null) {
-        if (claim === null) return { answers: withWrite(settle)(state, queue, settlements), claimed: null };
-        const write = new Write(state); // One writer settles and claims, so a slot that is freed and refilled at once wakes no other worker.
-        const answers = settle(write, queue, settlements);
+        if (claim === null) return { answers: withWriter(settle)(state, queue, settlements), claimed: null };
+        // One writer settles and claims, so a slot that is freed and refilled at once wakes no other worker.
+        const writer = new JobWriter(state);
+        const answers = settle(writer, queue, settlements);
         const bytes = answers.reduce((sum, answer) => sum + (typeof answer === 'string' ? 1 + answer.length : 1), 0);
-        const claimed = claimAndCommit(write, scopeOf(state, queue, claim.limits), claim, MAX_RESULT_BYTES - bytes);
+        const claimed = claimAndCommit(writer, scopeOf(state, queue, claim.limits), claim, MAX_RESULT_BYTES - bytes);
         return { answers, claimed };
       },
     },
@@ -126,108 +127,112 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
   return { ...definition, narrowQueries } as typeof definition;
 }
 
-function withWrite<Args extends unknown[], Result>(command: (write: Write, ...args: Args) => Result) {
-  return (state: Writable, ...args: Args): Result => {
-    const write = new Write(state);
-    const result = command(write, ...args);
-    write.commit();
+function withWriter<Args extends unknown[], Result>(command: (writer: JobWriter, ...args: Args) => Result) {
+  return (state: WritableState, ...args: Args): Result => {
+    const writer = new JobWriter(state);
+    const result = command(writer, ...args);
+    writer.commit();
     return result;
   };
 }
 
-function addJobs(write: Write, jobs: readonly NewJob[], maxBytes: number): boolean[] {
-  const added = jobs.map((job) => !write.state.numbers.has(indexKey(job.queue, job.id)) && (write.add(job), true));
-  enforceQuota(write, maxBytes);
+function addJobs(writer: JobWriter, jobs: readonly NewJob[], maxBytes: number): boolean[] {
+  const added = jobs.map((job) => !writer.state.numbers.has(indexKey(job.queue, job.id)) && (writer.add(job), true));
+  enforceQuota(writer, maxBytes);
   return added;
 }
 
 /** Adds a job, unless a waiting job of its key absorbs it. Returns that waiting job, or `null`. */
-function upsertJob(write: Write, job: UpsertedJob): Row | null {
-  const { state } = write;
+function upsertJob(writer: JobWriter, job: UpsertedJob): Row | null {
+  const { state } = writer;
   if (state.numbers.has(indexKey(job.queue, job.id))) return null;
-  const last = firstRow(state, state.lines, { ...prefixRange(indexKey(job.queue, job.key!)), reverse: true });
-  if (last?.parent !== null || last.children > 0 || isDistinct(last.token, state.meta.get(last.number))) {
-    write.add(job);
+  const lastQueued = firstRow(state, state.lines, { ...prefixRange(indexKey(job.queue, job.key!)), reverse: true });
+  if (
+    lastQueued?.parent !== null ||
+    lastQueued.children > 0 ||
+    isDistinct(lastQueued.token, state.meta.get(lastQueued.number))
+  ) {
+    writer.add(job);
     return null;
   }
-  if (job.ifWaiting === 'replace') write.replace(last, job);
-  return last;
+  if (job.ifWaiting === 'replace') writer.replace(lastQueued, job);
+  return lastQueued;
 }
 
-function claimAndCommit(write: Write, scope: ClaimScope, claim: Claim, maxResultBytes: number): ClaimResult {
-  if (changesRetention(write.state, scope.queue, claim))
-    Object.assign(write.stats(scope.queue), { keepDone: claim.keepDone, keepsDead: claim.keepsDead });
-  const { jobs, bytes } = claimJobs(write, scope, claim);
-  write.commit();
+function claimAndCommit(writer: JobWriter, scope: ClaimScope, claim: Claim, maxResultBytes: number): ClaimResult {
+  if (changesRetention(writer.state, scope.queue, claim))
+    Object.assign(writer.stats(scope.queue), { keepDone: claim.keepDone, keepsDead: claim.keepsDead });
+  const { jobs, bytes } = claimJobs(writer, scope, claim);
+  writer.commit();
   const payload = bytes <= maxResultBytes ? { jobs } : { numbers: jobs.map(([number]) => number) };
-  return { ...payload, nextInMs: nextInMs(write.state, scope) };
+  return { ...payload, nextInMs: nextInMs(writer.state, scope) };
 }
 
-function settleJob(write: Write, queue: string, settlement: Settlement, maxBytes: number): boolean | CancelMode {
-  const row = rowOf(write.state, queue, settlement.id);
+function settleJob(writer: JobWriter, queue: string, settlement: Settlement, maxBytes: number): boolean | CancelMode {
+  const row = rowOf(writer.state, queue, settlement.id);
   if (row?.claim !== settlement.claim) return false;
   if (row.state !== 'running') return settlement.type !== 'renew';
-  return write.settle(row, dropOversizedResult(write, settlement, maxBytes));
+  return writer.settle(row, dropOversizedResult(writer, settlement, maxBytes));
 }
 
 const commands = {
-  setPaused: withWrite((write, queue: string, isPaused: boolean) => {
-    write.stats(queue).isPaused = isPaused;
-    write.wake(queue, 'ready');
+  setPaused: withWriter((writer, queue: string, isPaused: boolean) => {
+    writer.stats(queue).isPaused = isPaused;
+    writer.wake(queue, 'ready');
   }),
-  retry: withWrite((write, queue: string, ids: readonly string[]) =>
+  retry: withWriter((writer, queue: string, ids: readonly string[]) =>
     ids.map((id) => {
-      const row = rowOf(write.state, queue, id);
-      return row?.state === 'dead' && (write.revive(row), true);
+      const row = rowOf(writer.state, queue, id);
+      return row?.state === 'dead' && (writer.requeueDead(row), true);
     }),
   ),
-  runNow: withWrite((write, queue: string, ids: readonly string[]) =>
+  runNow: withWriter((writer, queue: string, ids: readonly string[]) =>
     ids.map((id) => {
-      const row = rowOf(write.state, queue, id);
-      return row?.state === 'waiting' && (write.runNow(row), true);
+      const row = rowOf(writer.state, queue, id);
+      return row?.state === 'waiting' && (writer.runNow(row), true);
     }),
   ),
-  cancel: withWrite((write, queue: string, ids: readonly string[], mode: CancelMode) =>
+  cancel: withWriter((writer, queue: string, ids: readonly string[], mode: CancelMode) =>
     ids.map((id) => {
-      const row = rowOf(write.state, queue, id);
-      return row !== undefined && write.cancel(row, mode);
+      const row = rowOf(writer.state, queue, id);
+      return row !== undefined && writer.cancel(row, mode);
     }),
   ),
-  remove: withWrite((write, queue: string, ids: readonly string[]) =>
+  remove: withWriter((writer, queue: string, ids: readonly string[]) =>
     ids.map((id) => {
-      const row = rowOf(write.state, queue, id);
-      return row !== undefined && (write.remove(row), write.wake(queue, 'finished'), true);
+      const row = rowOf(writer.state, queue, id);
+      return row !== undefined && (writer.remove(row), writer.wake(queue, 'finished'), true);
     }),
   ),
-  sweep: withWrite((write, queue: string, rule: SweepRule, withCancelled?: true) => {
-    const rows = expiredJobs(write.state, queue, rule, MAX_BATCH);
-    const cancelled = rows.filter(({ number }) => isCancelled(write.state, number)).length;
-    for (const row of rows) write.remove(row);
+  sweep: withWriter((writer, queue: string, rule: SweepRule, withCancelled?: true) => {
+    const rows = expiredJobs(writer.state, queue, rule, MAX_BATCH);
+    const cancelled = rows.filter(({ number }) => isCancelled(writer.state, number)).length;
+    for (const row of rows) writer.remove(row);
     return withCancelled ? { removed: rows.length, cancelled } : rows.length;
   }),
 };
 
 const queries = {
   /** The jobs among `numbers` that still belong to `claim`. */
-  claimed: (state: Readable, claim: string, numbers: readonly number[]): WireJob[] =>
+  claimed: (state: ReadableState, claim: string, numbers: readonly number[]): WireJob[] =>
     numbers
       .filter((number) => state.rows.has(number) && rowAt(state, number).claim === claim)
       .map((number) => toWireJob(state, number)),
-  ids: (state: Readable, numbers: readonly (number | null)[]): (string | null)[] =>
+  ids: (state: ReadableState, numbers: readonly (number | null)[]): (string | null)[] =>
     numbers.map((number) => (number !== null && state.rows.has(number) ? rowAt(state, number).id : null)),
-  get(state: Readable, queue: string, id: string): WireJob | null {
+  get(state: ReadableState, queue: string, id: string): WireJob | null {
     const number = state.numbers.get(indexKey(queue, id));
     return number === undefined ? null : toWireJob(state, number);
   },
-  states: (state: Readable, queue: string, ids: readonly string[]): (JobState | null)[] =>
+  states: (state: ReadableState, queue: string, ids: readonly string[]): (JobState | null)[] =>
     ids.map((id) => rowOf(state, queue, id)?.state ?? null),
   page: pageOf,
   pageOfKey,
   stalls: stallsOf,
   childOutcomes: outcomesOf,
   counts: countsOf,
-  hasOutdated: (state: Readable, queue: string, rule: SweepRule) => expiredJobs(state, queue, rule, 1).length > 0,
-  queues({ queues }: Readable): string[] {
+  hasOutdated: (state: ReadableState, queue: string, rule: SweepRule) => expiredJobs(state, queue, rule, 1).length > 0,
+  queues({ queues }: ReadableState): string[] {
     const names: string[] = [];
     for (const name of queues.keys()) if (names.push(name) === MAX_BATCH) break;
     return names;
@@ -239,6 +244,6 @@ const queries = {
    * A value that changes whenever the topic's watchers must be woken, even if the queue was created and deleted in
    * between.
    */
-  news: ({ queues, forgotten }: Readable, queue: string, topic: Topic): number =>
+  news: ({ queues, forgotten }: ReadableState, queue: string, topic: Topic): number =>
     queues.get(queue)?.[topic] ?? -1 - forgotten.value,
 };

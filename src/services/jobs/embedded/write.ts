@@ -14,11 +14,11 @@ import {
   statsOf,
   PAYLOADS,
   prefixRange,
-  type Readable,
+  type ReadableState,
   type Row,
   type QueueStats,
   type Topic,
-  type Writable,
+  type WritableState,
 } from './rows.js';
 
 /** The approximate memory overhead of a job, a schedule or a token bucket, excluding its strings. */
@@ -28,8 +28,8 @@ export const ENTRY_BYTES = 300;
  * Applies the changes of one command, and keeps rows, indexes and counts consistent. `state.lines` is the FIFO index of
  * each key's unstarted jobs, and `state.forgotten` counts deleted queues.
  */
-export class Write {
-  readonly state: Writable;
+export class JobWriter {
+  readonly state: WritableState;
   readonly now: number;
   /** The net number of bytes that this command has added; negative if it has freed space. */
   growth = 0;
@@ -39,7 +39,7 @@ export class Write {
   /** The value of the counter `sequence`, which is stored once, at the end. */
   #sequence: number;
 
-  constructor(state: Writable) {
+  constructor(state: WritableState) {
     this.state = state;
     this.now = state.context.time;
     this.#sequence = state.sequence.value;
@@ -80,14 +80,14 @@ export class Write {
 
   #pruneDelays(queue: string, stats: QueueStats): void {
     const { delays } = this.state;
-    let left = MAX_BATCH;
+    let remaining = MAX_BATCH;
     for (const [key, count] of delays.entries({
       from: indexKey(queue, ''),
       to: indexKey(queue, sortableInt(this.now + 1)),
     })) {
       delays.delete(key);
       stats.delayed -= count;
-      if (--left === 0) return;
+      if (--remaining === 0) return;
     }
   }
 
@@ -209,7 +209,7 @@ export class Write {
     else if (isCancelled(this.state, row.number)) history.cancelledBytes += sign * jobBytes(this.state, row);
   }
 
-  #indexOf({ state }: Row): Writable['ready'] {
+  #indexOf({ state }: Row): WritableState['ready'] {
     return this.state[state === 'waiting' ? 'ready' : state === 'running' ? 'leases' : 'finished'];
   }
 
@@ -322,7 +322,7 @@ export class Write {
   }
 
   /** Requeues a dead job. */
-  revive(row: Row): void {
+  requeueDead(row: Row): void {
     const runAt = row.attempts === 0 ? Math.max(row.runAt ?? 0, this.now) : this.now;
     Object.assign(row, { claim: null, attempts: 0, runAt: row.openChildren > 0 ? null : runAt });
     this.#enqueueLast(row);
@@ -403,7 +403,7 @@ function rowBytes({ id, key }: Pick<Row, 'id' | 'key'>): number {
 }
 
 /** The size of a job for `maxBytes`, excluding the outcomes of its children. */
-export function jobBytes(state: Readable, row: Row): number {
+export function jobBytes(state: ReadableState, row: Row): number {
   return PAYLOADS.reduce((sum, name) => sum + (state[name].get(row.number)?.length ?? 0), rowBytes(row));
 }
 
@@ -430,7 +430,7 @@ function bytesOfChild({ outcome }: Pick<ChildOutcome, 'outcome'>): number {
 }
 
 /** Adds to a counter, and returns the new value. A counter that reaches 0 is deleted. */
-function addToCount(counts: Writable['started'], key: string, change: number): number {
+function addToCount(counts: WritableState['started'], key: string, change: number): number {
   const sum = (counts.get(key) ?? 0) + change;
   if (sum === 0) counts.delete(key);
   else counts.set(key, sum);

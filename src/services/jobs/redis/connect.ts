@@ -42,7 +42,7 @@ export async function connectRedisJobs(options: RedisJobsOptions): Promise<Jobs>
   const engine = new RedisJobEngine(await loadRedis('jobs on Redis'), settings);
   try {
     const jobs = new Jobs(engine, pickOptions(options, LINK_KEYS));
-    for (const risk of await engine.risks()) warn(options, 'unsafe-setting', risk);
+    for (const risk of await engine.findRisks()) warn(options, 'unsafe-setting', risk);
     return jobs;
   } catch (error) {
     await engine.close();

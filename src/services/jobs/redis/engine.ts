@@ -5,7 +5,7 @@ import type { RedisClient } from '../../../io/redis/connection.js';
 import { rawMessageOf } from '../../../io/redis/errors.js';
 import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../io/redis/script-client.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import type * as Seam from '../engine.js';
+import type * as Engine from '../engine.js';
 import type { EngineResult, Page } from '../engine-parts.js';
 import { queueFull } from '../engine.js';
 import { KEYS } from './layout.js';
@@ -20,7 +20,7 @@ type Row = readonly [
   id: string,
   key: NullableString,
   priority: number,
-  state: Seam.JobState,
+  state: Engine.JobState,
   attempts: number,
   token: number,
   children: number,
@@ -33,7 +33,7 @@ type Row = readonly [
   progress: NullableString,
   checkpoint: NullableString,
   outcome: NullableString,
-  cancelled: Seam.CancelMode | null,
+  cancelled: Engine.CancelMode | null,
   isChild?: 1,
 ];
 
@@ -44,7 +44,7 @@ const INITIAL_EVICTIONS = 8;
 const MAX_EVICTIONS = 256;
 
 /** The job engine for Redis. `layout.ts` describes the stored format. */
-export class RedisJobEngine implements Seam.JobEngine {
+export class RedisJobEngine implements Engine.JobEngine {
   readonly name = 'Redis';
   readonly caps = {
     wakes: true,
@@ -64,13 +64,13 @@ export class RedisJobEngine implements Seam.JobEngine {
   }
 
   /** Checks the connection with a first request, and lists the server settings that could lose jobs. */
-  async risks(): Promise<readonly string[]> {
+  async findRisks(): Promise<readonly string[]> {
     await this.states('', []);
-    return this.#client.risks('jobs');
+    return this.#client.findDataLossRisks('jobs');
   }
 
-  add(jobs: readonly Seam.NewJob[], options?: CallOptions): Promise<readonly boolean[]> {
-    if (jobs[0]?.history === undefined) return this.#flags(options, appendJobs(['add'], jobs));
+  add(jobs: readonly Engine.NewJob[], options?: CallOptions): Promise<readonly boolean[]> {
+    if (jobs[0]?.history === undefined) return this.#runForFlags(options, appendJobs(['add'], jobs));
     const args = jobs.flatMap((job) => {
       const { state, attempts, token, finishedAt, holdsKey, progress, checkpoint, outcome } = job.history!;
       return [
@@ -84,23 +84,23 @@ export class RedisJobEngine implements Seam.JobEngine {
         outcome,
       ];
     });
-    return this.#flags(options, ['add_moved', ...args]);
+    return this.#runForFlags(options, ['add_moved', ...args]);
   }
 
-  upsert(_queue: string, jobs: readonly Seam.UpsertedJob[], options?: CallOptions): Promise<readonly string[]> {
+  upsert(_queue: string, jobs: readonly Engine.UpsertedJob[], options?: CallOptions): Promise<readonly string[]> {
     const args = jobs.flatMap((job) =>
       appendJobs(job.ifWaiting === 'keep' ? ['keep'] : ['replace', job.maxDelayMs], [job]),
     );
     return this.#run(options, ['upsert', ...args]);
   }
 
-  async claim(queue: string, claim: Seam.Claim, options?: CallOptions): Promise<Seam.Claimed> {
+  async claim(queue: string, claim: Engine.Claim, options?: CallOptions): Promise<Engine.Claimed> {
     return (await this.exchange(queue, [], claim, options)).claimed!;
   }
 
   async settle(
     queue: string,
-    settlements: readonly Seam.Settlement[],
+    settlements: readonly Engine.Settlement[],
     options?: CallOptions,
   ): Promise<readonly boolean[]> {
     return (await this.exchange(queue, settlements, null, options)).answers.map(Boolean);
@@ -108,11 +108,11 @@ export class RedisJobEngine implements Seam.JobEngine {
 
   async exchange(
     queue: string,
-    settlements: readonly Seam.Settlement[],
-    claim: Seam.Claim | null,
+    settlements: readonly Engine.Settlement[],
+    claim: Engine.Claim | null,
     options?: CallOptions,
-  ): Promise<Seam.Exchanged> {
-    type Reply = [(Flag | Seam.CancelMode)[], [Row[], number | null] | null];
+  ): Promise<Engine.Exchanged> {
+    type Reply = [(Flag | Engine.CancelMode)[], [Row[], number | null] | null];
     const args: ScriptArgument[] = ['exchange', queue, settlements.length];
     for (const settlement of settlements) args.push(...argumentsOfSettlement(settlement));
     if (claim !== null) args.push(...argumentsOfClaim(claim));
@@ -120,12 +120,12 @@ export class RedisJobEngine implements Seam.JobEngine {
     return { answers: answers.map(answerOf), claimed: claimed && claimedOf(queue, ...claimed) };
   }
 
-  async get(queue: string, id: string, options?: CallOptions): Promise<Seam.StoredJob | null> {
+  async get(queue: string, id: string, options?: CallOptions): Promise<Engine.StoredJob | null> {
     const row = await this.#run<Row | null>(options, ['get', queue, id]);
     return row && jobOf(queue, row);
   }
 
-  states(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly (Seam.JobState | null)[]> {
+  states(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly (Engine.JobState | null)[]> {
     return this.#run(options, ['states', queue, ...ids]);
   }
 
@@ -133,7 +133,7 @@ export class RedisJobEngine implements Seam.JobEngine {
     queue: string,
     { state, after, limit }: Page<'list'>,
     options?: CallOptions,
-  ): Promise<Seam.JobPage<Seam.StoredJob>> {
+  ): Promise<Engine.JobPage<Engine.StoredJob>> {
     const [rows, next] = await this.#run<[Row[], NullableString]>(options, ['list', queue, state, after, limit]);
     return { jobs: rows.map((row) => jobOf(queue, row)), next };
   }
@@ -144,8 +144,8 @@ export class RedisJobEngine implements Seam.JobEngine {
     return { jobs: rows.map((row) => jobOf(queue, row)), next, started };
   }
 
-  async childOutcomes(queue: string, id: string, from: number, options?: CallOptions): Promise<Seam.ChildOutcome[]> {
-    const found = await this.#run<[Seam.ChildOutcome['state'], NullableString][]>(options, [
+  async childOutcomes(queue: string, id: string, from: number, options?: CallOptions): Promise<Engine.ChildOutcome[]> {
+    const found = await this.#run<[Engine.ChildOutcome['state'], NullableString][]>(options, [
       'child_outcomes',
       queue,
       id,
@@ -154,7 +154,7 @@ export class RedisJobEngine implements Seam.JobEngine {
     return found.map(([state, outcome]) => ({ state, outcome }));
   }
 
-  async counts(queue: string, options?: CallOptions): Promise<Seam.JobCounts> {
+  async counts(queue: string, options?: CallOptions): Promise<Engine.JobCounts> {
     type Counts = [number, number, number, number, number, number, number];
     const [waiting, running, done, dead, delayed, oldestMs, paused] = await this.#run<Counts>(options, [
       'counts',
@@ -163,7 +163,7 @@ export class RedisJobEngine implements Seam.JobEngine {
     return { waiting, running, done, dead, delayed, oldestMs, isPaused: paused > 0 };
   }
 
-  async stalls(queue: string, options?: CallOptions): Promise<Seam.JobStalls> {
+  async stalls(queue: string, options?: CallOptions): Promise<Engine.JobStalls> {
     type Reply = [number, number | null, Flag, [string, number] | null];
     const [now, firstLeaseEndsAt, limited, job] = await this.#run<Reply>(options, ['stalls', queue]);
     return { now, firstLeaseEndsAt, isRateLimited: limited === 1, blocked: job && { key: job[0], dueAt: job[1] } };
@@ -182,22 +182,27 @@ export class RedisJobEngine implements Seam.JobEngine {
   }
 
   retry(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]> {
-    return this.#flags(options, ['retry', queue, ...ids]);
+    return this.#runForFlags(options, ['retry', queue, ...ids]);
   }
 
   runNow(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]> {
-    return this.#flags(options, ['run_now', queue, ...ids]);
+    return this.#runForFlags(options, ['run_now', queue, ...ids]);
   }
 
-  cancel(queue: string, ids: readonly string[], mode: Seam.CancelMode, options?: CallOptions): EngineResult<'cancel'> {
-    return this.#flags<'marked'>(options, ['cancel', queue, mode, ...ids]);
+  cancel(
+    queue: string,
+    ids: readonly string[],
+    mode: Engine.CancelMode,
+    options?: CallOptions,
+  ): EngineResult<'cancel'> {
+    return this.#runForFlags<'marked'>(options, ['cancel', queue, mode, ...ids]);
   }
 
   remove(queue: string, ids: readonly string[], options?: CallOptions): Promise<readonly boolean[]> {
-    return this.#flags(options, ['remove', queue, ...ids]);
+    return this.#runForFlags(options, ['remove', queue, ...ids]);
   }
 
-  async sweep(...[queue, rule, options]: Parameters<Seam.JobEngine['sweep']>): Promise<number> {
+  async sweep(...[queue, rule, options]: Parameters<Engine.JobEngine['sweep']>): Promise<number> {
     const swept = await this.#run<number | [number, number]>(options, [
       'sweep',
       queue,
@@ -231,7 +236,7 @@ export class RedisJobEngine implements Seam.JobEngine {
     return { now, schedules: found.map(scheduleOf), nextAt };
   }
 
-  async changeSchedule(queue: string, change: Seam.ScheduleChange, options?: CallOptions): Promise<boolean> {
+  async changeSchedule(queue: string, change: Engine.ScheduleChange, options?: CallOptions): Promise<boolean> {
     const { name, expected, text, dueAt, jobs } = change;
     const args = appendJobs(['change_schedule', queue, name, expected, text, dueAt], jobs);
     return (await this.#run<Flag>(options, args)) === 1;
@@ -250,7 +255,7 @@ export class RedisJobEngine implements Seam.JobEngine {
     this.#client.close();
   }
 
-  async #flags<Word extends string = never>(
+  async #runForFlags<Word extends string = never>(
     options: CallOptions | undefined,
     args: readonly ScriptArgument[],
   ): Promise<readonly (boolean | NoInfer<Word>)[]> {
@@ -296,7 +301,7 @@ function toJobsError(reply: string, keys: readonly string[]): QuorateError | und
 }
 
 /** Appends each job, and then its children. */
-function appendJobs(args: ScriptArgument[], jobs: readonly Seam.NewJob[]): ScriptArgument[] {
+function appendJobs(args: ScriptArgument[], jobs: readonly Engine.NewJob[]): ScriptArgument[] {
   for (const { queue, id, key, priority, input, meta, delayMs, runAt, maxJobs, children } of jobs) {
     args.push(queue, id, key, priority, input, meta, delayMs, runAt, maxJobs);
     args.push(children?.group, children?.jobs.length ?? 0);
@@ -305,13 +310,13 @@ function appendJobs(args: ScriptArgument[], jobs: readonly Seam.NewJob[]): Scrip
   return args;
 }
 
-function argumentsOfSettlement(settlement: Seam.Settlement): ScriptArgument[] {
+function argumentsOfSettlement(settlement: Engine.Settlement): ScriptArgument[] {
   const { id, claim, type, isUncounted = false, progress, checkpoint, outcome } = settlement;
   const ms = type === 'renew' ? settlement.ttlMs : type === 'retry' ? settlement.delayMs : 0;
   return [id, claim, type, ms, Number(isUncounted), progress, checkpoint, outcome];
 }
 
-function argumentsOfClaim({ id, maxJobs, ttlMs, limits, keepDone, keepsDead }: Seam.Claim): ScriptArgument[] {
+function argumentsOfClaim({ id, maxJobs, ttlMs, limits, keepDone, keepsDead }: Engine.Claim): ScriptArgument[] {
   const { concurrency, rate, keyConcurrency = 1, keyRate } = limits;
   const keyLimits = [keyConcurrency, keyRate?.limit, keyRate?.windowMs];
   const doneRetention = `${keepDone?.maxAgeMs ?? 0} ${keepDone?.maxCount ?? 0}`;
@@ -323,15 +328,15 @@ function answerOf<Word extends string>(reply: Flag | Word): boolean | Word {
   return typeof reply === 'string' ? reply : reply === 1;
 }
 
-function scheduleOf([name, text]: ScheduleRow): Seam.StoredSchedule {
+function scheduleOf([name, text]: ScheduleRow): Engine.StoredSchedule {
   return { name, text };
 }
 
-function claimedOf(queue: string, rows: readonly Row[], nextInMs: number | null): Seam.Claimed {
+function claimedOf(queue: string, rows: readonly Row[], nextInMs: number | null): Engine.Claimed {
   return { jobs: rows.map((row) => Object.assign(jobOf(queue, row), { wasLost: row[10] === 1 })), nextInMs };
 }
 
-function jobOf(queue: string, row: Row): Seam.StoredJob {
+function jobOf(queue: string, row: Row): Engine.StoredJob {
   const [
     id,
     key,

@@ -16,7 +16,7 @@ const DEFENSE_TIMEOUT_MS = 120_000;
  * definition. Definers that agree write nothing. A change that was never defended, such as one from a one-off script,
  * is accepted by the definers that were running at the time.
  */
-export class Contest {
+export class DefinitionContest {
   readonly #name: string;
   readonly #definition: Definition;
   readonly #checksum: number;
@@ -55,19 +55,20 @@ export class Contest {
   step(record: ScheduleRecord, now: number): Redefinition {
     const { contestedAt: mark, ...uncontested } = record;
     const { definition, defended, replaced } = record;
-    const stored = checksumOf(definition);
+    const storedChecksum = checksumOf(definition);
     const pendingMark = this.#pendingMark;
     this.reset();
-    if (stored === this.#checksum) return mark === undefined ? {} : { record: uncontested };
+    if (storedChecksum === this.#checksum) return mark === undefined ? {} : { record: uncontested };
     if (definition.runBy === 'workers' || definition.version > this.#definition.version) return {};
     // Compatibility: version 0.3.0 never defends its definitions, so they are left alone for a day.
-    if (defended !== stored && now - (replaced.at(-1)?.[1] ?? record.since) < REMEMBER_MS) return {};
-    if (this.#lastChallenge?.stored === stored && this.#lastChallenge.mark !== mark) this.#replaceableChecksum = stored;
-    this.#lastChallenge = mark === undefined ? undefined : { stored, mark };
+    if (defended !== storedChecksum && now - (replaced.at(-1)?.[1] ?? record.since) < REMEMBER_MS) return {};
+    if (this.#lastChallenge?.stored === storedChecksum && this.#lastChallenge.mark !== mark)
+      this.#replaceableChecksum = storedChecksum;
+    this.#lastChallenge = mark === undefined ? undefined : { stored: storedChecksum, mark };
     if (mark === undefined) return { record: { ...record, contestedAt: now } };
-    if (this.#replaceableChecksum !== stored) return {};
+    if (this.#replaceableChecksum !== storedChecksum) return {};
     this.#pendingMark = pendingMark?.mark === mark ? pendingMark : { mark, at: this.#clock.now() };
     if (this.#clock.now() - this.#pendingMark.at < DEFENSE_TIMEOUT_MS) return {};
-    return redefine(this.#name, JSON.stringify(record), this.#definition, now, stored);
+    return redefine(this.#name, JSON.stringify(record), this.#definition, now, storedChecksum);
   }
 }

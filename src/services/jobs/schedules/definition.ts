@@ -5,7 +5,7 @@ import { MAX_BATCH, MAX_TEXT_BYTES } from '../engine.js';
 import { MAX_MS } from '../rules.js';
 import { encode } from '../../engine-client/strings.js';
 import { decode } from '../values.js';
-import { aliasedZone, misreadingOf } from './foreign-syntax.js';
+import { aliasedZone, foreignSyntaxError } from './foreign-syntax.js';
 import { timingOf, type Trigger } from './timing.js';
 
 /** What a schedule does with its slots, the times at which it is due. */
@@ -105,7 +105,7 @@ export function checkDefinition(options: ScheduleDefinition, logging: LogOptions
     try {
       timingOf(trigger); // throws for a wrong expression or an unknown zone
     } catch (error) {
-      throw misreadingOf({ cron: trigger.cron, zone: 'UTC' }) ?? error;
+      throw foreignSyntaxError({ cron: trigger.cron, zone: 'UTC' }) ?? error;
     }
   }
   return { ...trigger, ...checkRules(options) };

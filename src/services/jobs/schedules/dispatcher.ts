@@ -6,7 +6,7 @@ import type { Report, ReportOptions } from '../../../base/core/report.js';
 import { backOffMs, expectWork, pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import { MAX_BATCH, type StoredSchedule } from '../engine.js';
-import type { Link } from '../link.js';
+import type { JobsLink } from '../link.js';
 import type { QueueRules } from '../rules.js';
 import { MAX_POLL_MS, STANDBY_DELAY } from './loop.js';
 import { advance, lostSlotErrors, type Step } from './plan.js';
@@ -19,7 +19,7 @@ import { isoOf, timingOf } from './timing.js';
 const BATCH = 32;
 
 /** A temporary error is reported only after this many consecutive failures. */
-const LASTING_FAILURES = 20;
+const REPORT_AFTER_FAILURES = 20;
 
 const MAX_REPORTED = 2000;
 
@@ -28,7 +28,7 @@ const MAX_REPORTED = 2000;
  * process is running. A slot is a time at which a schedule is due.
  */
 export class ScheduleDispatcher {
-  readonly #link: Link;
+  readonly #link: JobsLink;
   readonly #rules: QueueRules;
   readonly #report: Report;
   readonly #signal: AbortSignal;
@@ -40,7 +40,7 @@ export class ScheduleDispatcher {
   #isStandby = false;
   readonly #stalledClock = new StalledClockGuard();
 
-  constructor(link: Link, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
+  constructor(link: JobsLink, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
     this.#link = link;
     this.#rules = rules;
     this.#report = link.reporter(reporting, `a schedule of the queue ${rules.name} needs attention`);
@@ -63,7 +63,7 @@ export class ScheduleDispatcher {
         failures = 0;
         await pause.wait(expectWork(clock, waitMs, Math.min(4 * pollMs, MAX_POLL_MS)), this.#signal);
       } catch (error) {
-        this.#reportError(error, ++failures === LASTING_FAILURES);
+        this.#reportError(error, ++failures === REPORT_AFTER_FAILURES);
         const isTransient = isTemporary(error) || isQuorateError(error, 'queue-full');
         await pause.wait(isTransient ? backOffMs(BACK_OFF, failures, random) : MAX_POLL_MS, this.#signal);
       }
@@ -175,8 +175,8 @@ export class ScheduleDispatcher {
    * Reports an error, except for short outages and a closed engine, which the worker reports itself, and for a server
    * that is too old to have a due-time index.
    */
-  #reportError(error: unknown, isLasting = false): void {
+  #reportError(error: unknown, isPersistent = false): void {
     if (this.#signal.aborted || isQuorateError(error, 'closed') || isQuorateError(error, 'not-supported')) return;
-    if (isLasting || !isTemporary(error)) this.#report(error);
+    if (isPersistent || !isTemporary(error)) this.#report(error);
   }
 }

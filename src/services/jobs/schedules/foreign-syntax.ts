@@ -44,13 +44,13 @@ function fitsAws(fields: readonly string[]): boolean {
 }
 
 /** The error for an AWS-style cron expression, or for a zone that would be misread. */
-export function misreadingOf(when: Trigger): InvalidOptionError | undefined {
-  if ('everyMs' in when) return undefined;
-  const { cron, zone } = when;
+export function foreignSyntaxError(trigger: Trigger): InvalidOptionError | undefined {
+  if ('everyMs' in trigger) return undefined;
+  const { cron, zone } = trigger;
   const fields = cron.trim().split(/\s+/);
-  const marks = fields.flatMap((field, at) => (field === '?' ? [at] : [])).join();
+  const questionMarks = fields.flatMap((field, at) => (field === '?' ? [at] : [])).join();
   // AWS needs one `?`, as the day or the weekday. With seconds first, those fields would be the hour and the month.
-  if ((marks === '2' || marks === '4') && fitsAws(fields)) {
+  if ((questionMarks === '2' || questionMarks === '4') && fitsAws(fields)) {
     const why = 'six fields begin with the second here, but end with the year in AWS';
     return new InvalidOptionError(
       'cron',
@@ -60,10 +60,10 @@ export function misreadingOf(when: Trigger): InvalidOptionError | undefined {
   }
   const intended = MISREAD_ZONES[zone.toUpperCase()];
   if (intended === undefined) return undefined;
-  const read = new Intl.DateTimeFormat('en-US', { timeZone: zone }).resolvedOptions().timeZone;
+  const resolvedZone = new Intl.DateTimeFormat('en-US', { timeZone: zone }).resolvedOptions().timeZone;
   return new InvalidOptionError(
     'zone',
     zone,
-    `a full name such as ${intended}, since ${zone} would be read as ${read}`,
+    `a full name such as ${intended}, since ${zone} would be read as ${resolvedZone}`,
   );
 }

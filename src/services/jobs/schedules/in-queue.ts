@@ -6,7 +6,7 @@ import { checkSignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { createDraft } from '../draft.js';
 import { MAX_BATCH, type ScheduleChange } from '../engine.js';
-import type { Link } from '../link.js';
+import type { JobsLink } from '../link.js';
 import type { QueueRules } from '../rules.js';
 import { checkDefinition, DEFINITION_KEYS, type Definition, type ScheduleDefinition } from './definition.js';
 import { ScheduleLoop, type ScheduleSnapshot } from './loop.js';
@@ -45,7 +45,7 @@ interface SharedSchedules {
   readonly rooms: Readonly<Record<'definers' | 'workers', ScheduleQuota>>;
 }
 
-const sharedByLink = /* @__PURE__ */ new WeakMap<Link, Map<string, SharedSchedules>>();
+const sharedByLink = /* @__PURE__ */ new WeakMap<JobsLink, Map<string, SharedSchedules>>();
 
 function checkName(option: string, name: unknown): void {
   if (typeof name === 'string' && /^[\w.:-]{1,64}$/.test(name)) return;
@@ -54,11 +54,11 @@ function checkName(option: string, name: unknown): void {
 
 /** The schedules of a queue. */
 export class QueueSchedules {
-  readonly #link: Link;
+  readonly #link: JobsLink;
   readonly #rules: QueueRules;
   readonly #shared: SharedSchedules;
 
-  constructor(link: Link, rules: QueueRules) {
+  constructor(link: JobsLink, rules: QueueRules) {
     const all = sharedByLink.get(link) ?? new Map<string, SharedSchedules>();
     this.#link = link;
     this.#rules = rules;
@@ -122,7 +122,7 @@ export class QueueSchedules {
     return existed;
   }
 
-  #get(name: string, callerSignal: AbortSignal | undefined): ReturnType<Link['engine']['schedules']> {
+  #get(name: string, callerSignal: AbortSignal | undefined): ReturnType<JobsLink['engine']['schedules']> {
     return this.#link.call(callerSignal, (signal) => this.#link.engine.schedules(this.#rules.name, name, { signal }));
   }
 
@@ -186,8 +186,8 @@ export class QueueSchedules {
     const { clock, random, reporting } = this.#link;
     const { loops } = this.#shared;
     const report = reporter({ clock, ...reporting }, `the schedule ${name} of ${this.#rules.name} needs attention`);
-    const disown = this.#link.own({ close: () => loop.close() });
-    const onEnd = (): void => void (loops.delete(name), disown());
+    const unregister = this.#link.own({ close: () => loop.close() });
+    const onEnd = (): void => void (loops.delete(name), unregister());
     const read = (signal: AbortSignal): Promise<ScheduleSnapshot> => this.#read(name, signal);
     const loop = new ScheduleLoop({ name, definition, startedAt, clock, random, report, onEnd, read });
     return loops.set(name, { loop, handles: 0 }).get(name)!;

@@ -119,8 +119,8 @@ async function read(
     now: Math.floor(store.clock.wall()),
     text: entry?.text ?? null,
     stillOpen: async ({ open }) => open, // each run removes its own entry when it finishes
-    async replace(stepped, slots) {
-      const record = { ...stepped, open: [...stepped.open, ...slots.map((slot) => [slot, 1] as const)] };
+    async replace(advanced, slots) {
+      const record = { ...advanced, open: [...advanced.open, ...slots.map((slot) => [slot, 1] as const)] };
       const isStored = await putRecord(store, key, record, { ifRevision: entry!.revision, signal });
       if (isStored) runs.runOpenSlots(record);
       return isStored;

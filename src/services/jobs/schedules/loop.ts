@@ -3,7 +3,7 @@ import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/er
 import type { Report } from '../../../base/core/report.js';
 import { backOffMs, expectWork, holdProcess, WakeablePause } from '../../../base/waiting/index.js';
 import { BACK_OFF } from '../../engine-client/link.js';
-import { Contest } from './contest.js';
+import { DefinitionContest } from './contest.js';
 import type { Definition } from './definition.js';
 import { advance, lostSlotErrors, type Step } from './plan.js';
 import { GRACE_MS, readRecord, type OpenRuns, type ScheduleRecord } from './record.js';
@@ -58,7 +58,7 @@ export class ScheduleLoop {
   readonly #options: LoopOptions;
   readonly #pause: WakeablePause;
   readonly #closed = new AbortController();
-  #contest: Contest;
+  #contest: DefinitionContest;
   #startedAt: number;
   #hasPolled = false;
   /** The slot that this loop last waited for. */
@@ -74,14 +74,14 @@ export class ScheduleLoop {
   constructor(options: LoopOptions) {
     this.#options = options;
     this.#startedAt = options.startedAt;
-    this.#contest = new Contest(options.name, options.definition, options.clock);
+    this.#contest = new DefinitionContest(options.name, options.definition, options.clock);
     this.#pause = new WakeablePause(options.clock);
     this.#running = this.#run().finally(holdProcess(options.clock));
   }
 
   /** Takes a new definition from this process, and polls at once. */
   wake(definition: Definition): void {
-    this.#contest = new Contest(this.#options.name, definition, this.#options.clock);
+    this.#contest = new DefinitionContest(this.#options.name, definition, this.#options.clock);
     this.#stalledClock.reset();
     this.#pause.wake();
   }

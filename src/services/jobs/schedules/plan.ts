@@ -8,7 +8,7 @@ import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { triggerOf, type Definition } from './definition.js';
 import { FORMAT, GRACE_MS, readRecord, type ScheduleRecord } from './record.js';
-import { misreadingOf } from './foreign-syntax.js';
+import { foreignSyntaxError } from './foreign-syntax.js';
 import { timingOf, type Timing } from './timing.js';
 
 /** How long a replaced definition is remembered, so that an outdated replica cannot restore it. */
@@ -39,7 +39,7 @@ export function redefine(
 ): Redefinition {
   const old = text === null ? undefined : readRecord(name, text);
   if (old instanceof QuorateError && old.code === 'unknown-format') return { warning: old };
-  const warning = misreadingOf(definition);
+  const warning = foreignSyntaxError(definition);
   if (old === undefined || old instanceof QuorateError) {
     if (warning !== undefined) throw warning;
     const empty = { last: null, missed: 0, skipped: 0, open: [], replaced: [] };

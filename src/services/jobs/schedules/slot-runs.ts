@@ -1,6 +1,6 @@
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, pickOptions } from '../../../base/core/options.js';
-import { warner, type Report } from '../../../base/core/report.js';
+import { createWarnOnce, type Report } from '../../../base/core/report.js';
 import { retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { Attempt, checkMaxStuck, drain, Runner } from '../../../base/waiting/runner.js';
 import { addWork } from '../../../base/waiting/work.js';
@@ -113,7 +113,7 @@ export class SlotRuns {
     }));
     this.#runner = new Runner({
       name: `the handler of the schedule ${name}`,
-      warnOnce: warner({ log: options.log ?? logOf(store) }),
+      warnOnce: createWarnOnce({ log: options.log ?? logOf(store) }),
       clock: store.clock,
       timeoutMs,
       report: this.#reportStore,

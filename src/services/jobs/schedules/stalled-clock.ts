@@ -2,7 +2,7 @@ import { exponentialMs } from '../../../base/waiting/index.js';
 
 /** Keeps a polling loop from spinning while the engine's clock is stalled just before a schedule is due. */
 export class StalledClockGuard {
-  #last: number | undefined;
+  #lastTime: number | undefined;
   #repeats = 0;
 
   /**
@@ -10,12 +10,12 @@ export class StalledClockGuard {
    * second.
    */
   minWaitMs(now: number): number {
-    this.#repeats = now === this.#last ? this.#repeats + 1 : 0;
-    this.#last = now;
+    this.#repeats = now === this.#lastTime ? this.#repeats + 1 : 0;
+    this.#lastTime = now;
     return exponentialMs(1, this.#repeats, 1000);
   }
 
   reset(): void {
-    this.#last = undefined;
+    this.#lastTime = undefined;
   }
 }

@@ -7,7 +7,7 @@ import { byteLength } from '../../../base/core/utf8.js';
 import { createDraft } from '../draft.js';
 import type { JobEngine, NewJob, ScheduleChange } from '../engine.js';
 import { ifSupported } from '../health.js';
-import type { Link } from '../link.js';
+import type { JobsLink } from '../link.js';
 import type { QueueRules } from '../rules.js';
 import type { Definition } from './definition.js';
 import type { ScheduleSnapshot } from './loop.js';
@@ -51,7 +51,7 @@ export function changeOf(name: string, expected: string | null, record: Schedule
 
 /** Wraps a schedule that was just read, with the calls that check its open jobs and advance it. */
 export function snapshotOf(
-  link: Link,
+  link: JobsLink,
   rules: QueueRules,
   { name, text, now }: Pick<ScheduleSnapshot, 'text' | 'now'> & { readonly name: string },
   closed: AbortSignal,
@@ -88,7 +88,7 @@ export function snapshotOf(
 /**
  * Whether the queue is paused. Only `counts` reports that, and it may scan the queue, so a negative result is cached.
  */
-async function isPaused(link: Link, rules: QueueRules, closed: AbortSignal): Promise<boolean> {
+async function isPaused(link: JobsLink, rules: QueueRules, closed: AbortSignal): Promise<boolean> {
   if (link.clock.now() < (unpausedUntil.get(rules) ?? -Infinity)) return false;
   const counts = await link.attempt(closed, (signal) => link.engine.counts(rules.name, { signal }));
   if (!counts.isPaused) unpausedUntil.set(rules, link.clock.now() + UNPAUSED_CACHE_MS);

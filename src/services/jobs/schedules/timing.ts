@@ -55,12 +55,12 @@ function intervalTiming(everyMs: number): Timing {
 
 /** The timing of a parsed expression. */
 export function cronTiming(cron: Pick<Cron, 'nextRun' | 'previousRuns'>): Timing {
-  let last = { time: 0, slot: 0 };
+  let cached = { time: 0, slot: 0 };
   const after = (time: number): number | null => {
-    if (last.time <= time && time < last.slot) return last.slot;
+    if (cached.time <= time && time < cached.slot) return cached.slot;
     const slot = cron.nextRun(dateAt(time))?.getTime() ?? null;
     if (slot === null) return null;
-    last = { time, slot };
+    cached = { time, slot };
     if (slot > time) return slot;
     const message = `the cron expression gives no later time after ${isoOf(time)}; use another one, or the zone UTC`;
     throw new QuorateError('internal', message);

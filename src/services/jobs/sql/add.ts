@@ -8,7 +8,7 @@ import { dueAtOf } from '../engine-parts.js';
 import { queueFull, type NewJob } from '../engine.js';
 import { insertWithinLimit, insertInPostgres } from './postgres.js';
 import type { Parent } from './rows.js';
-import type { Session } from './session.js';
+import type { JobSession } from './session.js';
 import type { Columns } from '../../../io/sql/session.js';
 import { numberOrNull, raw, textOf } from '../../../io/sql/template.js';
 import { BEHIND, DEAD, LATER, positionOf, RUNNING, STARTED, qualify } from './tables.js';
@@ -40,7 +40,11 @@ const MAX_SIZE_ROWS = 50;
  * long its transaction stays open. A keyed job is inserted in the stage `BEHIND`, with a wake-up row in the same
  * commit.
  */
-export async function add(session: Session, jobs: readonly NewJob[], context: AddContext): Promise<readonly boolean[]> {
+export async function add(
+  session: JobSession,
+  jobs: readonly NewJob[],
+  context: AddContext,
+): Promise<readonly boolean[]> {
   if (jobs.length === 0) return [];
   const paths = jobs.map(({ queue, id }) => qualify(queue, id));
   const firstAt = new Map(paths.map((path, at) => [path, at] as const).reverse());
@@ -55,7 +59,7 @@ export async function add(session: Session, jobs: readonly NewJob[], context: Ad
  * apply.
  */
 async function addInOneStatement(
-  session: Session,
+  session: JobSession,
   additions: readonly Addition[],
   { inUserTransaction, onNeedsCompaction }: AddContext,
 ) {
@@ -65,12 +69,12 @@ async function addInOneStatement(
   if (session.dialect !== 'postgres' || inUserTransaction || !additions.every(isSimple)) return undefined;
   const rows = additions.map((addition) => rowOf(addition, 0));
   const maxSize = Math.min(maxJobs, Number.MAX_SAFE_INTEGER) - rows.length;
-  const { paths, size, parts } = await insertWithinLimit(session, queue, rows, maxSize);
-  if (parts > MAX_SIZE_ROWS) onNeedsCompaction(queue);
+  const { paths, size, parts: sizeRows } = await insertWithinLimit(session, queue, rows, maxSize);
+  if (sizeRows > MAX_SIZE_ROWS) onNeedsCompaction(queue);
   return size > maxSize ? undefined : new Set(paths);
 }
 
-async function addInSteps(session: Session, all: readonly Addition[], context: AddContext): Promise<Set<string>> {
+async function addInSteps(session: JobSession, all: readonly Addition[], context: AddContext): Promise<Set<string>> {
   let additions = all;
   const { now, sizes } = await readSizes(session, additions, context);
   if (session.dialect !== 'postgres' || overflowOf(additions, sizes) !== undefined) {
@@ -96,7 +100,7 @@ function flatten(job: NewJob, parent: Parent | null, root: string): Addition[] {
 
 /** Reads the server's time, and the number of unfinished jobs in each queue. */
 async function readSizes(
-  session: Session,
+  session: JobSession,
   additions: readonly Addition[],
   { inUserTransaction, lastSizes, onNeedsCompaction }: AddContext,
 ) {
@@ -112,10 +116,10 @@ async function readSizes(
     const [row] =
       await session.run`SELECT ${session.now} AS now, sum(amount) AS size, CASE WHEN ${isSerializable} THEN NULL ELSE count(*) END AS parts
       FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue} AND NOT (${isSerializable})`;
-    const parts = numberOrNull(row!['parts']);
+    const sizeRows = numberOrNull(row!['parts']);
     now = Number(row!['now']);
-    sizes.set(queue, parts === null ? (lastSizes.get(queue) ?? 0) : Number(row!['size']));
-    if (parts === null || parts > MAX_SIZE_ROWS) onNeedsCompaction(queue);
+    sizes.set(queue, sizeRows === null ? (lastSizes.get(queue) ?? 0) : Number(row!['size']));
+    if (sizeRows === null || sizeRows > MAX_SIZE_ROWS) onNeedsCompaction(queue);
   }
   return { now, sizes };
 }
@@ -165,7 +169,7 @@ function rowOf({ job, path, parent }: Addition, now: number): Columns {
 
 /** Inserts jobs with their wake-up rows and size deltas, and returns the paths of the new jobs. */
 async function insert(
-  session: Session,
+  session: JobSession,
   additions: readonly Addition[],
   now: number,
   { inUserTransaction }: AddContext,
@@ -177,11 +181,11 @@ async function insert(
   const inserted = session.dialect === 'mysql' ? await reserveIds(session, rows) : rows;
   await session.insert('jobs', inserted);
   // One wake-up row per key, with the priority of its first job: only that job can start.
-  const notes = new Map(
+  const wakeups = new Map(
     [...inserted].reverse().map(({ line, queue, priority }) => [line, { queue, line, moment: -Number(priority) }]),
   );
-  notes.delete(null);
-  await session.insert('notes', [...notes.values()].reverse());
+  wakeups.delete(null);
+  await session.insert('notes', [...wakeups.values()].reverse());
   await resize(
     session,
     inserted.filter(({ stage }) => stage !== DEAD).map(({ queue }) => queue as string),
@@ -194,7 +198,7 @@ async function insert(
  * Reserves job ids in MySQL, and returns the rows whose id was free. A duplicate fails only the statement, not the
  * transaction, so the batch is bisected.
  */
-async function reserveIds(session: Session, rows: readonly Columns[]): Promise<readonly Columns[]> {
+async function reserveIds(session: JobSession, rows: readonly Columns[]): Promise<readonly Columns[]> {
   try {
     const ids = rows.map(({ path }) => ({ path }));
     await session.run`${session.insertion('ids', ids)}`;
@@ -208,7 +212,7 @@ async function reserveIds(session: Session, rows: readonly Columns[]): Promise<r
 }
 
 /** Adds `step` to a queue's size for each occurrence of its name in `queues`. */
-export function resize(session: Session, queues: readonly string[], step: 1 | -1): Promise<void> {
+export function resize(session: JobSession, queues: readonly string[], step: 1 | -1): Promise<void> {
   const amounts = new Map<string, number>();
   for (const queue of queues) amounts.set(queue, (amounts.get(queue) ?? 0) + step);
   return session.insert(
@@ -218,12 +222,12 @@ export function resize(session: Session, queues: readonly string[], step: 1 | -1
 }
 
 /** Creates the outcome rows of new children, and deletes the children whose parent turned out to be a duplicate. */
-async function linkChildren(session: Session, additions: readonly Addition[], inserted: ReadonlySet<string>) {
+async function linkChildren(session: JobSession, additions: readonly Addition[], inserted: ReadonlySet<string>) {
   const children = additions.filter(({ parent, path }) => parent !== null && inserted.has(path));
   const parentRefs = children.filter(({ root }) => inserted.has(root)).map(({ parent }) => parent!);
   await session.insert(
     'children',
-    parentRefs.map(([, , family, place]) => ({ family, place })),
+    parentRefs.map(([, , family, childIndex]) => ({ family, place: childIndex })),
   );
   const orphans = children.filter(({ root }) => !inserted.has(root));
   const found = await session.find(orphans.map(({ path }) => path));

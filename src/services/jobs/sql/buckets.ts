@@ -1,5 +1,5 @@
 import { MAX_BATCH, type JobLimits, type JobRate } from '../engine.js';
-import type { Session } from './session.js';
+import type { JobSession } from './session.js';
 import { sql, textOf, type Sql } from '../../../io/sql/template.js';
 
 /** The tolerance for rounding errors in a bucket's refill time. */
@@ -9,14 +9,14 @@ const SLACK_MS = 0.001;
  * The name of a queue's or key's bucket. It includes the window, because the stored refill time is only meaningful for
  * that window.
  */
-const nameOf = (owner: string, { windowMs }: JobRate): string => `${windowMs}:${owner}`;
+const nameOf = (queueOrKey: string, { windowMs }: JobRate): string => `${windowMs}:${queueOrKey}`;
 
 /**
  * The token buckets of a queue and its keys, cached during one claim. They are stored in the table `rates`, with each
  * bucket's name in the column `line`. The claim must hold the queue lock.
  */
 export class Buckets {
-  readonly #session: Session;
+  readonly #session: JobSession;
   readonly #queue: string;
   readonly #limits: JobLimits;
   readonly #now: number;
@@ -24,7 +24,7 @@ export class Buckets {
   readonly #refillMs = new Map<string, number>();
   readonly #charged = new Set<string>();
 
-  constructor(session: Session, queue: string, limits: JobLimits, now: number) {
+  constructor(session: JobSession, queue: string, limits: JobLimits, now: number) {
     this.#session = session;
     this.#queue = queue;
     this.#limits = limits;
@@ -73,24 +73,24 @@ export class Buckets {
     if (rows.length > 0 && this.#limits.keyRate) await removeFullBuckets(this.#session, this.#queue);
   }
 
-  #waitMs(owner: string, rate: JobRate | undefined): number {
+  #waitMs(queueOrKey: string, rate: JobRate | undefined): number {
     if (rate === undefined) return 0;
     return Math.max(
       0,
-      Math.ceil(this.#refillMs.get(nameOf(owner, rate))! - rate.windowMs + rate.windowMs / rate.limit - SLACK_MS),
+      Math.ceil(this.#refillMs.get(nameOf(queueOrKey, rate))! - rate.windowMs + rate.windowMs / rate.limit - SLACK_MS),
     );
   }
 
-  #charge(owner: string, rate: JobRate | undefined): void {
+  #charge(queueOrKey: string, rate: JobRate | undefined): void {
     if (rate === undefined) return;
-    const name = nameOf(owner, rate);
+    const name = nameOf(queueOrKey, rate);
     this.#refillMs.set(name, this.#refillMs.get(name)! + rate.windowMs / rate.limit);
     this.#charged.add(name);
   }
 }
 
 /** A query for a queue's expired rows in `rates`: full buckets and old claim receipts. */
-export function fullBuckets(session: Session, queue: string, limit: number): Sql {
+export function fullBuckets(session: JobSession, queue: string, limit: number): Sql {
   const rates = session.table('rates', 'by_order');
   return session.first(
     limit,
@@ -99,7 +99,7 @@ export function fullBuckets(session: Session, queue: string, limit: number): Sql
 }
 
 /** Removes up to `MAX_BATCH` full buckets, as many as one claim can create. Requires the queue lock. */
-export async function removeFullBuckets(session: Session, queue: string): Promise<void> {
+export async function removeFullBuckets(session: JobSession, queue: string): Promise<void> {
   const rows = await session.run`${fullBuckets(session, queue, MAX_BATCH)}`;
   await session.delete(
     'rates',

@@ -10,8 +10,8 @@ import { joinSql, numberOrNull, raw, sql, textOrNull } from '../../../io/sql/tem
 import { CANCEL_MARKS } from '../engine-parts.js';
 import { CANCELLED_OUTCOME, type CancelMode, type ChildOutcome, type Settlement } from '../engine.js';
 import { initialColumns, resize } from './add.js';
-import { IS_MARKED, type Entry } from './rows.js';
-import type { JobChange, Session } from './session.js';
+import { IS_MARKED, type JobEntry } from './rows.js';
+import type { JobChange, JobSession } from './session.js';
 import {
   DEAD,
   DONE,
@@ -36,7 +36,7 @@ export interface ChangeResult<Answer = boolean> {
 const ONE_ATTEMPT_LESS = raw('attempts - 1');
 
 /** Locks the jobs with these ids, and returns them in order; `undefined` for a missing job. */
-async function lockJobs(session: Session, queue: string, ids: readonly string[]): Promise<(Entry | undefined)[]> {
+async function lockJobs(session: JobSession, queue: string, ids: readonly string[]): Promise<(JobEntry | undefined)[]> {
   const paths = ids.map((id) => qualify(queue, id));
   const found = await session.find(paths, 'wait');
   return paths.map((path) => found.get(path));
@@ -47,7 +47,7 @@ async function lockJobs(session: Session, queue: string, ids: readonly string[])
  * cancelled.
  */
 export async function renew(
-  session: Session,
+  session: JobSession,
   renewals: readonly (Settlement & { readonly seq: number })[],
 ): Promise<boolean> {
   const changes = renewals.map((renewal) => {
@@ -60,7 +60,7 @@ export async function renew(
 }
 
 export async function settle(
-  session: Session,
+  session: JobSession,
   queue: string,
   settlements: readonly Settlement[],
 ): Promise<ChangeResult<boolean | CancelMode>> {
@@ -76,31 +76,32 @@ export async function settle(
     const entry = entries[at];
     if (entry?.claim !== claim) return false;
     if (entry.stage !== RUNNING) return type !== 'renew';
-    const { seq, mark } = entry;
+    const { seq, mark: cancelMode } = entry;
     const { stage, ms } = transitionOf(settlement);
     const moment = sql`${session.now} + ${ms}`;
     const columns = { progress, checkpoint, outcome, attempts: isUncounted === true ? ONE_ATTEMPT_LESS : undefined };
-    if (type === 'renew') changes.push({ ...columns, seq, moment, outcome: mark === undefined ? outcome : undefined });
-    else if (mark === 'dead' && type === 'done')
+    if (type === 'renew')
+      changes.push({ ...columns, seq, moment, outcome: cancelMode === undefined ? outcome : undefined });
+    else if (cancelMode === 'dead' && type === 'done')
       ended.push({ entry, state: type, columns: { ...columns, outcome: outcome ?? null } });
-    else if (mark !== undefined)
-      ended.push({ entry, state: mark, columns: { ...columns, outcome: CANCELLED_OUTCOME } });
+    else if (cancelMode !== undefined)
+      ended.push({ entry, state: cancelMode, columns: { ...columns, outcome: CANCELLED_OUTCOME } });
     else if (type !== 'retry') ended.push({ entry, state: type, columns });
     else changes.push({ ...columns, seq, stage, tier: stage === READY ? -entry.priority : 0, moment, run_at: moment });
-    return mark ?? true;
+    return cancelMode ?? true;
   });
   await session.update(changes);
   return { answers, parentQueues: await endJobs(session, queue, ended) };
 }
 
 interface EndedJob {
-  readonly entry: Entry;
+  readonly entry: JobEntry;
   readonly state: ChildOutcome['state'];
   readonly columns?: Columns;
 }
 
 /** Finishes or removes locked jobs. Returns the queues of their parents. */
-async function endJobs(session: Session, queue: string, ended: readonly EndedJob[]): Promise<Set<string>> {
+async function endJobs(session: JobSession, queue: string, ended: readonly EndedJob[]): Promise<Set<string>> {
   if (ended.length === 0) return new Set();
   const newest = (stage: number) => sql`(${session.first(1, session.selectFinished(raw('moment'), queue, stage))})`;
   const [row] = await session.run`SELECT ${session.now} AS now, ${newest(DONE)} AS done, ${newest(DEAD)} AS dead`;
@@ -124,7 +125,7 @@ async function endJobs(session: Session, queue: string, ended: readonly EndedJob
  * Records that jobs have ended: wakes their keys and parents, and lowers the queue's size. Returns the parents' queues.
  */
 async function propagateEnd(
-  session: Session,
+  session: JobSession,
   queue: string,
   ended: readonly EndedJob[],
   moment: number,
@@ -157,14 +158,14 @@ const COPIED_COLUMNS =
   raw(`queue, job_key, line, stage, tier, moment, run_at, priority, added_at, token, children, family, parent,
   input, meta, progress, checkpoint, outcome`);
 
-export async function retry(session: Session, queue: string, ids: readonly string[]): Promise<ChangeResult> {
+export async function retry(session: JobSession, queue: string, ids: readonly string[]): Promise<ChangeResult> {
   await session.lockQueue(queue, 'wait');
   const entries = await lockJobs(session, queue, ids);
-  const isDead = (entry: Entry | undefined): entry is Entry => entry?.stage === DEAD;
+  const isDead = (entry: JobEntry | undefined): entry is JobEntry => entry?.stage === DEAD;
   const dead = entries.filter(isDead);
   const now = await session.time();
   const ancestors = await lockAncestors(session, dead);
-  const parentOf = ({ parent }: Entry) => (parent === null ? undefined : ancestors.get(parent[2]));
+  const parentOf = ({ parent }: JobEntry) => (parent === null ? undefined : ancestors.get(parent[2]));
   for (const parent of ancestors.values())
     await reopen(
       session,
@@ -173,7 +174,7 @@ export async function retry(session: Session, queue: string, ids: readonly strin
       now,
     );
   const keys = await session.reread(dead, raw('seq, job_key'));
-  const requeued = new Map<number, Entry>();
+  const requeued = new Map<number, JobEntry>();
   for (const [at, entry] of dead.entries()) {
     const key = textOrNull(keys[at]!['job_key']);
     const line = key === null ? null : qualify(queue, key);
@@ -196,7 +197,7 @@ export async function retry(session: Session, queue: string, ids: readonly strin
 }
 
 /** Locks the jobs' ancestors, and their queues so that no wake-up unblocks them meanwhile. Returns them by `family`. */
-async function lockAncestors(session: Session, jobs: readonly Entry[]): Promise<Map<string | null, Entry>> {
+async function lockAncestors(session: JobSession, jobs: readonly JobEntry[]): Promise<Map<string | null, JobEntry>> {
   const parents = jobs.flatMap(({ parent }) => (parent === null ? [] : [parent]));
   if (parents.length === 0) return new Map();
   for (const queue of new Set(parents.map(([queue]) => queue))) await session.lockQueue(queue, 'wait');
@@ -207,7 +208,12 @@ async function lockAncestors(session: Session, jobs: readonly Entry[]): Promise<
 }
 
 /** Makes a parent wait for retried children. A parent that holds a key does not wait, since they may need that key. */
-async function reopen(session: Session, parent: Entry, children: readonly Entry[], now: number): Promise<void> {
+async function reopen(
+  session: JobSession,
+  parent: JobEntry,
+  children: readonly JobEntry[],
+  now: number,
+): Promise<void> {
   const { seq, stage, line, standing, family } = parent;
   if (children.length === 0 || stage === RUNNING || stage === DONE || (line !== null && standing === STARTED)) return;
   await session.runBatched(
@@ -223,7 +229,7 @@ async function reopen(session: Session, parent: Entry, children: readonly Entry[
  * Moves jobs to the end of their keys. Only an inserted row gets a new `seq`, so each row is renamed to free its unique
  * path, copied, and deleted.
  */
-async function requeue(session: Session, queue: string, jobs: readonly Entry[], now: number): Promise<void> {
+async function requeue(session: JobSession, queue: string, jobs: readonly JobEntry[], now: number): Promise<void> {
   const rows = await session.reread(jobs, raw('seq, job_key, attempts, run_at'));
   const changes = jobs.map(({ seq, path, priority }, at) => {
     const { job_key: key, attempts, run_at: stored } = rows[at]!;
@@ -249,7 +255,7 @@ async function requeue(session: Session, queue: string, jobs: readonly Entry[], 
   );
 }
 
-export async function remove(session: Session, queue: string, ids: readonly string[]): Promise<ChangeResult> {
+export async function remove(session: JobSession, queue: string, ids: readonly string[]): Promise<ChangeResult> {
   await session.lockQueue(queue, 'wait');
   const entries = await lockJobs(session, queue, ids);
   const ended = entries.flatMap((entry): EndedJob[] => (entry === undefined ? [] : [{ entry, state: 'removed' }]));
@@ -257,7 +263,7 @@ export async function remove(session: Session, queue: string, ids: readonly stri
 }
 
 export async function cancel(
-  session: Session,
+  session: JobSession,
   queue: string,
   ids: readonly string[],
   mode: CancelMode,
@@ -278,11 +284,11 @@ export async function cancel(
   return { answers, parentQueues: await endJobs(session, queue, ended) };
 }
 
-export async function runNow(session: Session, queue: string, ids: readonly string[]): Promise<ChangeResult> {
+export async function runNow(session: JobSession, queue: string, ids: readonly string[]): Promise<ChangeResult> {
   await session.lockQueue(queue, 'wait');
   const entries = await lockJobs(session, queue, ids);
   const now = await session.time();
-  const isWaiting = (entry: Entry | undefined): entry is Entry => entry !== undefined && entry.stage < RUNNING;
+  const isWaiting = (entry: JobEntry | undefined): entry is JobEntry => entry !== undefined && entry.stage < RUNNING;
   const early = entries.filter(isWaiting).filter(({ runAt }) => runAt !== null && runAt > now);
   await reschedule(
     session,
@@ -295,9 +301,9 @@ export async function runNow(session: Session, queue: string, ids: readonly stri
 
 /** Stores the `priority` and `runAt` of locked waiting jobs, and moves those that their keys do not hold back. */
 export async function reschedule(
-  session: Session,
+  session: JobSession,
   queue: string,
-  jobs: readonly { readonly entry: Entry; readonly columns?: Columns }[],
+  jobs: readonly { readonly entry: JobEntry; readonly columns?: Columns }[],
   now: number,
 ): Promise<void> {
   const changes = jobs.map(({ entry, columns }) => {

@@ -6,15 +6,15 @@ import { KEY_FULL_DELAY_MS } from '../engine-parts.js';
 import { MAX_RESPONSE_BYTES, MAX_BATCH, type Claim, type JobLimits } from '../engine.js';
 import { Buckets } from './buckets.js';
 import { selectHeld, selectWakeups, readKeyHeads, readQueuedByKey, processWakeups, type KeyHead } from './wakeups.js';
-import { ENTRY, type Entry } from './rows.js';
-import type { JobChange, Session } from './session.js';
+import { ENTRY, type JobEntry } from './rows.js';
+import type { JobChange, JobSession } from './session.js';
 import { numberOrNull, raw, sql, type Sql } from '../../../io/sql/template.js';
 import { DELAYED, HELD, positionOf, READY, RUNNING, STARTED, THROTTLED, qualify } from './tables.js';
 import { allocateSerials, nextToken } from './tokens.js';
 
 /** The jobs that a claim has started, with their rows as they were before the claim. */
 interface StartedJobs {
-  readonly entries: readonly Entry[];
+  readonly entries: readonly JobEntry[];
   /** The `seq` of the jobs whose lease had expired. */
   readonly lost: ReadonlySet<number>;
   /** The serial numbers for the fencing tokens of keyed jobs, by `seq`. */
@@ -49,7 +49,7 @@ function longestWaitMs({ keyRate }: JobLimits): number {
  * The condition for jobs that are throttled beyond {@link longestWaitMs}, by a rate that has since been raised or
  * removed.
  */
-function isOverThrottled(session: Session, limits: JobLimits): Sql {
+function isOverThrottled(session: JobSession, limits: JobLimits): Sql {
   return sql`AND tier = ${THROTTLED} AND moment > ${session.now} + ${longestWaitMs(limits)}`;
 }
 
@@ -70,7 +70,7 @@ interface QueueSummary {
 
 /** Reads a queue's summary, without taking a lock. */
 export async function readSummary(
-  session: Session,
+  session: JobSession,
   queue: string,
   limits: JobLimits,
   leasesAfter = -1,
@@ -112,7 +112,7 @@ export const receiptOf = (queue: string, claim: Claim): string => `claim:${quali
  * Serves a claim at most once, in a transaction. Its requests are serialized by the lock on its receipt row: a retry
  * sees the jobs of an earlier request, and a first request that arrives after its retry starts nothing.
  */
-export async function startOnce(session: Session, queue: string, claim: Claim): Promise<StartedJobs> {
+export async function startOnce(session: JobSession, queue: string, claim: Claim): Promise<StartedJobs> {
   const line = receiptOf(queue, claim);
   if (claim.isRepeat) {
     await session.upsert('rates', 'line', 'full_at', [{ line, queue, full_at: sql`${session.now} + ${RECEIPT_MS}` }]);
@@ -129,7 +129,7 @@ export async function startOnce(session: Session, queue: string, claim: Claim): 
 }
 
 /** Renews and returns the jobs that are already running under this claim. */
-export async function reclaim(session: Session, queue: string, claim: Claim): Promise<readonly Entry[]> {
+export async function reclaim(session: JobSession, queue: string, claim: Claim): Promise<readonly JobEntry[]> {
   const running = await session.entries(
     session.selectByStage(session.entryColumns, queue, RUNNING, sql`AND claim = ${claim.id}`),
   );
@@ -144,7 +144,7 @@ export async function reclaim(session: Session, queue: string, claim: Claim): Pr
 }
 
 /** Starts jobs, in a transaction. Only a claim with limits waits for the lock of its queue. */
-export async function start(session: Session, queue: string, claim: Claim): Promise<StartedJobs> {
+export async function start(session: JobSession, queue: string, claim: Claim): Promise<StartedJobs> {
   const { limits } = claim;
   const isLocked = hasLimits(limits) && (await session.lockQueue(queue, 'wait'));
   const summary = await readSummary(session, queue, limits);
@@ -153,7 +153,7 @@ export async function start(session: Session, queue: string, claim: Claim): Prom
   if (summary.hasNotes && (isLocked || (await session.lockQueue(queue, 'skip'))))
     await processWakeups(session, queue, limits.keyConcurrency ?? 1, now);
   const hasEnded = (tier: number): Sql => sql`AND tier = ${tier} AND moment <= ${now}`;
-  const batchOf = (stage: number, columns: Sql, condition: Sql): Promise<Entry[]> =>
+  const batchOf = (stage: number, columns: Sql, condition: Sql): Promise<JobEntry[]> =>
     session.entries(session.first(MAX_BATCH, session.selectByStage(columns, queue, stage, condition), 'skip'));
   const admit = async (condition: Sql): Promise<void> => {
     const due = await batchOf(DELAYED, ENTRY, condition);
@@ -174,15 +174,15 @@ export async function start(session: Session, queue: string, claim: Claim): Prom
 
 /** Selects the jobs for one claim within the queue's limits, and buffers the resulting writes. */
 class JobSelector {
-  readonly #session: Session;
+  readonly #session: JobSession;
   readonly #queue: string;
   readonly #claim: Claim;
   readonly #now: number;
   readonly #buckets: Buckets;
-  readonly #taken: Entry[] = [];
+  readonly #taken: JobEntry[] = [];
   readonly #changes: JobChange[] = [];
   /** The taken jobs that are not written yet. */
-  readonly #starts: Entry[] = [];
+  readonly #starts: JobEntry[] = [];
   readonly #serials = new Map<number, number>();
   /** The keys that need a wake-up row, because their next job was moved to `HELD`. */
   readonly #keysToWake = new Set<string>();
@@ -194,7 +194,7 @@ class JobSelector {
   /** The shortest time that a job with an expired lease must wait for its key's limits. */
   #lostWaitMs = Infinity;
 
-  constructor(session: Session, queue: string, claim: Claim, { now, running }: QueueSummary) {
+  constructor(session: JobSession, queue: string, claim: Claim, { now, running }: QueueSummary) {
     this.#session = session;
     this.#queue = queue;
     this.#claim = claim;
@@ -209,7 +209,7 @@ class JobSelector {
   }
 
   /** Reads the heads of the jobs' keys, and counts the free slots of the keys that are over their limit. */
-  async #readKeyHeads(entries: readonly Entry[]): Promise<Map<string, KeyHead>> {
+  async #readKeyHeads(entries: readonly JobEntry[]): Promise<Map<string, KeyHead>> {
     const [session, { keyConcurrency = 1 }] = [this.#session, this.#claim.limits];
     const heads = await readKeyHeads(session, keysOf(entries));
     const overLimit = [...heads.keys()].filter((line) => heads.get(line)!.started > keyConcurrency);
@@ -220,12 +220,12 @@ class JobSelector {
     return heads;
   }
 
-  #isKeyFull({ line, standing }: Entry): boolean {
+  #isKeyFull({ line, standing }: JobEntry): boolean {
     return standing === STARTED && (this.#keySlots.get(line) ?? 1) <= 0;
   }
 
   /** Takes jobs whose lease has expired. They already count towards `concurrency`. */
-  async takeExpired(lost: readonly Entry[]): Promise<void> {
+  async takeExpired(lost: readonly JobEntry[]): Promise<void> {
     await this.#buckets.read(keysOf(lost));
     await this.#readKeyHeads(lost);
     for (const entry of lost) {
@@ -287,7 +287,7 @@ class JobSelector {
   }
 
   /** Inserts the successor of a started job into `ready` by priority, if it is due. */
-  #offer(entry: Entry | undefined, ready: Entry[]): void {
+  #offer(entry: JobEntry | undefined, ready: JobEntry[]): void {
     if (entry === undefined) return;
     const { stage, tier } = positionOf(entry, this.#now, this.#now);
     if (stage !== READY) return;
@@ -295,7 +295,7 @@ class JobSelector {
     ready.splice(before === -1 ? ready.length : before, 0, entry);
   }
 
-  #take(entry: Entry): void {
+  #take(entry: JobEntry): void {
     const slots = this.#keySlots.get(entry.line);
     if (slots !== undefined) this.#keySlots.set(entry.line, slots - 1);
     this.#starts.push(entry);
@@ -345,4 +345,4 @@ class JobSelector {
   }
 }
 
-const keysOf = (entries: readonly Entry[]): string[] => [...new Set(entries.flatMap(({ line }) => line ?? []))];
+const keysOf = (entries: readonly JobEntry[]): string[] => [...new Set(entries.flatMap(({ line }) => line ?? []))];

@@ -10,18 +10,18 @@ import { claimInPostgres, type ClaimOutcome } from './postgres-claim.js';
 import { settleInPostgres } from './postgres.js';
 import { BoundedCache } from './bounded-cache.js';
 import { JOB } from './rows.js';
-import type { Session } from './session.js';
+import type { JobSession } from './session.js';
 import { qualify } from './tables.js';
 import { claimedJobOf, advanceSerialsToClock } from './tokens.js';
 
 /** Runs a transaction that may end jobs, and then unblocks their parents. */
 export type RunChange = <Answer>(
   signal: AbortSignal | undefined,
-  work: (session: Session) => Promise<ChangeResult<Answer>>,
-  ifLost?: Outcome,
+  work: (session: JobSession) => Promise<ChangeResult<Answer>>,
+  outcomeIfLost?: Outcome,
 ) => Promise<readonly Answer[]>;
 
-interface Call {
+interface QueueCall {
   readonly queue: string;
   readonly signal: AbortSignal | undefined;
 }
@@ -31,7 +31,7 @@ interface Call {
  * possible, and otherwise a transaction. `served` is the claim's result, or a string that names the fallback it needs.
  */
 export class Exchanger {
-  readonly #access: TableAccess<Session>;
+  readonly #access: TableAccess<JobSession>;
   readonly #change: RunChange;
   readonly #plans = new PlanCache();
   readonly #hints = new BoundedCache<ClaimHints>();
@@ -39,22 +39,22 @@ export class Exchanger {
   readonly #seqs = new BoundedCache<number>();
   #hasAdvancedTokens = false;
 
-  constructor(access: TableAccess<Session>, change: RunChange) {
+  constructor(access: TableAccess<JobSession>, change: RunChange) {
     this.#access = access;
     this.#change = change;
   }
 
   async exchange(
-    call: Call,
+    call: QueueCall,
     settlements: readonly Settlement[],
     claim: Claim | null,
   ): Promise<{ readonly answers: Exchanged['answers']; readonly served: ClaimOutcome | null }> {
-    const isJoint =
+    const canCombine =
       claim !== null &&
-      this.#isPlain(claim) &&
+      this.#fitsOneStatement(claim) &&
       !this.#hintsOf(call.queue).hasKeys &&
       settlements.every(({ type }) => type !== 'retry');
-    const { settled, served } = isJoint
+    const { settled, served } = canCombine
       ? await this.#claimInOneStatement(call, claim, settlements)
       : { settled: await this.#settleInOneStatement(call, settlements), served: 'settling' };
     const answers = await this.#settleRest(call, settlements, new Set(settled));
@@ -64,7 +64,7 @@ export class Exchanger {
     return { answers, served: await this.#claim(call, claim, settlements.length > 0) };
   }
 
-  #isPlain({ isRepeat, limits }: Claim): boolean {
+  #fitsOneStatement({ isRepeat, limits }: Claim): boolean {
     return this.#access.database.dialect === 'postgres' && !isRepeat && !hasLimits(limits);
   }
 
@@ -74,7 +74,10 @@ export class Exchanger {
   }
 
   /** Applies the settlements that need only one statement, and returns the paths of their jobs. */
-  async #settleInOneStatement({ queue, signal }: Call, settlements: readonly Settlement[]): Promise<readonly string[]> {
+  async #settleInOneStatement(
+    { queue, signal }: QueueCall,
+    settlements: readonly Settlement[],
+  ): Promise<readonly string[]> {
     if (settlements.length === 0) return [];
     if (this.#access.database.dialect === 'postgres')
       return this.#access.autocommit(signal, (session) => settleInPostgres(session, queue, settlements, this.#plans));
@@ -88,28 +91,28 @@ export class Exchanger {
     return isRenewed ? renewals.map(({ id }) => qualify(queue, id)) : [];
   }
 
-  async #settleRest({ queue, signal }: Call, settlements: readonly Settlement[], settled: ReadonlySet<string>) {
+  async #settleRest({ queue, signal }: QueueCall, settlements: readonly Settlement[], settled: ReadonlySet<string>) {
     const rest = settlements.filter(({ id }) => !settled.has(qualify(queue, id)));
     if (rest.length === 0) return settlements.map(() => true);
-    const ifLost = settled.size > 0 ? 'unknown' : 'failed';
-    const answers = await this.#change(signal, (session) => settle(session, queue, rest), ifLost);
+    const outcomeIfLost = settled.size > 0 ? 'unknown' : 'failed';
+    const answers = await this.#change(signal, (session) => settle(session, queue, rest), outcomeIfLost);
     for (const { id, type } of rest) if (type !== 'renew') this.#seqs.delete(qualify(queue, id));
     const byId = new Map(rest.map(({ id }, at) => [id, answers[at]!]));
     return settlements.map(({ id }) => byId.get(id) ?? true);
   }
 
-  async #claim(call: Call, claim: Claim, hasSettled: boolean): Promise<ClaimOutcome> {
+  async #claim(call: QueueCall, claim: Claim, hasSettled: boolean): Promise<ClaimOutcome> {
     const { limits, isRepeat } = claim;
-    if (this.#isPlain(claim)) {
+    if (this.#fitsOneStatement(claim)) {
       const { served } = await this.#claimInOneStatement(call, claim, []);
       if (typeof served !== 'string') return served;
     } else if (!isRepeat) {
       // Most claims of an idle worker stop after this read, which takes no lock.
-      const ifLost = hasSettled ? 'unknown' : 'failed';
+      const outcomeIfLost = hasSettled ? 'unknown' : 'failed';
       const summary = await this.#access.read(
         call.signal,
         (session) => readSummary(session, call.queue, limits),
-        ifLost,
+        outcomeIfLost,
       );
       const waitMs = waitOf(summary, limits);
       const nextInMs = waitMs === Infinity ? null : waitMs;
@@ -119,7 +122,7 @@ export class Exchanger {
   }
 
   async #claimInOneStatement(
-    { queue, signal }: Call,
+    { queue, signal }: QueueCall,
     claim: Claim,
     settlements: readonly Settlement[],
   ): ReturnType<typeof claimInPostgres> {
@@ -146,11 +149,11 @@ export class Exchanger {
     this.#hasAdvancedTokens = true;
   }
 
-  async #claimInTransaction({ queue, signal }: Call, claim: Claim): Promise<ClaimOutcome> {
+  async #claimInTransaction({ queue, signal }: QueueCall, claim: Claim): Promise<ClaimOutcome> {
     const access = this.#access;
     await this.#advanceTokensOnce(signal);
     const started = await access.transaction(signal, (session) => startOnce(session, queue, claim));
-    const { entries, lost, drawn, nextInMs } = started;
+    const { entries, lost, drawn: serials, nextInMs } = started;
     if (entries.length === 0) return { claimed: { jobs: [], nextInMs }, leavesWork: false };
     if (access.database.dialect === 'mysql') for (const { path, seq } of entries) this.#seqs.set(path, seq);
     // Read the payloads after the commit. Otherwise the server would hold its locks while sending a large response to a
@@ -158,7 +161,7 @@ export class Exchanger {
     const rows = await access.read(signal, (session) => session.reread(entries, sql`${JOB}, claim`), 'unknown');
     const jobs = rows
       .filter((row) => textOrNull(row['claim']) === claim.id)
-      .map((row) => claimedJobOf(queue, row, drawn.get(Number(row['seq'])) ?? 0, lost.has(Number(row['seq']))));
+      .map((row) => claimedJobOf(queue, row, serials.get(Number(row['seq'])) ?? 0, lost.has(Number(row['seq']))));
     return { claimed: { jobs, nextInMs }, leavesWork: nextInMs === 0 };
   }
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { sql, textOrNull } from '../../../io/sql/template.js';
-import type { Session } from './session.js';
+import type { JobSession } from './session.js';
 import { READY } from './tables.js';
 
 /** While no old snapshot is known, the database is probed once per this many claims. */
@@ -56,7 +56,7 @@ export class ClaimHints {
   }
 }
 
-export async function probeSnapshot(session: Session, queue: string): Promise<SnapshotProbe> {
+export async function probeSnapshot(session: JobSession, queue: string): Promise<SnapshotProbe> {
   const firstOfTier = session.first(
     1,
     session.selectByStage(sql`tier, moment`, queue, READY, sql`AND tier > tiers.tier`),

@@ -10,7 +10,7 @@ import { MAX_COUNT } from '../rules.js';
 import { fullBuckets, removeFullBuckets } from './buckets.js';
 import { selectWakeups, processWakeups } from './wakeups.js';
 import { ENTRY } from './rows.js';
-import type { Session } from './session.js';
+import type { JobSession } from './session.js';
 import { STAGES } from './tables.js';
 import { leaveTombstones, tombstones } from './tokens.js';
 
@@ -22,14 +22,14 @@ const MAX_LEFTOVERS = 100;
 /** Only jobs with an explicit id need a tombstone: generated ids are never reused. */
 const HAS_OWN_ID = raw(`meta LIKE '%${OWN_ID}%'`);
 
-const sizesOf = (session: Session, queue: string): Sql =>
+const sizesOf = (session: JobSession, queue: string): Sql =>
   sql`SELECT seq, amount FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue}`;
 
 /**
  * Finds out in one statement what a sweep has to do. `isOld` is the condition for the jobs to remove, if there are any.
  */
 export async function planSweep(
-  session: Session,
+  session: JobSession,
   queue: string,
   { state, maxAgeMs, maxCount }: SweepRule,
 ): Promise<{ readonly needsCompaction: boolean; readonly isOld: Sql | undefined }> {
@@ -44,16 +44,16 @@ export async function planSweep(
           + ${session.count(fullBuckets(session, queue, MAX_LEFTOVERS))} AS leftovers) clock
     LEFT JOIN (SELECT * FROM (${newest}) newest ORDER BY moment DESC, seq DESC LIMIT 1 OFFSET ${Math.min(maxCount, MAX_COUNT)}) surplus ON 1 = 1`;
   const { now, oldest, leftovers, moment, seq } = row!;
-  let last = { moment: (Number(now) - maxAgeMs) * 1000, seq: 0 };
-  if (moment !== null && Number(moment) >= last.moment) last = { moment: Number(moment), seq: Number(seq) };
-  const isOld = sql`AND tier = 0 AND moment <= ${last.moment} AND (moment < ${last.moment} OR seq <= ${last.seq})`;
-  const hasOld = oldest !== null && Number(oldest) <= last.moment;
+  let cutoff = { moment: (Number(now) - maxAgeMs) * 1000, seq: 0 };
+  if (moment !== null && Number(moment) >= cutoff.moment) cutoff = { moment: Number(moment), seq: Number(seq) };
+  const isOld = sql`AND tier = 0 AND moment <= ${cutoff.moment} AND (moment < ${cutoff.moment} OR seq <= ${cutoff.seq})`;
+  const hasOld = oldest !== null && Number(oldest) <= cutoff.moment;
   return { needsCompaction: Number(leftovers) >= MAX_LEFTOVERS, isOld: hasOld ? isOld : undefined };
 }
 
 /** Removes a batch of finished jobs, and returns their number. It is one statement in PostgreSQL. */
 export async function sweep(
-  session: Session,
+  session: JobSession,
   queue: string,
   { state }: SweepRule,
   isOld: Sql,
@@ -84,7 +84,7 @@ export async function sweep(
  * nothing if another transaction holds the queue lock.
  */
 export async function compactQueue(
-  session: Session,
+  session: JobSession,
   queue: string,
   locking: Locking,
 ): Promise<{ readonly size: number; readonly hasFreed: boolean } | undefined> {

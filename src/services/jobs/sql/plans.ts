@@ -1,7 +1,7 @@
 import { prepared } from '../../../io/sql/prepared.js';
 import type { Row } from '../../../io/sql/query.js';
 import { raw, sql, type Sql } from '../../../io/sql/template.js';
-import type { Session } from './session.js';
+import type { JobSession } from './session.js';
 
 /** The tables that claims and settlements search. */
 const TABLES = ['jobs', 'notes', 'rates'] as const;
@@ -24,7 +24,7 @@ export class PlanCache {
   #classes = '000';
 
   /** Runs a query that returns at least one row. */
-  async run(session: Session, steps: readonly Sql[], selection: Sql): Promise<readonly Row[]> {
+  async run(session: JobSession, steps: readonly Sql[], selection: Sql): Promise<readonly Row[]> {
     const assumed = this.#classes;
     const classes = TABLES.map((table) => sql`width_bucket(pg_relation_size('${session.table(table)}'), ${BOUNDS})`);
     const rows = await session.run`WITH ${steps}

@@ -14,7 +14,7 @@ import { selectWakeups } from './wakeups.js';
 import { PlanCache, opaqueParam } from './plans.js';
 import { settleCtes } from './postgres.js';
 import { bytesOf, JOB } from './rows.js';
-import type { Session } from './session.js';
+import type { JobSession } from './session.js';
 import { DELAYED, HELD, LATER, NEXT, PARENT, READY, RUNNING, STARTED, THROTTLED } from './tables.js';
 import { claimedJobOf, nextToken } from './tokens.js';
 
@@ -54,7 +54,7 @@ export interface ClaimOutcome {
 
 /** Returns the paths of the settled jobs, and either the claim's result or the fallback that it needs. */
 export async function claimInPostgres(
-  session: Session,
+  session: JobSession,
   request: ClaimRequest,
   plans = new PlanCache(),
 ): Promise<{ readonly settled: readonly string[]; readonly served: ClaimOutcome | Fallback }> {
@@ -123,7 +123,7 @@ function toClaimOutcome(answer: StatementResult, { queue, claim }: ClaimRequest)
 
 const MAY_START = raw('(SELECT is_open AND need IS NULL FROM seen)');
 
-function readyJobs(session: Session, { queue, floor, claim }: ClaimRequest, columns: Sql, locking?: Locking): Sql {
+function readyJobs(session: JobSession, { queue, floor, claim }: ClaimRequest, columns: Sql, locking?: Locking): Sql {
   const isRecent = floor === undefined ? NOTHING : sql`AND moment >= ${opaqueParam(floor)}`;
   const ready = session.selectByStage(columns, queue, READY, sql`${isRecent} AND ${MAY_START}`);
   return session.first(claim.maxJobs <= FEW_JOBS ? FEW_JOBS : MAX_BATCH, ready, locking, opaqueParam(claim.maxJobs));
@@ -133,7 +133,7 @@ function readyJobs(session: Session, { queue, floor, claim }: ClaimRequest, colu
  * The CTEs that decide whether this statement can serve the claim: `noted` reads the wake-up rows, and `seen` holds the
  * decision.
  */
-function precheckCtes(session: Session, { queue, settlements, withKeys, floor }: ClaimRequest): Sql {
+function precheckCtes(session: JobSession, { queue, settlements, withKeys, floor }: ClaimRequest): Sql {
   const firstIn = (stage: number, condition?: Sql): Sql =>
     floor === undefined ? session.firstTime(queue, stage, condition) : raw('NULL::bigint');
   const settlementCheck = sql`WHEN (SELECT count(*) FROM settled WHERE job_key IS NULL) < ${opaqueParam(settlements.length)} THEN 'settling'`;
@@ -155,7 +155,7 @@ function precheckCtes(session: Session, { queue, settlements, withKeys, floor }:
  * A statement takes its snapshot before it gets the queue lock. If another transaction has consumed some of the wake-up
  * rows in between, this statement processes none.
  */
-function wakeupCtes(session: Session, queue: string): Sql {
+function wakeupCtes(session: JobSession, queue: string): Sql {
   const { now } = session;
   const jobs = session.table('jobs');
   const notes = session.table('notes');
@@ -184,7 +184,7 @@ function wakeupCtes(session: Session, queue: string): Sql {
 }
 
 /** The CTEs up to `started`, which select and start the jobs. */
-function startCtes(session: Session, request: ClaimRequest): Sql {
+function startCtes(session: JobSession, request: ClaimRequest): Sql {
   const { queue, claim, withKeys } = request;
   const { now } = session;
   const jobs = session.table('jobs');

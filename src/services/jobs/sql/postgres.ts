@@ -9,18 +9,18 @@ import type { Settlement } from '../engine.js';
 import { opaqueParam, type PlanCache } from './plans.js';
 import { IS_MARKED } from './rows.js';
 import { channelOf } from '../../../io/sql/wake-notifier.js';
-import type { Session } from './session.js';
+import type { JobSession } from './session.js';
 import { NOTHING, type Columns } from '../../../io/sql/session.js';
 import { MICROS } from '../../../io/sql/time.js';
 import { raw, sql, textOrNull, type Sql } from '../../../io/sql/template.js';
 import { transitionOf, READY, RUNNING, qualify } from './tables.js';
 
-const ADDED = `queue text, path text, job_key text, line text, stage smallint, tier integer, moment bigint, priority smallint,
+const NEW_JOB_COLUMNS = `queue text, path text, job_key text, line text, stage smallint, tier integer, moment bigint, priority smallint,
   added_at bigint, run_at bigint, input text, meta text, children integer, family text, parent text`;
-const MOVED = `${ADDED}, standing smallint, attempts integer, token integer, finished_at bigint, progress text, checkpoint text, outcome text`;
+const MOVED_JOB_COLUMNS = `${NEW_JOB_COLUMNS}, standing smallint, attempts integer, token integer, finished_at bigint, progress text, checkpoint text, outcome text`;
 const columnsOf = (typed: string) => ({ typed: raw(typed), names: raw(typed.replace(/(\w+) \w+/g, '$1')) });
-const COLUMNS = { added: columnsOf(ADDED), moved: columnsOf(MOVED) };
-const FROM_NOW = raw(ADDED.replace(/(\w+) \w+/g, '$1').replace(/moment|added_at|run_at/g, 'clock + $&'));
+const COLUMNS = { added: columnsOf(NEW_JOB_COLUMNS), moved: columnsOf(MOVED_JOB_COLUMNS) };
+const FROM_NOW = raw(NEW_JOB_COLUMNS.replace(/(\w+) \w+/g, '$1').replace(/moment|added_at|run_at/g, 'clock + $&'));
 
 const PREPARED = raw(prepared(''));
 
@@ -35,7 +35,7 @@ const SET_LOCK_TIMEOUT = raw("WHERE (SELECT set_config('lock_timeout', '500', tr
  * commit.
  */
 export function insertInPostgres(
-  session: Session,
+  session: JobSession,
   rows: readonly Columns[],
   inUserTransaction: boolean,
 ): Promise<readonly Row[]> {
@@ -50,7 +50,7 @@ export function insertInPostgres(
  * use it in a user's transaction.
  */
 export async function insertWithinLimit(
-  session: Session,
+  session: JobSession,
   queue: string,
   rows: readonly Columns[],
   maxSize: number,
@@ -68,7 +68,7 @@ export async function insertWithinLimit(
 const recordsOf = (rows: readonly Columns[], typed: Sql): Sql =>
   sql`json_to_recordset(${JSON.stringify(rows)}::text::json) AS given (${typed})`;
 
-function insertCtes(session: Session, names: Sql, source: Sql): Sql {
+function insertCtes(session: JobSession, names: Sql, source: Sql): Sql {
   return sql`added AS (
       INSERT INTO ${session.table('jobs')} (${names}) ${source}
       ON CONFLICT (path) DO NOTHING RETURNING queue, path, line, priority, finished_at),
@@ -82,7 +82,7 @@ function insertCtes(session: Session, names: Sql, source: Sql): Sql {
 
 /** Settles the jobs that are running under their claim, have no parent and are not cancelled. Returns their paths. */
 export async function settleInPostgres(
-  session: Session,
+  session: JobSession,
   queue: string,
   settlements: readonly Settlement[],
   plans: PlanCache,
@@ -96,12 +96,21 @@ export async function settleInPostgres(
 }
 
 /** The CTEs of {@link settleInPostgres}, which a claim can include in its own statement. */
-export function settleCtes(session: Session, queue: string, settlements: readonly Settlement[]): Sql {
+export function settleCtes(session: JobSession, queue: string, settlements: readonly Settlement[]): Sql {
   const { now } = session;
-  const changes = settlements.map((settlement, place) => {
+  const changes = settlements.map((settlement, index) => {
     const { id, claim, progress, checkpoint, outcome, isUncounted } = settlement;
     const { stage, ms } = transitionOf(settlement);
-    const change = { claim, progress, checkpoint, outcome, place, uncounted: Number(isUncounted === true), stage, ms };
+    const change = {
+      claim,
+      progress,
+      checkpoint,
+      outcome,
+      place: index,
+      uncounted: Number(isUncounted === true),
+      stage,
+      ms,
+    };
     return `${JSON.stringify(qualify(queue, id))}:${JSON.stringify(change)}`;
   });
   return sql`given AS MATERIALIZED (SELECT ${`{${changes.join()}}`}::text::jsonb AS changes),

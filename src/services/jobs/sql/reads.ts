@@ -15,19 +15,19 @@ import {
   type StoredJob,
 } from '../engine.js';
 import { readKeyHeads } from './wakeups.js';
-import { bytesOf, truncateToResponse, JOB, jobOf, entryOf, type Entry } from './rows.js';
-import type { Session } from './session.js';
+import { bytesOf, truncateToResponse, JOB, jobOf, entryOf, type JobEntry } from './rows.js';
+import type { JobSession } from './session.js';
 import { numberOrNull, raw, sql, textOf, textOrNull } from '../../../io/sql/template.js';
 import { DELAYED, HELD, LATER, READY, RUNNING, STAGES, STARTED, stateOf, qualify } from './tables.js';
 
-export async function get(session: Session, queue: string, id: string): Promise<StoredJob | null> {
+export async function get(session: JobSession, queue: string, id: string): Promise<StoredJob | null> {
   const [row] = await session.run`SELECT ${JOB} FROM ${session.table('jobs')} WHERE path = ${qualify(queue, id)}`;
   return row === undefined ? null : jobOf(queue, row);
 }
 
 /** Lists a page of jobs. Unfinished jobs are in insertion order, which is stable while their stage changes. */
 export async function list(
-  session: Session,
+  session: JobSession,
   queue: string,
   page: Parameters<JobEngine['list']>[1],
 ): Promise<JobPage<StoredJob>> {
@@ -50,7 +50,7 @@ export async function list(
 }
 
 export async function listKey(
-  session: Session,
+  session: JobSession,
   queue: string,
   { key, after, limit }: Parameters<Required<JobEngine>['listKey']>[1],
 ): EngineResult<'listKey'> {
@@ -73,9 +73,9 @@ function cursorOf(after: string | null): readonly [moment: number, seq: number] 
 
 /** Loads as many of the found jobs as fit a page, and omits those whose state has changed since. */
 async function pageOf(
-  session: Session,
+  session: JobSession,
   queue: string,
-  found: readonly Entry[],
+  found: readonly JobEntry[],
   { state, limit }: { readonly state: JobState; readonly limit: number },
 ): Promise<JobPage<StoredJob>> {
   const entries = truncateToResponse(found.slice(0, limit));
@@ -88,7 +88,7 @@ async function pageOf(
 }
 
 export async function childOutcomes(
-  session: Session,
+  session: JobSession,
   queue: string,
   id: string,
   from: number,
@@ -104,7 +104,7 @@ export async function childOutcomes(
   }));
 }
 
-export async function counts(session: Session, queue: string): Promise<JobCounts> {
+export async function counts(session: JobSession, queue: string): Promise<JobCounts> {
   const { now } = session;
   const jobs = session.table('jobs', 'by_order');
   const rows = await session.run`SELECT stage, count(*) AS number, ${now} - min(moment) AS age,
@@ -122,12 +122,12 @@ export async function counts(session: Session, queue: string): Promise<JobCounts
   return counts;
 }
 
-export async function stalls(session: Session, queue: string): EngineResult<'stalls'> {
+export async function stalls(session: JobSession, queue: string): EngineResult<'stalls'> {
   const { now } = session;
   // Only the buckets of the queue itself have no slash in their names.
-  const debts = sql`SELECT line FROM ${session.table('rates', 'by_order')} WHERE queue = ${queue} AND full_at > ${now} AND line NOT LIKE '%/%'`;
+  const refillingBuckets = sql`SELECT line FROM ${session.table('rates', 'by_order')} WHERE queue = ${queue} AND full_at > ${now} AND line NOT LIKE '%/%'`;
   const [row] =
-    await session.run`SELECT ${now} AS now, ${session.firstTime(queue, RUNNING)} AS lease, ${session.count(debts)} AS debts`;
+    await session.run`SELECT ${now} AS now, ${session.firstTime(queue, RUNNING)} AS lease, ${session.count(refillingBuckets)} AS debts`;
   const [blocked] = await session.run`SELECT job_key, run_at FROM ${session.table('jobs')} job
     WHERE queue = ${queue} AND stage <= ${HELD} AND run_at <= ${now}
       AND EXISTS (SELECT 1 FROM ${session.table('jobs', 'by_line')} WHERE line = job.line AND standing = ${STARTED})
@@ -140,7 +140,7 @@ export async function stalls(session: Session, queue: string): EngineResult<'sta
   };
 }
 
-export async function queues(session: Session): Promise<string[]> {
+export async function queues(session: JobSession): Promise<string[]> {
   const jobs = session.table('jobs');
   // Both queries are loose index scans: they skip from one queue name to the next.
   const used =

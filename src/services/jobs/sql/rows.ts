@@ -6,7 +6,7 @@ import { numberOrNull, raw, sql, textOf, textOrNull, type Sql } from '../../../i
 import { RUNNING, stateOf } from './tables.js';
 
 /** A job's row without its string payloads. `tables.ts` explains the columns. */
-export interface Entry {
+export interface JobEntry {
   readonly seq: number;
   /** The job's queue and id, as `queue/id`. */
   readonly path: string;
@@ -44,7 +44,7 @@ function markOf(row: Row, outcome: string | null): CancelMode | undefined {
   return Number(row['stage']) === RUNNING ? cancelMarkOf(outcome) : undefined;
 }
 
-export function entryOf(row: Row): Entry {
+export function entryOf(row: Row): JobEntry {
   return {
     seq: Number(row['seq']),
     path: textOf(row['path']),

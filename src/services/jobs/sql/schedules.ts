@@ -3,34 +3,39 @@ import { NOTHING } from '../../../io/sql/session.js';
 import { sql, textOf, type Sql } from '../../../io/sql/template.js';
 import type { EngineResult } from '../engine-parts.js';
 import type { ScheduleChange, StoredSchedule } from '../engine.js';
-import type { Session } from './session.js';
+import type { JobSession } from './session.js';
 import { qualify } from './tables.js';
 
 /**
  * The pseudo-queue under which the table `rates` stores the due times of a queue's schedules. In those rows, `line`
  * holds the schedule's name, and `full_at` its due time.
  */
-const indexOf = (queue: string): string => qualify('', queue);
+const dueIndexOf = (queue: string): string => qualify('', queue);
 
 const scheduleOf = (row: Row): StoredSchedule => ({ name: textOf(row['name']), text: textOf(row['body']) });
 
 /** Runs a query for schedules, and reads the server's time in the same statement. */
-async function queryWithTime(session: Session, query: Sql, order = sql`name`): Promise<{ now: number; rows: Row[] }> {
+async function queryWithTime(
+  session: JobSession,
+  query: Sql,
+  order = sql`name`,
+): Promise<{ now: number; rows: Row[] }> {
   const rows = await session.run`SELECT * FROM (SELECT ${session.now} AS now) clock
     LEFT JOIN (${query}) found ON 1 = 1 ORDER BY ${order}`;
   return { now: Number(rows[0]!['now']), rows: rows.filter((row) => row['name'] !== null) };
 }
 
-const allOf = (session: Session, queue: string): Sql => sql`FROM ${session.table('schedules')} WHERE queue = ${queue}`;
+const allOf = (session: JobSession, queue: string): Sql =>
+  sql`FROM ${session.table('schedules')} WHERE queue = ${queue}`;
 
-export async function read(session: Session, queue: string, name: string | null): EngineResult<'schedules'> {
+export async function read(session: JobSession, queue: string, name: string | null): EngineResult<'schedules'> {
   const isNamed = name === null ? NOTHING : sql`AND name = ${name}`;
   const { now, rows } = await queryWithTime(session, sql`SELECT name, body ${allOf(session, queue)} ${isNamed}`);
   return { now, schedules: rows.map(scheduleOf) };
 }
 
 export async function list(
-  session: Session,
+  session: JobSession,
   queue: string,
   after: string | null,
   limit: number,
@@ -44,12 +49,12 @@ export async function list(
   return { now, schedules: rows.map(scheduleOf), count: 0 };
 }
 
-export async function due(session: Session, queue: string, limit: number): EngineResult<'dueSchedules'> {
-  const name = sql`substr(line, ${qualify(indexOf(queue), '').length + 1})`;
+export async function due(session: JobSession, queue: string, limit: number): EngineResult<'dueSchedules'> {
+  const name = sql`substr(line, ${qualify(dueIndexOf(queue), '').length + 1})`;
   const body = sql`(SELECT body ${allOf(session, queue)} AND name = ${name})`;
   // Release 0.2.0 removes a schedule without its due time.
   const earliest = sql`SELECT ${name} AS name, CASE WHEN full_at <= ${session.now} THEN ${body} END AS body, full_at
-    FROM ${session.table('rates', 'by_order')} WHERE queue = ${indexOf(queue)} AND ${body} IS NOT NULL ORDER BY full_at`;
+    FROM ${session.table('rates', 'by_order')} WHERE queue = ${dueIndexOf(queue)} AND ${body} IS NOT NULL ORDER BY full_at`;
   const { now, rows } = await queryWithTime(session, session.first(limit + 1, earliest), sql`full_at, name`);
   const dueRows = rows.slice(0, limit).filter((row) => row['body'] !== null);
   const next = rows[dueRows.length];
@@ -58,7 +63,7 @@ export async function due(session: Session, queue: string, limit: number): Engin
 
 /** Applies a change, except for its jobs. Returns whether the schedule was as expected. */
 export async function change(
-  session: Session,
+  session: JobSession,
   queue: string,
   { name, expected, text, dueAt }: ScheduleChange,
 ): Promise<boolean> {
@@ -66,8 +71,8 @@ export async function change(
   if (((await read(session, queue, name)).schedules[0]?.text ?? null) !== expected) return false;
   if (text === null) await session.delete('schedules', 'queue', [queue], sql`AND name = ${name}`);
   else await session.upsert('schedules', 'queue, name', 'body', [{ queue, name, body: text }]);
-  const line = qualify(indexOf(queue), name);
+  const line = qualify(dueIndexOf(queue), name);
   if (text === null || dueAt === undefined) await session.delete('rates', 'line', [line]);
-  else await session.upsert('rates', 'line', 'full_at', [{ line, queue: indexOf(queue), full_at: dueAt }]);
+  else await session.upsert('rates', 'line', 'full_at', [{ line, queue: dueIndexOf(queue), full_at: dueAt }]);
   return true;
 }

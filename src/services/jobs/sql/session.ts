@@ -1,14 +1,14 @@
 import { NOTHING, SqlSession, type Columns, type Locking } from '../../../io/sql/session.js';
 import { affectedRows, type Row } from '../../../io/sql/query.js';
 import { toBatches, joinSql, raw, sql, type Sql } from '../../../io/sql/template.js';
-import { bytesOf, ENTRY, entryOf, JOB, MARKED_ENTRY, type Entry } from './rows.js';
+import { bytesOf, ENTRY, entryOf, JOB, MARKED_ENTRY, type JobEntry } from './rows.js';
 import type { Table } from './tables.js';
 
 /** New values for the job with this `seq`. */
 export type JobChange = Columns & { readonly seq: number };
 
 /** Accesses the job tables through one connection. `tables.ts` explains the columns. */
-export class Session extends SqlSession<Table> {
+export class JobSession extends SqlSession<Table> {
   /** A query for the jobs in a stage, in scheduling order. */
   selectByStage(columns: Sql, queue: string, stage: number, condition = NOTHING): Sql {
     return sql`SELECT ${columns} FROM ${this.table('jobs', 'by_order')}
@@ -44,17 +44,17 @@ export class Session extends SqlSession<Table> {
     return Number((await this.run`SELECT ${this.now} AS now`)[0]!['now']);
   }
 
-  /** The columns of an {@link Entry}, including its size in `bytes`. */
+  /** The columns of an {@link JobEntry}, including its size in `bytes`. */
   get entryColumns(): Sql {
     return sql`${ENTRY}, ${bytesOf(this.dialect)}`;
   }
 
-  async entries(query: Sql): Promise<Entry[]> {
+  async entries(query: Sql): Promise<JobEntry[]> {
     return (await this.run`${query}`).map(entryOf);
   }
 
   /** Returns the existing jobs by path. With `locking`, it also locks them and reads their cancellation marks. */
-  async find(paths: readonly string[], locking?: Locking): Promise<Map<string, Entry>> {
+  async find(paths: readonly string[], locking?: Locking): Promise<Map<string, JobEntry>> {
     const columns = locking === undefined ? ENTRY : MARKED_ENTRY;
     const locksByPath = this.dialect !== 'mysql' || locking === undefined;
     const rows = await this.runBatched(paths, (batch) => {
@@ -67,7 +67,7 @@ export class Session extends SqlSession<Table> {
   }
 
   /** Reads columns of the given jobs, in the given order. Skips jobs that no longer exist. */
-  async reread(entries: readonly Entry[], columns = JOB, locking?: Locking): Promise<Row[]> {
+  async reread(entries: readonly JobEntry[], columns = JOB, locking?: Locking): Promise<Row[]> {
     const seqs = entries.map(({ seq }) => seq);
     const rows = await this.runBatched(
       seqs,
@@ -99,7 +99,7 @@ export class Session extends SqlSession<Table> {
   }
 
   /** Deletes jobs, with the outcomes of their children. */
-  async deleteJobs(entries: readonly Entry[]): Promise<void> {
+  async deleteJobs(entries: readonly JobEntry[]): Promise<void> {
     const [seqs, paths] = [entries.map(({ seq }) => seq), entries.map(({ path }) => path)];
     const families = entries.flatMap(({ family }) => family ?? []);
     await this.delete('jobs', 'seq', seqs);

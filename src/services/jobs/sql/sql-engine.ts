@@ -5,7 +5,7 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isLockTimeout } from '../../../io/sql/errors.js';
 import type { Locking } from '../../../io/sql/session.js';
 import { afterCommit } from '../../../io/sql/statements.js';
-import type * as Seam from '../engine.js';
+import type * as Engine from '../engine.js';
 import { TableAccess, type Connections } from '../../../io/sql/table-access.js';
 import type { EngineResult, Page } from '../engine-parts.js';
 import { add } from './add.js';
@@ -15,7 +15,7 @@ import { Exchanger, type RunChange } from './exchanger.js';
 import * as reads from './reads.js';
 import { BoundedCache } from './bounded-cache.js';
 import * as schedules from './schedules.js';
-import { Session } from './session.js';
+import { JobSession } from './session.js';
 import { schemaOf, stateOf, qualify } from './tables.js';
 import { advanceSerials } from './tokens.js';
 import { planSweep, sweep, compactQueue, type SweepRule } from './maintenance.js';
@@ -34,13 +34,13 @@ const MANY_KEYS = 100;
 /** Ignores the failure of an opportunistic compaction. Sweeps compact too, and report their failures. */
 const ignore = (): void => {};
 
-type Work<Result> = (session: Session) => Promise<Result>;
+type Work<Result> = (session: JobSession) => Promise<Result>;
 
 /** Queues in the tables of a {@link Database}. */
-export class SqlEngine implements Seam.JobEngine {
+export class SqlEngine implements Engine.JobEngine {
   readonly name: string;
-  readonly caps: Seam.JobCapabilities;
-  readonly access: TableAccess<Session>;
+  readonly caps: Engine.JobCapabilities;
+  readonly access: TableAccess<JobSession>;
   readonly #connections: Connections;
   readonly #isPostgres: boolean;
   readonly #wakes: WakeNotifier;
@@ -68,7 +68,7 @@ export class SqlEngine implements Seam.JobEngine {
       what: 'jobs',
       schema: schemaOf(dialect, prefix),
       lastTable: `${prefix}_jobs`,
-      sessionOf: (query, qualifier) => new Session(dialect, prefix, query, qualifier),
+      sessionOf: (query, qualifier) => new JobSession(dialect, prefix, query, qualifier),
     });
     this.#connections = connections;
     this.#isPostgres = dialect === 'postgres';
@@ -76,13 +76,13 @@ export class SqlEngine implements Seam.JobEngine {
     this.#exchanger = new Exchanger(this.access, this.#change);
   }
 
-  async add(jobs: readonly Seam.NewJob[], options: Parameters<Seam.JobEngine['add']>[1] = {}): EngineResult<'add'> {
-    const { signal, query, givesWay = false } = options;
+  async add(jobs: readonly Engine.NewJob[], options: Parameters<Engine.JobEngine['add']>[1] = {}): EngineResult<'add'> {
+    const { signal, query, givesWay: failsOnLock = false } = options;
     if (query === undefined) {
       const isOneStatement = this.#isPostgres && jobs.every(({ children }) => children === null);
       const added = await this.access[isOneStatement ? 'autocommit' : 'transaction'](signal, (session) =>
-        this.#adding(jobs)(session).catch((error: unknown) => {
-          if (!givesWay || !isLockTimeout(error)) throw error;
+        this.#addOperation(jobs)(session).catch((error: unknown) => {
+          if (!failsOnLock || !isLockTimeout(error)) throw error;
           // The error has no `cause`, because a lock timeout as its cause would trigger a retry.
           throw new QuorateError('conflict', 'an open transaction is adding a job with the same id');
         }),
@@ -94,57 +94,65 @@ export class SqlEngine implements Seam.JobEngine {
       this.#wakeFor(jobs);
       return added;
     }
-    const added = await this.access.inUserTransaction(query, signal, this.#adding(jobs, true));
+    const added = await this.access.inUserTransaction(query, signal, this.#addOperation(jobs, true));
     afterCommit(query, () => this.#wakeFor(jobs));
     return added;
   }
 
-  #adding(jobs: readonly Seam.NewJob[], inUserTransaction = false): Work<readonly boolean[]> {
+  #addOperation(jobs: readonly Engine.NewJob[], inUserTransaction = false): Work<readonly boolean[]> {
     const onNeedsCompaction = (queue: string): void => void this.#compactOnce(queue);
     return (session) => add(session, jobs, { inUserTransaction, lastSizes: this.#sizes, onNeedsCompaction });
   }
 
   /** Wakes the local workers. The insert statement has already notified other processes. */
-  #wakeFor(jobs: readonly Seam.NewJob[]): void {
-    const queuesOf = ({ queue, children }: Seam.NewJob): string[] => [
+  #wakeFor(jobs: readonly Engine.NewJob[]): void {
+    const queuesOf = ({ queue, children }: Engine.NewJob): string[] => [
       queue,
       ...(children?.jobs.flatMap(queuesOf) ?? []),
     ];
     for (const queue of new Set(jobs.flatMap(queuesOf))) this.#wakes.wake(`ready ${queue}`);
   }
 
-  async upsert(queue: string, jobs: readonly Seam.UpsertedJob[], { signal }: CallOptions = {}): EngineResult<'upsert'> {
+  async upsert(
+    queue: string,
+    jobs: readonly Engine.UpsertedJob[],
+    { signal }: CallOptions = {},
+  ): EngineResult<'upsert'> {
     const answers = await this.access.transaction(signal, async (session) => {
       const { ids, additions } = await upsert(session, queue, jobs);
-      await this.#adding(additions)(session);
+      await this.#addOperation(additions)(session);
       return ids;
     });
     this.#wakes.announce(`ready ${queue}`);
     return answers;
   }
 
-  async claim(queue: string, claim: Seam.Claim, options?: CallOptions): EngineResult<'claim'> {
+  async claim(queue: string, claim: Engine.Claim, options?: CallOptions): EngineResult<'claim'> {
     return (await this.exchange(queue, [], claim, options)).claimed!;
   }
 
-  async settle(queue: string, settlements: readonly Seam.Settlement[], options?: CallOptions): EngineResult<'settle'> {
+  async settle(
+    queue: string,
+    settlements: readonly Engine.Settlement[],
+    options?: CallOptions,
+  ): EngineResult<'settle'> {
     return (await this.exchange(queue, settlements, null, options)).answers.map(Boolean);
   }
 
   async exchange(
     queue: string,
-    settlements: readonly Seam.Settlement[],
-    claim: Seam.Claim | null,
+    settlements: readonly Engine.Settlement[],
+    claim: Engine.Claim | null,
     { signal }: CallOptions = {},
   ): EngineResult<'exchange'> {
-    const { answers, served } = await this.#exchanger.exchange({ queue, signal }, settlements, claim);
+    const { answers, served: claimOutcome } = await this.#exchanger.exchange({ queue, signal }, settlements, claim);
     const endings = settlements.filter(({ type }) => type !== 'renew');
     // Wake no other worker if this claim has taken all the jobs that the settlements unblocked.
-    const isAllTaken = claim !== null && (!hasLimits(claim.limits) || served!.claimed.nextInMs === null);
-    const leavesWork = served?.leavesWork === true || endings.some(({ type }) => type === 'retry' || !isAllTaken);
+    const isAllTaken = claim !== null && (!hasLimits(claim.limits) || claimOutcome!.claimed.nextInMs === null);
+    const leavesWork = claimOutcome?.leavesWork === true || endings.some(({ type }) => type === 'retry' || !isAllTaken);
     if (leavesWork) this.#wakes.announce(`ready ${queue}`);
     if (endings.length > 0) this.#wakes.announce(`finished ${queue}`);
-    return { answers, claimed: served?.claimed ?? null };
+    return { answers, claimed: claimOutcome?.claimed ?? null };
   }
 
   async retry(queue: string, ids: readonly string[], { signal }: CallOptions = {}): EngineResult<'retry'> {
@@ -168,7 +176,7 @@ export class SqlEngine implements Seam.JobEngine {
   async cancel(
     queue: string,
     ids: readonly string[],
-    mode: Seam.CancelMode,
+    mode: Engine.CancelMode,
     { signal }: CallOptions = {},
   ): EngineResult<'cancel'> {
     const answers = await this.#change(signal, (session) => cancel(session, queue, ids, mode));
@@ -188,7 +196,7 @@ export class SqlEngine implements Seam.JobEngine {
   async sweep(
     queue: string,
     rule: SweepRule,
-    { signal, onCancelled }: Parameters<Seam.JobEngine['sweep']>[2] = {},
+    { signal, onCancelled }: Parameters<Engine.JobEngine['sweep']>[2] = {},
   ): EngineResult<'sweep'> {
     const { needsCompaction, isOld } = await this.access.read(signal, (session) => planSweep(session, queue, rule));
     if (needsCompaction) await this.#compact(queue, 'wait', signal);
@@ -284,12 +292,12 @@ export class SqlEngine implements Seam.JobEngine {
 
   async changeSchedule(
     queue: string,
-    change: Seam.ScheduleChange,
+    change: Engine.ScheduleChange,
     { signal }: CallOptions = {},
   ): EngineResult<'changeSchedule'> {
     const isChanged = await this.access.transaction(signal, async (session) => {
       if (!(await schedules.change(session, queue, change))) return false;
-      await this.#adding(change.jobs)(session);
+      await this.#addOperation(change.jobs)(session);
       return true;
     });
     if (!isChanged) return false;

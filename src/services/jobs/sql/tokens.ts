@@ -10,8 +10,8 @@ import type { Row } from '../../../io/sql/query.js';
 import { NOTHING } from '../../../io/sql/session.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
 import type { Claimed } from '../engine.js';
-import { jobOf, type Entry } from './rows.js';
-import type { Session } from './session.js';
+import { jobOf, type JobEntry } from './rows.js';
+import type { JobSession } from './session.js';
 
 /** Keeps tokens above those of release 0.2.0, which counts the claims of each job. */
 const OFFSET = 1000;
@@ -23,20 +23,24 @@ const MAX_STORED = 2_000_000_000;
 const EPOCH_MS = 1_767_225_600_000;
 
 /** An expression for the time at which clock-based tokens overtake a job's token. */
-const PASSED_AT = raw(`(token + ${EPOCH_MS / 1000 + 1}.0) * 1000`);
+const OVERTAKEN_AT = raw(`(token + ${EPOCH_MS / 1000 + 1}.0) * 1000`);
 
 /** The name of the row that a deleted job leaves in `rates` until `OVERTAKEN_AT`, since its id may be added again. */
-const tombstoneOf = ({ dialect }: Session): Sql =>
+const tombstoneOf = ({ dialect }: JobSession): Sql =>
   raw(dialect === 'mysql' ? "CONCAT('token:', path)" : "'token:' || path");
 
 /** A query for the tombstones of jobs. @param jobs - a `FROM` clause with a `WHERE` */
-export function tombstones(session: Session, jobs: Sql): Sql {
-  return sql`SELECT ${tombstoneOf(session)} AS line, queue, ${PASSED_AT} AS full_at ${jobs}
-    AND job_key IS NULL AND token > 0 AND ${PASSED_AT} > ${session.now}`;
+export function tombstones(session: JobSession, jobs: Sql): Sql {
+  return sql`SELECT ${tombstoneOf(session)} AS line, queue, ${OVERTAKEN_AT} AS full_at ${jobs}
+    AND job_key IS NULL AND token > 0 AND ${OVERTAKEN_AT} > ${session.now}`;
 }
 
 /** Writes the tombstones of jobs. Call it before deleting them. */
-export async function leaveTombstones(session: Session, entries: readonly Entry[], condition = NOTHING): Promise<void> {
+export async function leaveTombstones(
+  session: JobSession,
+  entries: readonly JobEntry[],
+  condition = NOTHING,
+): Promise<void> {
   const rows = await session.runBatched(
     entries.map(({ seq }) => seq),
     (batch) => tombstones(session, sql`${session.from('jobs', 'seq', batch)} ${condition}`),
@@ -54,9 +58,9 @@ export const movedToken = (token: number): number => (token < MAX_STORED / 2 ? t
 
 /** Inserts a wake-up row for each keyed job, and returns increasing serial numbers, by the job's `seq`. */
 export async function allocateSerials(
-  session: Session,
+  session: JobSession,
   queue: string,
-  entries: readonly Entry[],
+  entries: readonly JobEntry[],
 ): Promise<Map<number, number>> {
   const keyed = entries.filter(({ line }) => line !== null);
   if (keyed.length === 0) return new Map();
@@ -70,7 +74,7 @@ export async function allocateSerials(
 }
 
 /** Advances the serial numbers of wake-up rows beyond `floor`. They never decrease. */
-export async function advanceSerials(session: Session, floor: number): Promise<void> {
+export async function advanceSerials(session: JobSession, floor: number): Promise<void> {
   if (session.dialect === 'postgres') {
     const name = sql`pg_get_serial_sequence('${session.table('notes')}', 'seq') name`;
     // Without this lock, a concurrent call could overwrite the sequence with a lower value.
@@ -86,7 +90,7 @@ export async function advanceSerials(session: Session, floor: number): Promise<v
  * Advances the serial numbers to the current time in microseconds, beyond any that a restore has lost. Does nothing if
  * the role lacks permission.
  */
-export async function advanceSerialsToClock(session: Session): Promise<void> {
+export async function advanceSerialsToClock(session: JobSession): Promise<void> {
   const isAllowed =
     session.dialect === 'postgres'
       ? sql`WHERE has_sequence_privilege(pg_get_serial_sequence('${session.table('notes')}', 'seq'), 'UPDATE')`
@@ -100,11 +104,11 @@ export async function advanceSerialsToClock(session: Session): Promise<void> {
  *
  * @param serial - the serial number, needed if the job may have a key
  */
-export function nextToken(session: Session, serial?: Sql | number): Sql {
+export function nextToken(session: JobSession, serial?: Sql | number): Sql {
   const isSqlite = session.dialect === 'sqlite';
   const [greatest, least] = isSqlite ? [raw('max'), raw('min')] : [raw('greatest'), raw('least')];
-  const passedAt = sql`SELECT full_at FROM ${session.table('rates')} tombstone WHERE tombstone.line = ${tombstoneOf(session)}`;
-  const seconds = sql`(${greatest}(${session.now}, coalesce((${passedAt}), 0)) - ${raw(String(EPOCH_MS))}) / 1000`;
+  const overtakenAt = sql`SELECT full_at FROM ${session.table('rates')} tombstone WHERE tombstone.line = ${tombstoneOf(session)}`;
+  const seconds = sql`(${greatest}(${session.now}, coalesce((${overtakenAt}), 0)) - ${raw(String(EPOCH_MS))}) / 1000`;
   const byClock = isSqlite ? sql`CAST(${seconds} AS integer)` : sql`floor(${seconds})`;
   if (serial === undefined) return sql`${greatest}(token + 1, ${byClock})`;
   return sql`${greatest}(token + 1, CASE WHEN line IS NULL THEN ${byClock} ELSE ${least}(${serial}, ${MAX_STORED - OFFSET}) + ${OFFSET} END)`;

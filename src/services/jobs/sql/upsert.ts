@@ -3,18 +3,18 @@ import type { NewJob, UpsertedJob } from '../engine.js';
 import { dueAtOf, isDistinct } from '../engine-parts.js';
 import { reschedule } from './changes.js';
 import { readKeyHeads, queryPerKey } from './wakeups.js';
-import { ENTRY, entryOf, type Entry } from './rows.js';
-import type { Session } from './session.js';
+import { ENTRY, entryOf, type JobEntry } from './rows.js';
+import type { JobSession } from './session.js';
 import { LATER, STARTED, qualify } from './tables.js';
 
-type Replaceable = Entry & { readonly addedAt: number };
+type Replaceable = JobEntry & { readonly addedAt: number };
 
 /**
  * Merges `jobs` into the waiting jobs of their keys where possible. Returns the resulting id of each, and the jobs that
  * must still be added.
  */
 export async function upsert(
-  session: Session,
+  session: JobSession,
   queue: string,
   jobs: readonly UpsertedJob[],
 ): Promise<{ readonly ids: readonly string[]; readonly additions: readonly NewJob[] }> {
@@ -49,7 +49,7 @@ export async function upsert(
  * Locks the last unstarted job of each key, and returns the ones that an upsert may keep or replace. A job's `line` is
  * its `queue/key`, `standing` is its position within that key, and `family` is set if it has children.
  */
-async function lockReplaceable(session: Session, keys: readonly string[]): Promise<Map<string, Replaceable>> {
+async function lockReplaceable(session: JobSession, keys: readonly string[]): Promise<Map<string, Replaceable>> {
   const queued = await queryPerKey(session, keys, 1, (line) =>
     session.selectByKey(ENTRY, line, sql`standing <= ${LATER}`, 'DESC'),
   );
@@ -58,12 +58,14 @@ async function lockReplaceable(session: Session, keys: readonly string[]): Promi
     session,
     keys.filter((line) => !keysWithBacklog.has(line)),
   );
-  const last = [...queued, ...[...heads.values()].flatMap(({ next }) => next ?? [])];
+  const lastJobs = [...queued, ...[...heads.values()].flatMap(({ next }) => next ?? [])];
   // Reread them: a claim without limits does not take the queue lock, so it may have started one meanwhile.
-  const rows = await session.reread(last, sql`${ENTRY}, added_at, token, meta`, 'wait');
+  const rows = await session.reread(lastJobs, sql`${ENTRY}, added_at, token, meta`, 'wait');
   const locked = rows
     .filter((row) => !isDistinct(Number(row['token']), textOf(row['meta'])))
     .map((row) => ({ ...entryOf(row), addedAt: Number(row['added_at']) }));
-  const free = locked.filter(({ standing, parent, family }) => standing !== STARTED && (parent ?? family) === null);
-  return new Map(free.map((entry) => [entry.line!, entry]));
+  const replaceable = locked.filter(
+    ({ standing, parent, family }) => standing !== STARTED && (parent ?? family) === null,
+  );
+  return new Map(replaceable.map((entry) => [entry.line!, entry]));
 }

@@ -8,8 +8,8 @@
  */
 import { NOTHING } from '../../../io/sql/session.js';
 import { MAX_BATCH } from '../engine.js';
-import { ENTRY, entryOf, type Entry } from './rows.js';
-import type { Session } from './session.js';
+import { ENTRY, entryOf, type JobEntry } from './rows.js';
+import type { JobSession } from './session.js';
 import { joinSql, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
 import { DELAYED, HELD, LATER, NEXT, PARENT, positionOf, READY, RUNNING, STARTED } from './tables.js';
 
@@ -17,7 +17,7 @@ import { DELAYED, HELD, LATER, NEXT, PARENT, positionOf, READY, RUNNING, STARTED
  * A query for a queue's first wake-up rows, ordered by `moment`. That is the time at which a job left its key, or the
  * negated priority of a new job, so that an urgent job does not wait behind a bulk add.
  */
-export function selectWakeups(session: Session, queue: string, limit: number, moreColumns = NOTHING): Sql {
+export function selectWakeups(session: JobSession, queue: string, limit: number, moreColumns = NOTHING): Sql {
   const wakeups = session.table('notes', 'by_order');
   return session.first(
     limit,
@@ -26,7 +26,7 @@ export function selectWakeups(session: Session, queue: string, limit: number, mo
 }
 
 /** A query for the first `HELD` jobs whose key has a free slot under this `keyConcurrency`. */
-export function selectHeld(session: Session, queue: string, keyConcurrency: number, limit: number): Sql {
+export function selectHeld(session: JobSession, queue: string, keyConcurrency: number, limit: number): Sql {
   return session.first(limit, session.selectByStage(ENTRY, queue, HELD, sql`AND tier < ${keyConcurrency}`));
 }
 
@@ -35,7 +35,7 @@ export function selectHeld(session: Session, queue: string, keyConcurrency: numb
  * ready or delayed. Requires the queue lock.
  */
 export async function processWakeups(
-  session: Session,
+  session: JobSession,
   queue: string,
   keyConcurrency: number,
   now: number,
@@ -66,7 +66,7 @@ export async function processWakeups(
  *
  * @param parents - the time at which each parent's last child ended, by path
  */
-async function unblockParents(session: Session, parents: ReadonlyMap<string, number>, now: number) {
+async function unblockParents(session: JobSession, parents: ReadonlyMap<string, number>, now: number) {
   const waiting = [...(await session.find([...parents.keys()])).values()].filter(({ runAt }) => runAt === null);
   const open = await session.runBatched(
     waiting.map(({ family }) => family),
@@ -89,7 +89,12 @@ async function unblockParents(session: Session, parents: ReadonlyMap<string, num
  *
  * @param keys - the time at which a job last left each key
  */
-async function unblockKeys(session: Session, keys: ReadonlyMap<string, number>, keyConcurrency: number, now: number) {
+async function unblockKeys(
+  session: JobSession,
+  keys: ReadonlyMap<string, number>,
+  keyConcurrency: number,
+  now: number,
+) {
   const heads = await readKeyHeads(session, [...keys.keys()]);
   const headless = [...keys.keys()].filter((key) => heads.get(key)!.next === undefined);
   const queued = await readQueuedByKey(session, headless, 1);
@@ -114,10 +119,10 @@ export interface KeyHead {
   /** When the lease of each running job ends. */
   readonly leases: number[];
   /** The next job, if it was chosen. */
-  next?: Entry;
+  next?: JobEntry;
 }
 
-export async function readKeyHeads(session: Session, keys: readonly string[]): Promise<Map<string, KeyHead>> {
+export async function readKeyHeads(session: JobSession, keys: readonly string[]): Promise<Map<string, KeyHead>> {
   const found = await queryPerKey(session, keys, 2 ** 31 - 1, (key) =>
     session.selectByKey(ENTRY, key, sql`standing > ${LATER}`),
   );
@@ -133,12 +138,12 @@ export async function readKeyHeads(session: Session, keys: readonly string[]): P
 
 /** Reads up to `limit` jobs per key that are queued behind its head. */
 export async function readQueuedByKey(
-  session: Session,
+  session: JobSession,
   keys: readonly string[],
   limit: number,
   columns = ENTRY,
-): Promise<Map<string, Entry[]>> {
-  const queued = new Map<string, Entry[]>(keys.map((key) => [key, []]));
+): Promise<Map<string, JobEntry[]>> {
+  const queued = new Map<string, JobEntry[]>(keys.map((key) => [key, []]));
   const found = await queryPerKey(session, keys, limit, (key) =>
     session.selectByKey(columns, key, sql`standing <= ${LATER}`),
   );
@@ -148,11 +153,11 @@ export async function readQueuedByKey(
 
 /** Runs a query for each key, and returns up to `limit` jobs from each. */
 export async function queryPerKey(
-  session: Session,
+  session: JobSession,
   keys: readonly string[],
   limit: number,
   queryFor: (key: Sql | string) => Sql,
-): Promise<Entry[]> {
+): Promise<JobEntry[]> {
   const rows = await session.runBatched(keys, (batch) => {
     if (session.dialect !== 'postgres')
       return joinSql(

@@ -48,7 +48,15 @@ async function filterOf(query: Query, isMariadb: boolean): Promise<string> {
 const isOn = (value: string): boolean => value !== '0' && value !== 'OFF';
 
 async function probeMariadb(query: Query): Promise<Observation> {
-  const { time, readonly, id, binlog, applied, copied, logged } = await queryStrings(query, {
+  const {
+    time,
+    readonly,
+    id,
+    binlog,
+    applied,
+    copied: replicatedGtids,
+    logged: binlogGtids,
+  } = await queryStrings(query, {
     ...COMMON_COLUMNS,
     id: '@@global.server_id',
     binlog: '@@global.log_bin',
@@ -60,9 +68,15 @@ async function probeMariadb(query: Query): Promise<Observation> {
   const isWritable = !isOn(readonly);
   if (isWritable && !isOn(binlog)) throw noGtidsError('it takes writes and has no binary log', 'log_bin');
   // A replica logs a change before it becomes visible, so its binary log is ignored.
-  const marks = parseGtids(isWritable ? `${copied},${logged}` : applied);
-  const history = isWritable ? highestOf(marks, ({ log, writer }) => `${log}-${writer}`) : [];
-  return { isWritable, writer: id, position: highestOf(marks, ({ log }) => log), history, serverTimeMs: Number(time) };
+  const positions = parseGtids(isWritable ? `${replicatedGtids},${binlogGtids}` : applied);
+  const history = isWritable ? highestOf(positions, ({ log, writer }) => `${log}-${writer}`) : [];
+  return {
+    isWritable,
+    writer: id,
+    position: highestOf(positions, ({ log }) => log),
+    history,
+    serverTimeMs: Number(time),
+  };
 }
 
 /**
@@ -74,9 +88,9 @@ function parseGtids(text: string): LogMark[] {
   return Array.from(gtids, ([, log, writer, index]) => ({ log: log!, writer: writer!, index: Number(index) }));
 }
 
-function highestOf(marks: readonly LogMark[], keyOf: (mark: LogMark) => string): LogMark[] {
-  const ascending = [...marks].sort((a, b) => a.index - b.index);
-  return [...new Map(ascending.map((mark) => [keyOf(mark), mark])).values()];
+function highestOf(positions: readonly LogMark[], keyOf: (position: LogMark) => string): LogMark[] {
+  const ascending = [...positions].sort((a, b) => a.index - b.index);
+  return [...new Map(ascending.map((position) => [keyOf(position), position])).values()];
 }
 
 async function probeMysql(query: Query): Promise<Observation> {
@@ -108,17 +122,17 @@ function writerOf(uuid: string): string {
  *   applied
  */
 function parseGtidSet(text: string, isOrdered: boolean): LogMark[] {
-  const marks = new Map<string, LogMark>();
+  const positions = new Map<string, LogMark>();
   for (const set of text.split(',')) {
     const [uuid = '', ...parts] = set.trim().split(':');
     let log = uuid;
     for (const part of parts) {
       const [first, last = first] = part.split('-').map(Number) as [number, number?];
       if (!/^\d/.test(part)) log = `${uuid}_${part}`;
-      else if (isOrdered || first === 1) marks.set(log, { log, writer: writerOf(uuid), index: last });
+      else if (isOrdered || first === 1) positions.set(log, { log, writer: writerOf(uuid), index: last });
     }
   }
-  return [...marks.values()];
+  return [...positions.values()];
 }
 
 function noGtidsError(problem: string, settings: string): QuorateError {

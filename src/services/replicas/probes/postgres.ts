@@ -36,25 +36,32 @@ const MAX_TIMELINES = 100;
 /** How long WAL may stay unflushed before the probe forces a flush, in milliseconds. */
 const UNFLUSHED_MS = 50;
 
-type Answer = Record<keyof typeof COLUMNS, string>;
+type ProbeRow = Record<keyof typeof COLUMNS, string>;
 
 /** Where each ancestor of a timeline ended, by cluster and timeline. Shared by the probes of all servers. */
 export type Timelines = Map<string, readonly LogMark[]>;
 
 /** Creates the probe of one PostgreSQL server. */
 export function postgresProbe(timelines: Timelines): Probe {
-  const flushLeftovers = flusher();
+  const flushLeftovers = createWalFlusher();
   let highestSeen = 1;
   return async (query): Promise<Observation> => {
-    const answer = await queryStrings(query, COLUMNS, FROM);
-    const isWritable = answer.standby === 'false';
-    const index = isWritable ? endOfLastRecord(answer) : parseLsn(answer.replayed);
-    const mark = { log: answer.cluster, writer: answer.timeline, index };
-    const serverTimeMs = Number(answer.time);
-    if (isWritable) await flushLeftovers(query, index, parseLsn(answer.flushed), serverTimeMs);
-    const history = isWritable ? [mark, ...(await earlierTimelines(query, answer, timelines, highestSeen))] : [];
-    highestSeen = Math.max(highestSeen, Number(answer.timeline));
-    return { isWritable, writer: mark.writer, timeline: Number(mark.writer), position: [mark], history, serverTimeMs };
+    const row = await queryStrings(query, COLUMNS, FROM);
+    const isWritable = row.standby === 'false';
+    const index = isWritable ? endOfLastRecord(row) : parseLsn(row.replayed);
+    const walPosition = { log: row.cluster, writer: row.timeline, index };
+    const serverTimeMs = Number(row.time);
+    if (isWritable) await flushLeftovers(query, index, parseLsn(row.flushed), serverTimeMs);
+    const history = isWritable ? [walPosition, ...(await earlierTimelines(query, row, timelines, highestSeen))] : [];
+    highestSeen = Math.max(highestSeen, Number(row.timeline));
+    return {
+      isWritable,
+      writer: walPosition.writer,
+      timeline: Number(walPosition.writer),
+      position: [walPosition],
+      history,
+      serverTimeMs,
+    };
   };
 }
 
@@ -67,7 +74,7 @@ function parseLsn(text: string): number {
  * Returns the LSN at which the last WAL record ends. On an empty page, the insert position is after the header, which
  * no standby reaches until the next record is written.
  */
-function endOfLastRecord({ inserted, page, segment }: Answer): number {
+function endOfLastRecord({ inserted, page, segment }: ProbeRow): number {
   const lsn = parseLsn(inserted);
   if (lsn % Number(segment) === SEGMENT_HEADER) return lsn - SEGMENT_HEADER;
   return lsn % Number(page) === PAGE_HEADER ? lsn - PAGE_HEADER : lsn;
@@ -78,7 +85,7 @@ function endOfLastRecord({ inserted, page, segment }: Answer): number {
  * transaction, can stay in the memory of a quiet primary for many seconds. All standbys would seem to lag. An empty
  * transaction with an id makes the server send it.
  */
-function flusher(): (query: Query, inserted: number, flushed: number, timeMs: number) => Promise<void> {
+function createWalFlusher(): (query: Query, inserted: number, flushed: number, timeMs: number) => Promise<void> {
   let awaited = { index: 0, dueMs: Infinity };
   return async (query, inserted, flushed, timeMs) => {
     if (flushed >= awaited.index) awaited = { index: inserted, dueMs: timeMs + UNFLUSHED_MS };
@@ -96,12 +103,12 @@ function flusher(): (query: Query, inserted: number, flushed: number, timeMs: nu
  */
 async function earlierTimelines(
   query: Query,
-  answer: Answer,
+  row: ProbeRow,
   timelines: Timelines,
   highestSeen: number,
 ): Promise<readonly LogMark[]> {
-  const { cluster: log, replayed, received } = answer;
-  const timeline = Number(answer.timeline);
+  const { cluster: log, replayed, received } = row;
+  const timeline = Number(row.timeline);
   let ends = timeline === 1 ? [] : timelines.get(`${log}/${timeline}`);
   if (ends !== undefined) return ends;
   ends = await readHistoryFile(query, log, timeline);
@@ -110,7 +117,7 @@ async function earlierTimelines(
   if (ends === undefined && received !== '' && highestSeen === timeline - 1) {
     const before = timelines.get(`${log}/${timeline - 1}`) ?? [];
     const fork = parseLsn(replayed);
-    const earlier = before.map((mark) => ({ ...mark, index: Math.min(mark.index, fork) }));
+    const earlier = before.map((walPosition) => ({ ...walPosition, index: Math.min(walPosition.index, fork) }));
     ends = [...earlier, { log, writer: `${timeline - 1}`, index: fork }];
   }
   ends = ends?.slice(-MAX_TIMELINES) ?? [];

@@ -10,7 +10,7 @@ import type { AskOptions } from '../../../replication/sessions/leader-route.js';
 import type { ClientSettings, WithPayloadLimit } from '../../../replication/state/client.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import { ATTEMPT_MS } from '../../engine-client/link.js';
-import type * as Seam from '../engine.js';
+import type * as Engine from '../engine.js';
 import { refusalOf } from '../errors.js';
 import { storeGroups } from '../groups/store-groups.js';
 import { decodeFrames, encodeRecords } from './frames.js';
@@ -24,8 +24,8 @@ import {
   type StreamsRequest,
 } from './protocol.js';
 
-type Answer<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds' | 'readKey'> = ReturnType<
-  Seam.StreamEngine[Name]
+type EngineResult<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds' | 'readKey'> = ReturnType<
+  Engine.StreamEngine[Name]
 >;
 
 /** How an engine reaches the leader, as a member or as a client. */
@@ -46,7 +46,7 @@ const WRITE_REQUESTS: readonly StreamsRequest['$stream'][] = ['open', 'append', 
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
 /** The engine whose members keep the records in their own files. */
-export class EmbeddedEngine implements Seam.StreamEngine {
+export class EmbeddedEngine implements Engine.StreamEngine {
   readonly name = 'the embedded engine';
   readonly caps = {
     wakes: true,
@@ -56,7 +56,7 @@ export class EmbeddedEngine implements Seam.StreamEngine {
     administers: true,
     bytes: true,
   };
-  readonly groups: Seam.GroupEngine;
+  readonly groups: Engine.GroupEngine;
   /** The largest payload that fits in one message, in bytes. */
   readonly roomBytes: number | undefined;
   readonly #access: StreamsAccess;
@@ -74,83 +74,87 @@ export class EmbeddedEngine implements Seam.StreamEngine {
     this.groups = storeGroups(access.store);
   }
 
-  open(definition: Seam.StreamDefinition, options?: CallOptions): Answer<'open'> {
+  open(definition: Engine.StreamDefinition, options?: CallOptions): EngineResult<'open'> {
     const definedFields = Object.entries(definition).filter(([, value]) => value !== undefined);
-    return this.#ask({ ...(Object.fromEntries(definedFields) as typeof definition), $stream: 'open' }, options);
+    return this.#request({ ...(Object.fromEntries(definedFields) as typeof definition), $stream: 'open' }, options);
   }
 
-  list(options?: CallOptions): Answer<'list'> {
-    return this.#ask({ $stream: 'list' }, options);
+  list(options?: CallOptions): EngineResult<'list'> {
+    return this.#request({ $stream: 'list' }, options);
   }
 
-  async find(name: string, options?: CallOptions): Promise<Seam.StreamInfo | undefined> {
+  async find(name: string, options?: CallOptions): Promise<Engine.StreamInfo | undefined> {
     // A member of 0.2.0 ignores `only`.
-    const listed = await this.#ask<Seam.StreamInfo[]>({ $stream: 'list', only: name }, options);
+    const listed = await this.#request<Engine.StreamInfo[]>({ $stream: 'list', only: name }, options);
     return listed.find((info) => info.name === name);
   }
 
-  async append(stream: Seam.StreamInfo, all: readonly Seam.Append[], options?: CallOptions): Answer<'append'> {
+  async append(
+    stream: Engine.StreamInfo,
+    all: readonly Engine.Append[],
+    options?: CallOptions,
+  ): EngineResult<'append'> {
     const { name, id, versioned } = stream;
-    const [appends, records]: [number[], Seam.NewRecord[]] = [[], []];
+    const [appends, records]: [number[], Engine.NewRecord[]] = [[], []];
     for (const append of all) {
       appends.push(append.partition, append.expected ?? -1, append.records.length);
       records.push(...append.records);
     }
     const request = { $stream: 'append', name, id, appends, records: encodeRecords(records) } as const;
-    return (await this.#ask<AppendOutcome[]>(request, options)).map((outcome) => {
+    return (await this.#request<AppendOutcome[]>(request, options)).map((outcome) => {
       if ('code' in outcome) return { refused: refusalOf(outcome) };
       return { added: outcome[0], next: outcome[1], version: versioned ? outcome[2] : null };
     });
   }
 
-  async read(stream: Seam.StreamInfo, partition: number, from: number, options?: CallOptions): Answer<'read'> {
+  async read(stream: Engine.StreamInfo, partition: number, from: number, options?: CallOptions): EngineResult<'read'> {
     const { name, id, versioned } = stream;
     const request = { $stream: 'read', name, id, partition, from, roomBytes: this.roomBytes } as const;
-    const { frames, next, end } = await this.#ask<Page>(request, options);
+    const { frames, next, end } = await this.#request<Page>(request, options);
     return { records: decodeFrames(frames, versioned), next, end };
   }
 
-  bounds({ name, id }: Seam.StreamInfo, options?: CallOptions): Answer<'bounds'> {
-    return this.#ask({ $stream: 'bounds', name, id }, options);
+  bounds({ name, id }: Engine.StreamInfo, options?: CallOptions): EngineResult<'bounds'> {
+    return this.#request({ $stream: 'bounds', name, id }, options);
   }
 
-  offsetAt({ name, id }: Seam.StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number> {
-    return this.#ask({ $stream: 'offsetAt', name, id, partition, time }, options);
+  offsetAt({ name, id }: Engine.StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number> {
+    return this.#request({ $stream: 'offsetAt', name, id, partition, time }, options);
   }
 
-  async trimmedTime({ name, id }: Seam.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
-    const bounds = await this.#ask<{ time?: number }[]>({ $stream: 'bounds', name, id, withTimes: true }, options);
+  async trimmedTime({ name, id }: Engine.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
+    const bounds = await this.#request<{ time?: number }[]>({ $stream: 'bounds', name, id, withTimes: true }, options);
     return bounds[partition]!.time ?? null; // a member of 0.2.0 sends none
   }
 
   async readKey(
-    { name, id }: Seam.StreamInfo,
-    { partition, key, afterVersion }: Parameters<Seam.StreamEngine['readKey']>[1],
+    { name, id }: Engine.StreamInfo,
+    { partition, key, afterVersion }: Parameters<Engine.StreamEngine['readKey']>[1],
     options?: CallOptions,
-  ): Answer<'readKey'> {
+  ): EngineResult<'readKey'> {
     const request = { $stream: 'readKey', name, id, partition, key, afterVersion, roomBytes: this.roomBytes } as const;
-    const { frames, version } = await this.#ask<KeyPage>(request, options);
+    const { frames, version } = await this.#request<KeyPage>(request, options);
     return { records: decodeFrames(frames, true), version };
   }
 
-  async erase({ name, id }: Seam.StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void> {
-    await this.#ask({ $stream: 'erase', name, id, partition, key }, options);
+  async erase({ name, id }: Engine.StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void> {
+    await this.#request({ $stream: 'erase', name, id, partition, key }, options);
   }
 
-  async trim({ name, id }: Seam.StreamInfo, partition: number, before: number, options?: CallOptions): Promise<void> {
-    await this.#ask({ $stream: 'trim', name, id, partition, before }, options);
+  async trim({ name, id }: Engine.StreamInfo, partition: number, before: number, options?: CallOptions): Promise<void> {
+    await this.#request({ $stream: 'trim', name, id, partition, before }, options);
   }
 
-  async sweep({ name, id }: Seam.StreamInfo, options?: CallOptions): Promise<boolean> {
-    await this.#ask({ $stream: 'sweep', name, id }, options);
+  async sweep({ name, id }: Engine.StreamInfo, options?: CallOptions): Promise<boolean> {
+    await this.#request({ $stream: 'sweep', name, id }, options);
     return false;
   }
 
-  async delete({ name, id }: Seam.StreamInfo, options?: CallOptions): Promise<void> {
-    await unlessRefused('stream-deleted', this.#ask({ $stream: 'delete', name, id }, options));
+  async delete({ name, id }: Engine.StreamInfo, options?: CallOptions): Promise<void> {
+    await unlessRefused('stream-deleted', this.#request({ $stream: 'delete', name, id }, options));
   }
 
-  watch({ name, id }: Seam.StreamInfo, wake: (partition: number | null) => void): Cancel {
+  watch({ name, id }: Engine.StreamInfo, wake: (partition: number | null) => void): Cancel {
     if (this.#closing !== undefined) return () => {};
     const notify = ({ partitions }: StreamUpdate): void => {
       for (const partition of partitions ?? [null]) wake(partition);
@@ -192,7 +196,7 @@ export class EmbeddedEngine implements Seam.StreamEngine {
   }
 
   /** Retries until a leader responds. Every request is idempotent; appends are deduplicated by record id. */
-  async #ask<Result>(request: StreamsRequest, { signal }: CallOptions = {}): Promise<Result> {
+  async #request<Result>(request: StreamsRequest, { signal }: CallOptions = {}): Promise<Result> {
     const { clock } = this.#retries;
     const deadline = clock.now() + this.#callTimeoutMs;
     let mayHaveHappened = false;

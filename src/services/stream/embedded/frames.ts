@@ -18,17 +18,17 @@ import { recordBytes, type NewRecord, type StoredRecord } from '../engine.js';
  * The appending client encodes the body, and prefixes it with its two sizes. Readers get whole frames. An erased record
  * keeps its head.
  */
-const [BODY_BYTES, COUNTED, OFFSET, TIME, VERSION, PREVIOUS, LEAP_TO] = [4, 8, 12, 20, 28, 36, 44];
+const [BODY_BYTES, RECORD_BYTES, OFFSET, TIME, VERSION, PREVIOUS, SKIP_TO] = [4, 8, 12, 20, 28, 36, 44];
 const [KIND, TEXT] = [4, 5];
 const [ERASED, KEYLESS, KEYED] = [0, 1, 2];
 const ENCRYPTED = 255;
 const SIZES_BYTES = 8;
 
 /** The skip-pointer interval: how many records of a key a reader can skip in one step. */
-export const LEAP = 256;
+export const SKIP_INTERVAL = 256;
 
 export function headBytes(isVersioned: boolean): number {
-  return isVersioned ? LEAP_TO + 8 : VERSION;
+  return isVersioned ? SKIP_TO + 8 : VERSION;
 }
 
 export function viewOf(bytes: Uint8Array): DataView {
@@ -124,7 +124,7 @@ export class Frame {
 
   /** The record's size as counted towards retention limits (`recordBytes`). */
   get counted(): number {
-    return this.#view.getUint32(this.at + COUNTED, true);
+    return this.#view.getUint32(this.at + RECORD_BYTES, true);
   }
 
   get offset(): number {
@@ -136,7 +136,7 @@ export class Frame {
   }
 
   get links(): KeyLinks {
-    return { version: this.#number(VERSION), previous: this.#number(PREVIOUS), leap: this.#number(LEAP_TO) };
+    return { version: this.#number(VERSION), previous: this.#number(PREVIOUS), leap: this.#number(SKIP_TO) };
   }
 
   get isErased(): boolean {
@@ -181,13 +181,13 @@ export class Frame {
     const { at, bytes } = this;
     const view = this.#view;
     view.setUint32(at + BODY_BYTES, record.end - record.body, true);
-    view.setUint32(at + COUNTED, record.counted, true);
+    view.setUint32(at + RECORD_BYTES, record.counted, true);
     view.setFloat64(at + OFFSET, offset, true);
     view.setFloat64(at + TIME, time, true);
     if (links !== null) {
       view.setFloat64(at + VERSION, links.version, true);
       view.setFloat64(at + PREVIOUS, links.previous, true);
-      view.setFloat64(at + LEAP_TO, links.leap, true);
+      view.setFloat64(at + SKIP_TO, links.leap, true);
     }
     view.setUint32(at, checksum(bytes, at + 4, at + this.headBytes, seed), true);
     bytes.set(encoded.subarray(record.body, record.end), at + this.headBytes);

@@ -112,7 +112,8 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     }
     const partitions = this.#erasedUpTo < index ? [...streams.values()].flatMap((stream) => stream.partitions) : [];
     for (const partition of partitions)
-      for (const { last } of partition.keys.erasedAfter(this.#erasedUpTo)) await this.#erase({ partition, last });
+      for (const { last: lastPosition } of partition.keys.erasedAfter(this.#erasedUpTo))
+        await this.#erase({ partition, last: lastPosition });
     await disk.sync(index);
     [this.#reconciling, this.#gaps, this.#servableIndex] = [null, [], index];
   }
@@ -154,8 +155,8 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   /**
    * Reports damage instead of throwing, because the member would otherwise crash on this command after every restart.
    */
-  async #erase({ partition, last }: Erasure): Promise<void> {
-    const cause = await this.repairs.erase(partition, last);
+  async #erase({ partition, last: lastPosition }: Erasure): Promise<void> {
+    const cause = await this.repairs.erase(partition, lastPosition);
     if (cause === undefined) return;
     const message = `records of an erased key may remain on this member until a repair, since ${cause.message}`;
     this.#sources.report(new QuorateError(cause.code, message, { cause }));

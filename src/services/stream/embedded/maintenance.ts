@@ -37,8 +37,8 @@ export async function runMaintenance(deps: StreamMaintenanceDeps): Promise<void>
   const sweep = createRequester(deps, 'old records of a stream cannot be removed');
   let hasWarned = false;
   for (let round = 0; !signal.aborted; round++) {
-    const madeFor = deps.missingKeyLabel();
-    if (madeFor !== undefined) await rekey({ $stream: 'rekey', madeFor });
+    const keyLabel = deps.missingKeyLabel();
+    if (keyLabel !== undefined) await rekey({ $stream: 'rekey', madeFor: keyLabel });
     const streams = [...machine.state.streams.values()];
     if (machine.state.dataKeys.cipher !== undefined) hasWarned ||= warnOfPlaintext(reporting, streams);
     for (const { info } of streams.filter((stream) => isSweepDue(stream, round)))

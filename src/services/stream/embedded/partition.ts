@@ -248,23 +248,23 @@ export class Partition {
    */
   walkBack(): Partition['frameAt'] {
     let block: { readonly from: number; readonly bytes: Uint8Array } | undefined;
-    let last = Infinity;
+    let lastPosition = Infinity;
     return async (position, bytes) => {
       if (block === undefined || position < block.from) {
-        const isClose = last - position < BLOCK_BYTES / 8;
+        const isClose = lastPosition - position < BLOCK_BYTES / 8;
         const from = isClose
           ? Math.min(position, Math.max(position - BLOCK_BYTES, this.#segmentAt(position).from))
           : position;
         block = { from, bytes: (await this.#read(from, position - from + bytes)).bytes };
       }
-      last = position;
+      lastPosition = position;
       return this.#verifyHead(new Frame(block.bytes.subarray(position - block.from), this.#isVersioned), position);
     };
   }
 
   /** Overwrites the bodies of a key's records, newest first. Idempotent. @throws DamageError */
-  async erase(last: number): Promise<void> {
-    for (let position = last; position !== NO_POSITION;) {
+  async erase(lastPosition: number): Promise<void> {
+    for (let position = lastPosition; position !== NO_POSITION;) {
       const frame = await this.frameAt(position, headBytes(true));
       const { name, from } = this.#segmentAt(position);
       await this.#disk.write(name, position - from + frame.headBytes, frame.erasedBody());

@@ -3,7 +3,7 @@ import { joinBytes } from '../../../base/core/bytes.js';
 import { MAX_PAGE_BYTES, MAX_RECORDS, type StreamInfo } from '../engine.js';
 import { keyErased, trimmed } from '../errors.js';
 import type { Cipher } from './data-keys.js';
-import { headBytes, LEAP, type Frame } from './frames.js';
+import { headBytes, SKIP_INTERVAL, type Frame } from './frames.js';
 import { DamageError, type Mark, type Partition } from './partition.js';
 import type { KeyPage, Page } from './protocol.js';
 import { cipherGroup, digestOfKey, partitionOf, maxPartitionBytes, type StoredStream } from './state.js';
@@ -61,25 +61,25 @@ export async function readPage(
   const gaps = info.gaps?.filter((gap) => gap.partition === number) ?? [];
   const skipGaps = (offset: number): number =>
     gaps.reduce((at, gap) => (at >= gap.from ? Math.max(at, gap.to) : at), offset);
-  let [next, count, counted] = [skipGaps(from), 0, 0];
+  let [next, count, recordBytesRead] = [skipGaps(from), 0, 0];
   if (next < partition.start.offset) throw trimmed(info, number, from, partition.start.offset);
   if (next >= end) return { frames: new Uint8Array(0), next, end };
   const positions = bookmarks.get(partition) ?? new Map<number, number>();
   bookmarks.set(partition, positions);
   let position = positions.get(from) ?? (await partition.find(({ offset }) => offset >= from)).position;
-  const last = position + maxBytes;
+  const maxPosition = position + maxBytes;
   const chunks: { readonly bytes: Uint8Array; to: number }[] = [];
   await partition
     .scan(position, to, (frame) => {
       if (frame.offset !== next || !frame.hasValidBody()) throw partition.damageError(position);
-      if (count > 0 && position + frame.end - frame.at > last) return false;
+      if (count > 0 && position + frame.end - frame.at > maxPosition) return false;
       if (decrypt !== undefined) chunks.push({ bytes: decrypt(frame, position), to: Infinity });
       else if (frame.at === 0) chunks.push({ bytes: frame.bytes, to: frame.end });
       else chunks.at(-1)!.to = frame.end;
       position += frame.end - frame.at;
-      counted += frame.counted;
+      recordBytesRead += frame.counted;
       next = skipGaps(next + 1);
-      return ++count < MAX_RECORDS && counted <= MAX_PAGE_BYTES;
+      return ++count < MAX_RECORDS && recordBytesRead <= MAX_PAGE_BYTES;
     })
     .catch((error: unknown) => {
       if (count === 0 || !(error instanceof DamageError)) throw error; // otherwise the page ends before the damage
@@ -102,21 +102,21 @@ export async function readKey(
   maxBytes = Infinity,
   decrypt?: Decrypt,
 ): Promise<KeyPage> {
-  const { version, last, erasedAt } = partition.keys.get(digestOfKey(partition, key));
+  const { version, last: lastPosition, erasedAt } = partition.keys.get(digestOfKey(partition, key));
   if (erasedAt > 0) throw keyErased(info, key);
   const highest = after + MAX_RECORDS;
   /** The frames of the key, newest first. */
   const found: { readonly position: number; readonly head: Frame }[] = [];
   const frameAt = partition.walkBack();
-  for (let [at, position] = [version, last]; at > after;) {
+  for (let [at, position] = [version, lastPosition]; at > after;) {
     const head = await frameAt(position, at > highest ? headBytes(true) : TYPICAL_FRAME_BYTES);
     if (at <= highest) found.push({ position, head });
-    const leapsTo = Math.floor((at - 1) / LEAP) * LEAP;
-    [at, position] = leapsTo >= highest ? [leapsTo, head.links.leap] : [at - 1, head.links.previous];
+    const skipVersion = Math.floor((at - 1) / SKIP_INTERVAL) * SKIP_INTERVAL;
+    [at, position] = skipVersion >= highest ? [skipVersion, head.links.leap] : [at - 1, head.links.previous];
   }
   const frames: Uint8Array[] = [];
   let bytes = 0;
-  for (let counted = 0; counted <= MAX_PAGE_BYTES && found.length > 0;) {
+  for (let recordBytesRead = 0; recordBytesRead <= MAX_PAGE_BYTES && found.length > 0;) {
     const { position, head } = found.pop()!;
     bytes += head.end;
     if (frames.length > 0 && bytes > maxBytes) break;
@@ -124,14 +124,14 @@ export async function readKey(
     if (!frame.hasValidBody()) throw partition.damageError(position);
     if (frame.isErased) throw keyErased(info, key);
     frames.push(decrypt?.(frame, position) ?? frame.bytes.subarray(0, frame.end));
-    counted += frame.counted;
+    recordBytesRead += frame.counted;
   }
   return { frames: joinBytes(frames), version };
 }
 
 /** Finds the oldest record within the stream's retention limits. */
 export function findFirstRetained(info: StreamInfo, partition: Partition, time: number): Promise<Mark> {
-  const excess = partition.end.counted - maxPartitionBytes(info);
+  const bytesToDrop = partition.end.counted - maxPartitionBytes(info);
   const oldest = time - (info.maxAgeMs ?? Infinity);
-  return partition.find((mark, counted) => mark.counted + counted > excess && mark.time >= oldest);
+  return partition.find((mark, recordBytesRead) => mark.counted + recordBytesRead > bytesToDrop && mark.time >= oldest);
 }

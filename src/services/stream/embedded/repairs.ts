@@ -126,9 +126,9 @@ export class Repairs {
    * Overwrites the records of a key. If damage interrupts this, returns the error; the repair then erases the remaining
    * records.
    */
-  async erase(partition: Partition, last: number): Promise<DamageError | undefined> {
+  async erase(partition: Partition, lastPosition: number): Promise<DamageError | undefined> {
     try {
-      await partition.erase(last);
+      await partition.erase(lastPosition);
       return undefined;
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
@@ -208,7 +208,8 @@ export class Repairs {
       else partitions.set(partition, Math.min(erasedUpTo, partitions.get(partition) ?? Infinity));
     }
     for (const [partition, index] of partitions)
-      for (const { last } of [...partition.keys.erasedAfter(index)]) await this.erase(partition, last);
+      for (const { last: lastPosition } of [...partition.keys.erasedAfter(index)])
+        await this.erase(partition, lastPosition);
   }
 
   /** Scrubs all files in a throttled loop, until the member closes. */

@@ -2,7 +2,7 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { decoder } from '../../../base/core/utf8.js';
 import { bytesOf, hashKey32 } from '../../../base/hashing/key.js';
 import type { RecordFile } from '../../../io/driver/record-files.js';
-import * as Seam from '../engine.js';
+import * as Engine from '../engine.js';
 import { keyErased, streamDeleted, streamFull, versionConflict } from '../errors.js';
 import { canCreateStream, tooManyStreams } from '../stream-count.js';
 import { DataKeys, type Cryptography, type DataKey, type Nonces } from './data-keys.js';
@@ -14,7 +14,7 @@ import { digestOf, RecentRecordIds, NEW_KEY, type Digest, type GenerationSpan } 
 
 /** A stream in a member's state. */
 export interface StoredStream {
-  info: Seam.StreamInfo;
+  info: Engine.StreamInfo;
   /** The log index of the command that created the stream. */
   readonly index: number;
   readonly partitions: readonly Partition[];
@@ -31,7 +31,7 @@ export interface SavedState {
     readonly index: number;
     readonly time: number;
     readonly spans: readonly GenerationSpan[];
-    readonly streams: readonly (readonly [Seam.StreamInfo, index: number, readonly SavedPartition[]])[];
+    readonly streams: readonly (readonly [Engine.StreamInfo, index: number, readonly SavedPartition[]])[];
     /** Only in format 2. `plainEnds` has the order of `streams`. */
     readonly encrypted?: { readonly keys: readonly DataKey[]; readonly plainEnds: readonly number[][] };
   };
@@ -136,7 +136,7 @@ export class StreamsState {
   /** @throws `streamDeleted` */
   find(ref: StreamRef): StoredStream {
     const stream = this.streams.get(ref.name);
-    if (stream?.info.id !== ref.id) throw streamDeleted(ref as Seam.StreamInfo);
+    if (stream?.info.id !== ref.id) throw streamDeleted(ref as Engine.StreamInfo);
     return stream;
   }
 
@@ -197,12 +197,12 @@ export class StreamsState {
     }
   }
 
-  #open(definition: Command & { $stream: 'open' | 'openMore' }): Seam.StreamInfo {
+  #open(definition: Command & { $stream: 'open' | 'openMore' }): Engine.StreamInfo {
     const { name, id, partitions, hash, versioned } = definition;
     this.needsSnapshot ||= definition.$stream === 'openMore';
     if (!this.streams.has(name)) {
       const canCreate =
-        definition.$stream === 'open' ? this.streams.size < Seam.MAX_STREAMS : canCreateStream(name, this.streams);
+        definition.$stream === 'open' ? this.streams.size < Engine.MAX_STREAMS : canCreateStream(name, this.streams);
       if (!canCreate) throw tooManyStreams(definition);
       this.#create({ name, id, partitions, hash, versioned, maxBytes: null, maxAgeMs: null }, this.index);
     }
@@ -211,7 +211,7 @@ export class StreamsState {
   }
 
   #create(
-    info: Seam.StreamInfo,
+    info: Engine.StreamInfo,
     index: number,
     saved?: readonly SavedPartition[],
     nextKeys?: () => Uint32Array | undefined,
@@ -273,11 +273,11 @@ export class StreamsState {
     partition.append(body, { ...record, body: 0, end: body.length }, this.time, links, segmentBytes);
   }
 
-  #findRefusal(info: Seam.StreamInfo, part: PartitionAppend, { maxKeys }: CommandStamp): QuorateError | undefined {
+  #findRefusal(info: Engine.StreamInfo, part: PartitionAppend, { maxKeys }: CommandStamp): QuorateError | undefined {
     const { partition, expected, bytes } = part;
     const textOf = ({ key, keyEnd }: RecordOffsets): string => decoder.decode(bytes.subarray(key, keyEnd));
     const newKeys = new Set<string>();
-    let counted = 0;
+    let addedBytes = 0;
     for (const record of part.records) {
       if (this.#recentIds.versionOf(digestOf(bytes, record.id, record.key - 1, partition.seed)) !== undefined) continue;
       const digest = keyDigest(part, record);
@@ -286,14 +286,14 @@ export class StreamsState {
       if (expected >= 0 && expected !== key.version)
         return versionConflict(info, textOf(record), expected, key.version);
       if (key === NEW_KEY) newKeys.add(digest.join());
-      counted += record.counted;
+      addedBytes += record.counted;
     }
-    if (counted > 0 && partition.bytes + counted > maxPartitionBytes(info))
+    if (addedBytes > 0 && partition.bytes + addedBytes > maxPartitionBytes(info))
       return streamFull(info, `it may have ${info.maxBytes} bytes; raise maxBytes`);
     return newKeys.size > 0 && this.#keyCount + newKeys.size > maxKeys ? tooManyKeys(info, maxKeys) : undefined;
   }
 
-  #erase(info: Seam.StreamInfo, partition: Partition, text: string, { maxKeys }: CommandStamp): void {
+  #erase(info: Engine.StreamInfo, partition: Partition, text: string, { maxKeys }: CommandStamp): void {
     if (!info.versioned) return;
     const digest = digestOfKey(partition, text);
     const key = partition.keys.get(digest);
@@ -306,7 +306,7 @@ export class StreamsState {
 }
 
 /** Returns `info` with the definition's retention limits applied. */
-export function withLimits(info: Seam.StreamInfo, definition: Seam.StreamDefinition): Seam.StreamInfo {
+export function withLimits(info: Engine.StreamInfo, definition: Engine.StreamDefinition): Engine.StreamInfo {
   const { maxBytes = info.maxBytes, maxAgeMs = info.maxAgeMs } = definition;
   return { ...info, maxBytes, maxAgeMs: info.versioned ? null : maxAgeMs };
 }
@@ -315,13 +315,18 @@ export function withLimits(info: Seam.StreamInfo, definition: Seam.StreamDefinit
  * Returns the associated data that the cipher authenticates along with the offset. A record therefore cannot be
  * decrypted at another location, or with another head.
  */
-export function cipherGroup({ id }: Seam.StreamInfo, partition: number, time: number, links: KeyLinks | null): string {
+export function cipherGroup(
+  { id }: Engine.StreamInfo,
+  partition: number,
+  time: number,
+  links: KeyLinks | null,
+): string {
   const linked = links === null ? '' : `/${links.version}/${links.previous}/${links.leap}`;
   return `${id}/${partition}/${time}${linked}`;
 }
 
 /** Each partition's share of `maxBytes`. */
-export function maxPartitionBytes({ maxBytes, partitions }: Seam.StreamInfo): number {
+export function maxPartitionBytes({ maxBytes, partitions }: Engine.StreamInfo): number {
   return (maxBytes ?? Infinity) / partitions;
 }
 
@@ -357,7 +362,7 @@ function splitAppends(
   return parts;
 }
 
-function tooManyKeys(info: Seam.StreamInfo, maxKeys: number): QuorateError {
+function tooManyKeys(info: Engine.StreamInfo, maxKeys: number): QuorateError {
   return streamFull(
     info,
     `all versioned streams together may have ${maxKeys} keys; raise maxKeys, or --max-keys, on all members`,

@@ -1,6 +1,6 @@
 import { mix32 } from '../../../base/hashing/mix.js';
 import { DEDUPE_WINDOW_MS } from '../engine.js';
-import { LEAP, type KeyLinks } from './frames.js';
+import { SKIP_INTERVAL, type KeyLinks } from './frames.js';
 
 /** A 96-bit hash of an id or a key. */
 export type Digest = readonly [number, number, number];
@@ -151,7 +151,7 @@ export interface KeyIndexEntry {
  * Word offsets of a key's fields. The version takes one word, and each other field two. An erased key has the version
  * `ERASED`, and stores `erasedAt` instead of `bytes`.
  */
-const [LAST, LEAP_TO, BYTES, KEY_FIELDS] = [1, 3, 5, 7];
+const [LAST, SKIP_TO, BYTES, KEY_FIELDS] = [1, 3, 5, 7];
 const ERASED = 2 ** 32 - 1;
 
 /** The sentinel position for "no record". */
@@ -180,7 +180,7 @@ export class KeyIndex {
   extend(digest: Digest, position: number, bytes: number): KeyLinks {
     const key = this.get(digest);
     const version = key.version + 1;
-    this.#set(digest, version, position, version % LEAP === 0 ? position : key.leap, key.bytes + bytes);
+    this.#set(digest, version, position, version % SKIP_INTERVAL === 0 ? position : key.leap, key.bytes + bytes);
     return { version, previous: key.last, leap: key.leap };
   }
 
@@ -201,7 +201,7 @@ export class KeyIndex {
   #keyAt(at: number): KeyIndexEntry {
     const [version, last, bytes] = [this.#table.words[at]!, this.#number(at + LAST), this.#number(at + BYTES)];
     if (version === ERASED) return { ...NEW_KEY, last, erasedAt: bytes };
-    return { version, last, leap: this.#number(at + LEAP_TO), bytes, erasedAt: 0 };
+    return { version, last, leap: this.#number(at + SKIP_TO), bytes, erasedAt: 0 };
   }
 
   #number(at: number): number {

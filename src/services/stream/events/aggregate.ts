@@ -98,7 +98,7 @@ export interface CommandResult<State, Event, Known = Position> extends Aggregate
 }
 
 /** One call of `execute`. */
-interface Call<Command> extends InTransaction {
+interface ExecuteCall<Command> extends InTransaction {
   readonly key: string;
   readonly command: Command;
   readonly id: string | undefined;
@@ -236,7 +236,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     });
   }
 
-  async #execute(call: Call<Command>): Promise<CommandResult<State, Event, Position | null>> {
+  async #execute(call: ExecuteCall<Command>): Promise<CommandResult<State, Event, Position | null>> {
     const { key, id, expected, signal } = call;
     const { clock, random } = this.#log.link;
     const describeKey = (): string => `the key ${JSON.stringify(key)} of the stream ${this.#log.name}`;
@@ -264,7 +264,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
 
   /** Runs `decide` once and appends its events. Returns `undefined` after a conflict. */
   async #attempt(
-    call: Call<Command>,
+    call: ExecuteCall<Command>,
     current: LoadedKey<State>,
   ): Promise<CommandResult<State, Event, Position | null> | undefined> {
     const { link } = this.#log;
@@ -296,7 +296,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
 
   /** Appends the events. Returns `undefined` after a conflict that is known to have written nothing. */
   async #append(
-    { key, headers, query, signal }: Call<Command>,
+    { key, headers, query, signal }: ExecuteCall<Command>,
     records: readonly { readonly id: string; readonly data: string }[],
     expected: number,
   ): Promise<AppendResult<Position | null> | undefined> {

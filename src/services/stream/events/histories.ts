@@ -146,7 +146,7 @@ export class Histories<State, Event> {
     options: InTransaction,
   ): Promise<Omit<LoadedKey<State>, 'snapshot'> | undefined> {
     const { initial, evolve } = this.#reducer;
-    const { version, commands: baseCommands, stored } = base ?? EMPTY;
+    const { version, commands: baseCommands, stored: storedVersion } = base ?? EMPTY;
     const commands = [...baseCommands];
     let state = base === undefined ? initial() : (base.state.copy() as State);
     let last: StreamRecord<Event> | undefined;
@@ -160,7 +160,14 @@ export class Histories<State, Event> {
       }
     if (last === undefined) return base === undefined ? { ...EMPTY, state, position: null } : undefined;
     const position = last.offset < 0 ? null : last.position;
-    return { state, position, commands, stored, version: last.version!, last: recordRefOf(last.position, last) };
+    return {
+      state,
+      position,
+      commands,
+      stored: storedVersion,
+      version: last.version!,
+      last: recordRefOf(last.position, last),
+    };
   }
 
   #batches(key: string, afterVersion: number, options: InTransaction): AsyncIterable<readonly StreamRecord<Event>[]> {

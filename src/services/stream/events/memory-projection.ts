@@ -1,7 +1,7 @@
 import { ClosedError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkSync } from '../../../base/core/callback-results.js';
-import { reporter, warner, type WarnOnce, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { reporter, createWarnOnce, type WarnOnce, type Report, type ReportOptions } from '../../../base/core/report.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
 import { checkSignal, deferred, unlessAborted, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -87,7 +87,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
   ) {
     const { log } = parts.appender;
     const reporting = log.link.reportingOf(options);
-    this.#warnOnce = warner(reporting);
+    this.#warnOnce = createWarnOnce(reporting);
     const errorContext = `a projection of the stream ${log.name} has trouble`;
     this.#log = log;
     this.#opened = opened;

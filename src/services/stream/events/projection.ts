@@ -204,8 +204,8 @@ export class Projection<Written = unknown, Event = Written> {
    * @throws QuorateError with code `conflict` if the version was dropped
    */
   async untilReady(version: number, options: GroupWaitOptions = {}): Promise<void> {
-    const whom = `the projection ${this.#groupOf(version)}`;
-    await withWaitOptions(this.#log, { call: 'untilReady', options, usualMs: Infinity, whom }, (waitSignal) =>
+    const subject = `the projection ${this.#groupOf(version)}`;
+    await withWaitOptions(this.#log, { call: 'untilReady', options, usualMs: Infinity, whom: subject }, (waitSignal) =>
       pollUntilFound(this.#log, waitSignal, async (signal) => {
         // The order matters: a claim marks the version as behind before it corrects the engine's positions.
         if (await hasRolledBack(this.#groupRefOf(version), signal)) return undefined;

@@ -1,6 +1,6 @@
 import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, warner, redirectWarnings, type Report } from '../../../base/core/report.js';
+import { reporter, createWarnOnce, redirectWarnings, type Report } from '../../../base/core/report.js';
 import { holdProcess, linkAbort, pauseInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { GRACE_MS, Runner } from '../../../base/waiting/runner.js';
 import { addWork } from '../../../base/waiting/work.js';
@@ -57,7 +57,7 @@ export class Consumer implements AsyncDisposable {
   /** The consumer's group, for the lag, dead letters, `untilCaughtUp`, `pause` and `seek`. */
   readonly group: Group;
   readonly #parts: StreamParts;
-  readonly #handling: RecordProcessor;
+  readonly #processor: RecordProcessor;
   readonly #report: Report;
   readonly #reportEngine: Report;
   /** Detects restores of the user's database; `undefined` without a database. */
@@ -96,12 +96,12 @@ export class Consumer implements AsyncDisposable {
     this.#reportEngine = rules.table ? this.#report : link.reporter(reporting, errorContext);
     const [{ schema }, dead] = [parts, parts.deadOf(group)];
     const { timeoutMs } = rules;
-    const tooLong = (_: string, cause: unknown): Error =>
+    const timeoutError = (_: string, cause: unknown): Error =>
       new TimeoutError(`the handler of the group ${group}`, timeoutMs, { cause });
     const name = `the handler of the group ${group} of the stream ${stream}`;
-    const warnOnce = warner(reporting);
-    const runner = new Runner({ name, warnOnce, clock, timeoutMs, tooLong, report: this.#report });
-    this.#handling = new RecordProcessor({
+    const warnOnce = createWarnOnce(reporting);
+    const runner = new Runner({ name, warnOnce, clock, timeoutMs, tooLong: timeoutError, report: this.#report });
+    this.#processor = new RecordProcessor({
       link,
       stream,
       group,
@@ -117,14 +117,14 @@ export class Consumer implements AsyncDisposable {
       logging: reporting,
       onClaim,
     });
-    this.#restores = rules.table && new RestoreWatch(rules.table, this.#handling.parts, this.#runs);
+    this.#restores = rules.table && new RestoreWatch(rules.table, this.#processor.parts, this.#runs);
     this.#cleanups = [
       link.own(this),
       addWork({
         kind: 'handlers',
         owner: link.engine,
         measured: { part: this, labels: [stream, group] },
-        isBusy: () => this.#handling.counts.running > 0,
+        isBusy: () => this.#processor.counts.running > 0,
         drain: () => this.#suspend(),
         resume: () => {
           if (this.#memberships.size > 0 || this.#isClosed || link.isClosing) return;
@@ -138,14 +138,14 @@ export class Consumer implements AsyncDisposable {
 
   /** Returns the consumer's current activity and counters. This makes no request. */
   status(): ConsumerStatus {
-    const { link, stream, group } = this.#handling.parts;
+    const { link, stream, group } = this.#processor.parts;
     const partitions = Array.from(this.#runs, ({ assignment: { partition }, source, offset, end, progressAt }) => {
       const lag = countBetween(link.engine, source.opened.info, partition, offset ?? end, end);
       return { partition, offset, lag, stalledMs: lag === 0 ? 0 : link.clock.now() - progressAt };
     });
     const hasClosed = this.#isClosed && this.#memberships.size === 0;
     return {
-      ...{ stream, group, ...this.#handling.counts },
+      ...{ stream, group, ...this.#processor.counts },
       state: hasClosed ? 'closed' : this.#draining.signal.aborted ? 'draining' : 'consuming',
       partitions: partitions.sort((a, b) => a.partition - b.partition),
       problems: [...this.#problems.values()],
@@ -196,7 +196,7 @@ export class Consumer implements AsyncDisposable {
   /** Joins the group, and rejoins after a failure or after the stream was deleted. */
   async #consume(): Promise<void> {
     const { log } = this.#parts.appender;
-    const { link, stream, group, rules } = this.#handling.parts;
+    const { link, stream, group, rules } = this.#processor.parts;
     const { signal } = this.#draining;
     const releases = [
       holdProcess(link.clock),
@@ -227,7 +227,7 @@ export class Consumer implements AsyncDisposable {
   }
 
   async #replay(signal: AbortSignal): Promise<number> {
-    const { link, group, dead } = this.#handling.parts;
+    const { link, group, dead } = this.#processor.parts;
     const { count, until } = (await findDeadRange(dead.log, group, signal)) ?? { count: 0, until: 0 };
     if (count === 0) return 0;
     const [origin, opened] = await link.call(signal, (signal) =>
@@ -252,7 +252,7 @@ export class Consumer implements AsyncDisposable {
     callerSignal: AbortSignal,
     wait: (signal: AbortSignal) => Promise<void>,
   ): Promise<void> {
-    const { link, group, rules } = this.#handling.parts;
+    const { link, group, rules } = this.#processor.parts;
     const stop = new AbortController();
     const run = (assignment: Assignment): Promise<void> =>
       this.#work(assignment, source).catch((error: unknown) => {
@@ -274,9 +274,9 @@ export class Consumer implements AsyncDisposable {
   }
 
   async #work(assignment: Assignment, source: ConsumerSource): Promise<void> {
-    const { table } = this.#handling.parts.rules;
+    const { table } = this.#processor.parts.rules;
     const { partition, releasing } = assignment;
-    const run = new PartitionRun(assignment, source, this.#handling, this.#report, this.#reportEngine);
+    const run = new PartitionRun(assignment, source, this.#processor, this.#report, this.#reportEngine);
     if (source.until === Infinity) this.#runs.add(run);
     this.#problems.delete(partition);
     try {

@@ -1,6 +1,6 @@
 import { reasonWithCauses } from '../../../base/core/reason.js';
 import { storableReason } from '../../../io/sql/table.js';
-import { textOfData, withoutExact } from '../bytes.js';
+import { textOfData, withoutOriginals } from '../bytes.js';
 import type { NewRecord, StoredRecord } from '../engine.js';
 import type { Content, Format } from '../record.js';
 
@@ -77,6 +77,6 @@ function decodedOrText(record: NewRecord, format: Format): Content {
   try {
     return format.decode(record);
   } catch {
-    return { key: record.key, data: textOfData(record.data), headers: withoutExact(record.headers) };
+    return { key: record.key, data: textOfData(record.data), headers: withoutOriginals(record.headers) };
   }
 }

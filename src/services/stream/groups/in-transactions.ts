@@ -21,12 +21,16 @@ const DATABASE_ERROR_CODES = ['not-held', 'commit-unknown', 'database-unavailabl
 
 /** Handles each record exactly once: one after another, in transactions that also move the position. */
 export async function handleInTransactions(run: PartitionRun, table: PositionTable): Promise<void> {
-  const { claim, offset, death, last, skips, replayGuard } = await reconcile(table, run);
-  run.begin(offset, last);
-  if (last !== undefined) await run.verifyLastRecord(last);
+  const { claim, offset, death: deadLetterJson, last: lastRecord, skips, replayGuard } = await reconcile(table, run);
+  run.begin(offset, lastRecord);
+  if (lastRecord !== undefined) await run.verifyLastRecord(lastRecord);
   const transactions = new TransactionRunner(run, table, claim, replayGuard);
-  if (death !== null)
-    transactions.failure = { offset, attempts: 0, verdict: { deadLetterCause: JSON.parse(death) as DeadLetterCause } };
+  if (deadLetterJson !== null)
+    transactions.failure = {
+      offset,
+      attempts: 0,
+      verdict: { deadLetterCause: JSON.parse(deadLetterJson) as DeadLetterCause },
+    };
   for (;;) {
     const page = await run.read(run.offset!);
     const records = page.records.filter((record) => !skips.some((range) => isInRange(range, record.offset)));
@@ -148,13 +152,18 @@ class TransactionRunner {
     this.failure = { offset: record.offset, attempts: 'isUncounted' in verdict ? attempt - 1 : attempt, verdict };
   }
 
-  #writePosition(query: Query, offset: number, death: string | null): Promise<void> {
+  #writePosition(query: Query, offset: number, deadLetterJson: string | null): Promise<void> {
     const run = this.#run;
-    return this.#table.write(query, this.#claim, { offset, death, last: run.lastBefore(offset) }, run.offset!);
+    return this.#table.write(
+      query,
+      this.#claim,
+      { offset, death: deadLetterJson, last: run.lastBefore(offset) },
+      run.offset!,
+    );
   }
 
-  async #commitPosition(offset: number, death: string | null): Promise<void> {
-    await this.#table.database.transaction((query) => this.#writePosition(query, offset, death));
+  async #commitPosition(offset: number, deadLetterJson: string | null): Promise<void> {
+    await this.#table.database.transaction((query) => this.#writePosition(query, offset, deadLetterJson));
     this.#run.advance(offset);
   }
 }

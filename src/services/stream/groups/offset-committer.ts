@@ -34,43 +34,45 @@ export class OffsetCommitter {
   readonly last: Fingerprint | undefined;
   readonly #lastBefore: LastBefore | undefined;
   readonly #assignment: Assignment;
-  readonly #isCopy: boolean;
+  readonly #usesDatabase: boolean;
   readonly #commits = new KeyedMutex<null>('commits of a partition');
   /** The records after the committed offset that have already finished, out of order. */
-  #passed: Assignment['passed'];
+  #finishedAhead: Assignment['passed'];
   #storedJson: string | undefined;
 
   /**
-   * @param isCopy - whether the authoritative position is in a database
+   * @param usesDatabase - whether the authoritative position is in a database
    * @param lastBefore - if given, each commit includes the fingerprint of the record before the position
    */
-  constructor(assignment: Assignment, isCopy: boolean, lastBefore?: LastBefore) {
+  constructor(assignment: Assignment, usesDatabase: boolean, lastBefore?: LastBefore) {
     const metadata = JSON.parse(assignment.note ?? '{}') as CommitMetadata;
-    this.metadata = isCopy ? metadata : { crashes: metadata.crashes, strikes: metadata.strikes };
+    this.metadata = usesDatabase ? metadata : { crashes: metadata.crashes, strikes: metadata.strikes };
     this.last = metadata.last?.seek === assignment.seek?.id ? metadata.last : undefined;
     this.#lastBefore = lastBefore;
     this.#assignment = assignment;
-    this.#isCopy = isCopy;
-    this.#passed = assignment.passed;
+    this.#usesDatabase = usesDatabase;
+    this.#finishedAhead = assignment.passed;
     this.#storedJson = assignment.note;
   }
 
-  commit(offset: number, passed: Assignment['passed']): Promise<void> {
+  commit(offset: number, finishedAhead: Assignment['passed']): Promise<void> {
     const text = this.#serialize(offset);
-    this.#passed = passed;
+    this.#finishedAhead = finishedAhead;
     this.#storedJson = text;
-    return this.#commits.run(null, undefined, () => this.#assignment.commit(offset, this.#isCopy, passed, text));
+    return this.#commits.run(null, undefined, () =>
+      this.#assignment.commit(offset, this.#usesDatabase, finishedAhead, text),
+    );
   }
 
   /** Commits if the metadata has changed. */
   async save(offset: number): Promise<void> {
-    if (this.#serialize(offset) !== this.#storedJson) await this.commit(offset, this.#passed);
+    if (this.#serialize(offset) !== this.#storedJson) await this.commit(offset, this.#finishedAhead);
   }
 
   #serialize(offset: number): string | undefined {
-    const before = this.#isCopy ? undefined : this.#lastBefore?.(offset);
+    const before = this.#usesDatabase ? undefined : this.#lastBefore?.(offset);
     const last = before && { ...before, seek: this.#assignment.seek?.id };
-    const text = JSON.stringify({ ...this.metadata, last, at: this.#isCopy ? offset : undefined });
+    const text = JSON.stringify({ ...this.metadata, last, at: this.#usesDatabase ? offset : undefined });
     return text === '{}' ? undefined : text;
   }
 }

@@ -59,7 +59,7 @@ export class PartitionRun {
   /** The unfinished pages, oldest first. */
   readonly #pendingPages: (RecordPage & { readonly release: () => void })[] = [];
   /** The last finished record before the pending pages. */
-  #last: Fingerprint | undefined;
+  #lastRecord: Fingerprint | undefined;
   #closesGaps = true;
   #cursor: Cursor | undefined;
 
@@ -133,7 +133,7 @@ export class PartitionRun {
   /** Starts at a stored position, which follows the record `last`. */
   begin(offset: number, last: Fingerprint | undefined): void {
     const { partition, seek } = this.assignment;
-    this.#last = last;
+    this.#lastRecord = last;
     this.source.truncationCheck.resume(partition, offset, last, seek?.id);
     this.advance(offset);
   }
@@ -161,7 +161,7 @@ export class PartitionRun {
       if (next >= offset) break;
     }
     if (last !== undefined) return fingerprintOf(last);
-    return this.#last !== undefined && this.#last.offset < offset ? this.#last : undefined;
+    return this.#lastRecord !== undefined && this.#lastRecord.offset < offset ? this.#lastRecord : undefined;
   }
 
   /** Records that all records before `offset` are done. */
@@ -175,8 +175,8 @@ export class PartitionRun {
   }
 
   /** Commits the records that finished out of order, even if the position has not advanced. */
-  checkpoint(passed: Assignment['passed']): void {
-    this.passed = passed;
+  checkpoint(finishedAhead: Assignment['passed']): void {
+    this.passed = finishedAhead;
     this.#commitWakeUp.wake();
   }
 
@@ -257,8 +257,8 @@ export class PartitionRun {
     const { partition, seek } = this.assignment;
     const { reusesOffsets, transactions } = this.source.log.link.engine.caps;
     // A dead letter can outlive a lost record whose offset is then reused. An SQL database loses both together.
-    const print = reusesOffsets === true && !transactions ? `:${fingerprintOf(record).print}` : '';
-    const letterId = `${this.source.opened.info.id}:${partition}.${record.offset}:${seek?.id ?? ''}${print}`;
+    const fingerprintSuffix = reusesOffsets === true && !transactions ? `:${fingerprintOf(record).print}` : '';
+    const letterId = `${this.source.opened.info.id}:${partition}.${record.offset}:${seek?.id ?? ''}${fingerprintSuffix}`;
     return this.processor.deadLetter(letterId, this.originalOf(record), cause, this.signal);
   }
 
@@ -291,7 +291,7 @@ export class PartitionRun {
 
   #releasePages(offset: number): void {
     while (this.#pendingPages.length > 0 && this.#pendingPages[0]!.next <= offset) {
-      this.#last = this.lastBefore(Math.min(this.offset!, this.#pendingPages[0]!.next));
+      this.#lastRecord = this.lastBefore(Math.min(this.offset!, this.#pendingPages[0]!.next));
       this.#pendingPages.shift()!.release();
     }
   }
@@ -316,10 +316,10 @@ export class PartitionRun {
   async #commit(finished: AbortSignal): Promise<void> {
     const { assignment } = this;
     const { clock } = this.source.log.link;
-    for (let committed = assignment.offset, passed; !assignment.signal.aborted;) {
-      if (this.offset !== null && (this.offset !== committed || this.passed !== passed)) {
-        [committed, passed] = [this.offset, this.passed];
-        await this.committer.commit(committed, passed);
+    for (let committed = assignment.offset, finishedAhead; !assignment.signal.aborted;) {
+      if (this.offset !== null && (this.offset !== committed || this.passed !== finishedAhead)) {
+        [committed, finishedAhead] = [this.offset, this.passed];
+        await this.committer.commit(committed, finishedAhead);
         await pauseInBackground(clock, COMMIT_MS - (clock.now() % COMMIT_MS), finished);
       } else if (finished.aborted) return;
       else await this.#commitWakeUp.wait(Infinity, finished);

@@ -243,8 +243,8 @@ function ownerText({ owner }: PositionClaim, last?: Fingerprint): string {
 }
 
 function parseLast(text: string): Fingerprint | undefined {
-  const [offset, print] = text.split(':');
-  return print === undefined ? undefined : { offset: Number(offset), print: Number(print) };
+  const [offset, checksum] = text.split(':');
+  return checksum === undefined ? undefined : { offset: Number(offset), print: Number(checksum) };
 }
 
 /**

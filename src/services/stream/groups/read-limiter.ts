@@ -25,14 +25,14 @@ export class ReadLimiter {
 
   /** Calls `read` once there is capacity. @throws the error of `read`; the signal's abort reason */
   async schedule<Page>(signal: AbortSignal, read: () => Promise<Page>): Promise<Page> {
-    const turn = deferred();
-    this.#queue.set(turn, turn);
+    const permit = deferred();
+    this.#queue.set(permit, permit);
     this.admit();
     try {
-      await unlessAborted(turn.promise, signal);
+      await unlessAborted(permit.promise, signal);
       return await read();
     } finally {
-      if (!this.#queue.delete(turn)) this.#reads--;
+      if (!this.#queue.delete(permit)) this.#reads--;
       this.admit();
     }
   }
@@ -47,10 +47,10 @@ export class ReadLimiter {
   /** Starts as many queued reads as the limits allow. */
   admit(): void {
     while (this.#queue.size > 0 && this.#reads < MAX_READS && (this.#weight < MAX_WEIGHT || !this.#isBusy())) {
-      const turn = this.#queue.first!;
-      this.#queue.delete(turn);
+      const permit = this.#queue.first!;
+      this.#queue.delete(permit);
       this.#reads++;
-      turn.resolve();
+      permit.resolve();
     }
   }
 }

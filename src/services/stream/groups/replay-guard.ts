@@ -87,8 +87,8 @@ export class DeadLetterReplayGuard {
   }
 
   #nameOf({ record, partition }: OriginalRecord): string {
-    const { offset, print } = fingerprintOf(record);
-    return `${rowName(this.#stream, this.#group, partition)}/${print}:${offset}`.slice(0, NAME_WIDTH);
+    const { offset, print: checksum } = fingerprintOf(record);
+    return `${rowName(this.#stream, this.#group, partition)}/${checksum}:${offset}`.slice(0, NAME_WIDTH);
   }
 
   #run(query: Query, text: string, name: string): Promise<readonly Row[]> {

@@ -31,10 +31,10 @@ interface GroupControl {
  * The values of a commit. `isCopy` says that the offset mirrors a position in the consumer's database, `passed`
  * describes later records that finished out of order, and `note` is metadata for the next owner.
  */
-type Committed = Pick<Assignment, 'offset' | 'isCopy' | 'passed' | 'note'>;
+type PartitionCommit = Pick<Assignment, 'offset' | 'isCopy' | 'passed' | 'note'>;
 
 /** The position record that a partition's owner writes. */
-interface Progress extends Committed {
+interface Progress extends PartitionCommit {
   readonly token: string;
   /** The id of the last seek that `offset` reflects. */
   readonly seek: string | null;
@@ -114,7 +114,7 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       const spreads = (firstGroup ??= keys.shards) !== keys.shards;
       const starts = member.starts && Object.fromEntries(member.starts);
       await updateControl(keys.control, (control) => ({ ...control, starts: control.starts ?? starts }), options);
-      return Membership.open(store, { ...keys, count: stream.partitions, spreads }, member, options);
+      return GroupMembership.open(store, { ...keys, count: stream.partitions, spreads }, member, options);
     },
     async list(stream, options) {
       const prefix = keysOf(stream, '').control;
@@ -180,7 +180,7 @@ function callStore<Result>(
 type GroupLayout = ReturnType<typeof keysOf> & { readonly count: number; readonly spreads: boolean };
 
 /** The membership of this process in one group. */
-class Membership {
+class GroupMembership {
   readonly #store: CoordinationStore;
   readonly #layout: GroupLayout;
   readonly #member: GroupMember;
@@ -199,7 +199,7 @@ class Membership {
     member: GroupMember,
     options: CallOptions | undefined,
   ): Promise<{ close(): Promise<void> }> {
-    const membership = new Membership(store, layout, member);
+    const membership = new GroupMembership(store, layout, member);
     const { id, ttlMs, drainMs, report } = member;
     const run = (shard: OwnedShard): Promise<void> => membership.#runShard(shard, () => shards.failed(shard.shard));
     // A failover may roll tokens back. That is harmless, because the positions that store them are rolled back too.
@@ -266,8 +266,8 @@ class Membership {
         ...{ partition, token, signal, releasing: releasing.signal, seek: position.seek },
         requireValid: () => shard.requireValid(),
         ...(await position.claim(control.starts?.[partition])),
-        commit: async (offset, isCopy = false, passed, note) =>
-          void (await position.write(() => ({ offset, isCopy, passed, note }))),
+        commit: async (offset, isCopy = false, finishedAhead, metadata) =>
+          void (await position.write(() => ({ offset, isCopy, passed: finishedAhead, note: metadata }))),
       });
     } finally {
       this.#listeners.delete(listener);
@@ -302,19 +302,19 @@ class StoredPosition {
   }
 
   /** Writes this owner's token to fence off earlier owners, and returns their last commit. */
-  claim(start: number | undefined): Promise<Committed> {
+  claim(start: number | undefined): Promise<PartitionCommit> {
     return this.write((progress) => {
       const offset = offsetOf(progress, this.seek);
-      const passed = (this.seek?.id ?? null) === progress?.seek ? progress.passed : undefined;
+      const finishedAhead = (this.seek?.id ?? null) === progress?.seek ? progress.passed : undefined;
       if (offset !== null || start === undefined)
-        return { offset, isCopy: progress?.isCopy ?? false, passed, note: progress?.note };
+        return { offset, isCopy: progress?.isCopy ?? false, passed: finishedAhead, note: progress?.note };
       // No earlier record was handled, so a position in a database takes precedence.
       return { offset: start, isCopy: true };
     });
   }
 
   /** @throws QuorateError with code `not-held` */
-  async write(update: (progress: Progress | undefined) => Committed): Promise<Committed> {
+  async write(update: (progress: Progress | undefined) => PartitionCommit): Promise<PartitionCommit> {
     const [store, shard] = [this.#store, this.#shard];
     for (;;) {
       const { progress, revision } = this.#cached ?? (await this.#read());

@@ -62,7 +62,7 @@ export class Connection<Client extends KafkaConnection> {
     const call: Promise<Result> = active.client
       .then(request)
       .catch((error: unknown) => {
-        if (this.#active === active) this.#retire();
+        if (this.#active === active) this.#discardClient();
         throw fromKafka(error);
       })
       .finally(() => active.calls.delete(call));
@@ -72,11 +72,11 @@ export class Connection<Client extends KafkaConnection> {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#retire();
+    this.#discardClient();
     await Promise.all(this.#disconnects);
   }
 
-  #retire(): void {
+  #discardClient(): void {
     if (this.#active === undefined) return;
     const { calls, client } = this.#active;
     const ended: Promise<unknown> = disconnectAfter(this.#clock, calls, client).then(() =>

@@ -5,7 +5,7 @@ import { checkClock } from '../../../base/core/system.js';
 import { after } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { BACK_OFF, LINK_KEYS } from '../../engine-client/link.js';
-import * as Seam from '../engine.js';
+import * as Engine from '../engine.js';
 import { trimmed } from '../errors.js';
 import { Streams, type StreamsOptions } from '../streams.js';
 import type { KafkaClient } from './client.js';
@@ -48,9 +48,9 @@ export function kafkaStreams(options: KafkaStreamsOptions): Streams {
 /** How long an idle reader stays open, in milliseconds. */
 const IDLE_MS = 60_000;
 
-type Answer<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds'> = ReturnType<Seam.StreamEngine[Name]>;
+type EngineResult<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds'> = ReturnType<Engine.StreamEngine[Name]>;
 
-class KafkaStreamEngine implements Seam.StreamEngine {
+class KafkaStreamEngine implements Engine.StreamEngine {
   readonly name = 'Kafka';
   readonly caps = {
     wakes: false,
@@ -61,7 +61,7 @@ class KafkaStreamEngine implements Seam.StreamEngine {
     fetchesAhead: true,
     bytes: true,
   };
-  readonly maxNameLength = Seam.MAX_NAME_LENGTH;
+  readonly maxNameLength = Engine.MAX_NAME_LENGTH;
   readonly groups: KafkaGroups;
   readonly partitionOf = partitionOf;
   readonly #clock: Clock;
@@ -78,23 +78,23 @@ class KafkaStreamEngine implements Seam.StreamEngine {
     this.groups = new KafkaGroups(this.#topics, { ...BACK_OFF, clock, random: options.random });
   }
 
-  open(definition: Seam.StreamDefinition, options?: CallOptions): Answer<'open'> {
+  open(definition: Engine.StreamDefinition, options?: CallOptions): EngineResult<'open'> {
     return this.#topics.open(definition, options?.signal);
   }
 
-  list(options?: CallOptions): Answer<'list'> {
+  list(options?: CallOptions): EngineResult<'list'> {
     return this.#topics.list(options?.signal);
   }
 
-  find(name: string, options?: CallOptions): Promise<Seam.StreamInfo | undefined> {
+  find(name: string, options?: CallOptions): Promise<Engine.StreamInfo | undefined> {
     return this.#topics.find(name, options?.signal);
   }
 
-  append(stream: Seam.StreamInfo, appends: readonly Seam.Append[], options?: CallOptions): Answer<'append'> {
+  append(stream: Engine.StreamInfo, appends: readonly Engine.Append[], options?: CallOptions): EngineResult<'append'> {
     return this.#writer.append(stream, appends, options?.signal);
   }
 
-  async read(stream: Seam.StreamInfo, partition: number, from: number, options?: CallOptions): Answer<'read'> {
+  async read(stream: Engine.StreamInfo, partition: number, from: number, options?: CallOptions): EngineResult<'read'> {
     const { start, end } = await this.boundsOf(stream, partition, options);
     if (from < start) throw trimmed(stream, partition, from, start);
     if (from >= end) return { records: [], next: from, end };
@@ -102,15 +102,15 @@ class KafkaStreamEngine implements Seam.StreamEngine {
     return { ...page, end: Math.max(end, page.end) };
   }
 
-  async bounds(stream: Seam.StreamInfo, options?: CallOptions): Answer<'bounds'> {
+  async bounds(stream: Engine.StreamInfo, options?: CallOptions): EngineResult<'bounds'> {
     return (await this.#topics.bounds(stream, options?.signal)).map((bounds) => ({ ...bounds, bytes: null }));
   }
 
-  boundsOf(stream: Seam.StreamInfo, partition: number, options?: CallOptions): Promise<Seam.Bounds> {
+  boundsOf(stream: Engine.StreamInfo, partition: number, options?: CallOptions): Promise<Engine.Bounds> {
     return this.#topics.boundsOf(stream, partition, options?.signal);
   }
 
-  offsetAt(stream: Seam.StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number> {
+  offsetAt(stream: Engine.StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number> {
     return this.#topics.offsetAt(stream, partition, time, options?.signal);
   }
 
@@ -122,7 +122,7 @@ class KafkaStreamEngine implements Seam.StreamEngine {
     throw new QuorateError('not-supported', 'Kafka cannot erase a key; use another engine');
   }
 
-  trim(stream: Seam.StreamInfo, partition: number, before: number, options?: CallOptions): Promise<void> {
+  trim(stream: Engine.StreamInfo, partition: number, before: number, options?: CallOptions): Promise<void> {
     return this.#topics.trim(stream, partition, before, options?.signal);
   }
 
@@ -130,12 +130,12 @@ class KafkaStreamEngine implements Seam.StreamEngine {
     return false;
   }
 
-  async delete(stream: Seam.StreamInfo, options?: CallOptions): Promise<void> {
+  async delete(stream: Engine.StreamInfo, options?: CallOptions): Promise<void> {
     await this.#closeReader(keyOf(stream));
     await this.#topics.delete(stream, options?.signal);
   }
 
-  watch(_stream: Seam.StreamInfo, wake: (partition: null) => void): Cancel {
+  watch(_stream: Engine.StreamInfo, wake: (partition: null) => void): Cancel {
     wake(null);
     return () => {};
   }
@@ -149,7 +149,7 @@ class KafkaStreamEngine implements Seam.StreamEngine {
     await Promise.all([this.#writer.close(), this.#topics.close()]);
   }
 
-  #readerOf(stream: Seam.StreamInfo): PartitionReader {
+  #readerOf(stream: Engine.StreamInfo): PartitionReader {
     if (this.#closing !== undefined) throw new ClosedError('the engine');
     const key = keyOf(stream);
     const { reader = createReader(this.#topics, stream), cancelIdleTimer } = this.#readers.get(key) ?? {};
@@ -167,6 +167,6 @@ class KafkaStreamEngine implements Seam.StreamEngine {
 }
 
 /** The key includes the partition count, because a topic with new partitions needs a new reader. */
-function keyOf({ name, partitions }: Seam.StreamInfo): string {
+function keyOf({ name, partitions }: Engine.StreamInfo): string {
   return `${name} ${partitions}`;
 }

@@ -10,7 +10,7 @@ import type { KafkaAdmin } from './client.js';
 import { findKafkaError, ignoreKafkaError } from './errors.js';
 import type { GroupIds } from './group-ids.js';
 import { readCommits } from './commits.js';
-import { Membership } from './membership.js';
+import { KafkaMembership } from './membership.js';
 import { MIN_TTL_MS } from './session.js';
 import type { Topics } from './topics.js';
 
@@ -19,7 +19,7 @@ const POLL_MS = 20;
 
 /** A group's members in this process. Kafka cannot pause a group, so a pause lasts only as long as these members do. */
 interface LocalGroup {
-  readonly members: Set<Membership>;
+  readonly members: Set<KafkaMembership>;
   isPaused: boolean;
 }
 
@@ -31,7 +31,7 @@ export class KafkaGroups implements GroupEngine {
   /** The local groups by Kafka group id. */
   readonly #local = new Map<string, LocalGroup>();
   /** All memberships, including temporary ones that joined only to seek. */
-  readonly #memberships = new Set<Membership>();
+  readonly #memberships = new Set<KafkaMembership>();
   readonly #closed = new AbortController();
 
   constructor(topics: Topics, retryOptions: RetryOptions) {
@@ -108,7 +108,7 @@ export class KafkaGroups implements GroupEngine {
   ): Promise<void> {
     const others = await this.#remoteMemberIds(stream, group, options);
     const failed = new AbortController();
-    const move = (members: () => readonly Membership[]): Promise<void> =>
+    const move = (members: () => readonly KafkaMembership[]): Promise<void> =>
       withAnySignal([options?.signal, this.#closed.signal, failed.signal], async (signal) => {
         while (!members().every(({ isSettled }) => isSettled)) await pause(this.#retryOptions.clock, POLL_MS, signal);
         if (!(await seekWith(members(), offsets, options?.id))) throw seekConflictError(stream, group);
@@ -142,7 +142,7 @@ export class KafkaGroups implements GroupEngine {
     await Promise.all(Array.from(this.#memberships, (membership) => this.#leave(membership)));
   }
 
-  #createMembership(stream: StreamInfo, group: string, member: GroupMember, isPaused: () => boolean): Membership {
+  #createMembership(stream: StreamInfo, group: string, member: GroupMember, isPaused: () => boolean): KafkaMembership {
     this.#closed.signal.throwIfAborted();
     const hasOthers = (signal: AbortSignal): Promise<boolean> =>
       this.#remoteMemberIds(stream, group, { signal }).then(
@@ -150,17 +150,17 @@ export class KafkaGroups implements GroupEngine {
         () => false,
       );
     const context = { topics: this.#topics, retryOptions: this.#retryOptions, stream, group, isPaused, hasOthers };
-    const membership = new Membership(context, member);
+    const membership = new KafkaMembership(context, member);
     this.#memberships.add(membership);
     return membership;
   }
 
-  async #leave(membership: Membership): Promise<void> {
+  async #leave(membership: KafkaMembership): Promise<void> {
     await membership.close();
     this.#memberships.delete(membership);
   }
 
-  #localMembers(stream: StreamInfo, group: string): readonly Membership[] {
+  #localMembers(stream: StreamInfo, group: string): readonly KafkaMembership[] {
     return [...(this.#local.get(this.#ids.idOf(stream, group))?.members ?? [])];
   }
 
@@ -192,7 +192,7 @@ export class KafkaGroups implements GroupEngine {
 
 /** Seeks all partitions, or none if `members` do not own them all. Returns whether the seek was applied. */
 async function seekWith(
-  members: readonly Membership[],
+  members: readonly KafkaMembership[],
   offsets: ReadonlyMap<number, number>,
   id = systemRandomId(),
 ): Promise<boolean> {

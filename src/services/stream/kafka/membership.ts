@@ -9,10 +9,10 @@ import { createReader, type PartitionReader } from './direct-reader.js';
 import { fromKafka, layoutChanged } from './errors.js';
 import { OwnedPartition, type PartitionOwner } from './owned-partition.js';
 import { readCommits, toMetadata, type KafkaCommit } from './commits.js';
-import { Session } from './session.js';
+import { ConsumerSession } from './session.js';
 import { usesAllPartitions, type Topics } from './topics.js';
 
-/** The group that a {@link Membership} joins, and its dependencies. */
+/** The group that a {@link KafkaMembership} joins, and its dependencies. */
 interface MembershipContext {
   readonly topics: Topics;
   readonly stream: StreamInfo;
@@ -27,7 +27,7 @@ interface MembershipContext {
  * One consumer in a Kafka group. It fetches nothing, so that neither a slow handler nor a moved leader disturbs its
  * heartbeats.
  */
-export class Membership implements PartitionOwner {
+export class KafkaMembership implements PartitionOwner {
   readonly name: string;
   readonly member: GroupMember;
   readonly reader: PartitionReader;
@@ -44,7 +44,7 @@ export class Membership implements PartitionOwner {
   readonly #sessionLoop: Promise<unknown>;
   /** The partitions whose last commit the broker has acknowledged. */
   readonly #confirmed = new Set<number>();
-  #session: Session | undefined;
+  #session: ConsumerSession | undefined;
   #assigned: readonly number[] = [];
   #validUntil = -Infinity;
   #pendingRead: Promise<readonly KafkaCommit[]> | undefined;
@@ -140,7 +140,11 @@ export class Membership implements PartitionOwner {
     while (this.joins > 0 && (await this.#shouldStayOut()))
       await pauseInBackground(clock, this.member.ttlMs, this.#closed.signal);
     this.#closed.signal.throwIfAborted();
-    const session = (this.#session = new Session(topics, topics.groupIds.idOf(stream, group), this.member.ttlMs));
+    const session = (this.#session = new ConsumerSession(
+      topics,
+      topics.groupIds.idOf(stream, group),
+      this.member.ttlMs,
+    ));
     const sessionEnd = new AbortController();
     const unlink = linkAbort(sessionEnd, [session.signal, this.#closed.signal]);
     this.#listen(session);
@@ -157,7 +161,7 @@ export class Membership implements PartitionOwner {
     throw sessionEnd.signal.reason;
   }
 
-  #listen(session: Session): void {
+  #listen(session: ConsumerSession): void {
     const { stream } = this.#context;
     const { clock } = this.retryOptions;
     let answeredAt = -Infinity;

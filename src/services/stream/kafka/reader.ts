@@ -7,7 +7,7 @@ import type { RecordPage, StoredRecord, StreamInfo } from '../engine.js';
 import { beyondEndError } from '../log.js';
 import type { KafkaMessage } from './client.js';
 import { isTombstone, toStored } from './record.js';
-import { MIN_TTL_MS, Session } from './session.js';
+import { MIN_TTL_MS, ConsumerSession } from './session.js';
 import type { Topics } from './topics.js';
 
 /** How long a lagging reader waits for data before it checks that its records still exist, in milliseconds. */
@@ -88,7 +88,7 @@ export class Reader {
   readonly #fetching = new Set<number>();
   readonly #readQueues = new KeyedMutex<number>('reads of one partition');
   readonly #closingSessions = new Set<Promise<unknown>>();
-  #session: Session | undefined;
+  #session: ConsumerSession | undefined;
   #hasJoined = false;
   #isClosed = false;
 
@@ -98,7 +98,7 @@ export class Reader {
   }
 
   /** Starts connecting, if not already started. @throws ClosedError */
-  start(): Session {
+  start(): ConsumerSession {
     if (this.#isClosed) throw new ClosedError('the reader');
     return (this.#session ??= this.#newSession());
   }
@@ -142,9 +142,9 @@ export class Reader {
     await Promise.all(this.#closingSessions);
   }
 
-  #newSession(): Session {
+  #newSession(): ConsumerSession {
     const { name } = this.#stream;
-    const session = new Session(this.#topics, `${name}.reader:${systemRandomId()}`, MIN_TTL_MS);
+    const session = new ConsumerSession(this.#topics, `${name}.reader:${systemRandomId()}`, MIN_TTL_MS);
     const batches = new Map<number, readonly KafkaMessage[]>();
     // Each join resets the client to the start of all partitions.
     session.on('group_join', ({ memberAssignment }) => {

@@ -8,7 +8,7 @@ type OutgoingMessage = Parameters<KafkaProducer['send']>[0]['messages'][number];
 const ID_HEADER = 'quorate-id';
 
 /** Matches the substitute that `shortKey` returns for a binary or long key. */
-const STAND_IN = /^base64:|^hash:[\da-f]{32}$/;
+const SUBSTITUTE_KEY = /^base64:|^hash:[\da-f]{32}$/;
 
 /** MurmurHash2 with the seed of Kafka's Java client, as a signed integer. */
 export function murmur2(bytes: Uint8Array): number {
@@ -24,8 +24,9 @@ export function murmur2(bytes: Uint8Array): number {
 
 /** The partition that Kafka's Java client chooses for the exact bytes of a key. */
 export function partitionOf(key: string, partitions: number, headers: NewRecord['headers'] = {}): number {
-  const exact = Bytes.EXACT in headers ? Bytes.unescapeValue(Bytes.exactOf({ key, headers }).key!) : key;
-  return (murmur2(bytesOf(exact)) & 0x7fff_ffff) % partitions;
+  const originalKey =
+    Bytes.ORIGINALS_HEADER in headers ? Bytes.unescapeValue(Bytes.originalsOf({ key, headers }).key!) : key;
+  return (murmur2(bytesOf(originalKey)) & 0x7fff_ffff) % partitions;
 }
 
 /** Whether a record is JSON's `null` for a key, which deletes that key in a compacted topic. */
@@ -34,8 +35,8 @@ export function mayDelete(record: NewRecord): boolean {
 }
 
 /** Whether a record has the substitute for a binary or long key, but not that key's original bytes. */
-export function lacksExactKey({ key, headers }: NewRecord): boolean {
-  return !(Bytes.EXACT in headers) && STAND_IN.test(key ?? '');
+export function lacksOriginalKey({ key, headers }: NewRecord): boolean {
+  return !(Bytes.ORIGINALS_HEADER in headers) && SUBSTITUTE_KEY.test(key ?? '');
 }
 
 export function isTombstone({ key, value }: KafkaMessage): boolean {
@@ -44,14 +45,14 @@ export function isTombstone({ key, value }: KafkaMessage): boolean {
 
 export function toMessage(partition: number, record: NewRecord, isCompacted = false): OutgoingMessage {
   const { key, headers } = keyAndHeaders(record);
-  const isText = Bytes.JSON_NULL in record && !(isCompacted && mayDelete(record));
-  const value = isText ? record.data : toKafkaValue(Bytes.fromData(record.data));
+  const isLiteralNull = Bytes.JSON_NULL in record && !(isCompacted && mayDelete(record));
+  const value = isLiteralNull ? record.data : toKafkaValue(Bytes.fromData(record.data));
   return { partition, key, value, headers: { ...headers, [ID_HEADER]: record.id } };
 }
 
 function keyAndHeaders(record: NewRecord): { readonly key: Bytes.Value | null; readonly headers: object } {
-  if (!(Bytes.EXACT in record.headers)) return record;
-  const { key, headers } = Bytes.exactOf(record);
+  if (!(Bytes.ORIGINALS_HEADER in record.headers)) return record;
+  const { key, headers } = Bytes.originalsOf(record);
   const lists = Object.entries(headers).map(
     ([name, text]) => [name, Bytes.unescapeValues(text).map(toKafkaValue)] as const,
   );
@@ -74,12 +75,12 @@ function toKafkaValue(value: Bytes.Value | null): Bytes.Value | null {
  * header.
  */
 export function toStored(stream: StreamInfo, partition: number, message: KafkaMessage): StoredRecord {
-  const exact: Bytes.ExactHeader[] = [];
+  const originalHeaders: Bytes.EscapedHeader[] = [];
   const all = Object.entries(message.headers ?? {}).map(([name, raw]) => {
     // kafkajs reads a header without a value, but cannot write one.
     const values = (Array.isArray(raw) ? raw : [raw]).map((value) => value ?? '');
-    const text = values.length === 1 && name !== Bytes.EXACT ? Bytes.plainText(values[0]!) : undefined;
-    if (text === undefined && name !== ID_HEADER) exact.push([name, Bytes.escapeValues(values)]);
+    const text = values.length === 1 && name !== Bytes.ORIGINALS_HEADER ? Bytes.plainText(values[0]!) : undefined;
+    if (text === undefined && name !== ID_HEADER) originalHeaders.push([name, Bytes.escapeValues(values)]);
     return [name, text ?? Bytes.lossyText(values.at(-1) ?? '')] as const;
   });
   const { [ID_HEADER]: id = '', ...headers } = Object.fromEntries(all);
@@ -88,7 +89,7 @@ export function toStored(stream: StreamInfo, partition: number, message: KafkaMe
     id: id === '' ? `${stream.id}:${partition}.${message.offset}` : id,
     key,
     data: Bytes.toData(message.value),
-    headers: Bytes.withExact(headers, STAND_IN.test(key ?? '') ? message.key : null, exact),
+    headers: Bytes.withOriginals(headers, SUBSTITUTE_KEY.test(key ?? '') ? message.key : null, originalHeaders),
     offset: Number(message.offset),
     time: Number(message.timestamp),
     version: null,

@@ -28,7 +28,7 @@ interface Events {
 }
 
 /** One kafkajs consumer, from its start until it crashes or is closed. It never restarts by itself. */
-export class Session {
+export class ConsumerSession {
   readonly consumer: KafkaConsumer;
   readonly heartbeatMs: number;
   readonly #clock: Clock;

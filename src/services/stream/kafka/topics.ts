@@ -2,7 +2,7 @@ import { evictOldest } from '../../../base/collections/evict.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { QuorateError } from '../../../base/core/errors.js';
-import { warner, type LogOptions, type WarnOnce } from '../../../base/core/report.js';
+import { createWarnOnce, type LogOptions, type WarnOnce } from '../../../base/core/report.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
 import { unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
@@ -25,7 +25,7 @@ const RECHECK_MS = 1000;
 /** Kafka's resource type code for topics. */
 const TOPIC_RESOURCE = 2;
 
-const HIDDEN_POLICY =
+const POLICY_DENIED_WARNING =
   'the data null is written as JSON, and deletes no key; if the topic is compacted, grant the ACL DescribeConfigs';
 
 const NO_TOPIC = /^UNKNOWN_TOPIC_OR_PARTITION/;
@@ -58,7 +58,7 @@ export class Topics {
   #leaders: Leaders | null | undefined;
 
   constructor(kafka: KafkaClient, clock: Clock, groupIds = new GroupIds(), logging: LogOptions = {}) {
-    this.#warnOnce = warner(logging);
+    this.#warnOnce = createWarnOnce(logging);
     this.groupIds = groupIds;
     this.kafka = kafka;
     this.clock = clock;
@@ -123,8 +123,8 @@ export class Topics {
     if (partitions === null) throw streamDeleted(stream);
     if (partitions !== stream.partitions && usesAllPartitions(stream.name)) throw layoutChanged(stream, partitions);
     return request().catch((error: unknown) => {
-      const last = this.#metadata.get(stream.name);
-      if (last !== undefined) this.#metadata.set(stream.name, { ...last, at: -Infinity });
+      const cached = this.#metadata.get(stream.name);
+      if (cached !== undefined) this.#metadata.set(stream.name, { ...cached, at: -Infinity });
       throw error;
     });
   }
@@ -184,7 +184,7 @@ export class Topics {
       return answer?.resources[0]?.configEntries[0]?.configValue.includes('compact') ?? false;
     }, signal);
     const unlessDenied = ignoreKafkaError(/AUTHORIZATION_FAILED/, pending).then((answer) => {
-      if (answer === null) this.warnAbout(name, 'unsafe-setting', HIDDEN_POLICY);
+      if (answer === null) this.warnAbout(name, 'unsafe-setting', POLICY_DENIED_WARNING);
       return answer ?? false;
     });
     const isCompacted = await ignoreKafkaError(/DoesNotSupportApiKey/, unlessDenied);
@@ -212,16 +212,16 @@ export class Topics {
    * while any partition lacks a leader.
    */
   async #recheck({ name }: StreamInfo, signal: AbortSignal | undefined): Promise<number | null> {
-    const last = this.#metadata.get(name);
-    if (last === undefined) return this.#fetchPartitionCount(name, signal);
+    const cached = this.#metadata.get(name);
+    if (cached === undefined) return this.#fetchPartitionCount(name, signal);
     const lookup = this.#fetchPartitionCount(name, undefined).catch((error: unknown) => {
       if (!isTemporary(error)) throw error;
       return undefined;
     });
     const partitions = await unlessAborted(waitAtMost({ clock: this.clock, timeoutMs: RECHECK_MS }, lookup), signal);
     if (partitions !== undefined) return partitions;
-    if (this.#metadata.get(name) === last) this.#metadata.set(name, { ...last, at: this.clock.now() });
-    return last.partitions;
+    if (this.#metadata.get(name) === cached) this.#metadata.set(name, { ...cached, at: this.clock.now() });
+    return cached.partitions;
   }
 
   /** Fetches a topic's partition count; `null` if the topic does not exist. */

@@ -6,7 +6,7 @@ import { MAX_APPEND_BYTES, recordBytes, type Append, type Appended, type StreamI
 import type { KafkaProducer } from './client.js';
 import { connectClient, Connection } from './connection.js';
 import { ignoreKafkaError } from './errors.js';
-import { lacksExactKey, mayDelete, toMessage } from './record.js';
+import { lacksOriginalKey, mayDelete, toMessage } from './record.js';
 import type { Topics } from './topics.js';
 
 /**
@@ -15,9 +15,9 @@ import type { Topics } from './topics.js';
  */
 const NO_PRODUCER_ID = /BrokerNotFound|DoesNotSupportApiKey|^CLUSTER_AUTHORIZATION_FAILED/;
 
-const UNKNOWN_POLICY =
+const UNKNOWN_POLICY_WARNING =
   "Kafka does not tell whether a topic is compacted, so the data null is written as JSON until a tombstone was read, and then as a tombstone; delete keys with format: 'bytes', and wrap a null in an object";
-const WRITTEN_AS_TEXT =
+const KEY_AS_TEXT_WARNING =
   "a key such as base64:... or hash:... is written to Kafka as that text; to copy binary or long keys, open both streams with format: 'bytes'";
 
 /**
@@ -49,9 +49,9 @@ export class Writer {
       this.#topics.withLayoutCheck(stream, signal, async () => {
         const hasNull = appends.some(({ records }) => records.some(mayDelete));
         const isCompacted = hasNull && (await this.#topics.isCompacted(stream.name, signal));
-        if (isCompacted === null) this.#topics.warnAbout(stream.name, 'unsafe-setting', UNKNOWN_POLICY);
-        if (appends.some(({ records }) => records.some(lacksExactKey)))
-          this.#topics.warnAbout(stream.name, 'not-encodable', WRITTEN_AS_TEXT);
+        if (isCompacted === null) this.#topics.warnAbout(stream.name, 'unsafe-setting', UNKNOWN_POLICY_WARNING);
+        if (appends.some(({ records }) => records.some(lacksOriginalKey)))
+          this.#topics.warnAbout(stream.name, 'not-encodable', KEY_AS_TEXT_WARNING);
         const nullIsTombstone = isCompacted ?? this.#topics.hasReadTombstone;
         const answers = new Map<Append, Appended>();
         for (

@@ -20,7 +20,7 @@ export interface NatsStreamEngineOptions extends Omit<CatalogOptions, 'partition
   readonly prefix: string;
 }
 
-type Answer<Name extends 'read' | 'bounds' | 'readKey'> = ReturnType<StreamEngine[Name]>;
+type EngineResult<Name extends 'read' | 'bounds' | 'readKey'> = ReturnType<StreamEngine[Name]>;
 
 /** The maximum number of streams whose partitions are cached. */
 const MAX_CACHED_STREAMS = 2000;
@@ -100,11 +100,11 @@ export class NatsStreamEngine implements StreamEngine {
     return new VersionedAppends(partition, this.#keys, signal).write(appends);
   }
 
-  read(stream: StreamInfo, partition: number, from: number, options?: CallOptions): Answer<'read'> {
+  read(stream: StreamInfo, partition: number, from: number, options?: CallOptions): EngineResult<'read'> {
     return readPage(this.#partitionsOf(stream)[partition]!, from, options?.signal);
   }
 
-  async bounds(stream: StreamInfo, options?: CallOptions): Answer<'bounds'> {
+  async bounds(stream: StreamInfo, options?: CallOptions): EngineResult<'bounds'> {
     const states = await Promise.all(this.#partitionsOf(stream).map((partition) => partition.state(options?.signal)));
     return states.map((state) => ({ ...boundsOf(stream, state), bytes: state.bytes }));
   }
@@ -118,7 +118,11 @@ export class NatsStreamEngine implements StreamEngine {
     return offsetOf(stream, await partition.search(signal, await partition.state(signal), ({ time }) => time >= since));
   }
 
-  readKey(stream: StreamInfo, query: Parameters<StreamEngine['readKey']>[1], options?: CallOptions): Answer<'readKey'> {
+  readKey(
+    stream: StreamInfo,
+    query: Parameters<StreamEngine['readKey']>[1],
+    options?: CallOptions,
+  ): EngineResult<'readKey'> {
     return readKey(this.#partitionsOf(stream)[query.partition]!, query, options?.signal);
   }
 

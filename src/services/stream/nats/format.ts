@@ -2,7 +2,7 @@ import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { decoder } from '../../coordination/entry.js';
 import { decodeKey } from '../../coordination/nats/keys.js';
-import { escapeValues, toData, unescapeValue, withExact, type ExactHeader } from '../bytes.js';
+import { escapeValues, toData, unescapeValue, withOriginals, type EscapedHeader } from '../bytes.js';
 import { MAX_RECORDS, type NewRecord, type StoredRecord } from '../engine.js';
 
 type Header = readonly [name: string, value: string];
@@ -31,7 +31,7 @@ export interface Head {
 }
 
 const ID = 'Nats-Msg-Id';
-const OWN_ID = 'Quorate-Id';
+const RECORD_ID = 'Quorate-Id';
 const KEY = 'Quorate-Key';
 const VERSION = 'Quorate-Version';
 const PREVIOUS = 'Quorate-Previous';
@@ -104,7 +104,7 @@ export interface Slot {
 function slotHeaders({ subject, previous, isReplicated }: Slot, id: string | null): Header[] {
   const headers: Header[] = [];
   if (isReplicated) headers.push([ID, quote(previous > 0 ? `after ${previous}` : `first ${subject}`)]);
-  if (id !== null) headers.push([isReplicated ? OWN_ID : ID, quote(id)]);
+  if (id !== null) headers.push([isReplicated ? RECORD_ID : ID, quote(id)]);
   return [...headers, ['Nats-Expected-Last-Subject-Sequence', String(previous)]];
 }
 
@@ -125,7 +125,7 @@ export function versionedDraft(slot: Slot, records: readonly NewRecord[], versio
 
 /** Whether JetStream deduplicates a message by its slot, rather than by the id of its first record. */
 export function hasSlotId({ headers }: MessageDraft): boolean {
-  return headers.some(([name]) => name === OWN_ID);
+  return headers.some(([name]) => name === RECORD_ID);
 }
 
 /** Builds the marker that becomes the last message of an erased key. */
@@ -158,19 +158,19 @@ type Content = Omit<NewRecord, 'key'>;
 
 function contentOf({ subject, sequence, headers, payload }: Message): Content {
   const userHeaders: Header[] = [];
-  const exact: ExactHeader[] = [];
+  const originalHeaders: EscapedHeader[] = [];
   for (const [name, lines] of headers) {
     if (RESERVED.test(name)) continue;
     const value = unquote(lines);
     const hasPlainName = /^[\w.~-]{1,64}$/.test(name);
     if (hasPlainName) userHeaders.push([name.replaceAll('~', '-'), value]);
     const isLossless = hasPlainName && (value === lines || quote(value) === lines);
-    if (!isLossless) exact.push([name, escapeValues(lines.split('\n'))]);
+    if (!isLossless) originalHeaders.push([name, escapeValues(lines.split('\n'))]);
   }
   const literal = toData(payload);
   const data = literal === LITERAL_NULL && !headers.has(LITERAL) ? toData(null) : literal;
-  const id = unquote(headers.get(OWN_ID) ?? headers.get(ID) ?? '') || `${subject}:${sequence}`;
-  return { id, data, headers: withExact(Object.fromEntries(userHeaders), null, exact) };
+  const id = unquote(headers.get(RECORD_ID) ?? headers.get(ID) ?? '') || `${subject}:${sequence}`;
+  return { id, data, headers: withOriginals(Object.fromEntries(userHeaders), null, originalHeaders) };
 }
 
 function contentsOf({ payload }: Message): Content[] {
@@ -197,11 +197,11 @@ export function versionedRecords(message: Message): StoredRecord[] {
   if (isErased(message)) return [];
   const { subject, sequence, time } = message;
   const key = decodeKey(subject.slice(subject.lastIndexOf('.') + 1));
-  const last = versionOf(message);
+  const lastVersion = versionOf(message);
   const contents = message.headers.has(COUNT) ? contentsOf(message) : [contentOf(message)];
   return contents.map(({ id, data, headers }, at) => {
     const later = contents.length - 1 - at;
     const offset = sequence * VERSIONED_STRIDE - 1 - later;
-    return { id, key, data, headers, offset, time, version: last === null ? null : last - later };
+    return { id, key, data, headers, offset, time, version: lastVersion === null ? null : lastVersion - later };
   });
 }

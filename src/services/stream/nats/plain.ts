@@ -103,12 +103,12 @@ export async function sweepPlain(partition: Partition, now: number, signal: Sign
 async function firstToKeep(partition: Partition, state: NatsPartitionState, signal: Signal): Promise<number> {
   const { first, last, messages, bytes, maxBytes } = state;
   const minBytes = Math.max(bytes - messages * LINK_BYTES, messages * MIN_RECORD_BYTES);
-  let excess = minBytes - (maxBytes ?? Infinity) / partition.stream.partitions;
-  if (excess < MIN_RECORD_BYTES) return first;
-  const count = Math.min(MAX_RECORDS, messages, Math.ceil((excess * messages) / minBytes));
+  let bytesToDrop = minBytes - (maxBytes ?? Infinity) / partition.stream.partitions;
+  if (bytesToDrop < MIN_RECORD_BYTES) return first;
+  const count = Math.min(MAX_RECORDS, messages, Math.ceil((bytesToDrop * messages) / minBytes));
   const oldest = await partition.scan(signal, { from: first, count }, bytes / messages);
   const dropped = oldest.filter(
-    (message) => message.sequence <= last && (excess -= recordBytes(plainRecord(message))) >= 0,
+    (message) => message.sequence <= last && (bytesToDrop -= recordBytes(plainRecord(message))) >= 0,
   );
   return dropped.length === 0 ? first : dropped.at(-1)!.sequence + 1;
 }

@@ -29,7 +29,7 @@ interface KeyBatch {
   sharesId?: boolean;
 }
 
-interface Attempt {
+interface PublishAttempt {
   /** The batch that is being published. */
   readonly run: KeyBatch;
   /** The batch's records that are not duplicates. */
@@ -77,13 +77,13 @@ export class VersionedAppends {
   /**
    * Prepares the leading batches that are independent of each other, and removes batches with nothing left to write.
    */
-  #nextAttempts(pending: Set<KeyBatch>, state: NatsPartitionState): Attempt[] {
-    const attempts: Attempt[] = [];
+  #nextAttempts(pending: Set<KeyBatch>, state: NatsPartitionState): PublishAttempt[] {
+    const attempts: PublishAttempt[] = [];
     const [keys, ids] = [new Set<string>(), new Set<string>()];
     for (const batch of pending) {
       const { append, key, records } = batch;
       if (keys.has(key) || records.some(({ id }) => ids.has(id))) break;
-      const fresh = this.#freshOf(batch);
+      const fresh = this.#unwrittenRecords(batch);
       append.refused ??= this.#findRefusal(batch, fresh, state);
       if (append.refused !== undefined || fresh.length === 0) {
         if (append.refused === undefined) this.#finish(batch);
@@ -113,7 +113,7 @@ export class VersionedAppends {
     if (isAdmitted) return undefined;
     let bytes = 0;
     for (const batch of batches) {
-      const records = this.#freshOf(batch);
+      const records = this.#unwrittenRecords(batch);
       const error = records.length > 0 ? this.#partition.sizeError(this.#draftOf(batch, records)) : undefined;
       if (error !== undefined) return error;
       for (const record of records) bytes += recordBytes(record);
@@ -125,7 +125,7 @@ export class VersionedAppends {
     return undefined;
   }
 
-  async #handleAck({ run: batch, fresh, draft }: Attempt, ack: Ack): Promise<void> {
+  async #handleAck({ run: batch, fresh, draft }: PublishAttempt, ack: Ack): Promise<void> {
     const { append, key } = batch;
     const head = this.#keys.get(key)!;
     if (ack === null || (!ack.isNew && hasSlotId(draft))) {
@@ -159,7 +159,7 @@ export class VersionedAppends {
     if (records.at(-1) === append.records.at(-1)) append.version = this.#find(batch, records.at(-1)!.id)!.version;
   }
 
-  #freshOf(batch: KeyBatch): NewRecord[] {
+  #unwrittenRecords(batch: KeyBatch): NewRecord[] {
     const ids = new Set<string>();
     return batch.records.filter(({ id }) => this.#find(batch, id) === undefined && !ids.has(id) && ids.add(id));
   }

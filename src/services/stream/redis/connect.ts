@@ -55,7 +55,7 @@ export async function connectRedisStreams(options: RedisStreamsOptions): Promise
   const engine = new RedisStreamEngine(Redis, settings, store);
   try {
     const streams = new Streams(engine, pickOptions(options, LINK_KEYS));
-    for (const risk of await engine.risks()) warn(options, 'unsafe-setting', risk);
+    for (const risk of await engine.findRisks()) warn(options, 'unsafe-setting', risk);
     return streams;
   } catch (error) {
     await engine.close();

@@ -5,7 +5,7 @@ import { rawMessageOf } from '../../../io/redis/errors.js';
 import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../io/redis/script-client.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../coordination/store.js';
-import * as Seam from '../engine.js';
+import * as Engine from '../engine.js';
 import { keyErased, streamDeleted, streamFull, trimmed, versionConflict } from '../errors.js';
 import { storeGroups } from '../groups/store-groups.js';
 import { MAX_LISTED, tooManyStreams } from '../stream-count.js';
@@ -29,7 +29,7 @@ type Decision =
   | readonly ['maxBytes', limit: string]
   | readonly ['maxmemory'];
 
-type Answer<Name extends 'list' | 'append' | 'bounds' | 'readKey'> = ReturnType<Seam.StreamEngine[Name]>;
+type EngineResult<Name extends 'list' | 'append' | 'bounds' | 'readKey'> = ReturnType<Engine.StreamEngine[Name]>;
 
 /** The maximum partitions per script call. The script fetches some records of each partition, and they may be large. */
 const [BOUNDS_BATCH, SWEEP_BATCH] = [32, 8];
@@ -37,7 +37,7 @@ const [BOUNDS_BATCH, SWEEP_BATCH] = [32, 8];
 const MAXMEMORY = 'Redis has reached maxmemory; lower maxBytes or maxAgeMs, trim streams, or raise maxmemory';
 
 /** Streams in Redis: see `layout.ts`. */
-export class RedisStreamEngine implements Seam.StreamEngine {
+export class RedisStreamEngine implements Engine.StreamEngine {
   readonly name = 'Redis';
   readonly caps = {
     wakes: true,
@@ -49,7 +49,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
     bytes: true,
     reusesOffsets: true,
   };
-  readonly groups: Seam.GroupEngine;
+  readonly groups: Engine.GroupEngine;
   readonly #prefix: string;
   readonly #client: ScriptClient;
   readonly #store: CoordinationStore;
@@ -63,12 +63,12 @@ export class RedisStreamEngine implements Seam.StreamEngine {
   }
 
   /** Verifies the connection, and returns a warning for each server setting that could lose records. */
-  async risks(): Promise<readonly string[]> {
+  async findRisks(): Promise<readonly string[]> {
     await this.#client.run(['names', 0]);
-    return this.#client.risks('records');
+    return this.#client.findDataLossRisks('records');
   }
 
-  async open(definition: Seam.StreamDefinition, options?: CallOptions): Promise<Seam.StreamInfo> {
+  async open(definition: Engine.StreamDefinition, options?: CallOptions): Promise<Engine.StreamInfo> {
     const { name, id, partitions, hash, versioned, maxBytes, maxAgeMs } = definition;
     const limits = [maxBytes, maxAgeMs].map((limit) => (limit === null ? '' : limit));
     const args = ['open', name, id, partitions, hash, Number(versioned), ...limits];
@@ -76,17 +76,17 @@ export class RedisStreamEngine implements Seam.StreamEngine {
     return infoOf(name, await this.#run<InfoRow>(stream, allPartitionsOf(stream), args, options));
   }
 
-  async list(options?: CallOptions): Answer<'list'> {
+  async list(options?: CallOptions): EngineResult<'list'> {
     const names = (await this.#client.run(['names', MAX_LISTED], options?.signal)) as readonly string[];
     const found = await Promise.all(names.map((name) => this.#info('info', name, options)));
     return found.filter((info) => info !== undefined);
   }
 
-  find(name: string, options?: CallOptions): Promise<Seam.StreamInfo | undefined> {
+  find(name: string, options?: CallOptions): Promise<Engine.StreamInfo | undefined> {
     return this.#info('find', name, options);
   }
 
-  async #info(operation: string, name: string, options?: CallOptions): Promise<Seam.StreamInfo | undefined> {
+  async #info(operation: string, name: string, options?: CallOptions): Promise<Engine.StreamInfo | undefined> {
     const keys = [...keysOf(this.#prefix, name), partitionKey(this.#prefix, name, 0)];
     const running = this.#client.run([operation], options?.signal, keys);
     const row = (await running.catch((error: unknown) => {
@@ -95,7 +95,11 @@ export class RedisStreamEngine implements Seam.StreamEngine {
     return row === null ? undefined : infoOf(name, row);
   }
 
-  async append(stream: Seam.StreamInfo, appends: readonly Seam.Append[], options?: CallOptions): Answer<'append'> {
+  async append(
+    stream: Engine.StreamInfo,
+    appends: readonly Engine.Append[],
+    options?: CallOptions,
+  ): EngineResult<'append'> {
     const partitions = [...new Set(appends.map(({ partition }) => partition))];
     const sent = appends.map(({ partition, expected, records }) => ({
       partition: partitions.indexOf(partition) + 1,
@@ -108,68 +112,68 @@ export class RedisStreamEngine implements Seam.StreamEngine {
   }
 
   async read(
-    stream: Seam.StreamInfo,
+    stream: Engine.StreamInfo,
     partition: number,
     from: number,
     options?: CallOptions,
-  ): Promise<Seam.RecordPage> {
+  ): Promise<Engine.RecordPage> {
     const args = ['read', stream.id, from];
     // `next` is a string since it may be `from`, and the client rounds the largest safe integers.
     const [entries, next, end] = await this.#run<[string, string, number]>(stream, [partition], args, options);
     return { records: recordsOf(entries), next: Number(next), end };
   }
 
-  async bounds(stream: Seam.StreamInfo, options?: CallOptions): Answer<'bounds'> {
+  async bounds(stream: Engine.StreamInfo, options?: CallOptions): EngineResult<'bounds'> {
     const rows: [number, number, number][] = [];
     for (const partitions of slicesOf(stream, BOUNDS_BATCH))
       rows.push(...(await this.#run<typeof rows>(stream, partitions, ['bounds', stream.id], options)));
     return rows.map(([start, end, bytes]) => ({ start, end, bytes }));
   }
 
-  async boundsOf(stream: Seam.StreamInfo, partition: number, options?: CallOptions): Promise<Seam.Bounds> {
+  async boundsOf(stream: Engine.StreamInfo, partition: number, options?: CallOptions): Promise<Engine.Bounds> {
     const [[start, end]] = await this.#run<[[number, number]]>(stream, [partition], ['bounds', stream.id], options);
     return { start, end };
   }
 
-  offsetAt(stream: Seam.StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number> {
+  offsetAt(stream: Engine.StreamInfo, partition: number, time: number, options?: CallOptions): Promise<number> {
     return this.#run(stream, [partition], ['offset_at', stream.id, time], options);
   }
 
-  trimmedTime(stream: Seam.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
+  trimmedTime(stream: Engine.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
     return this.#run(stream, [partition], ['trimmed_time', stream.id], options);
   }
 
   async readKey(
-    stream: Seam.StreamInfo,
-    { partition, key, afterVersion }: Parameters<Seam.StreamEngine['readKey']>[1],
+    stream: Engine.StreamInfo,
+    { partition, key, afterVersion }: Parameters<Engine.StreamEngine['readKey']>[1],
     options?: CallOptions,
-  ): Answer<'readKey'> {
+  ): EngineResult<'readKey'> {
     const args = ['read_key', stream.id, key, afterVersion];
     const [entries, version] = await this.#run<[string, number]>(stream, [partition], args, options);
     if (version < 0) throw keyErased(stream, key);
     return { records: recordsOf(entries), version };
   }
 
-  erase(stream: Seam.StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void> {
+  erase(stream: Engine.StreamInfo, partition: number, key: string, options?: CallOptions): Promise<void> {
     return this.#runInSteps(stream, partition, ['erase', stream.id, key], options);
   }
 
-  trim(stream: Seam.StreamInfo, partition: number, before: number, options?: CallOptions): Promise<void> {
+  trim(stream: Engine.StreamInfo, partition: number, before: number, options?: CallOptions): Promise<void> {
     return this.#runInSteps(stream, partition, ['trim', stream.id, before], options);
   }
 
-  async sweep(stream: Seam.StreamInfo, options?: CallOptions): Promise<boolean> {
+  async sweep(stream: Engine.StreamInfo, options?: CallOptions): Promise<boolean> {
     let hasMore = false;
     for (const partitions of slicesOf(stream, SWEEP_BATCH))
       if ((await this.#run(stream, partitions, ['sweep', stream.id], options)) === 1) hasMore = true;
     return hasMore;
   }
 
-  async delete(stream: Seam.StreamInfo, options?: CallOptions): Promise<void> {
+  async delete(stream: Engine.StreamInfo, options?: CallOptions): Promise<void> {
     await this.#run(stream, allPartitionsOf(stream), ['delete', stream.name, stream.id], options);
   }
 
-  watch(stream: Seam.StreamInfo, wake: (partition: number | null) => void): Cancel {
+  watch(stream: Engine.StreamInfo, wake: (partition: number | null) => void): Cancel {
     const head = `${stream.id} `;
     return this.#client.listen((message) => {
       if (message === null || message === stream.id) wake(null);
@@ -185,7 +189,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
 
   /** Repeats an operation until it is complete. Redis serves other clients between the steps. */
   async #runInSteps(
-    stream: Seam.StreamInfo,
+    stream: Engine.StreamInfo,
     partition: number,
     args: readonly ScriptArgument[],
     options: CallOptions | undefined,
@@ -194,7 +198,7 @@ export class RedisStreamEngine implements Seam.StreamEngine {
   }
 
   async #run<Reply>(
-    stream: Seam.StreamInfo,
+    stream: Engine.StreamInfo,
     partitions: readonly number[],
     args: readonly ScriptArgument[],
     options: CallOptions | undefined,
@@ -209,17 +213,17 @@ export class RedisStreamEngine implements Seam.StreamEngine {
   }
 }
 
-function allPartitionsOf({ partitions }: Seam.StreamInfo): number[] {
+function allPartitionsOf({ partitions }: Engine.StreamInfo): number[] {
   return Array.from({ length: partitions }, (_, partition) => partition);
 }
 
-function slicesOf(stream: Seam.StreamInfo, size: number): number[][] {
+function slicesOf(stream: Engine.StreamInfo, size: number): number[][] {
   const all = allPartitionsOf(stream);
   return Array.from({ length: Math.ceil(all.length / size) }, (_, at) => all.slice(at * size, (at + 1) * size));
 }
 
 /** Translates a script error into the matching `StreamEngine` error. */
-function refusalOf(stream: Seam.StreamInfo, error: unknown): QuorateError | undefined {
+function refusalOf(stream: Engine.StreamInfo, error: unknown): QuorateError | undefined {
   const [code, ...rest] = rawMessageOf(error).split(/[ ;]/);
   if (code === 'DELETED') return streamDeleted(stream);
   if (code === 'TRIMMED') return trimmed(stream, Number(rest[0]), Number(rest[1]), Number(rest[2]));
@@ -242,13 +246,13 @@ function layoutErrorOf(error: unknown): QuorateError | undefined {
   return new QuorateError('wrong-server', message, { cause: error, outcome: 'unknown' });
 }
 
-function infoOf(name: string, [id, partitions, hash, versioned, maxBytes, maxAgeMs]: InfoRow): Seam.StreamInfo {
+function infoOf(name: string, [id, partitions, hash, versioned, maxBytes, maxAgeMs]: InfoRow): Engine.StreamInfo {
   const limitOf = (text: string): number | null => (text === '' ? null : Number(text));
   const layout = { partitions: Number(partitions), hash, versioned: versioned === '1' };
   return { name, id, ...layout, maxBytes: limitOf(maxBytes), maxAgeMs: limitOf(maxAgeMs) };
 }
 
-function appendedOf(stream: Seam.StreamInfo, { expected }: Seam.Append, decision: Decision): Seam.Appended {
+function appendedOf(stream: Engine.StreamInfo, { expected }: Engine.Append, decision: Decision): Engine.Appended {
   switch (decision[0]) {
     case 'erased':
       return { refused: keyErased(stream, decision[1]) };
@@ -264,20 +268,20 @@ function appendedOf(stream: Seam.StreamInfo, { expected }: Seam.Append, decision
 }
 
 /** Encodes a record for the script. Empty fields are omitted, since JSON `null` is truthy in Lua. */
-function toScriptRecord(record: Seam.NewRecord): Record<string, string | undefined> {
+function toScriptRecord(record: Engine.NewRecord): Record<string, string | undefined> {
   const { id, key, data } = record;
   const headers = Object.keys(record.headers).length > 0 ? JSON.stringify(record.headers) : undefined;
-  return { id, key: key ?? undefined, headers, data, bytes: String(Seam.recordBytes(record)) };
+  return { id, key: key ?? undefined, headers, data, bytes: String(Engine.recordBytes(record)) };
 }
 
 /** An entry as `XRANGE` returns it. `fields` alternates names and values. */
-type Entry = readonly [id: string, fields: readonly string[]];
+type RangeEntry = readonly [id: string, fields: readonly string[]];
 
-function recordsOf(json: string): Seam.StoredRecord[] {
-  return (JSON.parse(json) as Entry[]).map(recordOf);
+function recordsOf(json: string): Engine.StoredRecord[] {
+  return (JSON.parse(json) as RangeEntry[]).map(recordOf);
 }
 
-function recordOf([id, fields]: Entry): Seam.StoredRecord {
+function recordOf([id, fields]: RangeEntry): Engine.StoredRecord {
   const field = (name: string): string | null => {
     for (let at = 0; at < fields.length; at += 2) if (fields[at] === name) return fields[at + 1]!;
     return null;

@@ -3,7 +3,7 @@ import { NOTHING } from '../../../io/sql/session.js';
 import { sql, textOf, type Sql } from '../../../io/sql/template.js';
 import type { Append, Appended, StreamInfo } from '../engine.js';
 import { AppendPlanner, pathsOf } from './append.js';
-import { CONTENT_COLUMNS, partOf, type NewRecordRow, type Session } from './tables.js';
+import { CONTENT_COLUMNS, partOf, type NewRecordRow, type StreamSession } from './tables.js';
 import { RowLockedError, LOCK_TIMEOUT_MS, readVersions } from './versions.js';
 
 const NOT_NULL_VIOLATION = '23502';
@@ -16,7 +16,7 @@ const NOT_NULL_VIOLATION = '23502';
  * @throws RowLockedError if another writer has locked a key or an id, or has just changed it
  */
 export async function appendInOneStatement(
-  session: Session,
+  session: StreamSession,
   stream: StreamInfo,
   appends: readonly Append[],
 ): Promise<readonly Appended[] | undefined> {
@@ -57,7 +57,7 @@ export async function appendInOneStatement(
 }
 
 /** The SQL condition that the whole call fits into each `locked` partition, according to the stored size limit. */
-function ifAllFit(session: Session, { name }: StreamInfo, additions: readonly NewRecordRow[]): Sql {
+function ifAllFit(session: StreamSession, { name }: StreamInfo, additions: readonly NewRecordRow[]): Sql {
   const bytes = additions.reduce((sum, addition) => sum + addition.bytes, 0);
   return sql`WHERE NOT EXISTS (
     SELECT 1 FROM locked, ${session.table('streams')} WHERE name = ${name} AND used + ${bytes} > max_bytes / parts)`;
@@ -68,7 +68,7 @@ function ifAllFit(session: Session, { name }: StreamInfo, additions: readonly Ne
  * the whole statement. `count(*)` delays the short lock timeout until all partitions are locked.
  */
 function swapVersions(
-  session: Session,
+  session: StreamSession,
   storedVersions: ReadonlyMap<string, number>,
   changed: ReadonlyMap<string, number>,
 ): Sql {
@@ -86,7 +86,7 @@ function swapVersions(
  * `heads` has the rows of the locked partitions. The column `part` identifies a partition, `place` is the offset,
  * `line` is the key's path, and `turn` is the record's index in the call.
  */
-function addRecords(session: Session, additions: readonly NewRecordRow[]): Sql {
+function addRecords(session: StreamSession, additions: readonly NewRecordRow[]): Sql {
   const records = session.table('records');
   return sql`added AS (
       INSERT INTO ${records} (place, appended_at, ${CONTENT_COLUMNS})

@@ -1,17 +1,17 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { sql, textOf } from '../../../io/sql/template.js';
 import { channelOf } from '../../../io/sql/wake-notifier.js';
-import * as Seam from '../engine.js';
+import * as Engine from '../engine.js';
 import { keyErased, streamFull, versionConflict } from '../errors.js';
 import { find, requireStream } from './catalog.js';
 import { findIds, LockedPartitions } from './partitions.js';
-import { toRecordRow, ERASED, keyPathOf, partOf, idPathOf, type NewRecordRow, type Session } from './tables.js';
+import { toRecordRow, ERASED, keyPathOf, partOf, idPathOf, type NewRecordRow, type StreamSession } from './tables.js';
 import { lockVersions, readVersions, saveVersions } from './versions.js';
 
-type Answers = readonly Seam.Appended[];
+type AppendResults = readonly Engine.Appended[];
 
 /** The paths of the `versions` rows for an append's keys and ids. */
-export function pathsOf(stream: Seam.StreamInfo, { partition, records }: Seam.Append): string[] {
+export function pathsOf(stream: Engine.StreamInfo, { partition, records }: Engine.Append): string[] {
   const part = partOf(stream, partition);
   return records.flatMap(({ key, id }) => [keyPathOf(part, key!), idPathOf(part, id)]);
 }
@@ -21,20 +21,20 @@ export class AppendPlanner {
   readonly additions: NewRecordRow[] = [];
   /** The new versions, by path. */
   readonly changed = new Map<string, number>();
-  readonly #stream: Seam.StreamInfo;
+  readonly #stream: Engine.StreamInfo;
   /** The current versions by path. Above 0 for every stored id, even in an unversioned stream. */
   readonly #versions: Map<string, number>;
   /** The size of each partition, by its id (`part`). */
   readonly #bytes: Map<string, number>;
 
-  constructor(stream: Seam.StreamInfo, versions: Map<string, number>, bytes = new Map<string, number>()) {
+  constructor(stream: Engine.StreamInfo, versions: Map<string, number>, bytes = new Map<string, number>()) {
     this.#stream = stream;
     this.#versions = versions;
     this.#bytes = bytes;
   }
 
   /** @param isBlocked - whether another transaction has locked the append's keys */
-  admit({ partition, records, expected }: Seam.Append, isBlocked = false): Seam.Appended {
+  admit({ partition, records, expected }: Engine.Append, isBlocked = false): Engine.Appended {
     const { versioned } = this.#stream;
     const part = partOf(this.#stream, partition);
     const ids = new Set<string>();
@@ -57,7 +57,7 @@ export class AppendPlanner {
   }
 
   /** Stores the versions, and removes the rows that were inserted only as locks. */
-  async save(session: Session): Promise<void> {
+  async save(session: StreamSession): Promise<void> {
     if (!this.#stream.versioned) return;
     await saveVersions(session, this.changed);
     const unused = [...this.#versions.keys()].filter((path) => this.#versionOf(path) === 0);
@@ -66,7 +66,7 @@ export class AppendPlanner {
 
   #findRefusal(
     part: string,
-    fresh: readonly Seam.NewRecord[],
+    fresh: readonly Engine.NewRecord[],
     expected: number | null,
     isBlocked: boolean,
   ): QuorateError | undefined {
@@ -77,7 +77,7 @@ export class AppendPlanner {
     if (erased !== undefined) return keyErased(stream, erased.key!);
     const version = this.#versionOf(keyPathOf(part, key));
     if (expected !== null && expected !== version) return versionConflict(stream, key, expected, version);
-    const bytes = fresh.reduce((sum, record) => sum + Seam.recordBytes(record), this.#bytes.get(part) ?? 0);
+    const bytes = fresh.reduce((sum, record) => sum + Engine.recordBytes(record), this.#bytes.get(part) ?? 0);
     if (bytes <= (stream.maxBytes ?? Infinity) / stream.partitions) return undefined;
     return streamFull(stream, `it may have ${stream.maxBytes} bytes; raise maxBytes`);
   }
@@ -92,7 +92,7 @@ export class AppendPlanner {
   }
 }
 
-function keyLockedError({ name }: Seam.StreamInfo, key: string): QuorateError {
+function keyLockedError({ name }: Engine.StreamInfo, key: string): QuorateError {
   const subject = `an append to the key ${JSON.stringify(key)} of the stream ${name}`;
   return new QuorateError(
     'conflict',
@@ -102,9 +102,9 @@ function keyLockedError({ name }: Seam.StreamInfo, key: string): QuorateError {
 
 /** For an unversioned stream, returns the paths of the appended ids that are already stored. */
 async function findStoredIds(
-  session: Session,
+  session: StreamSession,
   tables: readonly ('pending' | 'records')[],
-  appends: readonly Seam.Append[],
+  appends: readonly Engine.Append[],
 ): Promise<Map<string, number>> {
   const ids = appends.flatMap(({ records }) => records.map(({ id }) => id));
   const known = new Map<string, number>();
@@ -113,7 +113,11 @@ async function findStoredIds(
   return known;
 }
 
-function withEnds(answers: Answers, appends: readonly Seam.Append[], endOf: (partition: number) => number): Answers {
+function withEnds(
+  answers: AppendResults,
+  appends: readonly Engine.Append[],
+  endOf: (partition: number) => number,
+): AppendResults {
   return answers.map((answer, at) =>
     'refused' in answer ? answer : { ...answer, next: endOf(appends[at]!.partition) },
   );
@@ -126,11 +130,11 @@ function withEnds(answers: Answers, appends: readonly Seam.Append[], endOf: (par
  * @throws RowLockedError, Backlog
  */
 export async function appendDirectly(
-  session: Session,
-  info: Seam.StreamInfo,
-  appends: readonly Seam.Append[],
-  blocked: ReadonlySet<Seam.Append>,
-): Promise<Answers> {
+  session: StreamSession,
+  info: Engine.StreamInfo,
+  appends: readonly Engine.Append[],
+  blocked: ReadonlySet<Engine.Append>,
+): Promise<AppendResults> {
   const locked = await LockedPartitions.acquire(
     session,
     info,
@@ -164,10 +168,10 @@ export async function appendDirectly(
  * `pending`, without offsets.
  */
 export async function appendPending(
-  session: Session,
-  info: Seam.StreamInfo,
-  appends: readonly Seam.Append[],
-): Promise<Answers> {
+  session: StreamSession,
+  info: Engine.StreamInfo,
+  appends: readonly Engine.Append[],
+): Promise<AppendResults> {
   const stream = await requireStream(session, info);
   const versions = stream.versioned
     ? await lockVersions(

@@ -4,7 +4,7 @@ import type { Database } from '../../../io/sql/database.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
 import { textOf } from '../../../io/sql/template.js';
 import type { StoredRecord } from '../engine.js';
-import type { Session } from './tables.js';
+import type { StreamSession } from './tables.js';
 
 /*
  * The transactions that have used the stream tables. SQLite has one connection, so a separate read from inside a
@@ -25,9 +25,9 @@ export function trackSession({ openTransaction }: Database, query: DriverQuery):
  * normally.
  */
 export async function readInOpenTransaction<Result>(
-  access: TableAccess<Session>,
+  access: TableAccess<StreamSession>,
   signal: AbortSignal | undefined,
-  read: (session: Session) => Promise<Result>,
+  read: (session: StreamSession) => Promise<Result>,
 ): Promise<Result | undefined> {
   const transaction = access.database.openTransaction;
   if (transaction === undefined || usingStreams.has(transaction)) return undefined;
@@ -47,7 +47,7 @@ export async function readInOpenTransaction<Result>(
  * store them.
  */
 export async function withOffsets(
-  session: Session,
+  session: StreamSession,
   part: string,
   records: readonly StoredRecord[],
 ): Promise<readonly StoredRecord[]> {

@@ -5,7 +5,7 @@ import type { StreamDefinition, StreamInfo } from '../engine.js';
 import { streamDeleted } from '../errors.js';
 import { DEAD_SUFFIX, isDeadLetterStream, MAX_LISTED, streamQuotaOf, tooManyStreams } from '../stream-count.js';
 import { removeBelow } from './removal.js';
-import { partsOf, type Session } from './tables.js';
+import { partsOf, type StreamSession } from './tables.js';
 
 /** The name prefix of a deleted stream while its rows are being purged. */
 const DELETED_PREFIX = '~';
@@ -26,20 +26,20 @@ function infoOf(row: Row): StreamInfo {
 }
 
 /** @param isLatest - whether MySQL bypasses the transaction's snapshot, which takes a shared lock */
-export async function find(session: Session, name: string, isLatest = false): Promise<StreamInfo | undefined> {
+export async function find(session: StreamSession, name: string, isLatest = false): Promise<StreamInfo | undefined> {
   const lock = isLatest && session.dialect === 'mysql' ? raw('LOCK IN SHARE MODE') : NOTHING;
   const [row] = await session.run`SELECT * FROM ${session.table('streams')} WHERE name = ${name} ${lock}`;
   return row && infoOf(row);
 }
 
-export async function list(session: Session): Promise<StreamInfo[]> {
+export async function list(session: StreamSession): Promise<StreamInfo[]> {
   const rows =
     await session.run`SELECT * FROM ${session.table('streams')} WHERE name < ${DELETED_PREFIX} ORDER BY name LIMIT ${MAX_LISTED}`;
   return rows.map(infoOf);
 }
 
 /** Inserts a stream's row unless the name is taken, and returns the stored stream. */
-async function insert(session: Session, stream: StreamDefinition): Promise<StreamInfo | undefined> {
+async function insert(session: StreamSession, stream: StreamDefinition): Promise<StreamInfo | undefined> {
   const { name, id, partitions: parts, hash, versioned } = stream;
   const insertion = session.insertion('streams', [{ name, id, parts, hash, versioned: Number(versioned) }]);
   const onConflict = session.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE name = name' : 'ON CONFLICT DO NOTHING';
@@ -55,20 +55,23 @@ function withLimits(stream: StreamInfo, definition: StreamDefinition): StreamInf
 }
 
 /** Returns the stored stream, provided that `open` would not change it. */
-export async function findAsDefined(session: Session, definition: StreamDefinition): Promise<StreamInfo | undefined> {
+export async function findAsDefined(
+  session: StreamSession,
+  definition: StreamDefinition,
+): Promise<StreamInfo | undefined> {
   const found = await find(session, definition.name);
   return found !== undefined && withLimits(found, definition) === found ? found : undefined;
 }
 
 /** Whether `open` in a transaction can use a stream that another connection creates meanwhile. */
-export async function seesLaterCommits(session: Session): Promise<boolean> {
+export async function seesLaterCommits(session: StreamSession): Promise<boolean> {
   if (session.dialect !== 'postgres') return session.dialect === 'mysql';
   return (await session.run`SELECT 1 WHERE current_setting('transaction_isolation') = 'read committed'`).length > 0;
 }
 
 const DEAD_NAMES = `%${DEAD_SUFFIX}`;
 
-export async function open(session: Session, definition: StreamDefinition): Promise<StreamInfo> {
+export async function open(session: StreamSession, definition: StreamDefinition): Promise<StreamInfo> {
   const streams = session.table('streams');
   let stream = await find(session, definition.name);
   while (stream === undefined) {
@@ -90,7 +93,7 @@ export async function open(session: Session, definition: StreamDefinition): Prom
  * Reads a stream inside the user's transaction, whose snapshot may predate the stream.
  * @throws QuorateError with code `stream-deleted`
  */
-export async function requireStream(session: Session, stream: StreamInfo): Promise<StreamInfo> {
+export async function requireStream(session: StreamSession, stream: StreamInfo): Promise<StreamInfo> {
   let found = await find(session, stream.name);
   if (found?.id === stream.id) return found;
   if (session.dialect === 'mysql') found = await find(session, stream.name, true);
@@ -105,7 +108,7 @@ export async function requireStream(session: Session, stream: StreamInfo): Promi
 }
 
 /** Deletes a stream logically. Its records remain until `purge` removes them. */
-export async function markDeleted(session: Session, stream: StreamInfo): Promise<void> {
+export async function markDeleted(session: StreamSession, stream: StreamInfo): Promise<void> {
   const { name, id } = stream;
   await session.run`UPDATE ${session.table('streams')} SET name = ${DELETED_PREFIX + id} WHERE name = ${name} AND id = ${id}`;
   await session.delete('partitions', 'part', partsOf(stream).sort());
@@ -115,7 +118,7 @@ export async function markDeleted(session: Session, stream: StreamInfo): Promise
  * Removes a batch of rows of deleted streams, including leftovers of crashed processes. Returns whether more may
  * remain. The column `part` identifies a partition, and `place` is a record's offset.
  */
-export async function purge(session: Session): Promise<boolean> {
+export async function purge(session: StreamSession): Promise<boolean> {
   const [row] = await session.run`SELECT * FROM ${session.table('streams')} WHERE name > ${DELETED_PREFIX} LIMIT 1`;
   if (row === undefined) return false;
   const { name, id } = infoOf(row);
@@ -128,8 +131,8 @@ export async function purge(session: Session): Promise<boolean> {
     return session.run`${session.first(PURGE_BATCH, sql`SELECT ${raw(columns)} FROM ${session.table(table)} WHERE ${isOfStream} ORDER BY ${raw(columns)}`)}`;
   };
   const records = await selectBatch('records', 'part, place', 'part');
-  for (const [part, last] of new Map(records.map((item) => [textOf(item['part']), Number(item['place'])])))
-    await removeBelow(session, part, last + 1);
+  for (const [part, lastOffset] of new Map(records.map((item) => [textOf(item['part']), Number(item['place'])])))
+    await removeBelow(session, part, lastOffset + 1);
   const seqs = (await selectBatch('pending', 'part, seq', 'part')).map((item) => Number(item['seq']));
   await session.delete('pending', 'seq', seqs);
   const paths = (await selectBatch('versions', 'path', 'path')).map((item) => textOf(item['path']));

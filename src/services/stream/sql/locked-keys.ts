@@ -2,7 +2,7 @@ import { Batch, deferred, pause, unlessAborted } from '../../../base/waiting/ind
 import type { TableAccess } from '../../../io/sql/table-access.js';
 import type { Append, StreamInfo } from '../engine.js';
 import { pathsOf } from './append.js';
-import type { Session } from './tables.js';
+import type { StreamSession } from './tables.js';
 import { lockVersions, unlessRowLocked } from './versions.js';
 
 /** The interval for polling a locked key. */
@@ -13,11 +13,11 @@ const ORDERED_WAIT_MS = 800;
 
 /** Finds and waits for keys and ids that open transactions have locked, without taking a partition lock. */
 export class LockedKeys {
-  readonly #access: TableAccess<Session>;
+  readonly #access: TableAccess<StreamSession>;
   /** Serializes the checks, so that all waiting appends share one connection. */
   readonly #checks = new Batch<() => Promise<void>>(1, ([check]) => check!());
 
-  constructor(access: TableAccess<Session>) {
+  constructor(access: TableAccess<StreamSession>) {
     this.#access = access;
   }
 

@@ -1,7 +1,7 @@
 import { toBatches, joinSql, sql, textOf } from '../../../io/sql/template.js';
 import { MAX_RECORDS, type StreamInfo } from '../engine.js';
 import { streamDeleted } from '../errors.js';
-import { CONTENT_COLUMNS, type NewRecordRow, type Session } from './tables.js';
+import { CONTENT_COLUMNS, type NewRecordRow, type StreamSession } from './tables.js';
 
 /** The row of a partition. */
 interface PartitionRow {
@@ -27,7 +27,7 @@ export class Backlog extends Error {
 
 /** Returns the `[part, id]` pairs in a table that match `ids`. */
 export async function findIds(
-  session: Session,
+  session: StreamSession,
   table: 'records' | 'pending',
   ids: readonly string[],
 ): Promise<(readonly [part: string, id: string])[]> {
@@ -46,16 +46,20 @@ export class LockedPartitions {
   readonly heads: ReadonlyMap<string, PartitionRow>;
   /** The current time, by the database's clock. */
   readonly now: number;
-  readonly #session: Session;
+  readonly #session: StreamSession;
 
-  private constructor(session: Session, heads: ReadonlyMap<string, PartitionRow>, now: number) {
+  private constructor(session: StreamSession, heads: ReadonlyMap<string, PartitionRow>, now: number) {
     this.#session = session;
     this.heads = heads;
     this.now = now;
   }
 
   /** @throws `streamDeleted` */
-  static async acquire(session: Session, stream: StreamInfo, requested: readonly string[]): Promise<LockedPartitions> {
+  static async acquire(
+    session: StreamSession,
+    stream: StreamInfo,
+    requested: readonly string[],
+  ): Promise<LockedPartitions> {
     const parts = [...new Set(requested)].sort();
     const rows = await session.run`SELECT part, start_at, end_at, bytes, last_at, ${session.now} AS now
       ${session.from('partitions', 'part', parts)} ORDER BY part ${session.lock('wait')}`;

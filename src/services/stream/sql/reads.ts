@@ -6,38 +6,38 @@ import { QuorateError } from '../../../base/core/errors.js';
 import type { Row } from '../../../io/sql/query.js';
 import { NOTHING } from '../../../io/sql/session.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
-import * as Seam from '../engine.js';
+import * as Engine from '../engine.js';
 import { keyErased, streamDeleted, trimmed } from '../errors.js';
 import { Backlog } from './partitions.js';
-import { ERASED, keyPathOf, partOf, RECORD_COLUMNS, recordOf, type Session } from './tables.js';
+import { ERASED, keyPathOf, partOf, RECORD_COLUMNS, recordOf, type StreamSession } from './tables.js';
 
-type KeyQuery = Parameters<Seam.StreamEngine['readKey']>[1];
+type KeyQuery = Parameters<Engine.StreamEngine['readKey']>[1];
 
 /** Whether the partition `p` has committed records without offsets. */
-export const hasPending = (session: Session): Sql =>
+export const hasPending = (session: StreamSession): Sql =>
   sql`(SELECT min(seq) FROM ${session.table('pending', 'by_order')} WHERE part = p.part) AS pending`;
 
 /**
  * Starts a statement with the CTE `turns`, which lists the offsets or versions that fit into a page. `sizes` must
  * select `turn` (the offset or version) and `bytes`.
  */
-const withTurns = (sizes: Sql): Sql =>
+const withPageRows = (sizes: Sql): Sql =>
   sql`WITH turns AS (SELECT turn FROM (
     SELECT turn, sum(bytes) OVER (ORDER BY turn ROWS UNBOUNDED PRECEDING) - bytes AS earlier FROM (${sizes}) sizes) sums
-    WHERE earlier <= ${Seam.MAX_PAGE_BYTES})`;
+    WHERE earlier <= ${Engine.MAX_PAGE_BYTES})`;
 
-const LAST_TURN = raw('(SELECT max(turn) FROM turns)');
+const PAGE_END = raw('(SELECT max(turn) FROM turns)');
 
 /** Equals `PAGE_END`, but skips the running sum in the common case that all rows fit into the page. */
-const lastTurnOf = (sizes: Sql): Sql =>
-  sql`(SELECT CASE WHEN sum(bytes) <= ${Seam.MAX_PAGE_BYTES} THEN max(turn) ELSE ${LAST_TURN} END FROM (${sizes}) whole)`;
+const pageEndOf = (sizes: Sql): Sql =>
+  sql`(SELECT CASE WHEN sum(bytes) <= ${Engine.MAX_PAGE_BYTES} THEN max(turn) ELSE ${PAGE_END} END FROM (${sizes}) whole)`;
 
 /** Selects the records listed in `turns`. MySQL needs a join, since a subquery would not bound its index scan. */
-function pageOf(session: Session, offsetColumn: Sql, source: Sql, orderColumn: Sql, last = LAST_TURN): Sql {
+function pageOf(session: StreamSession, offsetColumn: Sql, source: Sql, orderColumn: Sql, last = PAGE_END): Sql {
   if (session.dialect === 'mysql')
     return sql`SELECT ${offsetColumn}, ${RECORD_COLUMNS} FROM turns STRAIGHT_JOIN ${source} AND ${orderColumn} = turn`;
   const rows = sql`SELECT ${offsetColumn}, ${RECORD_COLUMNS} FROM ${source} AND ${orderColumn} <= ${last} ORDER BY ${orderColumn}`;
-  return sql`SELECT * FROM (${session.first(Seam.MAX_RECORDS, rows)}) page`;
+  return sql`SELECT * FROM (${session.first(Engine.MAX_RECORDS, rows)}) page`;
 }
 
 const OFFSET_COLUMN = raw('place');
@@ -45,11 +45,11 @@ const VERSION_COLUMN = raw('version');
 
 /** @param mayLag - whether pending records are left out @throws Backlog */
 export async function bounds(
-  session: Session,
-  stream: Seam.StreamInfo,
+  session: StreamSession,
+  stream: Engine.StreamInfo,
   parts: readonly string[],
   mayLag: boolean,
-): ReturnType<Seam.StreamEngine['bounds']> {
+): ReturnType<Engine.StreamEngine['bounds']> {
   const rows = await session.run`SELECT part, start_at, end_at, bytes, ${hasPending(session)}
     FROM ${session.table('partitions')} p WHERE part IN (${parts})`;
   if (rows.length < parts.length) throw streamDeleted(stream);
@@ -64,17 +64,17 @@ export async function bounds(
 
 /** @throws Backlog */
 export async function read(
-  session: Session,
-  stream: Seam.StreamInfo,
+  session: StreamSession,
+  stream: Engine.StreamInfo,
   { partition, from }: { readonly partition: number; readonly from: number },
   mayLag: boolean,
-): Promise<Seam.RecordPage> {
+): Promise<Engine.RecordPage> {
   const part = partOf(stream, partition);
   const rest = sql`${session.table('records', 'PRIMARY')} WHERE part = ${part} AND place >= ${from}`;
-  const sizes = session.first(Seam.MAX_RECORDS, sql`SELECT place AS turn, bytes FROM ${rest} ORDER BY place`);
+  const sizes = session.first(Engine.MAX_RECORDS, sql`SELECT place AS turn, bytes FROM ${rest} ORDER BY place`);
   // An extra row without an id returns the partition's state from the same snapshot.
   const rows =
-    await session.run`${withTurns(sizes)} ${pageOf(session, OFFSET_COLUMN, rest, OFFSET_COLUMN, lastTurnOf(sizes))}
+    await session.run`${withPageRows(sizes)} ${pageOf(session, OFFSET_COLUMN, rest, OFFSET_COLUMN, pageEndOf(sizes))}
     UNION ALL SELECT start_at, end_at, ${hasPending(session)}, NULL, NULL, NULL, NULL
     FROM ${session.table('partitions')} p WHERE part = ${part}`;
   const head = rows.find((row) => row['id'] === null);
@@ -87,14 +87,14 @@ export async function read(
   return { records, next: records.length === 0 ? Math.max(from, end) : records.at(-1)!.offset + 1, end };
 }
 
-function recordsAmong(rows: readonly Row[]): Seam.StoredRecord[] {
+function recordsAmong(rows: readonly Row[]): Engine.StoredRecord[] {
   return rows.filter((row) => row['id'] !== null).map(recordOf);
 }
 
 /** Binary-searches the offsets for a time, so that times need no index. @throws Backlog */
 export async function offsetAt(
-  session: Session,
-  stream: Seam.StreamInfo,
+  session: StreamSession,
+  stream: Engine.StreamInfo,
   { partition, time }: { readonly partition: number; readonly time: number },
   mayLag: boolean,
 ): Promise<number> {
@@ -115,20 +115,20 @@ export async function offsetAt(
  * @throws Backlog
  */
 export async function readKey(
-  session: Session,
-  stream: Seam.StreamInfo,
+  session: StreamSession,
+  stream: Engine.StreamInfo,
   { partition, key, afterVersion }: KeyQuery,
   inUserTransaction: boolean,
-): ReturnType<Seam.StreamEngine['readKey']> {
+): ReturnType<Engine.StreamEngine['readKey']> {
   const part = partOf(stream, partition);
   const keyPath = keyPathOf(part, key);
-  const where = sql`WHERE line = ${keyPath} AND version > ${afterVersion} AND version <= ${afterVersion + Seam.MAX_RECORDS}`;
+  const where = sql`WHERE line = ${keyPath} AND version > ${afterVersion} AND version <= ${afterVersion + Engine.MAX_RECORDS}`;
   const sequenced = sql`${session.table('records', 'by_line')} ${where}`;
   const pending = sql`${session.table('pending', 'by_line')} ${where}`;
   const sizes = sql`SELECT version AS turn, bytes FROM ${sequenced} UNION ALL SELECT version, bytes FROM ${pending}`;
   const ifStreamExists = inUserTransaction ? NOTHING : sql`FROM ${session.table('partitions')} WHERE part = ${part}`;
   // An extra row without an id returns the key's version.
-  const rows = await session.run`${withTurns(sizes)} ${pageOf(session, OFFSET_COLUMN, sequenced, VERSION_COLUMN)}
+  const rows = await session.run`${withPageRows(sizes)} ${pageOf(session, OFFSET_COLUMN, sequenced, VERSION_COLUMN)}
     UNION ALL ${pageOf(session, raw('-1'), pending, VERSION_COLUMN)}
     UNION ALL SELECT NULL, NULL, (SELECT version FROM ${session.table('versions')} WHERE path = ${keyPath}), NULL, NULL, NULL, NULL
     ${ifStreamExists}`;

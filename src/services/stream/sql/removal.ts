@@ -7,7 +7,7 @@ import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
 import { DEDUPE_WINDOW_MS, type StreamInfo } from '../engine.js';
 import { LockedPartitions } from './partitions.js';
 import { hasPending } from './reads.js';
-import { ERASED, keyPathOf, partsOf, type Session } from './tables.js';
+import { ERASED, keyPathOf, partsOf, type StreamSession } from './tables.js';
 import { lockVersions, saveVersions } from './versions.js';
 
 /** How many records one transaction drops. */
@@ -26,7 +26,7 @@ export function beyondRetention({ maxBytes, maxAgeMs, partitions }: StreamInfo):
 }
 
 /** The partitions where a sweep may have something to do. */
-export async function findPartsToSweep(session: Session, stream: StreamInfo): Promise<string[]> {
+export async function findPartsToSweep(session: StreamSession, stream: StreamInfo): Promise<string[]> {
   const share = stream.maxBytes === null ? null : Math.floor(stream.maxBytes / stream.partitions);
   const oldest = (column: string): Sql =>
     sql`(SELECT ${raw(column)} FROM ${session.table('records', 'PRIMARY')} WHERE part = p.part ORDER BY place LIMIT 1)`;
@@ -37,7 +37,7 @@ export async function findPartsToSweep(session: Session, stream: StreamInfo): Pr
   return rows.map((row) => textOf(row['part']));
 }
 
-export async function removeBelow(session: Session, part: string, offset: number): Promise<void> {
+export async function removeBelow(session: StreamSession, part: string, offset: number): Promise<void> {
   await session.run`DELETE FROM ${session.table('records')} WHERE part = ${part} AND place < ${offset}`;
 }
 
@@ -45,7 +45,7 @@ export async function removeBelow(session: Session, part: string, offset: number
 const trimPath = (part: string, field: 'start' | 'time'): string => `${part}/t${field}`;
 
 /** The time of the newest trimmed record; `null` if the last trim was made by a release that does not record it. */
-export async function trimmedTime(session: Session, part: string): Promise<number | null> {
+export async function trimmedTime(session: StreamSession, part: string): Promise<number | null> {
   const recorded = (field: 'start' | 'time'): Sql =>
     sql`(SELECT version FROM ${session.table('versions')} WHERE path = ${trimPath(part, field)})`;
   const [row] = await session.run`SELECT ${recorded('time')} AS newest FROM ${session.table('partitions')}
@@ -57,7 +57,7 @@ export async function trimmedTime(session: Session, part: string): Promise<numbe
  * Advances a partition's start, and returns whether more may remain to drop. Rows below the start are kept while
  * deduplication needs their ids.
  */
-export async function drop(session: Session, stream: StreamInfo, part: string, rule: DropRule): Promise<boolean> {
+export async function drop(session: StreamSession, stream: StreamInfo, part: string, rule: DropRule): Promise<boolean> {
   const locked = await LockedPartitions.acquire(session, stream, [part]);
   await locked.assignAllOffsets();
   const head = locked.heads.get(part)!;
@@ -97,7 +97,7 @@ export async function drop(session: Session, stream: StreamInfo, part: string, r
 }
 
 /** @throws RowLockedError, Backlog */
-export async function erase(session: Session, stream: StreamInfo, part: string, key: string): Promise<void> {
+export async function erase(session: StreamSession, stream: StreamInfo, part: string, key: string): Promise<void> {
   const [keyPath, records] = [keyPathOf(part, key), session.table('records')];
   const locked = await LockedPartitions.acquire(session, stream, [part]);
   await lockVersions(session, [keyPath], 'never');

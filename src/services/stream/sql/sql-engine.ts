@@ -7,7 +7,7 @@ import { afterCommit } from '../../../io/sql/statements.js';
 import { WakeNotifier } from '../../../io/sql/wake-notifier.js';
 import { storeSchemaOf } from '../../coordination/sql/tables.js';
 import type { CoordinationStore } from '../../coordination/store.js';
-import type * as Seam from '../engine.js';
+import type * as Engine from '../engine.js';
 import { streamDeleted } from '../errors.js';
 import { positionSchemaOf } from '../groups/position-table.js';
 import { storeGroups } from '../groups/store-groups.js';
@@ -19,7 +19,7 @@ import { LockedKeys } from './locked-keys.js';
 import { Backlog, LockedPartitions } from './partitions.js';
 import * as reads from './reads.js';
 import { beyondRetention, drop, findPartsToSweep, erase, trimmedTime, type DropRule } from './removal.js';
-import { partOf, partsOf, schemaOf, type Session } from './tables.js';
+import { partOf, partsOf, schemaOf, type StreamSession } from './tables.js';
 import { unlessRowLocked } from './versions.js';
 
 /** How long `close` waits for the last wake-up notifications to be sent. */
@@ -31,15 +31,15 @@ const CLOSE_MS = 1000;
  */
 const SECOND_CONNECTION_MS = 1000;
 
-type Answer<Method extends 'append' | 'bounds' | 'readKey'> = ReturnType<Seam.StreamEngine[Method]>;
+type EngineResult<Method extends 'append' | 'bounds' | 'readKey'> = ReturnType<Engine.StreamEngine[Method]>;
 type Signal = AbortSignal | undefined;
 
 /** Streams in the tables of a `Database`. */
-export class SqlStreamEngine implements Seam.StreamEngine {
+export class SqlStreamEngine implements Engine.StreamEngine {
   readonly name: string;
-  readonly caps: Seam.StreamCapabilities;
-  readonly groups: Seam.GroupEngine;
-  readonly access: TableAccess<Session>;
+  readonly caps: Engine.StreamCapabilities;
+  readonly groups: Engine.GroupEngine;
+  readonly access: TableAccess<StreamSession>;
   readonly #connections: Connections;
   readonly #ownStore: CoordinationStore | undefined;
   readonly #notifier: WakeNotifier;
@@ -62,7 +62,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
       reusesOffsets: true,
     };
     this.groups = storeGroups(store);
-    this.access = new TableAccess<Session>(connections, {
+    this.access = new TableAccess<StreamSession>(connections, {
       what: 'streams',
       schema: [
         ...(ownsStore ? storeSchemaOf(dialect, prefix) : []),
@@ -82,10 +82,14 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     this.#notifier = new WakeNotifier(connections, prefix);
   }
 
-  async open(definition: Seam.StreamDefinition, { signal, query }: Seam.InTransaction = {}): Promise<Seam.StreamInfo> {
+  async open(
+    definition: Engine.StreamDefinition,
+    { signal, query }: Engine.InTransaction = {},
+  ): Promise<Engine.StreamInfo> {
     const { access } = this;
-    const find = (session: Session): Promise<Seam.StreamInfo | undefined> => catalog.findAsDefined(session, definition);
-    const open = (session: Session): Promise<Seam.StreamInfo> => catalog.open(session, definition);
+    const find = (session: StreamSession): Promise<Engine.StreamInfo | undefined> =>
+      catalog.findAsDefined(session, definition);
+    const open = (session: StreamSession): Promise<Engine.StreamInfo> => catalog.open(session, definition);
     if (query === undefined)
       return (
         (await readInOpenTransaction(access, signal, find)) ??
@@ -98,7 +102,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
       if (!(await catalog.seesLaterCommits(session))) return open(session);
       // Prefer another connection, since a stream created in the user's transaction blocks all other users until the
       // commit. Errors are ignored here, because the fallback hits them again.
-      let created: Seam.StreamInfo | undefined;
+      let created: Engine.StreamInfo | undefined;
       const outside = access.transaction(signal, open).then(
         (stream) => (created = stream),
         () => null,
@@ -109,20 +113,20 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     });
   }
 
-  list({ signal }: CallOptions = {}): Promise<readonly Seam.StreamInfo[]> {
+  list({ signal }: CallOptions = {}): Promise<readonly Engine.StreamInfo[]> {
     return this.access.read(signal, catalog.list);
   }
 
-  async find(name: string, { signal }: CallOptions = {}): Promise<Seam.StreamInfo | undefined> {
-    const find = (session: Session): Promise<Seam.StreamInfo | undefined> => catalog.find(session, name);
+  async find(name: string, { signal }: CallOptions = {}): Promise<Engine.StreamInfo | undefined> {
+    const find = (session: StreamSession): Promise<Engine.StreamInfo | undefined> => catalog.find(session, name);
     return (await readInOpenTransaction(this.access, signal, find)) ?? this.access.read(signal, find);
   }
 
   async append(
-    stream: Seam.StreamInfo,
-    appends: readonly Seam.Append[],
-    { signal, query }: Seam.InTransaction = {},
-  ): Answer<'append'> {
+    stream: Engine.StreamInfo,
+    appends: readonly Engine.Append[],
+    { signal, query }: Engine.InTransaction = {},
+  ): EngineResult<'append'> {
     if (query !== undefined) {
       const answers = await this.access.inUserTransaction(query, signal, (session) =>
         appendPending(session, stream, appends),
@@ -146,8 +150,12 @@ export class SqlStreamEngine implements Seam.StreamEngine {
    * that it does not block the rest of the call. If later appends may overtake it (`mayBePassed`), its caller can wait
    * for the key and retry.
    */
-  async #appendDirectly(stream: Seam.StreamInfo, appends: readonly Seam.Append[], signal: Signal): Answer<'append'> {
-    const attempt = (blocked: ReadonlySet<Seam.Append>): Answer<'append'> =>
+  async #appendDirectly(
+    stream: Engine.StreamInfo,
+    appends: readonly Engine.Append[],
+    signal: Signal,
+  ): EngineResult<'append'> {
+    const attempt = (blocked: ReadonlySet<Engine.Append>): EngineResult<'append'> =>
       this.#runWrite(stream, signal, (session) => appendDirectly(session, stream, appends, blocked));
     const answers = await unlessRowLocked(attempt(new Set()));
     if (answers !== undefined) return answers;
@@ -160,34 +168,34 @@ export class SqlStreamEngine implements Seam.StreamEngine {
   }
 
   read(
-    stream: Seam.StreamInfo,
+    stream: Engine.StreamInfo,
     partition: number,
     from: number,
     { signal }: CallOptions = {},
-  ): Promise<Seam.RecordPage> {
+  ): Promise<Engine.RecordPage> {
     return this.#runRead(stream, signal, (session, mayLag) => reads.read(session, stream, { partition, from }, mayLag));
   }
 
-  bounds(stream: Seam.StreamInfo, { signal }: CallOptions = {}): Answer<'bounds'> {
+  bounds(stream: Engine.StreamInfo, { signal }: CallOptions = {}): EngineResult<'bounds'> {
     return this.#runRead(stream, signal, (session, mayLag) => reads.bounds(session, stream, partsOf(stream), mayLag));
   }
 
-  offsetAt(stream: Seam.StreamInfo, partition: number, time: number, { signal }: CallOptions = {}): Promise<number> {
+  offsetAt(stream: Engine.StreamInfo, partition: number, time: number, { signal }: CallOptions = {}): Promise<number> {
     return this.#runRead(stream, signal, (session, mayLag) =>
       reads.offsetAt(session, stream, { partition, time }, mayLag),
     );
   }
 
-  trimmedTime(stream: Seam.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
+  trimmedTime(stream: Engine.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
     return this.access.read(options?.signal, (session) => trimmedTime(session, partOf(stream, partition)));
   }
 
   async readKey(
-    stream: Seam.StreamInfo,
-    keyQuery: Parameters<Seam.StreamEngine['readKey']>[1],
-    { signal, query }: Seam.InTransaction = {},
-  ): Answer<'readKey'> {
-    const inside = async (session: Session): Answer<'readKey'> =>
+    stream: Engine.StreamInfo,
+    keyQuery: Parameters<Engine.StreamEngine['readKey']>[1],
+    { signal, query }: Engine.InTransaction = {},
+  ): EngineResult<'readKey'> {
+    const inside = async (session: StreamSession): EngineResult<'readKey'> =>
       reads.readKey(session, await catalog.requireStream(session, stream), keyQuery, true);
     if (query !== undefined) return this.access.inUserTransaction(query, signal, inside);
     const page = await readInOpenTransaction(this.access, signal, async (session) => {
@@ -197,15 +205,20 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     return page ?? this.#runRead(stream, signal, (session) => reads.readKey(session, stream, keyQuery, false));
   }
 
-  erase(stream: Seam.StreamInfo, partition: number, key: string, { signal }: CallOptions = {}): Promise<void> {
+  erase(stream: Engine.StreamInfo, partition: number, key: string, { signal }: CallOptions = {}): Promise<void> {
     return this.#runWrite(stream, signal, (session) => erase(session, stream, partOf(stream, partition), key));
   }
 
-  async trim(stream: Seam.StreamInfo, partition: number, before: number, { signal }: CallOptions = {}): Promise<void> {
+  async trim(
+    stream: Engine.StreamInfo,
+    partition: number,
+    before: number,
+    { signal }: CallOptions = {},
+  ): Promise<void> {
     while (await this.#drop(stream, partOf(stream, partition), signal, ({ offset }) => offset < before));
   }
 
-  async sweep(info: Seam.StreamInfo, { signal }: CallOptions = {}): Promise<boolean> {
+  async sweep(info: Engine.StreamInfo, { signal }: CallOptions = {}): Promise<boolean> {
     const stream = await this.access.read(signal, (session) => catalog.find(session, info.name));
     if (stream?.id !== info.id) throw streamDeleted(info);
     if (stream.versioned) return false;
@@ -215,13 +228,13 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     return hasMore;
   }
 
-  async delete(stream: Seam.StreamInfo, { signal }: CallOptions = {}): Promise<void> {
+  async delete(stream: Engine.StreamInfo, { signal }: CallOptions = {}): Promise<void> {
     await this.access.transaction(signal, (session) => catalog.markDeleted(session, stream));
     this.#notifier.announce(stream.id);
     while (await this.access.transaction(signal, catalog.purge, 'unknown'));
   }
 
-  watch(stream: Seam.StreamInfo, wake: (partition: number | null) => void): Cancel {
+  watch(stream: Engine.StreamInfo, wake: (partition: number | null) => void): Cancel {
     return this.#closing === undefined ? this.#notifier.watch(stream.id, () => wake(null)) : () => {};
   }
 
@@ -237,7 +250,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
     await close?.();
   }
 
-  #drop(stream: Seam.StreamInfo, part: string, signal: Signal, rule: DropRule): Promise<boolean> {
+  #drop(stream: Engine.StreamInfo, part: string, signal: Signal, rule: DropRule): Promise<boolean> {
     return this.#runWrite(stream, signal, (session) => drop(session, stream, part, rule));
   }
 
@@ -246,9 +259,9 @@ export class SqlStreamEngine implements Seam.StreamEngine {
    * the next read.
    */
   #runRead<Result>(
-    stream: Seam.StreamInfo,
+    stream: Engine.StreamInfo,
     signal: Signal,
-    work: (session: Session, mayLag: boolean) => Promise<Result>,
+    work: (session: StreamSession, mayLag: boolean) => Promise<Result>,
   ): Promise<Result> {
     return this.#afterBacklog(stream, signal, (isRetry) =>
       this.access.read(signal, (session) => work(session, isRetry)),
@@ -256,16 +269,16 @@ export class SqlStreamEngine implements Seam.StreamEngine {
   }
 
   #runWrite<Result>(
-    stream: Seam.StreamInfo,
+    stream: Engine.StreamInfo,
     signal: Signal,
-    work: (session: Session) => Promise<Result>,
+    work: (session: StreamSession) => Promise<Result>,
   ): Promise<Result> {
     return this.#afterBacklog(stream, signal, () => this.access.transaction(signal, work));
   }
 
   /** Runs `attempt`. If it hits pending records, assigns their offsets in short transactions and retries. */
   async #afterBacklog<Result>(
-    stream: Seam.StreamInfo,
+    stream: Engine.StreamInfo,
     signal: Signal,
     attempt: (isRetry: boolean) => Promise<Result>,
   ): Promise<Result> {
@@ -274,7 +287,7 @@ export class SqlStreamEngine implements Seam.StreamEngine {
         return await attempt(isRetry);
       } catch (error) {
         if (!(error instanceof Backlog)) throw error;
-        const assignBatch = async (session: Session): Promise<boolean> => {
+        const assignBatch = async (session: StreamSession): Promise<boolean> => {
           const locked = await LockedPartitions.acquire(session, stream, error.parts);
           const hasMore = await locked.assignOffsets();
           await locked.save();

@@ -9,7 +9,7 @@ import { recordBytes, type NewRecord, type StoredRecord, type StreamInfo } from 
 type Table = 'streams' | 'partitions' | 'versions' | 'pending' | 'records';
 
 /** Accesses the stream tables through one connection. */
-export type Session = SqlSession<Table>;
+export type StreamSession = SqlSession<Table>;
 
 /**
  * The table definitions. `part` identifies a partition, `place` is a record's offset, and `line` is the path of its

@@ -1,7 +1,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { hasCode, isLockTimeout } from '../../../io/sql/errors.js';
 import { sql, textOf } from '../../../io/sql/template.js';
-import type { Session } from './tables.js';
+import type { StreamSession } from './tables.js';
 
 /**
  * Thrown when a user's transaction has locked a key or an id. It has no cause, so that it is not
@@ -43,7 +43,7 @@ const ER_LOCK_NOWAIT = 3572;
  * @throws RowLockedError
  */
 export async function lockVersions(
-  session: Session,
+  session: StreamSession,
   requested: readonly string[],
   lockWait: LockWait,
 ): Promise<Map<string, number>> {
@@ -76,7 +76,7 @@ export async function lockVersions(
 }
 
 /** Reads the versions of keys and ids without locking. Paths without a row are omitted. */
-export async function readVersions(session: Session, paths: readonly string[]): Promise<Map<string, number>> {
+export async function readVersions(session: StreamSession, paths: readonly string[]): Promise<Map<string, number>> {
   const rows = await session.runBatched(
     paths,
     (batch) => sql`SELECT path, version ${session.from('versions', 'path', batch)}`,
@@ -85,7 +85,7 @@ export async function readVersions(session: Session, paths: readonly string[]): 
 }
 
 /** Stores versions. Lock keys and ids with `lockVersions` first. */
-export function saveVersions(session: Session, versions: Iterable<readonly [string, number]>): Promise<void> {
+export function saveVersions(session: StreamSession, versions: Iterable<readonly [string, number]>): Promise<void> {
   return session.upsert(
     'versions',
     'path',

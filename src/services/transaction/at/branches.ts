@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { logIn, type LogOptions } from '../../../base/core/report.js';
+import { resolveLogOption, type LogOptions } from '../../../base/core/report.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { fullReasonOf, isLockedByBranch } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
@@ -49,7 +49,7 @@ export class AtBranches {
   readonly #database: Database;
   readonly #dialect: Dialect;
   readonly #installer: Installer;
-  readonly #watch: SchemaWatch;
+  readonly #schemaWatch: SchemaWatch;
   readonly #fence: BranchFence;
   readonly #tables: readonly SqlTable[];
 
@@ -58,12 +58,12 @@ export class AtBranches {
     checkOptionKeys('AtBranches', checkOptions('options', options), 'table strict log');
     const { table = 'quorate_fence', log: logger } = options;
     const strict = options.strict === true;
-    logIn(options);
+    resolveLogOption(options);
     this.#database = database;
     this.#fence = new BranchFence(database, { table });
     this.#dialect = dialects[database.dialect];
     this.#installer = new Installer(database, this.#dialect, { strict, log: logger });
-    this.#watch = new SchemaWatch(database, this.#dialect, this.#installer, strict);
+    this.#schemaWatch = new SchemaWatch(database, this.#dialect, this.#installer, strict);
     const names = (name: string): string[] => [`transaction_id ${name} NOT NULL`, `branch ${name} NOT NULL`];
     const log = new SqlTable(
       database,
@@ -105,7 +105,7 @@ export class AtBranches {
     const name = await this.#installer.find(table);
     await this.createTables();
     await this.#installer.install(name);
-    this.#watch.include(name);
+    this.#schemaWatch.include(name);
   }
 
   /**
@@ -143,11 +143,11 @@ export class AtBranches {
       this.#fence.run({ transaction, branch, operation: 'run' }, (query) =>
         this.#withSessionState(this.#dialect.branch, query, context, async () => {
           const result = await work(query, context);
-          await this.#watch.check(query, context);
+          await this.#schemaWatch.check(query, context);
           return result;
         }),
       );
-    const { verdict, result } = await this.#watch.withCurrentTables(attempt).catch((error: unknown) => {
+    const { verdict, result } = await this.#schemaWatch.withCurrentTables(attempt).catch((error: unknown) => {
       throw isLockedByBranch(error) ? lockTimeout(context, error) : error;
     });
     if (verdict !== 'late') return result as Result;
@@ -179,7 +179,9 @@ export class AtBranches {
     let hasBegun = false;
     const undo = async (query: Query): Promise<void> => {
       hasBegun = true;
-      await new Undo(dialect, query, context, strategy).run((tables) => this.#watch.checkUndo(query, context, tables));
+      await new Undo(dialect, query, context, strategy).run((tables) =>
+        this.#schemaWatch.checkUndo(query, context, tables),
+      );
       await releaseChanges(dialect, query, context);
     };
     try {

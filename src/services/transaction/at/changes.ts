@@ -1,5 +1,5 @@
 import type { Query, Row } from '../../../io/sql/query.js';
-import { ALL_ROWS, isTrue, read, type Dialect, type Restore, type Side, type TrackedTable } from './dialect.js';
+import { ALL_ROWS, isTrue, read, type Dialect, type RestoreStep, type Side, type TrackedTable } from './dialect.js';
 import { hasKey } from './fragments.js';
 import { inChunks } from './log.js';
 
@@ -7,7 +7,7 @@ import { inChunks } from './log.js';
  * A row as it was before or after a change. Rows and keys are represented by fingerprints; their values stay in the
  * database.
  */
-export interface Image {
+export interface RowImage {
   readonly seq: string;
   readonly row: string;
   readonly key: string;
@@ -16,7 +16,7 @@ export interface Image {
 }
 
 /** A change of one row. An insert has no old image, and a delete no new one. */
-export interface Change extends Readonly<Record<Side, Image | null>> {
+export interface Change extends Readonly<Record<Side, RowImage | null>> {
   readonly seq: string;
   readonly table: TrackedTable;
 }
@@ -29,12 +29,12 @@ export async function readChanges(
   seqs: readonly string[],
 ): Promise<Change[]> {
   const { columns, key } = table;
-  const now = dialect.fingerprint(columns, ({ name }) => `t.${name}`);
+  const currentRow = dialect.fingerprint(columns, ({ name }) => `t.${name}`);
   const select = (side: Side): string => `
     ${key.map((column) => `u.${column[side]} IS NOT NULL`).join(' OR ')} AS ${side}_is_there,
     ${dialect.fingerprint(columns, (column) => `u.${column[side]}`)} AS ${side}_row,
     ${dialect.fingerprint(key, (column) => `u.${column[side]}`)} AS ${side}_key,
-    (SELECT ${now} FROM ${table.targetName} t WHERE ${hasKey(dialect, table, side)} LIMIT 1) AS ${side}_now`;
+    (SELECT ${currentRow} FROM ${table.targetName} t WHERE ${hasKey(dialect, table, side)} LIMIT 1) AS ${side}_now`;
   const changes: Change[] = [];
   for (const chunk of inChunks(seqs)) {
     for (const row of await read(
@@ -46,11 +46,11 @@ export async function readChanges(
   return changes;
 }
 
-function imageOf(row: Row, side: Side): Image | null {
+function imageOf(row: Row, side: Side): RowImage | null {
   if (!isTrue(row[`${side}_is_there`])) return null;
   const text = (name: string): string => String(row[name]);
-  const now = row[`${side}_now`] === null ? null : text(`${side}_now`);
-  return { seq: text('seq'), row: text(`${side}_row`), key: text(`${side}_key`), now };
+  const currentRow = row[`${side}_now`] === null ? null : text(`${side}_now`);
+  return { seq: text('seq'), row: text(`${side}_row`), key: text(`${side}_key`), now: currentRow };
 }
 
 /**
@@ -58,8 +58,8 @@ function imageOf(row: Row, side: Side): Image | null {
  * An image that one change wrote and another replaced cancels out. The result does not depend on the order of the
  * changes, which is unreliable when a trigger updates its own row.
  */
-function netEffect(changes: readonly Change[]): { readonly taken: Image[]; readonly left: Image[] } {
-  const counts = new Map<string, { count: number } & Partial<Record<Side, Image>>>();
+function netEffect(changes: readonly Change[]): { readonly taken: RowImage[]; readonly left: RowImage[] } {
+  const counts = new Map<string, { count: number } & Partial<Record<Side, RowImage>>>();
   for (const change of changes) {
     for (const side of ['old', 'new'] as const) {
       const image = change[side];
@@ -77,7 +77,7 @@ function netEffect(changes: readonly Change[]): { readonly taken: Image[]; reado
   };
 }
 
-const setOf = (images: readonly Image[], part: 'row' | 'key' | 'now'): ReadonlySet<string | null> =>
+const setOf = (images: readonly RowImage[], part: 'row' | 'key' | 'now'): ReadonlySet<string | null> =>
   new Set(images.map((image) => image[part]));
 
 /**
@@ -87,26 +87,32 @@ const setOf = (images: readonly Image[], part: 'row' | 'key' | 'now'): ReadonlyS
  * @returns the sequence numbers of all changes to that row; empty if there is no such row
  */
 export function changedByOthers(changes: readonly Change[], mayBeHidden: boolean): string[] {
-  const { taken, left } = netEffect(changes);
-  const [known, takenKeys] = [setOf([...taken, ...left], 'row'), setOf(taken, 'key')];
+  const { taken: removed, left: added } = netEffect(changes);
+  const [known, removedKeys] = [setOf([...removed, ...added], 'row'), setOf(removed, 'key')];
   const changed =
-    left.find(({ now, key }) => (now === null ? mayBeHidden || takenKeys.has(key) : !known.has(now))) ??
-    taken.find(({ now }) => now !== null && !known.has(now));
+    added.find(({ now: currentRow, key }) =>
+      currentRow === null ? mayBeHidden || removedKeys.has(key) : !known.has(currentRow),
+    ) ?? removed.find(({ now: currentRow }) => currentRow !== null && !known.has(currentRow));
   if (changed === undefined) return [];
   return changes.filter((change) => [change.old?.key, change.new?.key].includes(changed.key)).map(({ seq }) => seq);
 }
 
 /** The statements still needed to return the rows of a table to their state before `changes`. */
-export function repairsOf(table: TrackedTable, changes: readonly Change[]): Restore[] {
-  const { taken, left } = netEffect(changes);
-  const overwritten = setOf(taken, 'now');
+export function repairsOf(table: TrackedTable, changes: readonly Change[]): RestoreStep[] {
+  const { taken: removed, left: added } = netEffect(changes);
+  const overwritten = setOf(removed, 'now');
   return [
-    ...left
-      .filter(({ now }) => now !== null && !overwritten.has(now))
-      .map(({ seq }): Restore => ({ table, kind: 'delete', at: 'new', seqs: [seq] })),
-    ...taken
-      .filter(({ now, row }) => now !== row)
-      .map(({ seq, now }): Restore => ({ table, kind: now === null ? 'insert' : 'update', at: 'old', seqs: [seq] })),
+    ...added
+      .filter(({ now: currentRow }) => currentRow !== null && !overwritten.has(currentRow))
+      .map(({ seq }): RestoreStep => ({ table, kind: 'delete', at: 'new', seqs: [seq] })),
+    ...removed
+      .filter(({ now: currentRow, row }) => currentRow !== row)
+      .map(({ seq, now: currentRow }): RestoreStep => ({
+        table,
+        kind: currentRow === null ? 'insert' : 'update',
+        at: 'old',
+        seqs: [seq],
+      })),
   ];
 }
 
@@ -130,7 +136,7 @@ export function joinReplacements(changes: readonly Change[]): Change[] {
 }
 
 /** The statement that reverts one change. */
-export function inverseOf({ table, seq, old, new: written }: Change): Restore {
+export function inverseOf({ table, seq, old, new: written }: Change): RestoreStep {
   if (written === null) return { table, kind: 'insert', at: 'old', seqs: [seq] };
   if (written.seq !== seq) return { table, kind: 'update', at: 'old', seqs: [seq] }; // merged by `joinReplacements`
   return { table, kind: old === null ? 'delete' : 'update', at: 'new', seqs: [seq] };

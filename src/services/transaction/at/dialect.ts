@@ -51,7 +51,7 @@ export interface Trigger {
 }
 
 /** One statement of an undo. It deletes a row, or writes the old image of a change. */
-export interface Restore {
+export interface RestoreStep {
   readonly table: TrackedTable;
   readonly kind: 'insert' | 'update' | 'delete';
   /** The image whose key identifies the row. */
@@ -173,7 +173,7 @@ export interface Dialect {
   guard(query: Query, table: TrackedTable, seqs: readonly string[]): Promise<SetupAndTeardown>;
   /** Statements that disable a trigger within this transaction, or `null` if the database cannot do that. */
   suspend(name: TableName, trigger: Trigger): SetupAndTeardown | null;
-  restore(restore: Restore): readonly string[];
+  restore(restore: RestoreStep): readonly string[];
   /** A statement that deletes changes from the log or an undo table without locking other rows. */
   deleteChanges(table: string, seqs: readonly string[]): string;
   /** The start of a DELETE that finds a branch's locks by index, so that it locks no other rows. */

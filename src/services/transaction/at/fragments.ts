@@ -1,5 +1,5 @@
 import { columnTypes } from '../../../io/sql/table.js';
-import type { Column, Dialect, Restore, Side, TrackedTable } from './dialect.js';
+import type { Column, Dialect, RestoreStep, Side, TrackedTable } from './dialect.js';
 
 /** The trigger events, and the row images that each event has. */
 export const EVENTS = [
@@ -9,22 +9,22 @@ export const EVENTS = [
 ] as const;
 
 /** Formats each column and joins the results with commas. */
-export const list = (columns: readonly Column[], format: (column: Column, index: number) => string): string =>
+export const joinColumns = (columns: readonly Column[], format: (column: Column, index: number) => string): string =>
   columns.map(format).join(', ');
 
 /** Formats a condition for each column and joins the conditions with AND. */
-export const all = (columns: readonly Column[], format: (column: Column, index: number) => string): string =>
+export const joinConditions = (columns: readonly Column[], format: (column: Column, index: number) => string): string =>
   columns.map(format).join(' AND ');
 
 /**
  * A condition, for use in a trigger, that matches the lock of `row`. SQLite compares by the collation of the left side.
  */
 export const isLockOf = ({ key }: TrackedTable, row: string): string =>
-  all(key, (column) => `${row}.${column.name} = ${column.new}`);
+  joinConditions(key, (column) => `${row}.${column.name} = ${column.new}`);
 
 /** The column list of a lock table. */
 export const lockColumns = ({ key }: TrackedTable): string =>
-  `${list(key, (column) => column.new)}, transaction_id, branch`;
+  `${joinColumns(key, (column) => column.new)}, transaction_id, branch`;
 
 /** The undo table columns that a trigger fills for an event, and their values. */
 export function imagesOf(
@@ -33,13 +33,16 @@ export function imagesOf(
   rowOf: (side: Side) => string = (side) => side,
 ): readonly [names: string, values: string] {
   const images = sides.flatMap((side) => columns.map((column) => [column[side], `${rowOf(side)}.${column.name}`]));
-  const pairs = [...images, ...columns.flatMap(({ had }) => (had === null ? [] : [[had, '1']]))];
+  const pairs = [
+    ...images,
+    ...columns.flatMap(({ had: markerColumn }) => (markerColumn === null ? [] : [[markerColumn, '1']])),
+  ];
   return [pairs.map(([name]) => name).join(', '), pairs.map(([, value]) => value).join(', ')];
 }
 
 /** A condition that matches table row `t` by the key in one image of undo row `u`. */
 export const hasKey = ({ equals }: Pick<Dialect, 'equals'>, { key }: TrackedTable, side: Side): string =>
-  all(key, (column) => `t.${column.name} ${equals} u.${column[side]}`);
+  joinConditions(key, (column) => `t.${column.name} ${equals} u.${column[side]}`);
 
 /** The columns that an INSERT may name. */
 export const insertable = ({ columns }: TrackedTable): Column[] => columns.filter(({ isGenerated }) => !isGenerated);
@@ -47,34 +50,36 @@ export const insertable = ({ columns }: TrackedTable): Column[] => columns.filte
 /** The statements that create a lock table in PostgreSQL or SQLite. */
 export function createLock(dialect: 'postgres' | 'sqlite', { lock, key, suffix }: TrackedTable): readonly string[] {
   const { name } = columnTypes[dialect];
-  const keys = list(key, (column) => `${column.new} ${column.type}`);
+  const keys = joinColumns(key, (column) => `${column.new} ${column.type}`);
   return [
     `CREATE TABLE ${lock} (${keys}, transaction_id ${name} NOT NULL, branch ${name} NOT NULL)`,
-    `CREATE UNIQUE INDEX quorate_k_${suffix} ON ${lock} (${list(key, (column) => column.new)})`,
+    `CREATE UNIQUE INDEX quorate_k_${suffix} ON ${lock} (${joinColumns(key, (column) => column.new)})`,
     `CREATE INDEX quorate_t_${suffix} ON ${lock} (transaction_id, branch)`,
   ];
 }
 
 /** Restores rows in PostgreSQL or SQLite, by a statement that reads their images. */
-export function restoreFromImages(dialect: Pick<Dialect, 'name' | 'equals'>, restore: Restore): readonly string[] {
-  const { table, kind, at, seqs } = restore;
+export function restoreFromImages(dialect: Pick<Dialect, 'name' | 'equals'>, restore: RestoreStep): readonly string[] {
+  const { table, kind, at: keySide, seqs } = restore;
   const changes = `FROM ${table.undo} u WHERE u.seq IN (${seqs.join(', ')})`;
   const columns = insertable(table);
   if (kind === 'insert') {
     const overriding = dialect.name === 'postgres' ? 'OVERRIDING SYSTEM VALUE ' : '';
-    const values = list(columns, (column) => `u.${column.old}`);
-    return [`INSERT INTO ${table.sql} (${list(columns, ({ name }) => name)}) ${overriding}SELECT ${values} ${changes}`];
+    const values = joinColumns(columns, (column) => `u.${column.old}`);
+    return [
+      `INSERT INTO ${table.sql} (${joinColumns(columns, ({ name }) => name)}) ${overriding}SELECT ${values} ${changes}`,
+    ];
   }
   if (kind === 'delete') {
-    const keyOf = (column: Column): string => `t.${column.name} IS (SELECT u.${column[at]} ${changes})`;
+    const keyOf = (column: Column): string => `t.${column.name} IS (SELECT u.${column[keySide]} ${changes})`;
     const found =
       dialect.name === 'postgres'
-        ? `EXISTS (SELECT 1 ${changes} AND ${hasKey(dialect, table, at)})`
-        : all(table.key, keyOf); // SQLite would read the whole table for EXISTS
+        ? `EXISTS (SELECT 1 ${changes} AND ${hasKey(dialect, table, keySide)})`
+        : joinConditions(table.key, keyOf); // SQLite would read the whole table for EXISTS
     return [`DELETE FROM ${table.targetName} AS t WHERE ${found}`];
   }
   const settable = columns.filter(({ isIdentity }) => !isIdentity);
   if (settable.length === 0) return []; // the row is deleted and inserted instead
-  const set = list(settable, (column) => `${column.name} = u.${column.old}`);
-  return [`UPDATE ${table.targetName} AS t SET ${set} ${changes} AND ${hasKey(dialect, table, at)}`];
+  const set = joinColumns(settable, (column) => `${column.name} = u.${column.old}`);
+  return [`UPDATE ${table.targetName} AS t SET ${set} ${changes} AND ${hasKey(dialect, table, keySide)}`];
 }

@@ -5,7 +5,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { read, runAll, type CatalogColumn, type Column, type Dialect, type TrackedTable } from './dialect.js';
-import { list } from './fragments.js';
+import { joinColumns } from './fragments.js';
 import { quoted, type TableName } from './names.js';
 import { isTypeCompatible, matchImages, type TableDescription } from './tracked-table.js';
 
@@ -14,7 +14,10 @@ const definition = (name: string, { imageType }: Column): string => `${name} ${i
 
 /** The statement that creates the undo table. */
 export function createImages({ undo, columns }: TrackedTable): string {
-  const images = list(columns, (column) => `${definition(column.old, column)}, ${definition(column.new, column)}`);
+  const images = joinColumns(
+    columns,
+    (column) => `${definition(column.old, column)}, ${definition(column.new, column)}`,
+  );
   return `CREATE TABLE ${undo} (seq bigint NOT NULL PRIMARY KEY, ${images})`;
 }
 
@@ -41,15 +44,15 @@ export async function isInUse(query: Query, { undo, lock }: TableName): Promise<
 export async function alterImages(dialect: Dialect, query: Query, description: TableDescription): Promise<string[]> {
   const { table, images, lockKey } = description;
   const matches = matchImages(dialect, description);
-  const isOpen = await isInUse(query, table);
+  const hasOpenBranches = await isInUse(query, table);
   const lockOf = (column: Column): CatalogColumn | undefined =>
     lockKey.find(({ label }) => label === `new_${(matches.get(column) ?? column).label}`);
   const hasOtherKey = lockKey.length !== table.key.length || !table.key.every(lockOf);
-  if (hasOtherKey && isOpen) throw tableInUse(table, 'the primary key has changed, and ');
+  if (hasOtherKey && hasOpenBranches) throw tableInUse(table, 'the primary key has changed, and ');
 
-  const stored = (await dialect.columns(query, table, 'undo')).map(({ label }) => label);
+  const undoColumns = (await dialect.columns(query, table, 'undo')).map(({ label }) => label);
   const partsOf = ({ label }: CatalogColumn): string[] =>
-    ['old_', 'new_', 'had_'].filter((prefix) => stored.includes(prefix + label));
+    ['old_', 'new_', 'had_'].filter((prefix) => undoColumns.includes(prefix + label));
   const name = (prefix: string, { label }: CatalogColumn): string => quoted(dialect.name, prefix + label);
   const rename = (target: string, prefix: string, from: CatalogColumn, to: Column): string[] =>
     from.label === to.label ? [] : [`ALTER TABLE ${target} RENAME COLUMN ${name(prefix, from)} TO ${name(prefix, to)}`];
@@ -61,7 +64,7 @@ export async function alterImages(dialect: Dialect, query: Query, description: T
   for (const [index, column] of table.columns.entries()) {
     const image = matches.get(column);
     if (image === undefined) {
-      statements.push(...addImages(dialect, table, index, isOpen));
+      statements.push(...addImages(dialect, table, index, hasOpenBranches));
       continue;
     }
     statements.push(...partsOf(image).flatMap((prefix) => rename(table.undo, prefix, image, column)));
@@ -76,14 +79,19 @@ export async function alterImages(dialect: Dialect, query: Query, description: T
   }
   statements.push(...(hasOtherKey ? dialect.rekeyLock(table, lockKey) : dialect.upgradeLock(table, lockKey)));
   await runAll(query, statements);
-  return isOpen ? dropped.map(({ label }) => label) : [];
+  return hasOpenBranches ? dropped.map(({ label }) => label) : [];
 }
 
 /** Adds the image columns in the table's column order, because renamed columns are matched by position. */
-function addImages(dialect: Dialect, { undo, columns }: TrackedTable, index: number, isOpen: boolean): string[] {
+function addImages(
+  dialect: Dialect,
+  { undo, columns }: TrackedTable,
+  index: number,
+  hasOpenBranches: boolean,
+): string[] {
   const column = columns[index]!;
   const position = dialect.name === 'mysql' ? ` AFTER ${columns[index - 1]?.new ?? 'seq'}` : '';
   const added = [definition(column.new, column) + position, definition(column.old, column) + position];
-  if (isOpen && column.had === null) added.unshift(`${quoted(dialect.name, `had_${column.label}`)} smallint`);
+  if (hasOpenBranches && column.had === null) added.unshift(`${quoted(dialect.name, `had_${column.label}`)} smallint`);
   return added.map((text) => `ALTER TABLE ${undo} ADD COLUMN ${text}`);
 }

@@ -24,7 +24,7 @@ class OutdatedTablesError extends Error {
 }
 
 /** The size of the table version cache, and the maximum retries of a branch after reinstalling changed tables. */
-const [MAX_TABLES, MAX_UPDATES] = [10_000, 100];
+const [MAX_CACHED_VERSIONS, MAX_REINSTALLS] = [10_000, 100];
 
 /** The interval between checks of all tables, in databases where a branch cannot detect every migration. */
 const SWEEP_MS = 60_000;
@@ -149,7 +149,7 @@ export class SchemaWatch {
       try {
         return await attempt();
       } catch (error) {
-        if (updates === MAX_UPDATES) throw error;
+        if (updates === MAX_REINSTALLS) throw error;
         if (error instanceof OutdatedTablesError) {
           if (!(await this.#update(error.tables))) this.#cacheVersion(error.touchedTable);
           continue;
@@ -199,7 +199,7 @@ export class SchemaWatch {
   }
 
   #cacheVersion(touchedTable: TouchedTable): void {
-    if (this.#versions.size === MAX_TABLES) this.#versions.clear();
+    if (this.#versions.size === MAX_CACHED_VERSIONS) this.#versions.clear();
     this.#versions.set(keyOf(touchedTable), touchedTable.version);
   }
 }

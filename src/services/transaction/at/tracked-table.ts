@@ -37,13 +37,13 @@ export async function describeTable(dialect: Dialect, query: Query, name: TableN
         throw new InvalidOptionError('table', name.text, allowed);
       }
       const withPrefix = (prefix: string): string => quoted(dialect.name, prefix + label);
-      const had = undoColumns.some((image) => image.label === `had_${label}`) ? withPrefix('had_') : null;
+      const markerColumn = undoColumns.some((image) => image.label === `had_${label}`) ? withPrefix('had_') : null;
       return {
         ...column,
         name: withPrefix(''),
         old: withPrefix('old_'),
         new: withPrefix('new_'),
-        had,
+        had: markerColumn,
         imageType: dialect.imageType(column),
       };
     });

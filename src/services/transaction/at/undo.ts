@@ -9,7 +9,7 @@ import {
   runAll,
   type SetupAndTeardown,
   type Dialect,
-  type Restore,
+  type RestoreStep,
   type Side,
   type TrackedTable,
 } from './dialect.js';
@@ -27,7 +27,7 @@ import { onlyObstructsUndo } from './user-triggers.js';
 export type UndoStrategy = 'backward' | 'forward' | 'unguarded' | 'in-place';
 
 /** The maximum passes over the changes, and the maximum rounds of repairing the side effects of user triggers. */
-const [MAX_PASSES, MAX_ROUNDS] = [3, 8];
+const [MAX_REPLAY_PASSES, MAX_REPAIR_ROUNDS] = [3, 8];
 
 /** The maximum count of sequence numbers in an error message. */
 const MAX_LISTED = 20;
@@ -54,7 +54,7 @@ export class Undo {
   /** The sequence number of the branch's last change before the undo. */
   #lastBranchSeq = 0;
   /** The latest database error of each rejected statement. */
-  readonly #errors = new WeakMap<Restore, unknown>();
+  readonly #errors = new WeakMap<RestoreStep, unknown>();
 
   constructor(dialect: Dialect, query: Query, names: BranchNames, strategy: UndoStrategy) {
     this.#dialect = dialect;
@@ -157,7 +157,7 @@ export class Undo {
    * change that cannot be reverted yet is deferred to the next pass, with the other changes of its row.
    */
   async #replay(changes: readonly Change[]): Promise<void> {
-    for (let pass = 0; pass < MAX_PASSES && changes.length > 0; pass++) {
+    for (let pass = 0; pass < MAX_REPLAY_PASSES && changes.length > 0; pass++) {
       const [waiting, waitingRows]: [Change[], Set<string>] = [[], new Set()];
       for (const change of changes) {
         const rows = [change.old, change.new].flatMap((image) =>
@@ -193,14 +193,14 @@ export class Undo {
     for (let round = 0; ; round++) {
       const repairs = (await this.#readChanges()).flatMap((changes) => repairsOf(changes[0]!.table, changes));
       if (repairs.length === 0) return;
-      const refused = round < MAX_ROUNDS ? await this.#tryAll(repairs) : repairs;
+      const refused = round < MAX_REPAIR_ROUNDS ? await this.#tryAll(repairs) : repairs;
       if (refused.length === repairs.length) throw await this.#refusalOf(refused);
     }
   }
 
   /** Runs statements in any order that the constraints allow. @returns the statements that the database rejects */
-  async #tryAll(restores: readonly Restore[]): Promise<readonly Restore[]> {
-    const refused: Restore[] = [];
+  async #tryAll(restores: readonly RestoreStep[]): Promise<readonly RestoreStep[]> {
+    const refused: RestoreStep[] = [];
     for (const restore of restores) if (!(await this.#try(restore))) refused.push(restore);
     if (refused.length === 0) return refused;
     // A chain of rows that refer to each other takes two passes at most, if its rows are in order.
@@ -216,7 +216,7 @@ export class Undo {
   }
 
   /** @returns whether the database accepted the statement */
-  async #try(restore: Restore): Promise<boolean> {
+  async #try(restore: RestoreStep): Promise<boolean> {
     await this.#query('SAVEPOINT quorate_restore');
     let isDone = true;
     try {
@@ -237,7 +237,7 @@ export class Undo {
    * Builds the error for rejected statements. It lists only the branch's own changes, because the undo's changes are
    * rolled back.
    */
-  async #refusalOf(refused: readonly Restore[]): Promise<QuorateError> {
+  async #refusalOf(refused: readonly RestoreStep[]): Promise<QuorateError> {
     const isOwn = (seq: string): boolean => Number(seq) <= this.#lastBranchSeq;
     const restore = refused.find(({ seqs }) => isOwn(seqs[0]!)) ?? refused[0]!;
     const cause = this.#errors.get(restore);

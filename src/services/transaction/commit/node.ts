@@ -26,7 +26,7 @@ import type {
 } from './protocol.js';
 import { DecisionRecorder } from './decision-recorder.js';
 import { BackgroundRetries, type ReportProblem } from './background-retries.js';
-import { Resource, type StuckTransaction } from './resource.js';
+import { ResourceManager, type StuckTransaction } from './resource.js';
 import { checkSettlement, type Settlement } from './settlements.js';
 
 /** The events of a {@link CommitNode}, with the arguments of their listeners. */
@@ -67,7 +67,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   readonly #journal: CommitJournal;
   readonly #operators: Requests | undefined;
   readonly #retries: BackgroundRetries;
-  readonly #resource: Resource;
+  readonly #resource: ResourceManager;
   readonly #recorder: DecisionRecorder | null;
   readonly #calls: OpenCalls<string, OpenCall<CommitDecision>>;
   readonly #report: Report;
@@ -108,7 +108,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       });
     const submit = (command: CommitCommand): void => this.#driver.command(command);
     this.#retries = new BackgroundRetries(clock);
-    this.#resource = new Resource(participant, journal, this.#retries, submit, report);
+    this.#resource = new ResourceManager(participant, journal, this.#retries, submit, report);
     const { decisions } = protocol;
     this.#recorder = decisions ? new DecisionRecorder(decisions, this.#retries, submit, report) : null;
     const machine = protocol.create(transport.id, state, systemSeed());

@@ -21,13 +21,13 @@ const OUTCOMES: readonly unknown[] = ['committed', 'aborted', 'mixed'] satisfies
  * Calls a {@link Participant} on behalf of a protocol machine. Calls are serialized per transaction, and `commit` and
  * `abort` are retried until they succeed.
  */
-export class Resource {
+export class ResourceManager {
   readonly #participant: Participant;
   readonly #journal: CommitJournal;
   readonly #submit: SubmitCommand;
   readonly #report: ReportProblem;
   /** The tail of each transaction's call queue. */
-  readonly #calls = new Map<string, Promise<void>>();
+  readonly #callQueues = new Map<string, Promise<void>>();
   readonly #stuck = new Map<string, StuckTransaction>();
   readonly #retries: BackgroundRetries;
 
@@ -93,11 +93,11 @@ export class Resource {
   }
 
   #enqueue(transaction: string, call: () => Promise<void>): void {
-    const last = this.#calls.get(transaction);
+    const last = this.#callQueues.get(transaction);
     const ended = (last === undefined ? call() : last.then(call)).then(() => {
-      if (this.#calls.get(transaction) === ended) this.#calls.delete(transaction);
+      if (this.#callQueues.get(transaction) === ended) this.#callQueues.delete(transaction);
     });
-    this.#calls.set(transaction, ended);
+    this.#callQueues.set(transaction, ended);
   }
 
   async #voteOn(transaction: string): Promise<Vote> {

@@ -1,4 +1,4 @@
-import type { Ledger } from './ledger.js';
+import type { SagaLedger } from './ledger.js';
 import { causesOf, type ExecutedStep } from './step.js';
 
 /**
@@ -7,11 +7,11 @@ import { causesOf, type ExecutedStep } from './step.js';
  * if there is one.
  */
 export class CodeChangeDetector {
-  readonly #ledger: Ledger;
+  readonly #ledger: SagaLedger;
   /** Names of steps that were called at a different point than the history records. */
   readonly #moved = new Set<string>();
 
-  constructor(ledger: Ledger) {
+  constructor(ledger: SagaLedger) {
     this.#ledger = ledger;
   }
 
@@ -33,9 +33,9 @@ export class CodeChangeDetector {
   }
 
   /** Detects a stored wait that the saga function has not called and must not skip. */
-  skippedWait(unseen: readonly string[], isDeciding: boolean): string | undefined {
+  skippedWait(uncalledLabels: readonly string[], isDeciding: boolean): string | undefined {
     const { history, ageMs } = this.#ledger;
-    const label = unseen.find((candidate) => history.isBlocking(candidate, ageMs, isDeciding));
+    const label = uncalledLabels.find((candidate) => history.isBlocking(candidate, ageMs, isDeciding));
     const remedy = 'raise the version of the saga and keep the old path for step.version, or abort it';
     return label && `its function has changed, and would go on without ${label}; ${remedy}`;
   }

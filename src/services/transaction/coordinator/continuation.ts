@@ -3,11 +3,11 @@ import { PAUSE, RUN, storedName } from '../records.js';
 import type { StepRecord, TransactionStore } from '../store/store.js';
 import { inSlot, keyOf, queuesIn, slotName } from './events.js';
 import type { PauseRecord, StoredRun } from './history.js';
-import type { Ledger } from './ledger.js';
+import type { SagaLedger } from './ledger.js';
 import type { AnySaga } from './saga.js';
 
 /** How many event keys from earlier runs are kept to detect redeliveries. */
-const MAX_RECEIVED = 1000;
+const MAX_RECEIVED_KEYS = 1000;
 
 /**
  * The data that `continueAsNew` passes to the next run. A run is one execution of the saga function, with its own
@@ -27,7 +27,7 @@ export interface Continuation {
  */
 export async function continueAsNew(
   store: TransactionStore,
-  ledger: Ledger,
+  ledger: SagaLedger,
   saga: AnySaga,
   next: Continuation,
 ): Promise<void> {
@@ -46,15 +46,15 @@ export async function continueAsNew(
 /** The initial records of the next run: all unread events, and only the keys of events already read. */
 function nextRunRecords(
   previous: readonly StepRecord[],
-  { history, token }: Ledger,
-  { input, taken }: Continuation,
+  { history, token }: SagaLedger,
+  { input, taken: consumedEvents }: Continuation,
 ): StepRecord[] {
-  const received = [...history.run.received];
+  const receivedKeys = [...history.run.received];
   const records: [name: string, value: object][] = [];
   for (const [name, queue] of queuesIn(previous)) {
     let slot = 0;
     for (const [index, event] of queue.entries()) {
-      if (taken.has(slotName(name, index + 1))) received.push(keyOf(name, event));
+      if (consumedEvents.has(slotName(name, index + 1))) receivedKeys.push(keyOf(name, event));
       else if (event.result !== undefined) records.push([slotName(name, ++slot), inSlot(slot, event)]);
     }
   }
@@ -62,7 +62,7 @@ function nextRunRecords(
     number: history.run.number + 1,
     firstToken: token + 1,
     input,
-    received: received.slice(-MAX_RECEIVED),
+    received: receivedKeys.slice(-MAX_RECEIVED_KEYS),
   };
   records.push([RUN, run], [`${PAUSE}${run.firstToken}`, { attempts: 0, steps: [] } satisfies PauseRecord]);
   return records.map(([name, value]) => ({ name, value: JSON.stringify(value) }));

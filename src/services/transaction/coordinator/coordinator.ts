@@ -28,11 +28,11 @@ import {
 } from './options.js';
 import { enqueue, unknownTransaction } from './requests.js';
 import { encodeEvent, encodeResult } from './results.js';
-import { Run, type RunEnd } from './run.js';
+import { SagaRun, type RunEnd } from './run.js';
 import { type AnySaga, type Saga, type SendEventOptions } from './saga.js';
 import { checkStepName } from './step.js';
 import { SagaLeaseRenewer } from './lease-renewer.js';
-import { Waiters } from './waiters.js';
+import { ResultWaiters } from './waiters.js';
 import { Registrations, type Registration, type SagaWorker } from './workers.js';
 
 /** The current status of a {@link Coordinator}. */
@@ -75,13 +75,16 @@ export class Coordinator implements AsyncDisposable {
   readonly #options: CoordinatorSettings;
   readonly #sagas = new Registrations();
   readonly #housekeeping: Housekeeping;
-  readonly #owner: string;
-  readonly #runs = new Map<string, { readonly run: Run; readonly saga: Registration; readonly ended: Promise<void> }>();
+  readonly #coordinatorId: string;
+  readonly #runs = new Map<
+    string,
+    { readonly run: SagaRun; readonly saga: Registration; readonly ended: Promise<void> }
+  >();
   /** Transactions whose creation in the store is not confirmed yet. */
   readonly #creations = new Map<string, Promise<void>>();
   /** Slots reserved for transactions that are being created or claimed. */
-  #reserved = 0;
-  readonly #waiters: Waiters;
+  #reservedSlots = 0;
+  readonly #waiters: ResultWaiters;
   readonly #polling: Promise<void>;
   #isDraining = false;
   #isClosing = false;
@@ -101,8 +104,8 @@ export class Coordinator implements AsyncDisposable {
     this.operator = new TransactionOperator(store, (id) => this.#runs.get(id)?.run.untilWritten());
     this.#sagas.add(transactions.map((definition) => ({ definition, listedAt: clock.now() })));
     this.#housekeeping = new Housekeeping(this.#options, this.#sagas);
-    this.#owner = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32).toString(36)).join('-');
-    this.#waiters = new Waiters(maxWaiting);
+    this.#coordinatorId = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32).toString(36)).join('-');
+    this.#waiters = new ResultWaiters(maxWaiting);
     this.#pause = new WakeablePause(clock);
     const isBusy = (): boolean => !this.#isClosing && this.#runs.size + this.#creations.size > 0;
     const release = addWork({ kind: 'background', owner: this, isBusy, drain: (ended) => this.#drain(ended) });
@@ -213,7 +216,7 @@ export class Coordinator implements AsyncDisposable {
     const { store, leaseMs } = this.#options;
     const saga = this.#sagas.byName.get(request.name);
     const hasFreeSlot = saga !== undefined && this.#freeSlots > 0;
-    const transaction = { owner: this.#owner, dueInMs: leaseMs, ...request };
+    const transaction = { owner: this.#coordinatorId, dueInMs: leaseMs, ...request };
     const creation = hasFreeSlot
       ? this.#reserve(1, () => store.create(transaction))
       : enqueue(this.#options, transaction);
@@ -233,7 +236,7 @@ export class Coordinator implements AsyncDisposable {
   #runJointly(saga: Registration, request: StartRequest, store: LocalStore, signal?: AbortSignal): Promise<unknown> {
     this.#requireOpen();
     const { id } = request;
-    const transaction = { ...request, owner: this.#owner, dueInMs: this.#options.leaseMs };
+    const transaction = { ...request, owner: this.#coordinatorId, dueInMs: this.#options.leaseMs };
     const creation = new DeferredCreation(transaction, store);
     const stored = creation.stored.then((existing) => {
       requireSame(existing, request);
@@ -340,7 +343,7 @@ export class Coordinator implements AsyncDisposable {
 
   async #pollLoop(): Promise<void> {
     const { clock, random, pollMs } = this.#options;
-    const leaseRenewer = new SagaLeaseRenewer(this.#options, this.#owner, this.#runs);
+    const leaseRenewer = new SagaLeaseRenewer(this.#options, this.#coordinatorId, this.#runs);
     const releaseProcess = holdProcess(clock);
     while (!this.#isClosing || this.#runs.size > 0) {
       if (this.#firstDueAt <= clock.now()) this.#firstDueAt = Infinity;
@@ -374,7 +377,7 @@ export class Coordinator implements AsyncDisposable {
     const limit = Math.min(this.#freeSlots, BATCH_SIZE);
     const { byName } = this.#sagas;
     const names = [...byName.keys()];
-    const claim = () => store.claim({ owner: this.#owner, names, leaseMs, limit });
+    const claim = () => store.claim({ owner: this.#coordinatorId, names, leaseMs, limit });
     const claimed = limit < 1 ? [] : await this.#reserve(limit, claim);
     for (const history of claimed) this.#launch(byName.get(history.name)!, history);
     this.#hasMore = claimed.length > 0 || limit < 1;
@@ -389,16 +392,16 @@ export class Coordinator implements AsyncDisposable {
 
   /** How many more transactions this coordinator may run. */
   get #freeSlots(): number {
-    return this.#options.maxRunning - this.#runs.size - this.#reserved;
+    return this.#options.maxRunning - this.#runs.size - this.#reservedSlots;
   }
 
   /** Reserves slots while a store call determines how many are needed. */
   async #reserve<Result>(slots: number, work: () => Promise<Result>): Promise<Result> {
-    this.#reserved += slots;
+    this.#reservedSlots += slots;
     try {
       return await work();
     } finally {
-      this.#reserved -= slots;
+      this.#reservedSlots -= slots;
     }
   }
 
@@ -406,7 +409,12 @@ export class Coordinator implements AsyncDisposable {
     const { id } = history;
     const { definition } = saga;
     const isStarting = mayBeStarting(saga, history.ageMs, this.#options.clock.now());
-    const run = new Run(definition, history, isStarting ? { ...this.#options, isStarting } : this.#options, creation);
+    const run = new SagaRun(
+      definition,
+      history,
+      isStarting ? { ...this.#options, isStarting } : this.#options,
+      creation,
+    );
     // After its lease expired, this process may have reclaimed a transaction that it is still running. The earlier run
     // must end first.
     const earlier = this.#runs.get(id);

@@ -51,16 +51,16 @@ const [MAX_DEPTH, MAX_FIELDS, MAX_TEXT_LENGTH, MAX_LENGTH] = [4, 50, 10_000, 100
 const MAX_CLASSES = 1000;
 
 /** Fields that may hold credentials. Clients also put their whole requests into errors. */
-const SENSITIVE =
+const SENSITIVE_FIELD =
   /^(_.*|config|options|request|req)$|auth(?!or(?!i[sz]))|cookie|header|password|secret|token|api.?key/i;
 
 /**
  * Exceptions to `SENSITIVE_FIELD`: string or number fields that are only descriptive, such as `tokenType` and `_tag`.
  */
-const DESCRIPTIVE = /^_(id|code|_typename)$|(^|_)(tag|type|kind|status|reason|scheme|method|count|at)$/;
+const DESCRIPTIVE_FIELD = /^_(id|code|_typename)$|(^|_)(tag|type|kind|status|reason|scheme|method|count|at)$/;
 
 /** Exceptions to `SENSITIVE_FIELD`: fields in which a number is a quantity, not a secret. */
-const AMOUNT = /tokens|(^|_)(attempts|length|limit|left|remaining|in|ms|seconds)$/;
+const QUANTITY_FIELD = /tokens|(^|_)(attempts|length|limit|left|remaining|in|ms|seconds)$/;
 
 const codecs = new WeakMap<AnySaga, StepErrorCodec>();
 
@@ -102,10 +102,10 @@ export class StepErrorCodec {
   }
 
   #nearestDeclared(prototype: object): ErrorClassId | null {
-    const listed = prototypesFrom(prototype).flatMap((ancestor) =>
+    const declaredClass = prototypesFrom(prototype).flatMap((ancestor) =>
       this.#declaredClasses.filter((entry) => entry.prototype === ancestor),
     );
-    return listed[0]?.id ?? null;
+    return declaredClass[0]?.id ?? null;
   }
 
   #findDeclared(stored: ErrorClassId): object | undefined {
@@ -119,13 +119,14 @@ export class StepErrorCodec {
   }
 
   /** The nearest known class of a stored error. The option `errors` overrules names, which a build may have changed. */
-  #prototypeOf(classes: readonly string[], listed: SerializedStepError['listed']): object {
-    const base = listed ? this.#findDeclared(listed) : undefined;
+  #prototypeOf(classes: readonly string[], declaredClass: SerializedStepError['listed']): object {
+    const base = declaredClass ? this.#findDeclared(declaredClass) : undefined;
     for (const [index, name] of classes.entries()) {
       const byName =
-        this.#prototypes.get(classes.slice(index).join()) ?? (listed ? undefined : this.#findDeclared({ key: name }));
+        this.#prototypes.get(classes.slice(index).join()) ??
+        (declaredClass ? undefined : this.#findDeclared({ key: name }));
       if (byName === undefined || (base && !prototypesFrom(byName).includes(base))) continue;
-      const isTrusted = listed === undefined || !isMinified(name);
+      const isTrusted = declaredClass === undefined || !isMinified(name);
       if (isTrusted || this.#nearestDeclared(byName) === this.#nearestDeclared(base ?? Error.prototype)) return byName;
     }
     return base ?? Error.prototype;
@@ -135,28 +136,28 @@ export class StepErrorCodec {
     const thrown = this.#store(error, MAX_DEPTH);
     const text = JSON.stringify(thrown);
     const stored = text.length <= MAX_LENGTH ? (JSON.parse(text) as SerializedStepError) : this.#store(error, 0, true);
-    if (!isWhole(this.restore(stored), error)) return { ...stored, isPartial: true };
-    return hasNewTypes(stored) ? { ...stored, isPartial: true, isWhole: true } : stored;
+    if (!isCompleteCopy(this.restore(stored), error)) return { ...stored, isPartial: true };
+    return hasBigintsOrDates(stored) ? { ...stored, isPartial: true, isWhole: true } : stored;
   }
 
   #store(error: unknown, depth: number, isTooLarge = false): SerializedStepError {
     if (!isError(error)) return storedData(toPlainData(error, Math.max(depth, 1)), false);
     const { name, message, cause, errors, details } = error as AggregateError & { readonly details?: unknown };
     const prototype = Object.getPrototypeOf(error) as object;
-    const listed = this.#nearestDeclared(prototype);
+    const declaredClass = this.#nearestDeclared(prototype);
     const fields = {
       ...fieldsOf(error, keysOf(error), depth),
       name,
       message: toPlainData(message, 0),
       ...(depth > 0 && isJson(details) && { details }),
-      ...(listed !== null && !isTooLarge && wholeFieldsOf(error)),
+      ...(declaredClass !== null && !isTooLarge && wholeFieldsOf(error)),
     };
     const hasErrors = depth > 0 && Array.isArray(errors) && errors.every(isError);
     return {
       classes: this.#register(prototype),
       ...(isQuorateError(error) && { isQuorate: true }),
-      ...(this.#declaredClasses.length > 0 && { listed }),
-      ...storedData(fields, listed !== null),
+      ...(this.#declaredClasses.length > 0 && { listed: declaredClass }),
+      ...storedData(fields, declaredClass !== null),
       ...(depth > 0 && cause !== undefined && { cause: this.#store(cause, depth - 1) }),
       ...(hasErrors && { errors: errors.slice(0, MAX_FIELDS).map((inner) => this.#store(inner, 0)) }),
     };
@@ -164,11 +165,11 @@ export class StepErrorCodec {
 
   /** Rebuilds the error as an instance of the nearest known class. */
   restore(thrown: SerializedStepError): unknown {
-    const { classes, listed, isQuorate, cause, errors } = thrown;
+    const { classes, listed: declaredClass, isQuorate, cause, errors } = thrown;
     const data = valueOf({ ...thrown, value: thrown.data });
     if (classes === undefined) return data;
     const error = isQuorate === true ? new QuorateError('failed', '') : new Error();
-    Object.setPrototypeOf(error, this.#prototypeOf(classes, listed));
+    Object.setPrototypeOf(error, this.#prototypeOf(classes, declaredClass));
     const fields = {
       ...(data as object),
       ...(cause && { cause: this.restore(cause) }),
@@ -195,8 +196,8 @@ export class StepErrorCodec {
   }
 
   /** A class of the error or its causes that this process does not know. */
-  #missingIn({ classes, listed, cause }: SerializedStepError): string | undefined {
-    if (classes !== undefined && prototypesFrom(this.#prototypeOf(classes, listed)).length < classes.length)
+  #missingIn({ classes, listed: declaredClass, cause }: SerializedStepError): string | undefined {
+    if (classes !== undefined && prototypesFrom(this.#prototypeOf(classes, declaredClass)).length < classes.length)
       return classes[0];
     return cause && this.#missingIn(cause);
   }
@@ -210,8 +211,8 @@ function isMinified(name: string): boolean {
   return name.length <= 3;
 }
 
-function hasNewTypes({ bigints, dates, cause, errors = [] }: SerializedStepError): boolean {
-  return (bigints ?? dates) !== undefined || errors.concat(cause ?? []).some(hasNewTypes);
+function hasBigintsOrDates({ bigints, dates, cause, errors = [] }: SerializedStepError): boolean {
+  return (bigints ?? dates) !== undefined || errors.concat(cause ?? []).some(hasBigintsOrDates);
 }
 
 function storedData(data: unknown, keepsDates: boolean): SerializedStepError {
@@ -248,7 +249,7 @@ function keysOf(error: Error): string[] {
 }
 
 /** Whether a copy, which has no cycles, has all the data of the original. */
-function isWhole(copy: unknown, original: unknown): boolean {
+function isCompleteCopy(copy: unknown, original: unknown): boolean {
   if (copy === original) return true;
   if (isDate(copy)) return isDate(original);
   if (typeof copy !== 'object' || copy === null || typeof original !== 'object' || original === null) return false;
@@ -256,7 +257,7 @@ function isWhole(copy: unknown, original: unknown): boolean {
   const keys = [...Object.getOwnPropertyNames(original), ...(isError(original) ? keysOf(original) : [])];
   return keys.every((key) => {
     const stored = Object.hasOwn(copy, key) ? read(copy, key) : undefined; // class getters could recurse forever
-    return key === 'stack' || key === '__proto__' || isWhole(stored, read(original, key));
+    return key === 'stack' || key === '__proto__' || isCompleteCopy(stored, read(original, key));
   });
 }
 
@@ -292,8 +293,8 @@ function read(value: object, key: string): unknown {
 }
 
 function mayBeSecret(key: string, value: unknown): boolean {
-  if (!SENSITIVE.test(key) || typeof value === 'boolean' || value === null) return false;
+  if (!SENSITIVE_FIELD.test(key) || typeof value === 'boolean' || value === null) return false;
   if (typeof value === 'object') return true;
   const words = key.replace(/(?<=[a-z])(?=[A-Z])/g, '_').toLowerCase();
-  return !DESCRIPTIVE.test(words) && !(typeof value === 'number' && AMOUNT.test(words));
+  return !DESCRIPTIVE_FIELD.test(words) && !(typeof value === 'number' && QUANTITY_FIELD.test(words));
 }

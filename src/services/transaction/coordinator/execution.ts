@@ -9,7 +9,7 @@ import { isUninitialized } from './compat.js';
 import type { Continuation } from './continuation.js';
 import { setErrorStep, restoredError, storedError } from './errors.js';
 import type { StepBeginRecord, StoredStepOutcome, StepMetadata } from './history.js';
-import { ClaimLostError, NotCommittedError, type Ledger } from './ledger.js';
+import { ClaimLostError, NotCommittedError, type SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import { encodeResult, valueOf, type StoredResult } from './results.js';
 import { createSagaStep, type StepCall } from './saga-step.js';
@@ -52,17 +52,17 @@ export class Execution {
   continuation: Continuation | undefined;
   readonly #waitSteps = new Map<ExecutedStep, WaitCall>();
   readonly #definition: AnySaga;
-  readonly #ledger: Ledger;
+  readonly #ledger: SagaLedger;
   readonly #settings: CoordinatorSettings;
   readonly #runner: StepRunner;
   readonly #outcomeQueue: OutcomeQueue;
   readonly #controller = new AbortController();
   readonly #ended = deferred<ExecutionEnd>();
-  readonly #counts = new Map<string, number>();
+  readonly #callCounts = new Map<string, number>();
   /** Steps whose outcome has not been delivered to the saga function, with their pending calls. */
   readonly #awaited = new Map<ExecutedStep, StepCall>();
   readonly #codeChanges: CodeChangeDetector;
-  readonly #unseen: Set<string>;
+  readonly #uncalledLabels: Set<string>;
   #running = 0;
   #idleWaiters: (() => void)[] = [];
   #order: number;
@@ -88,12 +88,12 @@ export class Execution {
   #pendingPause: Interruption | null = null;
   #hasEnded = false;
 
-  constructor(definition: AnySaga, ledger: Ledger, settings: CoordinatorSettings) {
+  constructor(definition: AnySaga, ledger: SagaLedger, settings: CoordinatorSettings) {
     this.#definition = definition;
     this.#ledger = ledger;
     this.#settings = settings;
     this.#order = ledger.history.lastOrder;
-    this.#unseen = new Set(ledger.history.labels);
+    this.#uncalledLabels = new Set(ledger.history.labels);
     this.#codeChanges = new CodeChangeDetector(ledger);
     this.#outcomeQueue = new OutcomeQueue(settings.nextTurn, () => this.#isParallel, this.#checkEnded);
     const outcomes = { done: this.#done.bind(this), failed: this.#failed.bind(this) };
@@ -183,7 +183,7 @@ export class Execution {
 
   /** Steps that have a record, and that the function has not called. */
   get unseen(): readonly string[] {
-    return [...this.#unseen];
+    return [...this.#uncalledLabels];
   }
 
   /** A step that keeps failing must not hold up the steps that follow a parallel wait or timeout. */
@@ -256,7 +256,10 @@ export class Execution {
     if (this.#isRewinding) return;
     const mayBeEarly = this.#settings.isStarting === true && storedError(error).step === undefined;
     // An earlier run got further if there are unseen steps, so then the kind of error does not matter.
-    if (mayBeEarly && (isUninitialized(error) || (this.#unseen.size > 0 && this.#replayProblem === undefined))) {
+    if (
+      mayBeEarly &&
+      (isUninitialized(error) || (this.#uncalledLabels.size > 0 && this.#replayProblem === undefined))
+    ) {
       this.#runner.postpone(error);
       this.#checkEnded();
     } else if (this.#checkSamePath()) this.interrupt({ type: 'threw', error });
@@ -292,7 +295,7 @@ export class Execution {
   };
 
   #call(step: ExecutedStep, call: StepCall, replaces?: string): void {
-    this.#unseen.delete(step.label);
+    this.#uncalledLabels.delete(step.label);
     this.#awaited.set(step, call);
     this.#lastCalled = step;
     this.#mayBeComputing = false;
@@ -306,8 +309,8 @@ export class Execution {
 
   #createStep(name: string, action: unknown, options: FunctionStepOptions<unknown>): ExecutedStep {
     if (this.#lastDelivered && !this.#outcomeQueue.isIdle) this.#lastDelivered.hasFollower = true;
-    const count = (this.#counts.get(name) ?? 0) + 1;
-    this.#counts.set(name, count);
+    const count = (this.#callCounts.get(name) ?? 0) + 1;
+    this.#callCounts.set(name, count);
     const label = this.#ledger.history.labelOf(name, count);
     const declaredBranch = branchOf(action, options, () => step.result);
     const hasOtherKind = this.#ledger.history.hasOtherKind(label, kindOf(declaredBranch));
@@ -351,7 +354,7 @@ export class Execution {
     const isReversible = !isDeciding && next.branch.cancel !== undefined;
     const skipped = isReversible ? undefined : this.#codeChanges.skippedWait(this.unseen, isDeciding);
     const problem =
-      this.#replayProblem !== undefined && this.#unseen.size > 0
+      this.#replayProblem !== undefined && this.#uncalledLabels.size > 0
         ? this.#replayProblem
         : (skipped ?? this.waits.problem);
     if (problem !== undefined) this.#needsAttention(problem);

@@ -5,7 +5,7 @@ import { callsAfterRun, jointWorks, preparedBranches, type BranchContext } from 
 import { finishedMark } from '../records.js';
 import type { StepRecord } from '../store/store.js';
 import { checkResponse, isFinal } from './errors.js';
-import type { Ledger } from './ledger.js';
+import type { SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { SagaOptions } from './saga.js';
 import { requestedDelayMs, contextOf, stepBackoffMs, type ExecutedStep } from './step.js';
@@ -43,7 +43,7 @@ interface FinishPlan {
  */
 export async function finishSteps(
   plan: FinishPlan,
-  ledger: Ledger,
+  ledger: SagaLedger,
   settings: CoordinatorSettings & {
     readonly saga: string;
     readonly options: Required<SagaOptions>;

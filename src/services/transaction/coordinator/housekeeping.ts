@@ -26,15 +26,15 @@ export class Housekeeping {
 
   async runIfDue(now: number): Promise<void> {
     if (now - this.#ranAt < INTERVAL_MS) return;
-    const { store, keepMs, leaseMs, report, hasList } = this.#settings;
+    const { store, keepMs, leaseMs, report, hasList: hasTransactionsOption } = this.#settings;
     this.#ranAt = now;
     // A process that only starts sagas may not know the workers' keepMs.
-    const cleans = hasList || this.#sagas.byName.size > 0;
-    if (cleans && (await store.clean(keepMs, CLEAN_BATCH_SIZE)) === CLEAN_BATCH_SIZE) {
+    const shouldClean = hasTransactionsOption || this.#sagas.byName.size > 0;
+    if (shouldClean && (await store.clean(keepMs, CLEAN_BATCH_SIZE)) === CLEAN_BATCH_SIZE) {
       this.#ranAt = -Infinity; // there are more: the next poll continues
       return;
     }
-    if (!hasList && now - this.#openedAt < INTERVAL_MS) return; // more calls of `work` may follow
+    if (!hasTransactionsOption && now - this.#openedAt < INTERVAL_MS) return; // more calls of `work` may follow
     const overdue = await (store.overdueNames?.(leaseMs) ?? overdueNamesByCount(store, leaseMs));
     const missing = overdue.filter((name) => !this.#sagas.byName.has(name));
     const added = missing.filter((name) => !this.missing.includes(name));
@@ -45,10 +45,10 @@ export class Housekeeping {
     }
   }
 
-  #describeMissing(stored: string): string {
-    const { name, version } = parseStoredName(stored);
+  #describeMissing(storedSagaName: string): string {
+    const { name, version } = parseStoredName(storedSagaName);
     const localOptions = this.#sagas.byName.get(name)?.definition.options;
-    const problem = `transactions "${stored}" wait, and no process runs them`;
+    const problem = `transactions "${storedSagaName}" wait, and no process runs them`;
     if (localOptions === undefined) return `${problem}; start a coordinator, and pass that saga to its work()`;
     const cause = `they need version ${version} of the saga ${name}, and this process has version ${localOptions.version ?? 1}`;
     return `${problem}: ${cause}, as after a rollback; run a worker with version ${version} or higher until they have ended`;

@@ -1,12 +1,12 @@
 import { waitAtMost } from '../../../base/waiting/index.js';
 import { wokenIn } from '../store/fallbacks.js';
 import type { CoordinatorSettings } from './options.js';
-import type { Run } from './run.js';
+import type { SagaRun } from './run.js';
 
 /** How many transactions one call to the store renews, or checks for events. */
 const [RENEW_BATCH_SIZE, CHECK_BATCH_SIZE] = [200, 1000];
 
-type Runs = ReadonlyMap<string, { readonly run: Run }>;
+type Runs = ReadonlyMap<string, { readonly run: SagaRun }>;
 
 /** Renews the leases of the transactions that a coordinator runs, and polls for their events. */
 export class SagaLeaseRenewer {

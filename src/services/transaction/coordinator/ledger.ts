@@ -43,13 +43,13 @@ const MAX_DUE_MS = 3_153_600_000_000;
 export type ClaimRelease = TransactionChange & { readonly dueInMs: number };
 
 /** Sends a change through an optional store method. Returns `undefined` to fall back to `update`. */
-type Send = (change: TransactionChange) => Promise<boolean> | undefined;
+type ChangeSender = (change: TransactionChange) => Promise<boolean> | undefined;
 
 /**
  * Persists a transaction's progress while this process holds its claim. Records are buffered until the next write, and
  * writes are serialized, so the store never has a record without all earlier records.
  */
-export class Ledger {
+export class SagaLedger {
   readonly id: string;
   readonly token: number;
   readonly history: History;
@@ -137,12 +137,12 @@ export class Ledger {
   /**
    * Updates the transaction in the store, retrying temporary failures for up to one lease period.
    *
-   * @param isForced - `false` if the change may safely be lost in a crash of the store
+   * @param isDurable - `false` if the change may safely be lost in a crash of the store
    * @throws ClaimLostError; NotCommittedError
    */
-  write(change: TransactionChange, isForced = true): Promise<void> {
+  write(change: TransactionChange, isDurable = true): Promise<void> {
     const { store } = this.#settings;
-    if (isForced || !isLocal(store)) return this.#enqueue(change);
+    if (isDurable || !isLocal(store)) return this.#enqueue(change);
     return this.#enqueue(change, (fullChange) => store.updateUnforced?.(this.id, this.token, fullChange));
   }
 
@@ -161,7 +161,7 @@ export class Ledger {
     const dueInMs = Math.min(change.dueInMs, MAX_DUE_MS);
     expectWork(clock, dueInMs, pollMs);
     if (events.length > 0) {
-      const suspend: Send = (fullChange) =>
+      const suspend: ChangeSender = (fullChange) =>
         store.suspend?.(id, token, fullChange, wakeOn) ?? suspendByUpdates(store, id, token, fullChange, wakeOn);
       await this.#enqueue({ ...change, dueInMs }, suspend);
       return dueInMs;
@@ -195,7 +195,7 @@ export class Ledger {
     await this.#settings.store.update(this.id, this.token, { steps }).catch(() => {});
   }
 
-  #enqueue(change: TransactionChange, send?: Send): Promise<void> {
+  #enqueue(change: TransactionChange, send?: ChangeSender): Promise<void> {
     this.#state = change.state ?? this.#state;
     this.attempts = change.attempts ?? this.attempts;
     return this.#serialize(async () => {
@@ -212,7 +212,7 @@ export class Ledger {
     return write;
   }
 
-  async #write(requested: TransactionChange, send?: Send): Promise<void> {
+  async #write(requested: TransactionChange, send?: ChangeSender): Promise<void> {
     const steps = [...this.#records.splice(0), ...(requested.steps ?? [])];
     // Neither a step nor a pause may follow an abort, so each write to an open transaction includes the expected state.
     const includesState = this.#state === 'open' || (this.#mustWriteState && !hasEnded(this.#state));
@@ -230,7 +230,7 @@ export class Ledger {
     }
   }
 
-  async #update(change: TransactionChange, send?: Send): Promise<void> {
+  async #update(change: TransactionChange, send?: ChangeSender): Promise<void> {
     if (await this.#callStore(() => send?.(change) ?? this.#settings.store.update(this.id, this.token, change))) return;
     if (change.state === 'open') this.#refusedRecords = change.steps ?? [];
     throw new ClaimLostError('another process has claimed the transaction, or has decided it differently');

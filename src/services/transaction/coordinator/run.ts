@@ -12,7 +12,7 @@ import { Execution } from './execution.js';
 import type { ExecutionEnd } from './execution-end.js';
 import { finishSteps, type FinishResult } from './finish.js';
 import type { PauseRecord } from './history.js';
-import { ClaimLostError, Ledger, NotCommittedError, type ClaimRelease } from './ledger.js';
+import { ClaimLostError, SagaLedger, NotCommittedError, type ClaimRelease } from './ledger.js';
 import {
   needsCancel,
   needsEarlyCancel,
@@ -49,10 +49,10 @@ const GRACE_MS = 5000;
  * Advances a claimed transaction as far as possible: runs its function, records the decision, and then confirms or
  * undoes its steps. A pivot is a step that cannot be undone.
  */
-export class Run {
+export class SagaRun {
   readonly #definition: AnySaga;
   readonly #settings: CoordinatorSettings;
-  readonly #ledger: Ledger;
+  readonly #ledger: SagaLedger;
   readonly #creation: DeferredCreation | null;
   readonly #input: string;
   /** The abort reason or result that was stored with an earlier decision. */
@@ -71,7 +71,7 @@ export class Run {
     this.#definition = definition;
     this.#settings = settings;
     this.#creation = creation;
-    this.#ledger = new Ledger(history, settings, creation);
+    this.#ledger = new SagaLedger(history, settings, creation);
     this.#input = this.#ledger.history.run.input ?? history.input;
     this.#output = history.output;
     this.#remainingMs = definition.options.timeoutMs - history.ageMs;
@@ -268,7 +268,7 @@ export class Run {
     state: 'committed' | 'aborted',
     output: string,
     hasReturned: boolean,
-    isForced = true,
+    isDurable = true,
   ): Promise<RunEnd> {
     const { options } = this.#definition;
     const [ledger, stepsToFinish, isCommit] = [this.#ledger, this.#stepsToFinish, state === 'committed'];
@@ -292,7 +292,7 @@ export class Run {
     const { continuation } = this.#execution;
     if (problems.length === 0 && isCommit && continuation !== undefined) return this.#continue(continuation, finished);
     if (problems.length === 0) {
-      await ledger.write({ state, output, problem: null }, isForced);
+      await ledger.write({ state, output, problem: null }, isDurable);
       if (isCommit) this.#reportOrphaned([...orphanedSteps(stepsToFinish), ...unrecorded]);
       return { type: 'ended', state, output };
     }

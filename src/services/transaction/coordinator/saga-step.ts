@@ -14,7 +14,7 @@ export interface StepCall {
 }
 
 /** Receives a saga function's calls after their arguments have been validated. */
-interface Host {
+interface SagaStepHost {
   step(call: StepCall, name: string, action: unknown, options: FunctionStepOptions<unknown>): void;
   wait(call: StepCall, wait: Wait): void;
   /** @param input - the encoded input of the next run */
@@ -22,7 +22,7 @@ interface Host {
 }
 
 /** Creates the first argument of a saga's function. */
-export function createSagaStep(host: Host, version: number, logging: LogOptions): VersionedStep {
+export function createSagaStep(host: SagaStepHost, version: number, logging: LogOptions): VersionedStep {
   const step = (name: string, action: unknown, options: FunctionStepOptions<unknown> = {}) =>
     promiseOf((call) => {
       checkStepName(name);

@@ -8,7 +8,7 @@ import { isUninitialized } from './compat.js';
 import { checkResponse, effectOfError, isFinal, needsAttention } from './errors.js';
 import { finishSteps, type FinishResult } from './finish.js';
 import type { StepBeginRecord } from './history.js';
-import { ClaimLostError, NotCommittedError, type Ledger } from './ledger.js';
+import { ClaimLostError, NotCommittedError, type SagaLedger } from './ledger.js';
 import { needsEarlyCancel } from './unfinished-steps.js';
 import type { CoordinatorSettings } from './options.js';
 import { encodeResult } from './results.js';
@@ -50,11 +50,11 @@ export interface StepRunnerHost {
 /** Runs the steps of a saga, with retries and timeouts. */
 export class StepRunner {
   readonly #definition: AnySaga;
-  readonly #ledger: Ledger;
+  readonly #ledger: SagaLedger;
   readonly #settings: CoordinatorSettings;
   readonly #host: StepRunnerHost;
 
-  constructor(definition: AnySaga, ledger: Ledger, settings: CoordinatorSettings, host: StepRunnerHost) {
+  constructor(definition: AnySaga, ledger: SagaLedger, settings: CoordinatorSettings, host: StepRunnerHost) {
     this.#definition = definition;
     this.#ledger = ledger;
     this.#settings = settings;

@@ -53,7 +53,10 @@ export function strandedSteps(
  * function cannot perform. A step's stored duties say whether it had a confirmation or a compensation, or was a pivot,
  * which cannot be undone.
  */
-export function missingHandlerProblems({ steps, unseen, history }: StepsToFinish, isCommit: boolean): string[] {
+export function missingHandlerProblems(
+  { steps, unseen: uncalledLabels, history }: StepsToFinish,
+  isCommit: boolean,
+): string[] {
   const problemsOf = (label: string, step?: ExecutedStep): string[] => {
     const effect = step?.effect ?? history.progressOf(label)!.effect;
     const operation = isCommit && effect === 'done' ? 'confirm' : 'cancel';
@@ -63,7 +66,10 @@ export function missingHandlerProblems({ steps, unseen, history }: StepsToFinish
     if (!isDue || step?.branch[operation] !== undefined || history.isFinished(operation, label)) return [];
     return [missingHandlerMessage(label, operation, effect === 'done')];
   };
-  return [...unseen.flatMap((label) => problemsOf(label)), ...steps.flatMap((step) => problemsOf(step.label, step))];
+  return [
+    ...uncalledLabels.flatMap((label) => problemsOf(label)),
+    ...steps.flatMap((step) => problemsOf(step.label, step)),
+  ];
 }
 
 /** The message for a step that the current function cannot confirm or compensate. */
@@ -76,8 +82,8 @@ export function missingHandlerMessage(label: string, operation: 'confirm' | 'can
  * Steps that the function no longer calls, but whose effect remains. Includes only steps with a compensation or with
  * unknown duties.
  */
-export function orphanedSteps({ unseen, history }: StepsToFinish): string[] {
-  return unseen.filter((label) => {
+export function orphanedSteps({ unseen: uncalledLabels, history }: StepsToFinish): string[] {
+  return uncalledLabels.filter((label) => {
     const [{ effect }, duties] = [history.progressOf(label)!, history.dutiesOf(label)];
     return duties === undefined ? mayHaveHappened(effect) : effect === 'done' && duties.includes('cancel');
   });

@@ -14,14 +14,14 @@ import type { StepsToFinish } from './unfinished-steps.js';
  */
 export async function unrecordedSteps(
   id: string,
-  { steps, unseen }: StepsToFinish,
+  { steps, unseen: uncalledLabels }: StepsToFinish,
   store: TransactionStore | null,
 ): Promise<string[]> {
   const found: string[] = [];
   for (const fence of new Set(steps.flatMap(({ branch }) => jointWorks.get(branch)?.fence ?? [])))
     found.push(...(await unfinishedIn(fence, id)));
   if (store !== null && isLocal(store)) found.push(...(await unfinishedIn(new BranchFence(store.database), id)));
-  const known = new Set([...unseen, ...steps.map(({ label }) => label)]);
+  const known = new Set([...uncalledLabels, ...steps.map(({ label }) => label)]);
   return [...new Set(found)].filter((label) => !known.has(label));
 }
 

@@ -12,7 +12,7 @@ interface Waiter {
 /**
  * Calls that wait for the end of transactions, wherever these run. Unlike `WaitingCalls`, it delivers results by id.
  */
-export class Waiters {
+export class ResultWaiters {
   readonly #limit: number;
   readonly #waiters = new Map<string, Set<Waiter>>();
   #size = 0;

@@ -7,7 +7,7 @@ import { UNIX_TIME_MS } from '../../../base/waiting/retry-decision.js';
 import { BEGIN } from '../records.js';
 import { inSlot, queuesIn, slotName, timesOut } from './events.js';
 import type { StepBeginRecord, StoredEvent, StoredWait } from './history.js';
-import type { Ledger } from './ledger.js';
+import type { SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { StepPromise } from './step-promise.js';
 import { checkStepName, type ExecutedStep } from './step.js';
@@ -60,7 +60,7 @@ const isAbandoned = ({ promise, step }: WaitCall): boolean => promise.hasLost &&
  * The sleeps and events that one run of a function waits for. All times are measured from the transaction's creation.
  */
 export class Waits {
-  readonly #ledger: Ledger;
+  readonly #ledger: SagaLedger;
   readonly #settings: CoordinatorSettings;
   readonly #host: WaitsHost;
   /** The calls for each event name, without those that a later call has replaced. */
@@ -74,7 +74,7 @@ export class Waits {
   #isClosed = false;
   #cancelTimer: Cancel | undefined;
 
-  constructor(ledger: Ledger, settings: CoordinatorSettings, host: WaitsHost) {
+  constructor(ledger: SagaLedger, settings: CoordinatorSettings, host: WaitsHost) {
     this.#ledger = ledger;
     this.#settings = settings;
     this.#host = host;
@@ -120,7 +120,10 @@ export class Waits {
     for (const calls of this.#calls.values()) this.#warnIfUnread(calls.at(-1)!);
     const read = [...this.#calls.values()]
       .flat()
-      .filter(({ step, promise, given }) => step.effect === 'done' && given && (promise.isUsed || step.hasFollower));
+      .filter(
+        ({ step, promise, given: delivery }) =>
+          step.effect === 'done' && delivery && (promise.isUsed || step.hasFollower),
+      );
     return new Set(read.map(({ name, step }) => slotName(name, step.slot ?? 1)));
   }
 
@@ -147,9 +150,9 @@ export class Waits {
    * Warns if an event may have been dropped. A user's own promise hides the winner of a race, so the event then counts
    * as read.
    */
-  #warnIfUnread({ name, step, promise, given }: WaitCall): void {
-    if (given === undefined || step.effect !== 'done' || step.hasFollower || !promise.isUsed) return;
-    if (promise.readers > given.readers || (given.readers > 0 && !given.isOvertaken)) return;
+  #warnIfUnread({ name, step, promise, given: delivery }: WaitCall): void {
+    if (delivery === undefined || step.effect !== 'done' || step.hasFollower || !promise.isUsed) return;
+    if (promise.readers > delivery.readers || (delivery.readers > 0 && !delivery.isOvertaken)) return;
     const problem = `transaction ${this.#ledger.id} got an event ${name} during other work, and no step followed from it`;
     const remedy =
       'if that wait had lost a race, the event is gone: race only the promises of steps and waits themselves';

@@ -4,14 +4,14 @@ import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/index
 import { firstCalls, type BranchContext } from '../branch.js';
 
 /** The limits of one `HeldBranches`. The object also identifies its slots. */
-interface Pool {
+interface SlotPool {
   readonly maxOpen: number;
   readonly maxHoldMs: number;
   readonly lockTimeoutMs: number;
 }
 
-interface Request {
-  readonly pool: Pool;
+interface SlotRequest {
+  readonly pool: SlotPool;
   readonly transaction: string;
   /** Resolves when the slot is granted. */
   readonly turn: Deferred;
@@ -25,8 +25,8 @@ const instances = new WeakMap<Clock, HeldSlots>();
  */
 export class HeldSlots {
   readonly #clock: Clock;
-  readonly #granted = new Set<Request>();
-  readonly #waiting = new Set<Request>();
+  readonly #granted = new Set<SlotRequest>();
+  readonly #waiting = new Set<SlotRequest>();
 
   private constructor(clock: Clock) {
     this.#clock = clock;
@@ -44,7 +44,7 @@ export class HeldSlots {
    * @returns a function that frees the slot; at once if a slot is free, so that a repeated `run` finds the branch
    * @throws OverloadedError; QuorateError with code `lock-timeout` in a deadlock; the reason of the signal
    */
-  take(pool: Pool, context: BranchContext): (() => void) | Promise<() => void> {
+  take(pool: SlotPool, context: BranchContext): (() => void) | Promise<() => void> {
     const request = { pool, transaction: context.transaction, turn: deferred() };
     const free = (): void => {
       this.#waiting.delete(request);
@@ -60,11 +60,11 @@ export class HeldSlots {
     return this.#granted.has(request) ? free : this.#wait(request, context.signal, free);
   }
 
-  async #wait(request: Request, signal: AbortSignal, free: () => void): Promise<() => void> {
-    const { pool, turn } = request;
+  async #wait(request: SlotRequest, signal: AbortSignal, free: () => void): Promise<() => void> {
+    const { pool, turn: grant } = request;
     const timeoutMs = this.#hasSlot(request) ? pool.maxHoldMs : pool.lockTimeoutMs;
     try {
-      await waitAtMost({ clock: this.#clock, timeoutMs, signal }, turn.promise);
+      await waitAtMost({ clock: this.#clock, timeoutMs, signal }, grant.promise);
       if (!this.#granted.has(request)) throw new OverloadedError('HeldBranches', pool.maxOpen);
       return free;
     } catch (error) {
@@ -79,11 +79,11 @@ export class HeldSlots {
    */
   #admit(): void {
     for (const request of [...this.#waitingHolders, ...this.#waiting]) {
-      const { pool, turn } = request;
+      const { pool, turn: grant } = request;
       const limit = this.#hasSlot(request) ? pool.maxOpen : Math.max(pool.maxOpen - 1, 1);
       if (this.#holdersOf(pool).length >= limit || !this.#waiting.delete(request)) continue;
       this.#granted.add(request);
-      turn.resolve();
+      grant.resolve();
     }
     const victim = this.#deadlocked(this.#waitingHolders).at(-1);
     if (victim === undefined) return;
@@ -93,8 +93,8 @@ export class HeldSlots {
   }
 
   /** The requests that wait only for each other's slots. */
-  #deadlocked(requests: Request[]): Request[] {
-    const isWaiting = (holder: Request): boolean =>
+  #deadlocked(requests: SlotRequest[]): SlotRequest[] {
+    const isWaiting = (holder: SlotRequest): boolean =>
       requests.some((request) => request.transaction === holder.transaction);
     const blocked = requests.filter(({ pool }) => {
       const holders = this.#holdersOf(pool);
@@ -104,15 +104,15 @@ export class HeldSlots {
   }
 
   /** The waiting requests of transactions that have a slot. */
-  get #waitingHolders(): Request[] {
+  get #waitingHolders(): SlotRequest[] {
     return [...this.#waiting].filter((request) => this.#hasSlot(request));
   }
 
-  #hasSlot({ transaction }: Request): boolean {
+  #hasSlot({ transaction }: SlotRequest): boolean {
     return [...this.#granted].some((holder) => holder.transaction === transaction);
   }
 
-  #holdersOf(pool: Pool): Request[] {
+  #holdersOf(pool: SlotPool): SlotRequest[] {
     return [...this.#granted].filter((holder) => holder.pool === pool);
   }
 }

@@ -20,14 +20,14 @@ export class HeldTransaction<Result> {
   readonly #decided = deferred();
 
   constructor(database: Database, lockTimeoutMs: number, work: (query: Query) => Result | Promise<Result>) {
-    const waits = lockTimeoutSql[database.dialect === 'postgres' ? 'postgres' : 'mysql'];
+    const lockTimeout = lockTimeoutSql[database.dialect === 'postgres' ? 'postgres' : 'mysql'];
     const finished = deferred<Result>();
     let result: Result;
     const transaction = database.transaction(async (query) => void (result = await work(query)), {
       indivisible: true,
       async begin(query) {
         await query('BEGIN');
-        await waits.begin(query, lockTimeoutMs);
+        await lockTimeout.begin(query, lockTimeoutMs);
       },
       end: async (query) => {
         if (this.#outcome === 'abort')
@@ -37,11 +37,11 @@ export class HeldTransaction<Result> {
         finished.resolve(result);
         await this.#decided.promise;
         await (this.#outcome === 'commit' ? commit(query) : query('ROLLBACK').catch(() => {}));
-        await waits.end(query);
+        await lockTimeout.end(query);
       },
       async undo(query) {
         await query('ROLLBACK').catch(() => {});
-        await waits.end(query);
+        await lockTimeout.end(query);
       },
     });
     this.ended = transaction.then(() => this.#outcome!);

@@ -26,21 +26,21 @@ export class HalfTable extends MessageTable {
   /** @returns whether the message exists */
   #adjustRefCount(id: string, delta: 1 | -1): Promise<boolean> {
     return this.database.transaction(async (query) => {
-      const half = await this.#lock(query, id);
-      if (half === null) return false;
-      const refCount = refCountOf(half.reason) + delta;
-      if (refCount === 0) await this.#delete(query, half);
+      const message = await this.#lock(query, id);
+      if (message === null) return false;
+      const refCount = refCountOf(message.reason) + delta;
+      if (refCount === 0) await this.#delete(query, message);
       if (refCount > 0)
-        await this.run(query, `UPDATE ${this.name} SET reason = $2 WHERE id = $1`, half.place, `calls: ${refCount}`);
+        await this.run(query, `UPDATE ${this.name} SET reason = $2 WHERE id = $1`, message.place, `calls: ${refCount}`);
       return true;
     });
   }
 
   /** Deletes and returns a message within a transaction. @returns `null` if it does not exist */
   async takeOut(query: Query, id: string): Promise<StoredMessage | null> {
-    const half = await this.#lock(query, id);
-    if (half !== null) await this.#delete(query, half);
-    return half;
+    const message = await this.#lock(query, id);
+    if (message !== null) await this.#delete(query, message);
+    return message;
   }
 
   /** The ids of the messages of a key, in pages, in the order in which they were added. */

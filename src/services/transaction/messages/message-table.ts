@@ -67,7 +67,7 @@ export type MessageOrder = 'due' | 'keys';
 /** One read by a relay: untried messages, and due retries with the fewest failures first. */
 type MessageBatch = Readonly<Record<'fresh' | 'retries', readonly StoredMessage[]>>;
 
-type Kinds = Readonly<Record<keyof MessageBatch, boolean>>;
+type WantedKinds = Readonly<Record<keyof MessageBatch, boolean>>;
 
 /** Optional features of a message table. */
 interface TableOptions {
@@ -176,7 +176,12 @@ export class MessageTable {
   };
 
   /** Reads the next messages in `ranges`, skipping `busy` groups: up to `limit` of each requested kind. */
-  async take(ranges: readonly number[], busy: readonly string[], limit: number, wanted: Kinds): Promise<MessageBatch> {
+  async take(
+    ranges: readonly number[],
+    busy: readonly string[],
+    limit: number,
+    wanted: WantedKinds,
+  ): Promise<MessageBatch> {
     if (ranges.length === 0) return { fresh: [], retries: [] };
     const now = Math.floor(this.now());
     const group = this.order === 'keys' ? 'message_key' : 'message_id';
@@ -217,7 +222,7 @@ export class MessageTable {
     const condition = `due > 0 AND attempts > 0 ORDER BY due LIMIT ${limitOf('failing', options)}`;
     let remainingLength = MAX_LISTED_LENGTH;
     return (await this.#select(`SELECT ${COLUMNS} FROM ${this.name} WHERE ${condition}`)).map((message) => {
-      if (message.text.length > remainingLength) return toFailing(message);
+      if (message.text.length > remainingLength) return toFailingMessage(message);
       remainingLength -= message.text.length;
       return this.#withBody(message);
     });
@@ -225,10 +230,10 @@ export class MessageTable {
 
   #withBody(message: StoredMessage): FailingMessage {
     try {
-      return { ...toFailing(message), body: this.#bodyOf(message.text) };
+      return { ...toFailingMessage(message), body: this.#bodyOf(message.text) };
     } catch {
       // Invalid JSON in a hand-written row may be the cause of the failure.
-      return { ...toFailing(message), body: message.text };
+      return { ...toFailingMessage(message), body: message.text };
     }
   }
 
@@ -267,7 +272,7 @@ export class MessageTable {
     if (this.database.dialect !== 'mysql')
       return this.#write(`DELETE FROM ${this.name} WHERE id IN (${rowIdsOf(messages)})`);
     // For a DELETE, only a join keeps MySQL from scanning.
-    const rowIds = messages.map(({ place }) => `SELECT ${place} AS place`).join(' UNION ALL ');
+    const rowIds = messages.map(({ place: rowId }) => `SELECT ${rowId} AS place`).join(' UNION ALL ');
     await this.#write(`DELETE ${this.name} FROM (${rowIds}) AS places STRAIGHT_JOIN ${this.#byRowId} ON id = place`);
   }
 
@@ -334,12 +339,12 @@ export class MessageTable {
 }
 
 /** Converts a message to the form that operators see. */
-function toFailing({ id, key, attempts, reason, due }: StoredMessage): FailingMessage {
+function toFailingMessage({ id, key, attempts, reason, due }: StoredMessage): FailingMessage {
   return { id, key, attempts, reason: reason ?? '', nextAt: due === NEVER ? null : due };
 }
 
 function rowIdsOf(messages: readonly StoredMessage[]): string {
-  return messages.map(({ place }) => place).join(', ');
+  return messages.map(({ place: rowId }) => rowId).join(', ');
 }
 
 export function toMessage(row: Row): StoredMessage {

@@ -1,7 +1,7 @@
 import { tell } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warner } from '../../../base/core/report.js';
+import { createWarnOnce } from '../../../base/core/report.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
 import { decideRetry } from '../../../base/waiting/retry-decision.js';
 import type { Database } from '../../../io/sql/database.js';
@@ -159,7 +159,7 @@ export class Notifications {
     const reportPostponed = failureReporter(this.#table, options, 'is sent again later');
     const reportGivenUp = failureReporter(this.#table, options, 'is given up');
     const retries = { ...BACK_OFF, pausesMs, maxAttempts: pausesMs.length + 1, retriesFinal: true };
-    const warnOnce = warner(options);
+    const warnOnce = createWarnOnce(options);
     const work: RelayWork = {
       send: async (message, signal) => {
         const { id, about, to, body, sequence } = toStatus(message);

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { warner } from '../../../base/core/report.js';
+import { createWarnOnce } from '../../../base/core/report.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
 import { onAbort } from '../../../base/waiting/index.js';
 import { trace } from '../../../io/requests/traced.js';
@@ -151,7 +151,7 @@ export class Outbox {
     const target = targetOf(send, options.target);
     const local = { table: this.#table.name, target };
     const running = checkLocalRelays(this.database, local);
-    const warnOnce = warner(options);
+    const warnOnce = createWarnOnce(options);
     const work: RelayWork = {
       send: ({ id, key, text, attempts, traceparent }, signal) => {
         const traceContext: TracedMessage = { id, name: this.#table.name, traceparent };

@@ -154,7 +154,7 @@ export class RangeLeases {
 
   /** Inserts any missing rows, and returns all rows. */
   async #addMissing(query: Query, leases: readonly Lease[]): Promise<readonly Lease[]> {
-    const missing = [...NAMES, this.#owner].filter((name) => !leases.some((lease) => lease.name === name));
+    const missing = [...RANGE_NAMES, this.#owner].filter((name) => !leases.some((lease) => lease.name === name));
     if (missing.length === 0) return leases;
     const [ignore, onConflict] = this.#database.dialect === 'mysql' ? [' IGNORE', ''] : ['', ' ON CONFLICT DO NOTHING'];
     const rows = missing.map((_, i) => `($${2 * i + 1}, $${2 * i + 2}, 0)`).join(', ');
@@ -214,19 +214,19 @@ export function leaseTable(database: Database, name: string): SqlTable {
 
 /** The leases of the ranges, in their order. */
 function rangesIn(leases: readonly Lease[]): readonly Lease[] {
-  return NAMES.map((name) => leases.find((lease) => lease.name === name)!);
+  return RANGE_NAMES.map((name) => leases.find((lease) => lease.name === name)!);
 }
 
 /**
  * The number of key ranges, and so the maximum number of relays that can share the work. Must not change, because each
  * message stores its range.
  */
-const RANGES = 16;
+const RANGE_COUNT = 16;
 
 /** The names of the ranges in the table. */
-const NAMES = /* @__PURE__ */ Array.from({ length: RANGES }, (_, range) => `range ${range}`);
+const RANGE_NAMES = /* @__PURE__ */ Array.from({ length: RANGE_COUNT }, (_, range) => `range ${range}`);
 
 /** The range of a key: the same in all processes and versions. */
 export function rangeOf(key: string): number {
-  return crc32(encoder.encode(key)) % RANGES;
+  return crc32(encoder.encode(key)) % RANGE_COUNT;
 }

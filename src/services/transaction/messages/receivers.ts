@@ -10,7 +10,7 @@ interface LastCall {
 }
 
 /** Tracks the receivers of a relay, so that a slow one cannot take the slots of all others. */
-export class Receivers {
+export class ReceiverTracker {
   readonly #concurrency: number;
   readonly #timeoutMs: number;
   /** The number of calls in progress, by receiver. */

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../../base/core/options.js';
-import { reporter, warn, warner, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { reporter, warn, createWarnOnce, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { backOffMs, holdProcess, pauseInBackground, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import { Batch } from '../../../base/waiting/batch.js';
 import { Attempt, checkMaxStuck, Runner } from '../../../base/waiting/runner.js';
@@ -10,7 +10,7 @@ import { SendScheduler, type MessageGroup } from './send-scheduler.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import { randomId } from './message.js';
 import { RangeLeases, rangeOf } from './range-leases.js';
-import { Receivers } from './receivers.js';
+import { ReceiverTracker } from './receivers.js';
 import type { TargetGuard } from './target.js';
 
 /**
@@ -65,7 +65,7 @@ export interface RelayWork {
 const BATCH_SIZE = 100;
 
 /** How long a key keeps its slot while other keys wait, in milliseconds. */
-const TURN_MS = 1000;
+const TIME_SLICE_MS = 1000;
 
 /**
  * Sends the messages of a table in the background: those of one key in order, each at least once. Relays of several
@@ -93,7 +93,7 @@ export class Relay implements AsyncDisposable {
   readonly #runner: Runner;
   /** The keys whose last send has timed out but not returned. */
   readonly #stuck = new Set<string>();
-  readonly #receivers: Receivers;
+  readonly #receivers: ReceiverTracker;
   #retriesReadAt = -Infinity;
   #reads = 0;
   /** Whether there may be more messages than were read. */
@@ -112,7 +112,7 @@ export class Relay implements AsyncDisposable {
     this.#clock = clock;
     this.#scheduler = new SendScheduler(checkNumber('concurrency', concurrency, { min: 1, max: 1000 }));
     checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
-    this.#receivers = new Receivers(concurrency, timeoutMs);
+    this.#receivers = new ReceiverTracker(concurrency, timeoutMs);
     this.#holdMs = work.keepsOrder === true ? checkMaxStuck(options.maxStuckMs, timeoutMs) : 0;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 10, max: 1e9 });
     this.#pollMs = Math.min(checkNumber('pollMs', pollMs, { min: 1, max: 1e9 }), ttlMs / 3);
@@ -120,7 +120,14 @@ export class Relay implements AsyncDisposable {
     this.#report = reporter({ ...options, clock }, `the relay of ${table.name} cannot go on`);
     const tooLong = (_: string, cause: unknown): Error => new TimeoutError('the call', timeoutMs, { cause });
     const name = `the relay of ${table.name}`;
-    this.#runner = new Runner({ name, warnOnce: warner(options), clock, timeoutMs, tooLong, report: this.#report });
+    this.#runner = new Runner({
+      name,
+      warnOnce: createWarnOnce(options),
+      clock,
+      timeoutMs,
+      tooLong,
+      report: this.#report,
+    });
     const owner = `relay ${randomId()}${work.rivals?.suffix ?? ''}`;
     this.#leases = new RangeLeases(table.database, table.leases, owner, ttlMs, {
       onLost: (lost) =>
@@ -255,14 +262,14 @@ export class Relay implements AsyncDisposable {
 
   #start(): void {
     for (let group = this.#scheduler.next(); group !== undefined; group = this.#scheduler.next())
-      void this.#takeTurn(group);
+      void this.#sendGroup(group);
   }
 
   /** Sends a group's messages. After `TIME_SLICE_MS`, the group yields its slot to waiting groups and is requeued. */
-  async #takeTurn(group: MessageGroup): Promise<void> {
+  async #sendGroup(group: MessageGroup): Promise<void> {
     const { key, messages, read } = group;
     const finished: Promise<void>[] = [];
-    const until = this.#clock.now() + TURN_MS;
+    const until = this.#clock.now() + TIME_SLICE_MS;
     do {
       const message = messages.shift()!;
       const maySend = !this.#closing.signal.aborted && this.#leases.has(rangeOf(key));

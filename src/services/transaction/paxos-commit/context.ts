@@ -91,8 +91,8 @@ export function awaitAnswer(pc: PaxosCommit, { name, attempt, attempts }: Transa
  * Resets the randomized timer after which this node takes over from a silent leader. A node is itself leading while it
  * has an `attempt`, or awaits acknowledgements (`owing`).
  */
-export function awaitLeader(pc: PaxosCommit, { name, attempt, owing }: Transaction): void {
-  if (attempt !== null || owing !== null) return; // this node is the leader
+export function awaitLeader(pc: PaxosCommit, { name, attempt, owing: unacknowledged }: Transaction): void {
+  if (attempt !== null || unacknowledged !== null) return; // this node is the leader
   wakeIn(pc, name, pc.options.leaderTimeoutMs * (1 + nextRandom(pc.state.random)));
 }
 

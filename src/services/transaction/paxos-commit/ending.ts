@@ -22,11 +22,11 @@ import { abortRecord, remembers, replay, type Transaction } from './state.js';
 /** Records the decision, answers a waiting caller, and has the local participant carry it out. */
 export function learn(pc: PaxosCommit, tx: Transaction, decision: CommitDecision): void {
   if (tx.decision !== null) return;
-  const { name: transaction, roles, asked, work } = tx;
+  const { name: transaction, roles, asked: hasCaller, work } = tx;
   tx.decision = decision;
   tx.attempt = null;
   tx.asked = false;
-  if (asked) output(pc, { type: 'decided', transaction, decision });
+  if (hasCaller) output(pc, { type: 'decided', transaction, decision });
   // An idle participant has already committed.
   const isOver = work === 'ended' || (work === 'idle' && decision === 'committed');
   if (isOver || !roles.participants.includes(pc.id)) return finish(pc, tx, null);
@@ -119,12 +119,12 @@ export function end(pc: PaxosCommit, transaction: string, heuristic: HeuristicOu
 
 /** Acknowledges the decision to its sender, once the local work has ended. */
 function acknowledge(pc: PaxosCommit, tx: Transaction): void {
-  const { name: transaction, informant, heuristic, recorded, owing } = tx;
+  const { name: transaction, informant, heuristic, recorded, owing: unacknowledged } = tx;
   if (isBusy(tx)) return;
   if (informant !== null) sendDurably(pc, informant, { type: 'ended', transaction, heuristic });
   tx.informant = null;
   if (recorded) awaitLeader(pc, tx);
-  else if (owing === null) forget(pc, tx);
+  else if (unacknowledged === null) forget(pc, tx);
 }
 
 /** Handles another node's acknowledgement of the decision. */
@@ -139,8 +139,8 @@ export function countEnded(pc: PaxosCommit, from: NodeId, { transaction, heurist
 
 /** Once all nodes have acknowledged, none will ask about the transaction again, so tell them all to forget it. */
 function forgetIfAcknowledged(pc: PaxosCommit, tx: Transaction): void {
-  const { name: transaction, roles, owing } = tx;
-  if (owing === null || owing.length > 0 || isBusy(tx)) return;
+  const { name: transaction, roles, owing: unacknowledged } = tx;
+  if (unacknowledged === null || unacknowledged.length > 0 || isBusy(tx)) return;
   const others = new Set([...roles.participants, ...pc.options.acceptors]);
   others.delete(pc.id);
   for (const to of others) sendDurably(pc, to, { type: 'forget', transaction, decision: tx.decision! });

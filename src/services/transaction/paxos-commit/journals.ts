@@ -29,20 +29,20 @@ export function watchJournals(pc: PaxosCommit, identity: number): void {
 }
 
 /** Sends this journal's identity, which `sendDurably` attaches, to a node. */
-function sendIdentity(pc: PaxosCommit, to: NodeId, asks: boolean): void {
-  sendDurably(pc, to, { type: 'ended', transaction: NO_TRANSACTION, heuristic: null, asks });
+function sendIdentity(pc: PaxosCommit, to: NodeId, wantsReply: boolean): void {
+  sendDurably(pc, to, { type: 'ended', transaction: NO_TRANSACTION, heuristic: null, asks: wantsReply });
 }
 
 /** Records the sender's journal identity, and replies with this node's identity if requested. */
 export function recordJournalIdentity(
   pc: PaxosCommit,
   from: NodeId,
-  { journal, asks }: Pick<Ended, 'journal' | 'asks'>,
+  { journal, asks: wantsReply }: Pick<Ended, 'journal' | 'asks'>,
 ): void {
   const { journals } = pc.state;
   if (journals === undefined) return;
   if (journal !== undefined && pc.options.acceptors.includes(from)) journals.known[from] = journal;
-  if (asks === true) sendIdentity(pc, from, false);
+  if (wantsReply === true) sendIdentity(pc, from, false);
 }
 
 /**

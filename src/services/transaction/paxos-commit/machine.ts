@@ -130,8 +130,8 @@ function wake(pc: PaxosCommit): void {
 
 /** Handles an expired timer: a reply is overdue, or the leader has been silent. */
 function onTimeout(pc: PaxosCommit, tx: Transaction): void {
-  const { attempt, decision, owing, work } = tx;
-  if (owing !== null) {
+  const { attempt, decision, owing: unacknowledged, work } = tx;
+  if (unacknowledged !== null) {
     tx.attempts++;
     resendDecision(pc, tx);
   } else if (attempt !== null) retryAttempt(pc, tx);

@@ -9,7 +9,7 @@ import {
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { reporter, warner, type LogOptions, type Report, type WarnOnce } from '../../../base/core/report.js';
+import { reporter, createWarnOnce, type LogOptions, type Report, type WarnOnce } from '../../../base/core/report.js';
 import { systemClock } from '../../../base/core/system.js';
 import { createDecoder } from '../../../base/core/utf8.js';
 import { backOffMs, holdProcess, linkAbort, pauseInBackground, withLimit } from '../../../base/waiting/index.js';
@@ -165,7 +165,7 @@ function resolveSettings(options: RabbitMqConsumerOptions, handler: RabbitMqHand
     backoffMs: checkNumber('backoffMs', backoffMs, { min: 1, integer: false }),
     maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 1, integer: false }),
     drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
-    warnOnce: warner(options),
+    warnOnce: createWarnOnce(options),
     report: reporter(options, `a consumer of the RabbitMQ queue ${queue} is reconnecting`),
     reportMessage: reporter<[FailedDelivery]>(options, `a message of the RabbitMQ queue ${queue} failed`, fieldsOf),
   };

@@ -165,16 +165,16 @@ class Publisher {
   }
 
   #open(): { readonly opened: Promise<ConfirmChannel>; readonly giveUp: AbortController } {
-    const [giveUp, failures] = [new AbortController(), this.#attempts++];
+    const [controller, failures] = [new AbortController(), this.#attempts++];
     const open = async (): Promise<ConfirmChannel> => {
       const backOff = {
         ...RECONNECT_BACKOFF,
         maxBackoffMs: Math.min(RECONNECT_BACKOFF.maxBackoffMs, this.#timeoutMs / 2),
       };
-      if (failures > 0) await pauseInBackground(this.#clock, backOffMs(backOff, failures), giveUp.signal);
-      return new ConfirmChannel(await AmqpSession.open(this.#connect, this.#clock, this.#timeoutMs, giveUp.signal));
+      if (failures > 0) await pauseInBackground(this.#clock, backOffMs(backOff, failures), controller.signal);
+      return new ConfirmChannel(await AmqpSession.open(this.#connect, this.#clock, this.#timeoutMs, controller.signal));
     };
-    const current = { opened: open(), giveUp };
+    const current = { opened: open(), giveUp: controller };
     current.opened.catch(() => {
       if (this.#current === current) this.#current = undefined; // the waiting messages receive the error
     });

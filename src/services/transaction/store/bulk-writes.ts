@@ -15,7 +15,11 @@ export const NOW: Readonly<Record<SqlDialect, string>> = {
 };
 
 /** A suffix for a SELECT that must see rows committed since its transaction began. */
-export const LATEST: Readonly<Record<SqlDialect, string>> = { postgres: '', mysql: 'LOCK IN SHARE MODE', sqlite: '' };
+export const READ_LATEST: Readonly<Record<SqlDialect, string>> = {
+  postgres: '',
+  mysql: 'LOCK IN SHARE MODE',
+  sqlite: '',
+};
 
 /** The arguments of `update` or `suspend`. */
 export interface Update {
@@ -149,7 +153,7 @@ export class BulkWrites {
       wakeOn.length === 0 ? [] : `(transaction_id = ${parameters.add(id)} AND step IN (${parameters.list(wakeOn)}))`,
     );
     if (awaited.length === 0) return;
-    const select = `SELECT transaction_id FROM ${this.#steps} WHERE ${awaited.join(' OR ')} ${LATEST[this.#dialect]}`;
+    const select = `SELECT transaction_id FROM ${this.#steps} WHERE ${awaited.join(' OR ')} ${READ_LATEST[this.#dialect]}`;
     const found = await this.#run(query, select, parameters);
     if (found.length === 0) return;
     const woken = new Parameters();

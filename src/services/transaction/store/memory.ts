@@ -6,7 +6,7 @@ import { checkName } from '../../../io/sql/table.js';
 import { SortedPages } from '../../../replication/state/collections/sorted-pages.js';
 import {
   checkFreshHistory,
-  Counts,
+  TransactionCounter,
   hasEnded,
   idToFind,
   LIST_OPTIONS,
@@ -38,7 +38,7 @@ export interface MemoryTransactionStoreOptions {
 }
 
 /** A stored transaction, with timestamps from the store's clock instead of durations. */
-interface Entry extends Omit<TransactionRecord, 'ageMs' | 'dueInMs'> {
+interface MemoryTransaction extends Omit<TransactionRecord, 'ageMs' | 'dueInMs'> {
   /** The creation sequence number. */
   readonly serial: number;
   readonly createdAt: number;
@@ -51,10 +51,10 @@ interface Entry extends Omit<TransactionRecord, 'ageMs' | 'dueInMs'> {
 export class MemoryTransactionStore implements TransactionStore {
   readonly #clock: Clock;
   readonly #maxTransactions: number;
-  readonly #open = new Map<string, Entry>();
-  readonly #ended = new Map<string, Entry>();
+  readonly #open = new Map<string, MemoryTransaction>();
+  readonly #ended = new Map<string, MemoryTransaction>();
   /** The open transactions, indexed by due time. */
-  readonly #due = new SortedPages<readonly [dueAt: number, serial: number], Entry>();
+  readonly #due = new SortedPages<readonly [dueAt: number, serial: number], MemoryTransaction>();
   #created = 0;
 
   /** @throws InvalidOptionError */
@@ -87,13 +87,13 @@ export class MemoryTransactionStore implements TransactionStore {
 
   async claim({ owner, names, leaseMs, limit }: ClaimOptions): Promise<readonly TransactionHistory[]> {
     const now = this.#clock.now();
-    const due: Entry[] = [];
+    const due: MemoryTransaction[] = [];
     for (const [, entry] of this.#due.entries({ to: [now, this.#created] })) {
       if (due.length + 1 > limit) break;
       if (names.includes(entry.name)) due.push(entry);
     }
     return due.map((entry) => {
-      const claimed: Entry = { ...entry, owner, token: entry.token + 1, dueAt: now + leaseMs };
+      const claimed: MemoryTransaction = { ...entry, owner, token: entry.token + 1, dueAt: now + leaseMs };
       this.#put(claimed);
       return this.#historyOf(claimed);
     });
@@ -151,7 +151,7 @@ export class MemoryTransactionStore implements TransactionStore {
 
   async count(): Promise<readonly TransactionCount[]> {
     const now = this.#clock.now();
-    const counts = new Counts();
+    const counts = new TransactionCounter();
     for (const entry of this.#open.values()) counts.add(entry, now - entry.createdAt, entry.dueAt - now);
     return counts.all;
   }
@@ -174,11 +174,11 @@ export class MemoryTransactionStore implements TransactionStore {
     return count;
   }
 
-  #find(id: string): Entry | undefined {
+  #find(id: string): MemoryTransaction | undefined {
     return this.#open.get(id) ?? this.#ended.get(id);
   }
 
-  #put(entry: Entry): void {
+  #put(entry: MemoryTransaction): void {
     const before = this.#open.get(entry.id);
     if (before !== undefined) this.#due.delete([before.dueAt, before.serial]);
     if (hasEnded(entry.state)) {
@@ -190,16 +190,16 @@ export class MemoryTransactionStore implements TransactionStore {
     }
   }
 
-  #recordOf({ createdAt, dueAt, steps: _, serial: _serial, ...entry }: Entry): TransactionRecord {
+  #recordOf({ createdAt, dueAt, steps: _, serial: _serial, ...entry }: MemoryTransaction): TransactionRecord {
     const now = this.#clock.now();
     return { ...entry, ageMs: now - createdAt, dueInMs: hasEnded(entry.state) ? null : dueAt - now };
   }
 
-  #historyOf(entry: Entry): TransactionHistory {
+  #historyOf(entry: MemoryTransaction): TransactionHistory {
     return { ...this.#recordOf(entry), steps: [...entry.steps.values()] };
   }
 }
 
-function allows(entry: Entry, { state }: TransactionChange): boolean {
+function allows(entry: MemoryTransaction, { state }: TransactionChange): boolean {
   return state === undefined ? !hasEnded(entry.state) : statesBefore[state].includes(entry.state);
 }

@@ -14,7 +14,7 @@ export interface WriteKind<Item, Result> {
   isSingle?(item: Item): boolean;
 }
 
-interface Write {
+interface QueuedWrite {
   readonly kind: WriteKind<unknown, unknown>;
   readonly item: unknown;
   /** Returns the write's result, or throws its error. */
@@ -25,7 +25,7 @@ interface Write {
 export const BATCH_SIZE = 100;
 
 /** The minimum number of writes for which `many` saves statements. */
-const MIN_MANY = 3;
+const MIN_BULK_WRITES = 3;
 
 /**
  * Group commit for small writes. Writes that arrive while others are in flight share one transaction, and so one fsync.
@@ -33,14 +33,14 @@ const MIN_MANY = 3;
  */
 export class SharedWrites {
   readonly #database: Database;
-  readonly #batch = new Batch<Write>(BATCH_SIZE, (writes) => this.#run(writes));
+  readonly #batch = new Batch<QueuedWrite>(BATCH_SIZE, (writes) => this.#run(writes));
 
   constructor(database: Database) {
     this.#database = database;
   }
 
   async add<Item, Result>(kind: WriteKind<Item, Result>, item: Item): Promise<Result> {
-    const write: Write = { kind, item, outcome: () => undefined };
+    const write: QueuedWrite = { kind, item, outcome: () => undefined };
     await this.#batch.add(write);
     return write.outcome() as Result;
   }
@@ -56,7 +56,7 @@ export class SharedWrites {
     );
   }
 
-  async #run(writes: readonly Write[]): Promise<void> {
+  async #run(writes: readonly QueuedWrite[]): Promise<void> {
     if (writes.length === 1) return this.#runAlone(writes[0]!);
     try {
       const results = await this.transaction((query) => runTogether(query, writes));
@@ -68,7 +68,7 @@ export class SharedWrites {
   }
 
   /** A single statement needs no explicit transaction, which saves two round trips. */
-  async #runAlone(write: Write): Promise<void> {
+  async #runAlone(write: QueuedWrite): Promise<void> {
     const { kind, item } = write;
     const database = this.#database;
     const work = (query: Query): Promise<unknown> => kind.one(query, item);
@@ -82,12 +82,12 @@ export class SharedWrites {
   }
 }
 
-async function runTogether(query: Query, writes: readonly Write[]): Promise<Map<Write, unknown>> {
-  const results = new Map<Write, unknown>();
+async function runTogether(query: Query, writes: readonly QueuedWrite[]): Promise<Map<QueuedWrite, unknown>> {
+  const results = new Map<QueuedWrite, unknown>();
   for (const kind of new Set(writes.map((write) => write.kind))) {
     const group = writes.filter((write) => write.kind === kind);
     const items = group.map(({ item }) => item);
-    const all = items.length >= MIN_MANY ? await kind.many?.(query, items) : undefined;
+    const all = items.length >= MIN_BULK_WRITES ? await kind.many?.(query, items) : undefined;
     for (const [i, write] of group.entries()) results.set(write, all ? all[i] : await kind.one(query, write.item));
   }
   return results;

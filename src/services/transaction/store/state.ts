@@ -3,7 +3,7 @@ import { orderedMap } from '../../../replication/state/collections/ordered-map.j
 import { defineState, type CommandState, type QueryState } from '../../../replication/state/define.js';
 import { parseStoredName } from '../records.js';
 import {
-  Counts,
+  TransactionCounter,
   hasEnded,
   RESTARTED,
   statesBefore,
@@ -174,7 +174,7 @@ export const transactionState = /* @__PURE__ */ defineState(
     },
     /** Counts the transactions that have not ended, by name. */
     count({ rows, due, context: { time } }): TransactionCount[] {
-      const counts = new Counts();
+      const counts = new TransactionCounter();
       for (const id of due.values()) {
         const row = rows.get(id)!;
         counts.add(row, time - row.began, row.at - time);

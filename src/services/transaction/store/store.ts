@@ -246,7 +246,7 @@ export function idToFind(id: string): string | null {
 type CountedFields = Pick<TransactionRecord, 'name' | 'state' | 'owner' | 'attempts' | 'problem'>;
 
 /** Counts transactions that have not ended, by their names. */
-export class Counts {
+export class TransactionCounter {
   readonly #byName = new Map<string, { -readonly [Key in keyof TransactionCount]: TransactionCount[Key] }>();
 
   add(transaction: CountedFields, ageMs: number, dueInMs: number): void {

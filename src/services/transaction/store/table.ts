@@ -10,7 +10,7 @@ import {
   BulkWrites,
   intoTransactions,
   isSmall,
-  LATEST,
+  READ_LATEST,
   MAX_BULK_LENGTH,
   MAX_BULK_STEPS,
   NOW,
@@ -55,7 +55,7 @@ interface Routes {
 }
 
 /** Turns off PostgreSQL's synchronous commit for the current transaction only. */
-const UNFORCED = "set_config('synchronous_commit', 'off', true)";
+const ASYNC_COMMIT = "set_config('synchronous_commit', 'off', true)";
 
 /**
  * Keeps transactions in two tables of a database, which any number of processes share. Needs PostgreSQL, MariaDB 10.6,
@@ -166,7 +166,7 @@ export class TransactionTable implements TransactionStore {
     const parameters = new Parameters();
     const into = intoTransactions(this.database.dialect, this.#table.name, [transaction], parameters);
     if (await this.#insert(query, into, parameters.values)) return null;
-    const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE id = $1 ${LATEST[this.database.dialect]}`;
+    const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE id = $1 ${READ_LATEST[this.database.dialect]}`;
     const [row] = await this.#run(query, select, [id]);
     return recordOf(row!);
   }
@@ -225,7 +225,7 @@ export class TransactionTable implements TransactionStore {
       // Every writer of a record locks this row, so its record is either counted here or refused for its old token.
       const lock = `SELECT id ${claimed} ${dialect === 'sqlite' ? '' : 'FOR UPDATE'}`;
       if ((await this.#run(query, lock, [id, token])).length === 0) return false;
-      const [counted] = await this.#run(query, `SELECT COUNT(*) AS number ${records} ${LATEST[dialect]}`, [id]);
+      const [counted] = await this.#run(query, `SELECT COUNT(*) AS number ${records} ${READ_LATEST[dialect]}`, [id]);
       if (Number(counted!['number']) !== next.stepCount) return false;
       await this.#run(query, `DELETE ${records}`, [id]);
       const reset = "name = $1, token = token + 1, state = 'open', output = NULL, attempts = 0, problem = NULL";
@@ -268,9 +268,9 @@ export class TransactionTable implements TransactionStore {
   }
 
   readonly #unforcedUpdates: WriteKind<Update, boolean> = {
-    one: (query, update) => this.#change(query, update, UNFORCED),
+    one: (query, update) => this.#change(query, update, ASYNC_COMMIT),
     many: async (query, updates) => {
-      if (this.database.dialect === 'postgres') await query(`SELECT ${UNFORCED}`);
+      if (this.database.dialect === 'postgres') await query(`SELECT ${ASYNC_COMMIT}`);
       return this.#bulk.update(query, updates);
     },
   };
@@ -328,7 +328,7 @@ export class TransactionTable implements TransactionStore {
 
   /** Whether the token and state allow a change, which may already have been applied. */
   async #allows(query: Query, id: string, token: number, state: TransactionState | undefined): Promise<boolean> {
-    const select = `SELECT 1 AS found FROM ${this.#table.name} WHERE id = $1 AND token = $2 AND ${transitionCondition(state)} ${LATEST[this.database.dialect]}`;
+    const select = `SELECT 1 AS found FROM ${this.#table.name} WHERE id = $1 AND token = $2 AND ${transitionCondition(state)} ${READ_LATEST[this.database.dialect]}`;
     return (await this.#run(query, select, [id, token])).length > 0;
   }
 

@@ -28,10 +28,10 @@ const [PROBE_BACKOFF, RETRY_BACKOFF] = [
  * The maximum number of transactions whose rank (their count of prepared branches) is tracked. It is bounded because
  * other processes may end them without notice.
  */
-const MAX_COUNTED = 10_000;
+const MAX_RANKED = 10_000;
 
 /** A branch's request for a connection. */
-interface Ticket {
+interface AdmissionRequest {
   /** How many branches its transaction has prepared in this pool. */
   readonly rank: number;
   /** Resolves on admission, with whether the branch may use its full lock timeout. */
@@ -48,8 +48,8 @@ const instances = new WeakMap<object, Admission>();
 export class Admission {
   readonly #database: Database;
   /** The waiting branches, highest rank first. */
-  readonly #queue: Ticket[] = [];
-  readonly #active = new Set<Ticket>();
+  readonly #queue: AdmissionRequest[] = [];
+  readonly #active = new Set<AdmissionRequest>();
   readonly #ranks = new Map<string, number>();
   /** How many admitted branches are known to hold a connection. */
   #holding = 0;
@@ -112,10 +112,10 @@ export class Admission {
 
   #raiseRank(transaction: string): void {
     this.#ranks.set(transaction, (this.#ranks.get(transaction) ?? 0) + 1);
-    if (this.#ranks.size > MAX_COUNTED) this.forget(this.#ranks.keys().next().value!);
+    if (this.#ranks.size > MAX_RANKED) this.forget(this.#ranks.keys().next().value!);
   }
 
-  async #enter(ticket: Ticket, signal: AbortSignal): Promise<boolean> {
+  async #enter(ticket: AdmissionRequest, signal: AbortSignal): Promise<boolean> {
     const position = ticket.rank === 0 ? -1 : this.#queue.findIndex(({ rank }) => rank < ticket.rank);
     this.#queue.splice(position < 0 ? this.#queue.length : position, 0, ticket);
     this.#admit();
@@ -123,7 +123,7 @@ export class Admission {
     return (await waitAtMost({ clock: this.#database.clock, signal }, ticket.turn.promise))!;
   }
 
-  #leave(ticket: Ticket): void {
+  #leave(ticket: AdmissionRequest): void {
     if (!this.#active.delete(ticket) && this.#queue.includes(ticket))
       this.#queue.splice(this.#queue.indexOf(ticket), 1);
     this.#admit();
@@ -135,13 +135,13 @@ export class Admission {
    */
   #admit(): void {
     for (let [first] = this.#queue; first !== undefined; [first] = this.#queue) {
-      const { rank, turn } = first;
+      const { rank, turn: admitted } = first;
       const leavesSpare = this.#active.size + 2 <= this.#size;
       const mayGrow = this.#size < (knownPoolOf(this.#database)?.size ?? Infinity);
       if (!leavesSpare && mayGrow && this.#probe === 'due') void this.#probeWithBackoff();
       if (!leavesSpare && (this.#probe === 'running' || [...this.#active].some((other) => other.rank >= rank))) return;
       this.#active.add(this.#queue.shift()!);
-      turn.resolve(leavesSpare);
+      admitted.resolve(leavesSpare);
     }
   }
 
@@ -149,7 +149,8 @@ export class Admission {
     const before = this.#size;
     this.#probe = 'running';
     await this.#probePool().catch((error: unknown) => {
-      for (const { turn } of this.#queue.splice(0)) turn.reject(error); // every queued branch would fail the same way
+      // Every queued branch would fail the same way.
+      for (const { turn: admitted } of this.#queue.splice(0)) admitted.reject(error);
     });
     this.#failedProbes = this.#size > before ? 0 : this.#failedProbes + 1;
     if (this.#failedProbes > 0 && this.#queue.length > 0) {

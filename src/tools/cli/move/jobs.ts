@@ -12,33 +12,33 @@ import {
   type StoredJob,
 } from '../../../services/jobs/engine.js';
 import { ifSupported } from '../../../services/jobs/health.js';
-import { Link } from '../../../services/jobs/link.js';
+import { JobsLink } from '../../../services/jobs/link.js';
 import { MAX_MS } from '../../../services/jobs/rules.js';
 import { readRecord } from '../../../services/jobs/schedules/record.js';
 import { changeOf } from '../../../services/jobs/schedules/stored.js';
-import { Remarks, sameEngineError, tokenRollbackError, type MoveReport } from './report.js';
+import { ItemsByReason, sameEngineError, tokenRollbackError, type MoveReport } from './report.js';
 
-const DRAIN = 'let a worker of the old engine finish it, and move again';
+const DRAIN_ADVICE = 'let a worker of the old engine finish it, and move again';
 const RUNNING = 'is running; stop its worker, and move again. After a crash, wait until its lease has expired';
-const LOST = `is running or has lost its worker; ${DRAIN}`;
-const STARTED = `has a checkpoint, which the new engine cannot import; ${DRAIN}`;
-const RELATED = `has a parent or children; ${DRAIN}`;
-const ID_TAKEN = `the new engine has another job with this id; ${DRAIN}`;
+const MAYBE_RUNNING = `is running or has lost its worker; ${DRAIN_ADVICE}`;
+const HAS_CHECKPOINT = `has a checkpoint, which the new engine cannot import; ${DRAIN_ADVICE}`;
+const RELATED = `has a parent or children; ${DRAIN_ADVICE}`;
+const ID_TAKEN = `the new engine has another job with this id; ${DRAIN_ADVICE}`;
 const KEY_IN_USE = 'has lost its worker, and its key has jobs on the new engine; move again once those have finished';
 const SAME_KEY = 'has the key of a job that stays; move again once that job has finished';
 const DEAD = 'is dead; retry it or remove it on the old engine';
-const LATE = 'changed during the move; stop all producers, and move again';
+const CHANGED_DURING_MOVE = 'changed during the move; stop all producers, and move again';
 const PAUSED = 'was paused, and is paused on the new engine too; start it there with jobs resume';
-const DEFINED = 'the new engine has this schedule already, and keeps its own';
+const SCHEDULE_EXISTS = 'the new engine has this schedule already, and keeps its own';
 
 /** Jobs are moved in this order of states, which preserves the order within each key. */
 const STATES = ['running', 'waiting', 'dead'] as const;
 
 /** Makes one call to an engine, with retries. */
-type Call = <Result>(request: (engine: JobEngine, options: CallOptions) => Promise<Result>) => Promise<Result>;
+type EngineCaller = <Result>(request: (engine: JobEngine, options: CallOptions) => Promise<Result>) => Promise<Result>;
 
-function callsTo(engine: JobEngine): Call {
-  const link = new Link('jobs move', engine, {});
+function createCaller(engine: JobEngine): EngineCaller {
+  const link = new JobsLink('jobs move', engine, {});
   return (request) => link.call(undefined, (signal) => request(engine, { signal }));
 }
 
@@ -55,8 +55,8 @@ export async function* moveJobs(
   { unsafe, signal }: { readonly unsafe: boolean; readonly signal: AbortSignal },
 ): AsyncGenerator<MoveReport, void> {
   if (to.raiseTokens === undefined && !unsafe) throw tokenRollbackError('the new engine cannot raise them');
-  const source = callsTo(from);
-  const target = callsTo(to);
+  const source = createCaller(from);
+  const target = createCaller(to);
   if (queues[0] !== undefined) await requireDistinct(source, target, queues[0]);
   // A fencing token never exceeds its engine's time in microseconds: tokens jump only on a restore or a move, and only
   // to that time. So the source's time is a safe lower bound for the target's tokens.
@@ -67,7 +67,7 @@ export async function* moveJobs(
 }
 
 /** Two URLs can point to the same engine. A move would then mistake each job for its own copy, and remove it. */
-async function requireDistinct(source: Call, target: Call, queue: string): Promise<void> {
+async function requireDistinct(source: EngineCaller, target: EngineCaller, queue: string): Promise<void> {
   const id = 'quorate-move-probe';
   const probe = { ...newJobOf({ queue, id, key: null, priority: 0, input: '', meta: '' }, 0), delayMs: MAX_MS };
   await target((engine, options) => engine.add([probe], options));
@@ -82,22 +82,28 @@ function newJobOf({ queue, id, key, priority, input, meta }: JobFields, runAt: n
 
 /** The move of one queue. */
 class QueueMove {
-  readonly #source: Call;
-  readonly #target: Call;
-  readonly #takesHistory: boolean;
+  readonly #source: EngineCaller;
+  readonly #target: EngineCaller;
+  readonly #canImportHistory: boolean;
   readonly #queue: string;
   readonly #signal: AbortSignal;
-  readonly #left = new Remarks();
-  readonly #notes = new Remarks();
+  readonly #leftBehind = new ItemsByReason();
+  readonly #notes = new ItemsByReason();
   readonly #stayingIds = new Set<string>();
   /** The jobs of a key stay together, so that they keep their order. */
   readonly #stayingKeys = new Set<string | null>();
   #mayHaveDuplicates = false;
 
-  constructor(source: Call, target: Call, takesHistory: boolean, queue: string, signal: AbortSignal) {
+  constructor(
+    source: EngineCaller,
+    target: EngineCaller,
+    canImportHistory: boolean,
+    queue: string,
+    signal: AbortSignal,
+  ) {
     this.#source = source;
     this.#target = target;
-    this.#takesHistory = takesHistory;
+    this.#canImportHistory = canImportHistory;
     this.#queue = queue;
     this.#signal = signal;
   }
@@ -107,7 +113,7 @@ class QueueMove {
     const queue = this.#queue;
     const { isPaused } = await this.#source((engine, options) => engine.counts(queue, options));
     if (isPaused) this.#notes.add(PAUSED, queue);
-    const expired = isPaused || !this.#takesHistory ? null : await this.#claimExpired();
+    const expired = isPaused || !this.#canImportHistory ? null : await this.#claimExpired();
     await (isPaused ? this.#target : this.#source)((engine, options) => engine.setPaused(queue, true, options));
     try {
       for (const batch of expired ?? []) await this.#source((engine, options) => engine.settle(queue, batch, options));
@@ -116,7 +122,7 @@ class QueueMove {
       const moved = await this.#moveAll(movable);
       await this.#recordLeftovers();
       const summary = `${queue}: moved ${moved} jobs and ${schedules} schedules`;
-      return { counts: { queue, moved, schedules }, summary, left: this.#left, notes: this.#notes };
+      return { counts: { queue, moved, schedules }, summary, left: this.#leftBehind, notes: this.#notes };
     } finally {
       if (!this.#mayHaveDuplicates) await this.#source((engine, options) => engine.setPaused(queue, isPaused, options));
     }
@@ -190,16 +196,16 @@ class QueueMove {
   ): Promise<string | null> {
     const { id, key, state } = job;
     const isRelated = job.children > 0 || job.isChild === true;
-    if (state === 'running' && !expired?.has(id)) return expired === null ? LOST : RUNNING;
-    if (state === 'dead' && (isRelated || !this.#takesHistory)) return DEAD;
+    if (state === 'running' && !expired?.has(id)) return expired === null ? MAYBE_RUNNING : RUNNING;
+    if (state === 'dead' && (isRelated || !this.#canImportHistory)) return DEAD;
     if (isRelated) return RELATED;
-    if (job.checkpoint !== null && !this.#takesHistory) return STARTED;
+    if (job.checkpoint !== null && !this.#canImportHistory) return HAS_CHECKPOINT;
     if (existsOnTarget) return (await this.#isIdTaken(job)) ? ID_TAKEN : null;
     return state === 'running' && key !== null && !(await this.#isKeyFree(key)) ? KEY_IN_USE : null;
   }
 
   #leaveBehind({ id, key, state }: StoredJob, reason: string): void {
-    this.#left.add(reason, id);
+    this.#leftBehind.add(reason, id);
     this.#stayingIds.add(id);
     if (key !== null && state !== 'dead') this.#stayingKeys.add(key);
   }
@@ -226,13 +232,13 @@ class QueueMove {
    * unless the new engine has jobs with that key ahead of it.
    */
   async #copiesOf(jobs: readonly StoredJob[]): Promise<NewJob[]> {
-    if (!this.#takesHistory) return jobs.map((job) => newJobOf(job, job.runAt!));
+    if (!this.#canImportHistory) return jobs.map((job) => newJobOf(job, job.runAt!));
     const copies: NewJob[] = [];
     const keys = new Set<string | null>();
     for (const job of jobs) {
       const { key, state, token } = job;
-      const mayLead = state === 'waiting' && token > 0 && !keys.has(key);
-      const holdsKey = key !== null && (state === 'running' || (mayLead && (await this.#isKeyFree(key))));
+      const mayHoldKey = state === 'waiting' && token > 0 && !keys.has(key);
+      const holdsKey = key !== null && (state === 'running' || (mayHoldKey && (await this.#isKeyFree(key))));
       keys.add(key);
       copies.push({ ...newJobOf(job, job.runAt!), history: { ...job, holdsKey } });
     }
@@ -264,7 +270,8 @@ class QueueMove {
   async #recordLeftovers(): Promise<void> {
     for await (const jobs of this.#pages())
       for (const { id, key } of jobs)
-        if (!this.#stayingIds.has(id)) this.#left.add(this.#stayingKeys.has(key) ? SAME_KEY : LATE, id);
+        if (!this.#stayingIds.has(id))
+          this.#leftBehind.add(this.#stayingKeys.has(key) ? SAME_KEY : CHANGED_DURING_MOVE, id);
   }
 
   /** Re-reads the first page until it is empty, so that a schedule that advances meanwhile is moved again. */
@@ -285,7 +292,7 @@ class QueueMove {
         const copy = { ...changeOf(name, copies.get(name) ?? null, record), text };
         if (await this.#target((engine, options) => engine.changeSchedule(queue, copy, options)))
           copies.set(name, text);
-        else this.#notes.add(DEFINED, name);
+        else this.#notes.add(SCHEDULE_EXISTS, name);
         await this.#source((engine, options) => engine.changeSchedule(queue, changeOf(name, text, null), options));
       }
     }

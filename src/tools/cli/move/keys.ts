@@ -4,7 +4,7 @@ import { engineOf } from '../../../services/coordination/create-store.js';
 import type { Entry } from '../../../services/coordination/entry.js';
 import { parseCounter, skipAfterRestore } from '../../../services/coordination/recipes/id-blocks.js';
 import type { CoordinationStore as Store } from '../../../services/coordination/store.js';
-import { Remarks, sameEngineError, tokenRollbackError, type MoveReport } from './report.js';
+import { ItemsByReason, sameEngineError, tokenRollbackError, type MoveReport } from './report.js';
 
 const OWNED = 'held by a session, so not copied; stop the owner before you use the new store';
 const CHANGED = 'changed during the copy; stop all writers, and copy again';
@@ -21,21 +21,24 @@ const SKIPPED = 'the counter jumps over the ids that a restore may have lost';
  * @param unsafe - accepts a target whose tokens are lower
  */
 export async function copyKeys(from: Store, to: Store, unsafe: boolean): Promise<MoveReport> {
-  const left = new Remarks();
-  const notes = new Remarks();
-  const earlier = revisionsOf((await from.list('')).entries);
+  const unresolved = new ItemsByReason();
+  const notes = new ItemsByReason();
+  const firstListing = revisionsOf((await from.list('')).entries);
   const { entries, revision, owned } = await listUnowned(from);
   for (const key of owned) notes.add(OWNED, key);
   await prepareTarget(from, to, revision, unsafe);
   // A key that was written after the first listing may have a session that `owned` does not show.
-  const stable = entries.filter((entry) => earlier.get(entry.key) === entry.revision);
+  const stable = entries.filter((entry) => firstListing.get(entry.key) === entry.revision);
   const existing = new Map((await to.list('')).entries.map((entry) => [entry.key, entry]));
   const known = new Set([...entries.map(({ key }) => key), ...((await engineOf(to)?.sessionKeys?.()) ?? [])]);
-  for (const [key, entry] of existing) if (!known.has(key) && parseCounter(entry) === null) left.add(EXTRA, key);
+  for (const [key, entry] of existing) if (!known.has(key) && parseCounter(entry) === null) unresolved.add(EXTRA, key);
   let copied = 0;
   for (const entry of stable.sort((a, b) => Number(a.revision - b.revision))) {
     const targetEntry = existing.get(entry.key);
-    const value = valueToWrite(entry, targetEntry, skipAfterRestore(from, revision, entry), { left, notes });
+    const value = valueToWrite(entry, targetEntry, skipAfterRestore(from, revision, entry), {
+      left: unresolved,
+      notes,
+    });
     if (value === null) continue;
     await to.put(entry.key, value, { ifRevision: targetEntry?.revision ?? 0n });
     copied++;
@@ -43,9 +46,9 @@ export async function copyKeys(from: Store, to: Store, unsafe: boolean): Promise
   const before = revisionsOf(stable);
   const after = revisionsOf((await listUnowned(from)).entries);
   for (const key of new Set([...before.keys(), ...after.keys()]))
-    if (before.get(key) !== after.get(key)) left.add(CHANGED, key);
+    if (before.get(key) !== after.get(key)) unresolved.add(CHANGED, key);
   const keys = stable.length;
-  return { counts: { copied, keys }, summary: `copied ${copied} of ${keys} keys`, left, notes };
+  return { counts: { copied, keys }, summary: `copied ${copied} of ${keys} keys`, left: unresolved, notes };
 }
 
 function revisionsOf(entries: readonly Entry[]): Map<string, bigint> {
@@ -79,13 +82,13 @@ function valueToWrite(
   entry: Entry,
   targetEntry: Entry | undefined,
   skip: number,
-  { left, notes }: Pick<MoveReport, 'left' | 'notes'>,
+  { left: unresolved, notes }: Pick<MoveReport, 'left' | 'notes'>,
 ): string | Uint8Array | null {
   const counter = parseCounter(entry);
   const targetCounter = targetEntry === undefined ? -1 : parseCounter(targetEntry);
   if (counter === null || targetCounter === null) {
     if (targetEntry === undefined) return entry.bytes;
-    if (Buffer.compare(entry.bytes, targetEntry.bytes) !== 0) left.add(DIFFERS, entry.key);
+    if (Buffer.compare(entry.bytes, targetEntry.bytes) !== 0) unresolved.add(DIFFERS, entry.key);
     return null;
   }
   if (targetCounter >= counter + skip) return null;

@@ -6,7 +6,7 @@ import { escapeControls } from '../terminal.js';
 const MAX_NAMES = 20;
 
 /** The keys or jobs that need an operator's attention, by reason. */
-export class Remarks {
+export class ItemsByReason {
   readonly #byReason = new Map<string, { count: number; readonly names: string[] }>();
 
   add(reason: string, name: string): void {
@@ -26,20 +26,24 @@ export interface MoveReport {
   /** The counts as a sentence. */
   readonly summary: string;
   /** The items that could not be transferred. */
-  readonly left: Remarks;
+  readonly left: ItemsByReason;
   /** Warnings that do not make the move fail. */
-  readonly notes: Remarks;
+  readonly notes: ItemsByReason;
 }
 
 /** Prints a report. Returns the exit code: 1 if any item could not be transferred. */
-export function printMoveReport({ counts, summary, left, notes }: MoveReport, json: boolean, streams: Streams): number {
-  const ok = left.list().length === 0;
-  const text = `${summary}\n${linesOf('NOTE', notes)}${linesOf('LEFT', left)}`;
-  createPrinter(json, streams)([{ ok, ...counts, left: left.list(), notes: notes.list() }], text);
+export function printMoveReport(
+  { counts, summary, left: leftBehind, notes }: MoveReport,
+  json: boolean,
+  streams: Streams,
+): number {
+  const ok = leftBehind.list().length === 0;
+  const text = `${summary}\n${linesOf('NOTE', notes)}${linesOf('LEFT', leftBehind)}`;
+  createPrinter(json, streams)([{ ok, ...counts, left: leftBehind.list(), notes: notes.list() }], text);
   return ok ? 0 : 1;
 }
 
-function linesOf(label: string, remarks: Remarks): string {
+function linesOf(label: string, remarks: ItemsByReason): string {
   const lines = remarks.list().map(({ reason, count, names }) => {
     const more = count > names.length ? ` and ${count - names.length} more` : '';
     return `${label} ${escapeControls(names.join(', '))}${more}: ${reason}\n`;

@@ -119,8 +119,8 @@ export function clusterCommand(
     throw usageError(
       `cluster needs one of ${VERBS.join(', ')}, found ${verbArg === undefined ? 'nothing' : quoteArg(verbArg)}`,
     );
-  const stray = Object.keys(values).find((name) => VERBS_BY_OPTION[name]?.includes(verb) === false);
-  if (stray !== undefined) throw usageError(`--${stray} is not an option of cluster ${verb}`);
+  const unsupportedOption = Object.keys(values).find((name) => VERBS_BY_OPTION[name]?.includes(verb) === false);
+  if (unsupportedOption !== undefined) throw usageError(`--${unsupportedOption} is not an option of cluster ${verb}`);
   if ((verb === 'start' || verb === 'status') && operands.length > 0)
     throw usageError(`cluster ${verb} takes options only, found ${operands.map(quoteArg).join(' ')}`);
   if (verb === 'start') return startCommand(values, environment);
@@ -169,7 +169,7 @@ function startCommand(values: Values, environment: NodeJS.ProcessEnv): StartComm
   const part = hostedPartOf(values);
   const identity: MemberIdentity = podOf(values, environment) ?? identityOf(values, environment);
   const { id, store } = identity;
-  const keeps = store.app !== undefined && values.group === undefined ? APP : part;
+  const hostedPart = store.app !== undefined && values.group === undefined ? APP : part;
   const { directory, listen = null, join = false, rejoin = false, moved = false, json = false } = values;
   if (directory === undefined) throw usageError('--directory must say where this member keeps its journal');
   if (store.url !== null) throw usageError('a cluster is started with --member for each member, not with --store');
@@ -183,12 +183,12 @@ function startCommand(values: Values, environment: NodeJS.ProcessEnv): StartComm
     maxKeys: number('max-keys', MAX_KEYS_LIMIT, 1),
     etcdPort: number('etcd-port', 65_535),
   };
-  const guards = { hosts: values['allow-host'] ?? [], tokenFile: values['token-file'] ?? null };
+  const accessOptions = { hosts: values['allow-host'] ?? [], tokenFile: values['token-file'] ?? null };
   const http = httpOf(values);
-  if (http === null && limits.etcdPort === null && (guards.hosts.length > 0 || guards.tokenFile !== null))
+  if (http === null && limits.etcdPort === null && (accessOptions.hosts.length > 0 || accessOptions.tokenFile !== null))
     throw usageError('--token-file and --allow-host need --http-port or --etcd-port');
-  const member = { keeps, directory, keys, listen, join, rejoin, moved, failback: values.failback ?? null };
-  return { type: 'start', json, ...identity, ...member, http, etcd: etcdAccessOf(values), ...limits, ...guards };
+  const member = { keeps: hostedPart, directory, keys, listen, join, rejoin, moved, failback: values.failback ?? null };
+  return { type: 'start', json, ...identity, ...member, http, etcd: etcdAccessOf(values), ...limits, ...accessOptions };
 }
 
 function hostedPartOf(values: Values): StartCommand['keeps'] {

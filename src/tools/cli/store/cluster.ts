@@ -132,10 +132,10 @@ function capacityText(status: Status): string {
  */
 function differences(configured: Readonly<Record<string, string>>, members: readonly MemberStatus[]): string {
   const notes = Object.entries(configured).flatMap(([id, address]) => {
-    const stored = members.find((member) => member.id === id)?.address;
-    if (stored === undefined) return `${id} is in your list, but it is not a member ${seePage('lost-disk')}`;
-    if (stored === null || stored === address) return [];
-    return `${id} is at ${address} in your list, but the other members connect to it at ${stored} ${seePage('new-addresses')}`;
+    const storedAddress = members.find((member) => member.id === id)?.address;
+    if (storedAddress === undefined) return `${id} is in your list, but it is not a member ${seePage('lost-disk')}`;
+    if (storedAddress === null || storedAddress === address) return [];
+    return `${id} is at ${address} in your list, but the other members connect to it at ${storedAddress} ${seePage('new-addresses')}`;
   });
   return notes.map((note) => `NOTE ${escapeControls(note)}\n`).join('');
 }

@@ -15,7 +15,7 @@ import { readMembers, openMemberPart, openServerPart } from '../app.js';
 import { parseNumberOption, usageError } from '../shell.js';
 import type { StoreChoice } from './choice.js';
 
-interface Engine {
+interface StoreConnector {
   /** The engine's URL parameters, in addition to `prefix` and the TLS and password parameters. */
   readonly takes?: readonly string[];
   /** Whether unknown parameters are passed on to the driver. @defaultValue `false` */
@@ -23,20 +23,20 @@ interface Engine {
   readonly connect: (url: StoreUrl) => Promise<CoordinationStore>;
 }
 
-const postgres: Engine = {
+const postgres: StoreConnector = {
   hasOthers: true,
   connect: (url) =>
     connectPostgres({ url: driverUrl(url), ...definedOnly({ tls: url.tls, schema: url.parameters['prefix'] }) }),
 };
 
-const redis: Engine = {
+const redis: StoreConnector = {
   hasOthers: true,
   connect: (url) =>
     connectRedis({ url: driverUrl(url), ...definedOnly({ tls: url.tls, keyPrefix: url.parameters['prefix'] }) }),
 };
 
 /** The engines, by URL scheme. */
-const engines: Readonly<Record<string, Engine>> = {
+const engines: Readonly<Record<string, StoreConnector>> = {
   etcd: {
     connect: ({ username, password, tls, parameters: { prefix }, ...url }) =>
       connectEtcd({ endpoints: endpointsOf(url, tls), ...definedOnly({ username, password, tls, prefix }) }),
@@ -86,11 +86,20 @@ export async function connectTo(choice: StoreChoice): Promise<CoordinationStore>
 
 /** Parses a store URL, and checks that the engine supports its parameters. @throws UsageError */
 export async function urlOf(scheme: string, address: string): Promise<StoreUrl> {
-  const { takes = [], hasOthers = false } = engines[scheme]!;
-  const url = await readStoreUrl(address, ['prefix', ...takes], { name: '--store', error: usageError });
+  const { takes: extraParameters = [], hasOthers: forwardsUnknownParameters = false } = engines[scheme]!;
+  const url = await readStoreUrl(address, ['prefix', ...extraParameters], { name: '--store', error: usageError });
   const [unknown] = url.others;
-  if (hasOthers || unknown === undefined) return url;
-  const known = ['prefix', ...takes, 'password-file', 'tls', 'ca-file', 'cert-file', 'key-file', 'servername'];
+  if (forwardsUnknownParameters || unknown === undefined) return url;
+  const known = [
+    'prefix',
+    ...extraParameters,
+    'password-file',
+    'tls',
+    'ca-file',
+    'cert-file',
+    'key-file',
+    'servername',
+  ];
   throw usageError(`--store for ${scheme} takes ${known.join(', ')}, each once; found ${unknown.split('=')[0]}`);
 }
 

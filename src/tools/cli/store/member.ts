@@ -53,7 +53,7 @@ export async function runMember(args: StartCommand, { out, error }: Streams): Pr
     out(`${args.json ? JSON.stringify({ id, ...data }) : escapeControls(text)}\n`);
   const { id, rejoin, listen, store, tokenFile } = args;
   const token = tokenFile === null ? {} : { token: (await readTextFile(tokenFile)).trim() };
-  const guards = { hosts: args.hosts, ...token };
+  const accessOptions = { hosts: args.hosts, ...token };
   if (rejoin) error(`quorate: ${id} will ask to rejoin the cluster if its directory is empty\n`);
   // A rejoin may take long, so let signals kill the process until it is done.
   const earlySignal = rejoin ? null : shutdownSignal();
@@ -73,9 +73,10 @@ export async function runMember(args: StartCommand, { out, error }: Streams): Pr
         error(
           `quorate: PROBLEM ${id} runs the group ${args.keeps}, but its directory also has ${group}; check --group\n`,
         );
-    const keys = 'store' in service ? service.store : service;
-    if (args.etcdPort !== null && !('member' in keys)) opened.push(await serveEtcd(keys, args.etcdPort, args, guards));
-    const page = args.http && (await openPage(service, { ...args.http, ...guards }, print));
+    const keyValueStore = 'store' in service ? service.store : service;
+    if (args.etcdPort !== null && !('member' in keyValueStore))
+      opened.push(await serveEtcd(keyValueStore, args.etcdPort, args, accessOptions));
+    const page = args.http && (await openPage(service, { ...args.http, ...accessOptions }, print));
     if (page !== null) opened.push(page);
     const where = `${id} listens on ${listen ?? address}${page === null ? '' : `, with its page at ${page.url}`}`;
     print({ state: 'started', ...(page !== null && { url: page.url }) }, `${where}; waiting for the others`);
@@ -90,7 +91,20 @@ export async function runMember(args: StartCommand, { out, error }: Streams): Pr
 }
 
 async function open(args: StartCommand): Promise<HostedService> {
-  const { keeps, id, directory, keys, join, rejoin, moved, store, listen, maxBytes, maxKeys, statefulSet } = args;
+  const {
+    keeps: hostedPart,
+    id,
+    directory,
+    keys,
+    join,
+    rejoin,
+    moved,
+    store,
+    listen,
+    maxBytes,
+    maxKeys,
+    statefulSet,
+  } = args;
   const { members, ...connection } = await connectionOf(store);
   const identity = { id, join, rejoin, moved };
   const options = {
@@ -101,10 +115,10 @@ async function open(args: StartCommand): Promise<HostedService> {
     ...(maxBytes !== null && { maxBytes }),
     ...(maxKeys !== null && { maxKeys }),
   };
-  if (keeps === APP)
+  if (hostedPart === APP)
     return (await openApp(store.app?.url, { ...options, ...(statefulSet ? { statefulSet } : identity) })) as MemberApp;
   const membership = statefulSet ? { statefulSet } : { ...identity, members };
-  return { store: openStore, [JOBS]: openJobs, [STREAMS]: openStreams }[keeps]({ ...options, ...membership });
+  return { store: openStore, [JOBS]: openJobs, [STREAMS]: openStreams }[hostedPart]({ ...options, ...membership });
 }
 
 function openPage(service: HostedService, options: OpenInspectionOptions, print: PrintEvent): Promise<OpenInspection> {
@@ -145,9 +159,9 @@ function printChanges({ node }: Member, print: PrintEvent): void {
  */
 function addressProblems({ node }: Member, configured: string | undefined): MemberProblem[] {
   const { id, addresses } = node.status();
-  const stored = addresses[id];
-  if (typeof stored !== 'string' || stored === configured) return [];
-  const message = `${id} was started at ${configured}, but the other members connect to it at ${stored}`;
+  const storedAddress = addresses[id];
+  if (typeof storedAddress !== 'string' || storedAddress === configured) return [];
+  const message = `${id} was started at ${configured}, but the other members connect to it at ${storedAddress}`;
   const remedy = `if it has moved, start it with --moved; otherwise correct its --member ${seePage('new-addresses')}`;
   return [{ member: id, reason: 'invalid-address', message, remedy }];
 }

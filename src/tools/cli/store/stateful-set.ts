@@ -9,7 +9,7 @@ export const POD_OPTIONS = { 'stateful-set': { type: 'string' }, founders: { typ
 type Values = Readonly<Partial<Record<keyof typeof POD_OPTIONS, string>>> &
   Pick<StoreValues, 'cluster' | 'secret-file'>;
 
-const REPLACED = ['id', 'member', 'store', 'join', 'rejoin', 'moved'];
+const CONFLICTING_OPTIONS = ['id', 'member', 'store', 'join', 'rejoin', 'moved'];
 
 /**
  * Parses `--stateful-set SERVICE[:PORT]`, or returns `null` if it is absent. A name with dots is a full domain name.
@@ -26,8 +26,9 @@ export function podOf(
     if (founders === undefined) return null;
     throw usageError('--founders needs --stateful-set');
   }
-  const replaced = REPLACED.find((name) => Object.hasOwn(values, name));
-  if (replaced !== undefined) throw usageError(`--stateful-set replaces --${replaced}; leave out --${replaced}`);
+  const conflictingOption = CONFLICTING_OPTIONS.find((name) => Object.hasOwn(values, name));
+  if (conflictingOption !== undefined)
+    throw usageError(`--stateful-set replaces --${conflictingOption}; leave out --${conflictingOption}`);
   const [, name, port] = /^([^:]+)(?::(.*))?$/.exec(serviceArg) ?? [];
   if (name === undefined)
     throw usageError(`--stateful-set must be SERVICE or SERVICE:PORT, such as app:4100, found ${quoteArg(serviceArg)}`);

@@ -20,14 +20,14 @@ export async function* tail(
   const ends = new Map(
     status.bounds.flatMap(({ end }, index) => (index === (partition ?? index) ? [[index, end] as const] : [])),
   );
-  let last: StreamRecord[] = [];
+  let lastRecords: StreamRecord[] = [];
   for (const current of from === 0 ? [] : ends.keys())
-    last = [...last, ...(await readLast(stream, status, current, from, signal))]
+    lastRecords = [...lastRecords, ...(await readLast(stream, status, current, from, signal))]
       .sort((a, b) => a.time - b.time)
       .slice(-from);
   // Give each record the position from which a reader resumes right after it.
   const offsets = new Map(ends);
-  const positioned = last.reverse().map((record) => {
+  const positioned = lastRecords.reverse().map((record) => {
     const position: Position = toPosition(status, offsets);
     offsets.set(record.partition, record.offset);
     return { ...record, position };

@@ -41,7 +41,7 @@ export interface Configuration {
 /** The allowed top-level keys of a configuration. */
 const TOP_KEYS = `${AGENT_KEYS} fleet`;
 /** The allowed keys of each nested section. */
-const PARTS = {
+const SECTION_KEYS = {
   rollout: ROLLOUT_KEYS,
   waits: WAITS_KEYS,
   giveUp: GIVE_UP_KEYS,
@@ -90,7 +90,7 @@ function resolvePrograms(
   folder: string,
   versions: string | undefined,
 ): Readonly<Record<string, ProgramOptions>> {
-  const home = versions === undefined ? folder : null;
+  const defaultCwd = versions === undefined ? folder : null;
   const root = typeof versions === 'string' ? resolve(folder, versions) : '';
   const isInVersion = (cwd: string): boolean =>
     !existsSync(resolve(folder, cwd)) &&
@@ -101,7 +101,7 @@ function resolvePrograms(
     const cwd =
       typeof program.cwd === 'string' && !isInVersion(program.cwd)
         ? resolve(folder, program.cwd)
-        : (program.cwd ?? home);
+        : (program.cwd ?? defaultCwd);
     return [name, cwd === null ? program : { ...program, cwd }];
   });
   return Object.fromEntries(resolved);
@@ -133,7 +133,7 @@ function withKnownKeys(file: object, warn: Warn): ConfigFile {
   const config = pickKnown('', file, TOP_KEYS) as Record<string, unknown>;
   const programs = isObject(config.programs) ? (config.programs as Record<string, unknown>) : {};
   for (const name in programs) programs[name] = pickKnown(`programs.${name}.`, programs[name], PROGRAM_KEYS);
-  for (const [name, keys] of Object.entries(PARTS))
+  for (const [name, keys] of Object.entries(SECTION_KEYS))
     if (name in config) config[name] = pickKnown(`${name}.`, config[name], keys);
   return config as unknown as ConfigFile;
 }

@@ -34,25 +34,25 @@ export async function runNodeCommand(command: NodeCommand, print: (text: string)
 }
 
 async function collectReports(operator: CommitOperator, nodes: readonly string[]): Promise<Reports> {
-  const found = new Map<string, CommitNodeReport>();
-  const silent = new Map<string, string>();
+  const reportsByNode = new Map<string, CommitNodeReport>();
+  const errorsByNode = new Map<string, string>();
   const askOne = (node: string): Promise<unknown> =>
     operator.report(node).then(
-      (report) => found.set(node, report),
-      (error: unknown) => silent.set(node, reasonOf(error)),
+      (report) => reportsByNode.set(node, report),
+      (error: unknown) => errorsByNode.set(node, reasonOf(error)),
     );
   await Promise.all(nodes.map(askOne));
-  return { found, silent };
+  return { found: reportsByNode, silent: errorsByNode };
 }
 
 async function settle(
   operator: CommitOperator,
   { id, decision, reason, json }: Extract<NodeCommand, { readonly type: 'end' }>,
-  { found, silent }: Reports,
+  { found: reportsByNode, silent: errorsByNode }: Reports,
   print: (text: string) => void,
 ): Promise<void> {
   let hasSettled = false;
-  for (const [node, { inDoubt }] of found) {
+  for (const [node, { inDoubt }] of reportsByNode) {
     const isComplete = inDoubt.length < MAX_SHOWN;
     if (isComplete && !inDoubt.includes(id)) continue;
     try {
@@ -66,30 +66,30 @@ async function settle(
     print(json ? `${JSON.stringify({ node, id, settled: decision })}\n` : `${id} is ${decision} by hand at ${node}\n`);
   }
   if (!hasSettled) {
-    const others = silent.size === 0 ? '' : `; ${[...silent.keys()].join(', ')} did not answer`;
+    const others = errorsByNode.size === 0 ? '' : `; ${[...errorsByNode.keys()].join(', ')} did not answer`;
     throw new QuorateError(
       'not-in-doubt',
-      `${id} is not in doubt at ${[...found.keys()].join(', ') || 'any node'}${others}`,
+      `${id} is not in doubt at ${[...reportsByNode.keys()].join(', ') || 'any node'}${others}`,
     );
   }
-  for (const entry of silent) print(json ? `${JSON.stringify(silentLine(entry))}\n` : silentText(entry));
+  for (const entry of errorsByNode) print(json ? `${JSON.stringify(noAnswerJson(entry))}\n` : noAnswerText(entry));
 }
 
-function linesOf({ found, silent }: Reports): object[] {
-  const all = [...found];
+function linesOf({ found: reportsByNode, silent: errorsByNode }: Reports): object[] {
+  const all = [...reportsByNode];
   return [
     ...all.flatMap(([node, { waiting }]) => waiting.map((item) => ({ type: 'waiting', node, ...item }))),
     ...all.flatMap(([node, { stuck }]) => stuck.map((item) => ({ type: 'stuck', node, ...item }))),
     ...all.flatMap(([node, { settlements }]) => settlements.map((item) => ({ type: 'settlement', node, ...item }))),
-    ...Array.from(silent, silentLine),
+    ...Array.from(errorsByNode, noAnswerJson),
   ];
 }
 
-function textOf({ found, silent }: Reports): string {
+function textOf({ found: reportsByNode, silent: errorsByNode }: Reports): string {
   const waiting: string[][] = [];
   const stuck: string[][] = [];
   const settled: string[][] = [];
-  for (const [node, report] of found) {
+  for (const [node, report] of reportsByNode) {
     for (const { transaction, role, waitsFor } of report.waiting)
       waiting.push([transaction, node, role, waitsFor.join(', ')]);
     for (const { transaction, decision, attempts, reason } of report.stuck)
@@ -104,14 +104,14 @@ function textOf({ found, silent }: Reports): string {
     ...section(['transaction', 'node', 'role', 'waits for'], waiting),
     ...section(['transaction', 'node', 'cannot be', 'attempts', 'reason'], stuck),
     ...section(['transaction', 'node', 'by hand', 'decision', 'time', 'by whom and why'], settled),
-    ...Array.from(silent, silentText),
+    ...Array.from(errorsByNode, noAnswerText),
   ].join('\n');
 }
 
-function silentLine([node, reason]: readonly [string, string]): object {
+function noAnswerJson([node, reason]: readonly [string, string]): object {
   return { type: 'silent', node, reason };
 }
 
-function silentText([node, reason]: readonly [string, string]): string {
+function noAnswerText([node, reason]: readonly [string, string]): string {
   return `${node} does not answer: ${oneLine(reason)}\n`;
 }

@@ -88,7 +88,7 @@ async function find(operator: TransactionOperator, id: string): Promise<Transact
   throw new QuorateError('unknown-transaction', `there is no transaction ${id}; it may have finished and been deleted`);
 }
 
-async function connectAlone(connection: ConnectStoreOptions): Promise<TransactionStore & AsyncDisposable> {
+async function connectStandalone(connection: ConnectStoreOptions): Promise<TransactionStore & AsyncDisposable> {
   const client = await connect({ ...connection, state: transactionState });
   return Object.assign(replicatedTransactions(client.state), { [Symbol.asyncDispose]: () => client.close() });
 }
@@ -101,7 +101,7 @@ async function openTransactions(
   if (address === null) {
     const store =
       (await openServerPart('transactions', choice)) ??
-      (await openMemberPart('transactions', choice, await connectionOf(choice), connectAlone));
+      (await openMemberPart('transactions', choice, await connectionOf(choice), connectStandalone));
     return { store, close: () => store[Symbol.asyncDispose]() };
   }
   const pool = await openDatabase(address);

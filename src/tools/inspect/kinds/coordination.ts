@@ -1,4 +1,4 @@
-import { grouped } from '../../../base/collections/grouped.js';
+import { groupBy } from '../../../base/collections/grouped.js';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import type { Entry } from '../../../services/coordination/entry.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
@@ -35,7 +35,7 @@ export function coordinationPart(store: Pick<CoordinationStore, 'list'>): Part {
 
 /** Groups queue entries by their key prefix, which is the lock's name. The oldest entry holds the lock. */
 function lockViewsOf(entries: readonly Entry[]): LockView[] {
-  const queues = grouped(entries, (entry) => entry.key.slice(0, entry.key.lastIndexOf('/')));
+  const queues = groupBy(entries, (entry) => entry.key.slice(0, entry.key.lastIndexOf('/')));
   return Array.from(queues, ([name, contenders]) => {
     const holder = contenders.reduce((a, b) => (a.revision < b.revision ? a : b));
     return { name: decodeName(name), owner: holder.text, waiting: contenders.length - 1 };

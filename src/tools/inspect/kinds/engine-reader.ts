@@ -50,7 +50,7 @@ interface ReaderOptions<Data> {
 export class EngineReader<Data> {
   readonly #options: ReaderOptions<Data>;
   readonly #clock: Clock;
-  #last: { readonly problem: string | null; readonly found: Data; readonly at: number } | undefined;
+  #lastRead: { readonly problem: string | null; readonly found: Data; readonly at: number } | undefined;
   #pendingRead: Promise<void> | undefined;
   #cooldownUntil = -Infinity;
 
@@ -82,7 +82,7 @@ export class EngineReader<Data> {
 
   #view(): EngineView & Data {
     const { engine, empty } = this.#options;
-    const { problem, found: data, at } = this.#last ?? { problem: NOT_YET, found: empty, at: -Infinity };
+    const { problem, found: data, at } = this.#lastRead ?? { problem: NOT_YET, found: empty, at: -Infinity };
     const ageMs = Math.round(this.#clock.now() - at);
     return ageMs > MAX_AGE_MS ? { engine, ageMs: 0, problem: NOT_YET, ...empty } : { engine, ageMs, problem, ...data };
   }
@@ -92,11 +92,11 @@ export class EngineReader<Data> {
     const at = clock.now();
     const limit = { clock, what: engine, timeoutMs: READ_TIMEOUT_MS, letsProcessEnd: true };
     try {
-      this.#last = { problem: null, found: await withLimit(limit, read), at };
+      this.#lastRead = { problem: null, found: await withLimit(limit, read), at };
       const tookMs = clock.now() - at;
       if (tookMs > WAIT_MS) this.#cooldownUntil = clock.now() + COOLDOWN_FACTOR * tookMs;
     } catch (error) {
-      this.#last = { problem: reasonOf(error), found: empty, at };
+      this.#lastRead = { problem: reasonOf(error), found: empty, at };
     }
   }
 }

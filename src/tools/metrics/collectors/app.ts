@@ -28,7 +28,7 @@ export function appMetrics(app: Pick<App, 'store' | 'jobs' | 'streams'>, options
   const countingOptions = pickOptions(options, COUNTING_KEYS);
   const { engine, limiters } = parts;
   const { member, store, jobs, streams } = engine;
-  const runningOn = (owner: object) => () => workOf([owner]).flatMap(({ measured }) => measured ?? []);
+  const targetsOf = (owner: object) => () => workOf([owner]).flatMap(({ measured }) => measured ?? []);
   const limits = (): MetricsTarget[] =>
     Array.from(limiters.values(), ({ name, limiter }) => ({ part: limiter, labels: [name] }));
   return combineCollectors([
@@ -38,8 +38,8 @@ export function appMetrics(app: Pick<App, 'store' | 'jobs' | 'streams'>, options
     ...(engine.transactions ? [sagaMetrics(parts)] : []),
     jobMetrics(jobs, countingOptions),
     streamMetrics(streams, countingOptions),
-    collectEach(workerMetrics, ['queue'], runningOn(jobs.engine)),
-    collectEach(consumerMetrics, ['stream', 'group'], runningOn(streams.engine)),
+    collectEach(workerMetrics, ['queue'], targetsOf(jobs.engine)),
+    collectEach(consumerMetrics, ['stream', 'group'], targetsOf(streams.engine)),
     collectEach(limitMetrics, ['limit'], limits),
   ] as Collector[]);
 }

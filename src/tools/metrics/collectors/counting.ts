@@ -47,26 +47,26 @@ export function countInBackground<Counts>(
   const [clock, signal] = [checkClock(options.clock), checkSignal(options.signal)];
   const report = reporter(options, `the ${label} on ${engine} cannot be counted, and their metrics are missing`);
   const limit = { clock, signal, what: engine, timeoutMs: COUNT_TIMEOUT_MS, letsProcessEnd: true };
-  let last: { readonly counts: Counts; readonly at: number } | null = null;
+  let lastCount: { readonly counts: Counts; readonly at: number } | null = null;
   let intervalMs = everyMs;
   const run = async (): Promise<void> => {
     for (;;) {
       try {
-        last = { at: clock.now(), counts: await withLimit(limit, count) };
-        intervalMs = Math.max(everyMs, minPauseMs?.(last.counts) ?? 0);
+        lastCount = { at: clock.now(), counts: await withLimit(limit, count) };
+        intervalMs = Math.max(everyMs, minPauseMs?.(lastCount.counts) ?? 0);
       } catch (error) {
         if (signal?.aborted === true || isQuorateError(error, 'closed')) throw error;
-        last = null;
+        lastCount = null;
         report(error);
       }
       await pauseInBackground(clock, intervalMs, signal);
     }
   };
-  run().catch(() => (last = null));
+  run().catch(() => (lastCount = null));
   return () => {
-    const ageMs = last === null ? Infinity : clock.now() - last.at;
+    const ageMs = lastCount === null ? Infinity : clock.now() - lastCount.at;
     // Counts only get this old if the process was frozen.
-    return ageMs > intervalMs + 2 * COUNT_TIMEOUT_MS ? null : { ...last!.counts, ageMs };
+    return ageMs > intervalMs + 2 * COUNT_TIMEOUT_MS ? null : { ...lastCount!.counts, ageMs };
   };
 }
 

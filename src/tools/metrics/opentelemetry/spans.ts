@@ -60,7 +60,8 @@ export function callSpans(api: OpenTelemetryApi, options: CallSpansOptions): Com
     const settings = { kind: SPAN_KINDS[side], attributes };
     const span = tracer.startSpan(attributes['rpc.method'], settings, parent);
     const spanContext = trace.setSpan(parent, span);
-    propagation.inject(spanContext, call.metadata); // A server injects the context too, so that its log line and its nested calls refer to this span.
+    // A server injects the context too, so that its log line and its nested calls refer to this span.
+    propagation.inject(spanContext, call.metadata);
     const start = clock.now();
     const onEnd: CallEndListener = (code, error) => {
       const result: Attributes = { 'rpc.status_code': code, ...(error !== undefined && { 'error.type': code }) };

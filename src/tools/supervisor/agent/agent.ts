@@ -100,14 +100,14 @@ export class Agent implements AsyncDisposable {
   readonly #requests = new AgentRequests(this, () => this.#publish());
   readonly #programs = new Map<string, SupervisedProgram>();
   readonly #listeners = new Set<(event: AgentEvent) => void>();
-  #cancel: Cancel = () => {};
+  #cancelTick: Cancel = () => {};
   #isLeaving = false;
   /** Needed because `close` runs its first tick before `#closing` is assigned. */
   #isClosing = false;
   #problem: string | null = null;
   /** The last reported problem, kept while it persists so that it is reported only once. */
-  #reported: string | null = null;
-  #published = '';
+  #lastReportedProblem: string | null = null;
+  #lastPublishedJson = '';
   #lastStates: ReadonlyMap<string, string> = new Map();
   #closing: Promise<void> | null = null;
 
@@ -155,7 +155,7 @@ export class Agent implements AsyncDisposable {
     this.#setWanted(wanted);
     for (const [name, { run }] of this.#programs) if (run !== null) void this.#watchExit(name);
     // Deferred, so that the caller can subscribe to the first events.
-    this.#cancel = this.#clock.after(0, () => this.#tick());
+    this.#cancelTick = this.#clock.after(0, () => this.#tick());
   }
 
   #setWanted(programs: readonly Program[]): void {
@@ -172,13 +172,13 @@ export class Agent implements AsyncDisposable {
 
   /** Runs one iteration of the supervision loop, and schedules the next. */
   #tick(): void {
-    this.#cancel();
+    this.#cancelTick();
     if (this.#isLeaving) return;
     const [problem] = [
       ...catchErrors(() => this.#mailbox.answer((request) => this.#requests.answer(request))),
       ...catchErrors(() => this.#checkPrograms()),
-      ...catchErrors(() => this.#upgrade()),
-      ...catchErrors(() => this.#change()),
+      ...catchErrors(() => this.#advanceUpgrade()),
+      ...catchErrors(() => this.#advanceOptionsChange()),
       ...catchErrors(() => this.#runActions()),
     ];
     this.#problem = problem === undefined ? null : reasonOf(problem);
@@ -186,10 +186,10 @@ export class Agent implements AsyncDisposable {
     const [publishError] = catchErrors(() => this.#publish());
     const error = problem ?? publishError;
     const reason = error === undefined ? null : reasonOf(error);
-    if (reason !== null && reason !== this.#reported) this.#fail('problem', error);
-    this.#reported = reason;
+    if (reason !== null && reason !== this.#lastReportedProblem) this.#fail('problem', error);
+    this.#lastReportedProblem = reason;
     const now = this.#clock.now();
-    this.#cancel = this.#clock.after(Math.min(TICK_MS, this.#supervision.wakeAfter(now) - now), () => this.#tick());
+    this.#cancelTick = this.#clock.after(Math.min(TICK_MS, this.#supervision.wakeAfter(now) - now), () => this.#tick());
   }
 
   #checkPrograms(): void {
@@ -199,13 +199,13 @@ export class Agent implements AsyncDisposable {
     }
   }
 
-  #upgrade(): void {
+  #advanceUpgrade(): void {
     if (this.#isClosing) return;
     this.#assignments.upgrade(this.#members());
     this.#assign();
   }
 
-  #change(): void {
+  #advanceOptionsChange(): void {
     // Wait for the first readiness checks. A program that wrongly appears unready would be restarted without regard to
     // quorum.
     if (this.#isClosing || [...this.#programs.values()].some(({ awaitsFirstProbe }) => awaitsFirstProbe)) return;
@@ -235,7 +235,7 @@ export class Agent implements AsyncDisposable {
         hasEnded: state === 'exited' || state === 'stopped',
         isFinished,
         isLeader: program?.notice.leader === true,
-        ends: this.#supervision.endsOf(name),
+        ends: this.#supervision.exitCountOf(name),
         group: '',
         isAway: false,
         stateless,
@@ -282,9 +282,9 @@ export class Agent implements AsyncDisposable {
   #publish(): void {
     const published: PublishedStatus = { agent: this.#id, status: this.status() };
     const text = JSON.stringify(published);
-    if (text === this.#published || this.#isLeaving) return;
+    if (text === this.#lastPublishedJson || this.#isLeaving) return;
     writeJson(join(this.#directory, STATUS_FILE), published);
-    this.#published = text;
+    this.#lastPublishedJson = text;
     this.#emitChanges(published.status);
   }
 
@@ -340,7 +340,7 @@ export class Agent implements AsyncDisposable {
         pid: program.run?.id?.pid ?? null,
         leader: program.notice.leader,
         says: program.statusText,
-        ends: this.#supervision.endsOf(name),
+        ends: this.#supervision.exitCountOf(name),
         lastEnd: program.lastEnd,
         run: program.run?.directory ?? null,
       };
@@ -464,7 +464,7 @@ export class Agent implements AsyncDisposable {
   async leave(): Promise<void> {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
-    this.#cancel();
+    this.#cancelTick();
     this.#assignments.close();
     catchErrors(() => this.#publishEnd()); // a full disk must not keep the folder locked
     await this.downloads.close();
@@ -473,7 +473,7 @@ export class Agent implements AsyncDisposable {
   }
 
   #publishEnd(): void {
-    if (this.#published === '') return;
+    if (this.#lastPublishedJson === '') return;
     const published: PublishedStatus = { agent: this.#id, status: this.status(), hasLeft: true };
     writeJson(join(this.#directory, STATUS_FILE), published);
   }

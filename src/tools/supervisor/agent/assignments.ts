@@ -8,8 +8,8 @@ import {
   firstRecord,
   isChanging,
   keyOf,
-  startIn,
-  startOf,
+  memberStartSpec,
+  toStartSpec,
   withTarget,
   type ChangeMember,
   type ChangeRecord,
@@ -60,7 +60,8 @@ export class Assignments {
     this.#wanted = settings.programs;
     this.#versions = new Versions(directory, settings, clock, report);
     this.#changes = new Changes(settings, clock, report);
-    this.#record = (isResumed ? (readJson(this.#path) as ChangeRecord | null) : null) ?? firstRecord(this.#starts());
+    this.#record =
+      (isResumed ? (readJson(this.#path) as ChangeRecord | null) : null) ?? firstRecord(this.#targetSpecs());
   }
 
   /** The programs that should run, with their target options. */
@@ -68,17 +69,17 @@ export class Assignments {
     return this.#wanted;
   }
 
-  #starts(): StartSpecs {
-    return Object.fromEntries(this.#wanted.map((program) => [program.name, startOf(program, this.#firstVersion)]));
+  #targetSpecs(): StartSpecs {
+    return Object.fromEntries(this.#wanted.map((program) => [program.name, toStartSpec(program, this.#firstVersion)]));
   }
 
-  #startOf(program: Program): StartSpec {
-    return startIn(this.#record, program.name, program.name) ?? startOf(program, this.#firstVersion);
+  #currentSpecOf(program: Program): StartSpec {
+    return memberStartSpec(this.#record, program.name, program.name) ?? toStartSpec(program, this.#firstVersion);
   }
 
   /** Returns a program's current assignment. */
   of(program: Program): Assignment {
-    const start = this.#startOf(program);
+    const start = this.#currentSpecOf(program);
     const { command, cwd, env, ready } = start;
     const version = this.#hasVersions ? (this.#versions.of(program.name) ?? start.version ?? this.#firstVersion) : null;
     return { program: { ...program, command, cwd, env, ready }, version, key: keyOf({ ...start, version }) };
@@ -91,7 +92,7 @@ export class Assignments {
   recordOutdated(program: Program, version: string | null): boolean {
     const { name } = program;
     if (isChanging(this.#record, name) || (this.#versions.of(name) ?? version) !== version) return true;
-    const lost: StartSpec = { ...startOf(program, version ?? this.#firstVersion), isLost: true };
+    const lost: StartSpec = { ...toStartSpec(program, version ?? this.#firstVersion), isLost: true };
     const { starts, deployed } = this.#record;
     this.#record = { ...this.#record, starts: { ...starts, [deployed]: { ...starts[deployed], [name]: lost } } };
     return false;
@@ -107,7 +108,7 @@ export class Assignments {
   setExternal(programs: readonly Program[], versions: Readonly<Record<string, string>>): void {
     this.#versions.set(versions);
     const starts = programs.map((program): [string, StartSpec] => {
-      const [before, start] = [this.#startOf(program), startOf(program, this.#firstVersion)];
+      const [before, start] = [this.#currentSpecOf(program), toStartSpec(program, this.#firstVersion)];
       return [program.name, keyOf(before) === keyOf(start) ? { ...before, ready: start.ready } : start];
     });
     this.#save(firstRecord(Object.fromEntries(starts)));
@@ -124,7 +125,9 @@ export class Assignments {
   change(members: readonly ChangeMember[]): void {
     if (this.#isDirty) {
       const { rollout } = this.#record;
-      this.#save(withTarget(this.#record, { starts: this.#starts(), isDeployed: this.#versions.isDeployed }, members));
+      this.#save(
+        withTarget(this.#record, { starts: this.#targetSpecs(), isDeployed: this.#versions.isDeployed }, members),
+      );
       this.#isDirty = false;
       // `members` is stale if a program has already started with the new options.
       if (this.#record.rollout !== rollout && Object.values(this.#record.versions).includes(this.#record.rollout!.to))

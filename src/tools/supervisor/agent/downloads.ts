@@ -19,7 +19,7 @@ const FETCH_TIMEOUT_MS = 30 * 60_000;
 const ATTEMPTS = 3;
 const BACK_OFF = { clock: systemClock, backoffMs: 1000, maxBackoffMs: 2000 };
 /** How much of a failure's reason is kept, in characters: tar may complain about every file. */
-const MAX_REASON = 500;
+const MAX_REASON_LENGTH = 500;
 
 /**
  * Fetches versions for an agent, one at a time. A version's folder appears whole or not at all, and is never replaced.
@@ -29,7 +29,7 @@ export class Downloads {
   /** The name of the working folder. It is the same after a crash, and differs between agents that share versions. */
   readonly #scratch: string;
   readonly #closed = new AbortController();
-  #last: Promise<void> = Promise.resolve();
+  #queueTail: Promise<void> = Promise.resolve();
 
   constructor(directory: string, versions: string | null) {
     this.#versions = versions;
@@ -48,26 +48,28 @@ export class Downloads {
     const folder = join(versions, checkVersion(version));
     const end = new AbortController();
     const unlink = linkAbort(end, [signal, this.#closed.signal]);
-    const fetched = this.#last.then(async () => {
+    const fetched = this.#queueTail.then(async () => {
       end.signal.throwIfAborted();
       if (!existsSync(folder)) await install(source, folder, join(versions, this.#scratch), end.signal);
       checkDigest(folder, source);
       await nodeFileLayer.syncDirectory(versions, 'metadata-file');
     });
-    this.#last = fetched.then(unlink, unlink);
+    this.#queueTail = fetched.then(unlink, unlink);
     await unlessAborted(fetched, end.signal);
   }
 
   /** Ends all downloads, and removes their files. */
   close(): Promise<void> {
     this.#closed.abort(new ClosedError('the agent'));
-    return this.#last;
+    return this.#queueTail;
   }
 }
 
 async function install(source: VersionSource, folder: string, scratch: string, signal: AbortSignal): Promise<void> {
   const archive = join(scratch, 'archive');
-  const files = join(scratch, randomUUID()); // The name is random, so that a symlink in the archive cannot point outside the folder and back in by the folder's name.
+  // The name is random, so that a symlink in the archive cannot point outside the folder and back in by the folder's
+  // name.
+  const files = join(scratch, randomUUID());
   try {
     await remove(scratch);
     await mkdir(files, { recursive: true });
@@ -86,7 +88,7 @@ async function install(source: VersionSource, folder: string, scratch: string, s
     const { origin, pathname } = new URL(source.url);
     const reason = reasonOf((cause as Error).cause ?? cause)
       .trim()
-      .slice(0, MAX_REASON);
+      .slice(0, MAX_REASON_LENGTH);
     const remedy = 'nothing has changed; check the URL, the digest and the archive, and deploy again';
     throw new QuorateError('no-such-version', `cannot fetch ${origin}${pathname}: ${reason}; ${remedy}`, { cause });
   } finally {

@@ -47,7 +47,7 @@ export class SupervisedProgram {
   #lastProbe: { readonly run: Run; readonly problem: string | null } | null = null;
   #nextProbeAt = 0;
   #isAdopted = false;
-  #ended: EndedRun | null = null;
+  #lastExit: EndedRun | null = null;
 
   constructor(program: Program, directory: string, clock: Clock) {
     this.#program = program;
@@ -74,7 +74,7 @@ export class SupervisedProgram {
   }
 
   get lastEnd(): EndedRun | null {
-    return this.#ended;
+    return this.#lastExit;
   }
 
   /** The status text that the program reported, or else why its readiness probe fails. */
@@ -110,21 +110,21 @@ export class SupervisedProgram {
    * with new options, `ended`, or `none`.
    */
   async adopt(version: string | null): Promise<'running' | 'outdated' | 'ended' | 'none'> {
-    const [last] = this.#folders.list();
-    if (last === undefined) return 'none';
-    const [spec, started = ''] = readText(join(last, FILES.spec)).split('\n');
-    this.#version = started === '' ? null : started;
-    this.#ended = readJson(join(last, FILES.ended)) as EndedRun | null;
-    if (this.#ended !== null) return 'ended';
-    const run = await Run.adopt(last, this.#clock, this.#program.stopMs);
+    const [lastRunFolder] = this.#folders.list();
+    if (lastRunFolder === undefined) return 'none';
+    const [spec, startedVersion = ''] = readText(join(lastRunFolder, FILES.spec)).split('\n');
+    this.#version = startedVersion === '' ? null : startedVersion;
+    this.#lastExit = readJson(join(lastRunFolder, FILES.ended)) as EndedRun | null;
+    if (this.#lastExit !== null) return 'ended';
+    const run = await Run.adopt(lastRunFolder, this.#clock, this.#program.stopMs);
     if (run === 'none') return run;
     if (run === 'ended') {
-      this.#recordExit({ code: null, signal: null, stopped: false }, last);
+      this.#recordExit({ code: null, signal: null, stopped: false }, lastRunFolder);
       return run;
     }
     this.#run = run;
     this.#isAdopted = true;
-    return spec === this.#specOf(version) ? 'running' : 'outdated';
+    return spec === this.#fingerprintOf(version) ? 'running' : 'outdated';
   }
 
   /** Starts a new run. @throws any error that prevents the start */
@@ -133,7 +133,7 @@ export class SupervisedProgram {
     const directory = this.#folders.add(this.#clock.wall(), keepRuns);
     this.#notice = UNREADY;
     this.#version = version;
-    writeFileSync(join(directory, FILES.spec), `${this.#specOf(version)}\n${version ?? ''}`);
+    writeFileSync(join(directory, FILES.spec), `${this.#fingerprintOf(version)}\n${version ?? ''}`);
     const home = version === null || versions === null ? process.cwd() : join(versions, version);
     const cwd = this.#cwdIn(home);
     const agentEnv = {
@@ -183,9 +183,9 @@ export class SupervisedProgram {
   }
 
   #recordExit(exit: Omit<EndedRun, 'at'>, directory: string): void {
-    this.#ended = { ...exit, at: new Date(this.#clock.wall()).toISOString() };
+    this.#lastExit = { ...exit, at: new Date(this.#clock.wall()).toISOString() };
     // Best effort: if the disk is full or the folder is gone, the next agent detects the exit by itself.
-    tryOrUndefined(() => writeJson(join(directory, FILES.ended), this.#ended));
+    tryOrUndefined(() => writeJson(join(directory, FILES.ended), this.#lastExit));
   }
 
   /** Reads the run's notice, and rotates its output if necessary. Returns whether the program is ready. */
@@ -209,7 +209,7 @@ export class SupervisedProgram {
   }
 
   /** Returns a fingerprint of the start options, to detect changes. It is a hash because they may contain secrets. */
-  #specOf(version: string | null): string {
+  #fingerprintOf(version: string | null): string {
     const { command, cwd, env } = this.#program;
     return createHash('sha256')
       .update(JSON.stringify([command, cwd, env, version]))

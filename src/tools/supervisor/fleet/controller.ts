@@ -7,7 +7,7 @@ import { Upgrades, type RolloutStatus, type UpgradeRules } from '../rollout/upgr
 import { membersOf, withPlan, type FleetRecord, type FleetView } from './view.js';
 
 /** The dependencies of a {@link Controller}. */
-interface Parts {
+interface ControllerDependencies {
   readonly store: CoordinationStore;
   readonly prefix: string;
   readonly rules: UpgradeRules;
@@ -18,7 +18,7 @@ type Progress = Pick<RolloutStatus, 'waitsFor' | 'stuck'>;
 
 /** Drives the upgrade and the plan change that are stored for a fleet. */
 export class Controller {
-  readonly #parts: Parts;
+  readonly #deps: ControllerDependencies;
   readonly #doesUpgrades: boolean;
   readonly #changes: Changes;
   #upgrades: Upgrades | null = null;
@@ -27,10 +27,10 @@ export class Controller {
   #revision = -1n;
 
   /** @param doesUpgrades - `false` when running alongside an older controller, which handles upgrades */
-  constructor(parts: Parts, doesUpgrades: boolean) {
-    this.#parts = parts;
+  constructor(deps: ControllerDependencies, doesUpgrades: boolean) {
+    this.#deps = deps;
     this.#doesUpgrades = doesUpgrades;
-    this.#changes = new Changes(parts.rules, parts.store.clock, parts.report);
+    this.#changes = new Changes(deps.rules, deps.store.clock, deps.report);
   }
 
   /** Takes the next step, if one is due. Returns what the upgrade and the change wait for. */
@@ -59,7 +59,7 @@ export class Controller {
   }
 
   #upgrade(view: FleetView): FleetRecord {
-    const { rules, store, report } = this.#parts;
+    const { rules, store, report } = this.#deps;
     const { change: _, sources: _sources, ...versions } = view.record;
     if (this.#upgrades?.matches(versions) !== true) {
       this.#upgrades?.close(); // an operator or another controller has changed the record
@@ -71,7 +71,7 @@ export class Controller {
   }
 
   async #store(record: FleetRecord, before: FleetView, signal: AbortSignal): Promise<void> {
-    const { store, prefix, report } = this.#parts;
+    const { store, prefix, report } = this.#deps;
     const ifRevision = before.revision;
     try {
       this.#revision = await store.put(`${prefix}versions`, JSON.stringify(record), { ifRevision, signal });

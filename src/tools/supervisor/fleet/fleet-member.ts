@@ -8,7 +8,7 @@ import type { CoordinationStore } from '../../../services/coordination/store.js'
 import type { PartCommand } from '../../inspect/part.js';
 import type { Agent } from '../agent/agent.js';
 import { hasFinished } from '../agent/status.js';
-import { changeOf } from '../rollout/changes.js';
+import { changeNumberOf } from '../rollout/changes.js';
 import type { UpgradeRules } from '../rollout/upgrades.js';
 import { Controller } from './controller.js';
 import { HostFetches } from './fetches.js';
@@ -16,7 +16,7 @@ import type { Fleet } from './fleet.js';
 import {
   memberName,
   optionsIn,
-  standInOf,
+  fallbackControllerOf,
   statusOf,
   versionIn,
   viewOf,
@@ -60,14 +60,14 @@ export class FleetMember implements AsyncDisposable {
   readonly #work: Promise<unknown>;
   readonly #fetches: HostFetches;
   /** The download that must end before the agent gets its programs. */
-  #missing: Download | undefined;
+  #missingDownload: Download | undefined;
   #view: FleetView | null = null;
   /** The programs and versions last passed to the agent, as JSON. */
   #applied = '';
   /** The change number of each applied program. */
   #changeByProgram: ReadonlyMap<string, string> = new Map();
-  #controls: HostRecord['controls'] = null;
-  #changes: HostRecord['controls'] = null;
+  #upgradeProgress: HostRecord['controls'] = null;
+  #changeProgress: HostRecord['controls'] = null;
   #problem: string | null = null;
 
   /** @internal */
@@ -86,7 +86,13 @@ export class FleetMember implements AsyncDisposable {
       },
     };
     this.#fetches = new HostFetches(joined.agent, joined.host);
-    this.#work = Promise.all([this.#follow(), this.#publishStatus(), this.#lead(), this.#standIn(), this.#catchUp()]);
+    this.#work = Promise.all([
+      this.#follow(),
+      this.#publishStatus(),
+      this.#lead(),
+      this.#runFallbackController(),
+      this.#catchUp(),
+    ]);
   }
 
   /** Returns the status of the fleet, as this host knows it. */
@@ -134,7 +140,7 @@ export class FleetMember implements AsyncDisposable {
     const { agent } = this.#options;
     const { signal } = this.#closed;
     return this.#repeat(async () => {
-      const missing = this.#missing;
+      const missing = this.#missingDownload;
       if (missing === undefined) return;
       if (agent.downloads.lacks(missing.version)) await agent.fetch(missing.version, missing, { signal });
       this.#apply();
@@ -147,8 +153,8 @@ export class FleetMember implements AsyncDisposable {
     if (!this.#entries.has(`${prefix}plan`)) return;
     // Ignore host reports: the store may still hold one from an older agent on this host.
     const view: FleetView = { ...this.#view!, hosts: new Map() };
-    this.#missing = this.#fetches.missing(view);
-    if (this.#missing !== undefined) return;
+    this.#missingDownload = this.#fetches.missing(view);
+    if (this.#missingDownload !== undefined) return;
     const hostPrograms = Object.entries(view.plan.programs).filter(([, { hosts }]) => hosts.includes(host));
     const versions = hostPrograms.flatMap(([name]): [string, string][] => {
       const version = versionIn(view, host, name);
@@ -161,7 +167,7 @@ export class FleetMember implements AsyncDisposable {
     this.#applied = text;
     const { change } = view.record;
     this.#changeByProgram = new Map(
-      hostPrograms.map(([name]) => [name, change ? changeOf(change, memberName(host, name)) : '0']),
+      hostPrograms.map(([name]) => [name, change ? changeNumberOf(change, memberName(host, name)) : '0']),
     );
   }
 
@@ -172,13 +178,13 @@ export class FleetMember implements AsyncDisposable {
     return this.#repeat(async () => {
       await using session = await store.openSession({ ttlMs, signal, onError });
       for (
-        let last = '';
+        let lastPublished = '';
         !session.signal.aborted && !signal.aborted;
         await pauseInBackground(store.clock, POLL_MS, signal)
       ) {
         const text = JSON.stringify(this.#record());
-        if (text !== last) await store.put(`${prefix}hosts/${host}`, text, { session, signal });
-        last = text;
+        if (text !== lastPublished) await store.put(`${prefix}hosts/${host}`, text, { session, signal });
+        lastPublished = text;
       }
     });
   }
@@ -191,10 +197,10 @@ export class FleetMember implements AsyncDisposable {
         ...(hasFinished(state, lastEnd) && { finished: true }),
         ...(this.#changeByProgram.has(name) && { change: this.#changeByProgram.get(name)! }),
       })),
-      controls: this.#controls,
-      changes: this.#changes,
+      controls: this.#upgradeProgress,
+      changes: this.#changeProgress,
       fetched: this.#fetches.results,
-      ...(this.#missing && { downloading: this.#missing.version }),
+      ...(this.#missingDownload && { downloading: this.#missingDownload.version }),
     };
   }
 
@@ -210,28 +216,29 @@ export class FleetMember implements AsyncDisposable {
   }
 
   /** Drives plan changes if the elected controller is too old to support them. */
-  #standIn(): Promise<void> {
+  #runFallbackController(): Promise<void> {
     const { host } = this.#options;
-    const isDue = (): boolean => this.#view !== null && this.#controls === null && standInOf(this.#view) === host;
+    const shouldControl = (): boolean =>
+      this.#view !== null && this.#upgradeProgress === null && fallbackControllerOf(this.#view) === host;
     return this.#repeat(async () => {
-      if (isDue()) await this.#control(false, isDue);
+      if (shouldControl()) await this.#control(false, shouldControl);
     });
   }
 
-  async #control(upgrades: boolean, isDue: () => boolean): Promise<void> {
+  async #control(upgrades: boolean, shouldControl: () => boolean): Promise<void> {
     const { signal } = this.#closed;
     const controller = new Controller(this.#options, upgrades);
     try {
-      for (; isDue() && !signal.aborted; await pauseInBackground(this.#options.store.clock, POLL_MS, signal)) {
+      for (; shouldControl() && !signal.aborted; await pauseInBackground(this.#options.store.clock, POLL_MS, signal)) {
         if (this.#view === null) continue;
         const progress = await controller.next(this.#view, signal);
-        this.#changes = progress.change;
-        if (upgrades) this.#controls = progress.upgrade;
+        this.#changeProgress = progress.change;
+        if (upgrades) this.#upgradeProgress = progress.upgrade;
       }
     } finally {
       controller.close();
-      this.#changes = null;
-      if (upgrades) this.#controls = null;
+      this.#changeProgress = null;
+      if (upgrades) this.#upgradeProgress = null;
     }
   }
 

@@ -1,6 +1,6 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, warner, type Report, type ReportOptions, type WarnOnce } from '../../../base/core/report.js';
+import { reporter, createWarnOnce, type Report, type ReportOptions, type WarnOnce } from '../../../base/core/report.js';
 import { checkSignal, pause, retryTemporary } from '../../../base/waiting/index.js';
 import { unlessRefused } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -74,7 +74,7 @@ export class Fleet {
   constructor(store: CoordinationStore, name: string, options: FleetOptions = {}) {
     const { rollout, gate = null, gateMs = 5000, ttlMs = 15_000 } = checkOptions('options', options);
     checkOptionKeys('Fleet', options, 'rollout gate gateMs ttlMs onError log');
-    this.#warnOnce = warner(options);
+    this.#warnOnce = createWarnOnce(options);
     this.#report = reporter(options, 'a member of the fleet has a problem');
     this.#store = store;
     this.#name = checkName('name', name);
@@ -113,14 +113,14 @@ export class Fleet {
    * it.
    */
   async #recordOldPlan(options: CallOptions | undefined): Promise<void> {
-    const keep = (view: FleetView): FleetRecord => {
+    const withCurrentPlan = (view: FleetView): FleetRecord => {
       try {
         return [...view.hosts.values()].some(({ changes }) => changes !== undefined) ? withPlan(view) : view.record;
       } catch {
         return view.record; // an invalid hand-written plan, which the new plan replaces
       }
     };
-    await unlessRefused('state-damaged', this.#updateRecord(keep, options));
+    await unlessRefused('state-damaged', this.#updateRecord(withCurrentPlan, options));
   }
 
   /**
@@ -230,8 +230,8 @@ function withDeploy(view: FleetView, version: string): FleetRecord {
   return { ...record, change: { ...confirmChange(change, members), plan: change.plan } };
 }
 
-function checkCall(options: CallOptions | undefined, owner: WarnOnce): CallOptions {
-  return { signal: checkSignal(checkOptionKeys('a call of Fleet', options, 'signal', owner)?.signal) };
+function checkCall(options: CallOptions | undefined, warnOnce: WarnOnce): CallOptions {
+  return { signal: checkSignal(checkOptionKeys('a call of Fleet', options, 'signal', warnOnce)?.signal) };
 }
 
 function checkName(option: string, name: string): string {

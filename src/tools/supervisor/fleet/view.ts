@@ -5,11 +5,11 @@ import type { ProgramOptions } from '../agent/options.js';
 import type { VersionSource } from '../agent/source.js';
 import type { ProgramState } from '../restarts/supervision.js';
 import {
-  changeOf,
+  changeNumberOf,
   firstRecord,
   isChanging,
-  startIn,
-  startOf,
+  memberStartSpec,
+  toStartSpec,
   withTarget,
   type ChangeMember,
   type ChangeRecord,
@@ -119,25 +119,26 @@ function isCatchingUp({ hosts }: FleetView, host: string): boolean {
 }
 
 /** Returns a member's current start options, or `undefined` if they come directly from the plan. */
-function startAt(view: FleetView, host: string, program: string): StartSpec | undefined {
+function startSpecOf(view: FleetView, host: string, program: string): StartSpec | undefined {
   const { change } = view.record;
   return change === undefined || hasLegacyAgent(view, host)
     ? undefined
-    : startIn(change, memberName(host, program), program);
+    : memberStartSpec(change, memberName(host, program), program);
 }
 
 /** The version that a member should run, or `null` if its agent decides. */
 export function versionIn(view: FleetView, host: string, program: string): string | null {
   const { plan, record } = view;
-  const first = (startAt(view, host, program) ?? plan).version;
+  const first = (startSpecOf(view, host, program) ?? plan).version;
   return record.versions[memberName(host, program)] ?? record.deployed ?? first ?? null;
 }
 
 /** The options that a member should have now: those of the plan, once it is the member's turn. */
 export function optionsIn(view: FleetView, host: string, program: string): ProgramOptions {
   const { hosts: _, ...planned } = view.plan.programs[program]!;
-  const start = startAt(view, host, program);
-  if (start === undefined || JSON.stringify(start) === JSON.stringify(startOf(planned, start.version))) return planned;
+  const start = startSpecOf(view, host, program);
+  if (start === undefined || JSON.stringify(start) === JSON.stringify(toStartSpec(planned, start.version)))
+    return planned;
   const { cwd: _cwd, ...others } = planned;
   const { command, cwd, env, ready } = start;
   return { ...others, command, env, ready, ...(cwd !== null && { cwd }) };
@@ -153,7 +154,10 @@ export function membersOf(view: FleetView): readonly ChangeMember[] {
       const version = versionIn(view, host, group) ?? reported?.version ?? '';
       const cannotWait = hasLegacyAgent(view, host);
       const isBehind =
-        change !== undefined && !cannotWait && isChanging(change, name) && reported?.change !== changeOf(change, name);
+        change !== undefined &&
+        !cannotWait &&
+        isChanging(change, name) &&
+        reported?.change !== changeNumberOf(change, name);
       const isCurrent = (reported?.version ?? '') === version && !isBehind;
       const isFinished = reported?.finished === true && isCurrent;
       return {
@@ -179,14 +183,16 @@ export function withPlan(view: FleetView): FleetRecord {
   const { plan, planRevision, record } = view;
   if (planRevision === undefined || record.change?.plan === String(planRevision)) return record;
   const programs = Object.entries(plan.programs);
-  const starts = Object.fromEntries(programs.map(([name, program]) => [name, startOf(program, plan.version ?? null)]));
+  const starts = Object.fromEntries(
+    programs.map(([name, program]) => [name, toStartSpec(program, plan.version ?? null)]),
+  );
   const wanted = { starts, isDeployed: record.deployed !== undefined };
   const change = withTarget(record.change ?? firstRecord(starts), wanted, membersOf(view));
   return { ...record, change: { ...change, plan: String(planRevision) } };
 }
 
 /** The host that drives plan changes if the controller is too old to support them, otherwise `undefined`. */
-export function standInOf(view: FleetView): string | undefined {
+export function fallbackControllerOf(view: FleetView): string | undefined {
   const hosts = [...view.hosts.keys()].sort();
   const isNeeded = hosts.some((host) => hasLegacyAgent(view, host) && view.hosts.get(host)!.controls !== null);
   return isNeeded ? hosts.find((host) => !hasLegacyAgent(view, host)) : undefined;

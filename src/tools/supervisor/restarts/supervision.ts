@@ -46,7 +46,7 @@ export interface SupervisionRules {
  */
 export type ProgramState = 'stopped' | 'waiting' | 'starting' | 'ready' | 'stopping' | 'exited' | 'failed';
 
-interface Program {
+interface ProgramRecord {
   readonly name: string;
   restart: RestartKind;
   readonly intensity: Intensity;
@@ -75,7 +75,7 @@ interface Program {
 export class Supervision {
   readonly #rules: SupervisionRules;
   readonly #intensity: Intensity;
-  #programs: readonly Program[] = [];
+  #programs: readonly ProgramRecord[] = [];
 
   constructor(rules: SupervisionRules) {
     this.#rules = rules;
@@ -157,7 +157,7 @@ export class Supervision {
     program.outcome = 'exited';
   }
 
-  #restartAfter(program: Program, now: number): void {
+  #restartAfter(program: ProgramRecord, now: number): void {
     const { strategy, resetMs, waits } = this.#rules;
     const isAlone = strategy === 'one';
     if ((isAlone ? program.intensity : this.#intensity).isExceededAt(now)) {
@@ -175,7 +175,7 @@ export class Supervision {
   }
 
   /** Stops dependent programs, and restarts them unless they are `temporary`. */
-  #restartDependents(programs: readonly Program[]): void {
+  #restartDependents(programs: readonly ProgramRecord[]): void {
     for (const other of programs) {
       if (other.restart === 'temporary') other.isWanted = false;
       else other.mustStop = other.process === 'running';
@@ -207,12 +207,12 @@ export class Supervision {
   }
 
   /** A program may stop only after its dependents have stopped. */
-  #mayStop(program: Program): boolean {
+  #mayStop(program: ProgramRecord): boolean {
     return this.#rules.strategy === 'one' || this.#dependentsOf(program).every(({ process }) => process === 'none');
   }
 
   /** A program may start once its dependencies are ready, and its dependents that must restart have stopped. */
-  #mayStart(program: Program): boolean {
+  #mayStart(program: ProgramRecord): boolean {
     if (this.#rules.strategy === 'one') return true;
     const before = this.#programs.slice(0, this.#programs.indexOf(program));
     return (
@@ -221,7 +221,7 @@ export class Supervision {
     );
   }
 
-  #dependentsOf(program: Program): readonly Program[] {
+  #dependentsOf(program: ProgramRecord): readonly ProgramRecord[] {
     return this.#programs.slice(this.#programs.indexOf(program) + 1);
   }
 
@@ -233,7 +233,7 @@ export class Supervision {
   }
 
   /** Returns a program's number of consecutive exits. */
-  endsOf(name: string): number {
+  exitCountOf(name: string): number {
     return this.#find(name).ends;
   }
 
@@ -242,14 +242,14 @@ export class Supervision {
     return this.#programs.map(({ name }) => name);
   }
 
-  #find(name: string): Program {
+  #find(name: string): ProgramRecord {
     const program = this.#programs.find((other) => other.name === name);
     if (program === undefined) throw new Error(`${name} is not supervised`);
     return program;
   }
 }
 
-function newProgram(name: string, restart: RestartKind, { giveUp }: SupervisionRules, now: number): Program {
+function newProgram(name: string, restart: RestartKind, { giveUp }: SupervisionRules, now: number): ProgramRecord {
   return {
     name,
     restart,

@@ -52,7 +52,7 @@ export interface TargetSpecs {
 }
 
 /** Extracts the {@link StartSpec} from a program's options. */
-export function startOf(
+export function toStartSpec(
   program: Pick<ProgramOptions, 'command' | 'env' | 'ready'> & { readonly cwd?: string | null },
   version: string | null,
 ): StartSpec {
@@ -72,16 +72,16 @@ export function firstRecord(starts: StartSpecs): ChangeRecord {
 }
 
 /** The number of the change that a member should have now. */
-export function changeOf({ versions, deployed }: ChangeRecord, member: string): string {
+export function changeNumberOf({ versions, deployed }: ChangeRecord, member: string): string {
   return Object.hasOwn(versions, member) ? versions[member]! : deployed;
 }
 
 /** Returns a member's current start options, or `undefined` if the record lacks its program. */
-export function startIn(record: ChangeRecord, member: string, program: string): StartSpec | undefined {
-  return startAt(record, changeOf(record, member), program);
+export function memberStartSpec(record: ChangeRecord, member: string, program: string): StartSpec | undefined {
+  return startSpecAtChange(record, changeNumberOf(record, member), program);
 }
 
-function startAt({ starts }: ChangeRecord, change: string, program: string): StartSpec | undefined {
+function startSpecAtChange({ starts }: ChangeRecord, change: string, program: string): StartSpec | undefined {
   const found = starts[change] ?? {};
   return Object.hasOwn(found, program) ? found[program] : undefined;
 }
@@ -98,18 +98,20 @@ export function isChanging({ rollout }: ChangeRecord, member: string): boolean {
 export function withTarget(before: ChangeRecord, target: TargetSpecs, members: readonly ChangeMember[]): ChangeRecord {
   const record = withoutRestart(before, target);
   const { rollout, deployed } = record;
-  const has = (change: string, program: string): boolean =>
-    keyOf(startAt(record, change, program)!) === keyOf(target.starts[program]!);
-  const last = isInProgress(rollout) ? rollout!.to : deployed;
-  const isKnown = Object.keys(target.starts).every((program) => has(last, program));
-  if (isKnown && rollout?.phase !== 'reverted') return record;
+  const matchesTarget = (change: string, program: string): boolean =>
+    keyOf(startSpecAtChange(record, change, program)!) === keyOf(target.starts[program]!);
+  const latestChange = isInProgress(rollout) ? rollout!.to : deployed;
+  const isUpToDate = Object.keys(target.starts).every((program) => matchesTarget(latestChange, program));
+  if (isUpToDate && rollout?.phase !== 'reverted') return record;
   const to = String(Number(rollout?.to ?? deployed) + 1);
   const base = confirmChange(record, members).deployed;
-  const changed = members.filter(({ name, program }) => !has(changeOf(record, name), program) || !has(base, program));
+  const changed = members.filter(
+    ({ name, program }) => !matchesTarget(changeNumberOf(record, name), program) || !matchesTarget(base, program),
+  );
   // Switch unready members immediately: they have nothing to lose, and may need each other to become ready.
   const versions = changed.map(({ name, program, isReady, isAway, cannotWait }): [string, string] => {
-    const current = changeOf(record, name);
-    return [name, has(current, program) || (!isReady && !isAway && cannotWait !== true) ? to : current];
+    const current = changeNumberOf(record, name);
+    return [name, matchesTarget(current, program) || (!isReady && !isAway && cannotWait !== true) ? to : current];
   });
   const from = Object.fromEntries(changed.map(({ name }) => [name, base]));
   return prune({
@@ -126,7 +128,7 @@ function withoutRestart(record: ChangeRecord, { starts, isDeployed }: TargetSpec
   const update = (change: string): StartSpecs =>
     Object.fromEntries(
       Object.entries(starts).map(([program, target]) => {
-        const found = startAt(record, change, program) ?? target;
+        const found = startSpecAtChange(record, change, program) ?? target;
         const start = isDeployed ? { ...found, version: target.version } : found;
         return [program, keyOf(start) === keyOf(target) ? { ...start, ready: target.ready } : start];
       }),
@@ -147,7 +149,10 @@ export function confirmChange(record: ChangeRecord, members: readonly ChangeMemb
   const affected = members.filter(
     ({ name, isAway, cannotWait }) => isChanging(record, name) && !isAway && cannotWait !== true,
   );
-  if (affected.length === 0 || !affected.every(({ name, isReady }) => isReady && changeOf(record, name) === rollout.to))
+  if (
+    affected.length === 0 ||
+    !affected.every(({ name, isReady }) => isReady && changeNumberOf(record, name) === rollout.to)
+  )
     return record;
   return prune({ ...record, versions: {}, rollout: { ...rollout, phase: 'done' }, deployed: rollout.to });
 }
@@ -187,13 +192,13 @@ export class Changes {
     }
     if (!isInProgress(rollout)) return record;
     const { to } = rollout!;
-    this.#version = members.find(({ name }) => changeOf(record, name) === to)?.version ?? '';
+    this.#version = members.find(({ name }) => changeNumberOf(record, name) === to)?.version ?? '';
     const participants = members.flatMap((member): RolloutMember[] => {
       const { name, program, isAway, hasEnded } = member;
-      const [before, after] = [startAt(record, deployed, program), startAt(record, to, program)];
+      const [before, after] = [startSpecAtChange(record, deployed, program), startSpecAtChange(record, to, program)];
       const isSame = !isChanging(record, name) && (!before || !after || keyOf(before) === keyOf(after));
       const stays = isSame || isAway || member.cannotWait === true;
-      return isSame && hasEnded ? [] : [{ ...member, version: changeOf(record, name), stays }];
+      return isSame && hasEnded ? [] : [{ ...member, version: changeNumberOf(record, name), stays }];
     });
     const before = this.#upgrades.record;
     const after = this.#upgrades.next(participants);

@@ -46,7 +46,7 @@ export interface UpgradeRules {
 /** How long a gate may take, in milliseconds. */
 const GATE_DEADLINE_MS = 30_000;
 /** How much of the reason of a gate's failure is kept in the record, in characters. */
-const MAX_REASON = 500;
+const MAX_REASON_LENGTH = 500;
 
 /**
  * Returns the record with a new upgrade started.
@@ -180,25 +180,25 @@ export class Upgrades {
     if (gate === null || phase !== 'forward' || !hasReadyMember || this.#clock.now() < this.#nextGateAt) return;
     this.#nextGateAt = Infinity;
     const checkedRecord = upgraded.every(({ isReady }) => isReady) ? this.#record : null;
-    void this.#measure(gate, to).then(([measure, failure]) => {
+    void this.#callGate(gate, to).then(([verdict, failure]) => {
       // A `good` verdict does not cover members that became ready after the gate was called.
-      rollout.recordVerdict(measure === 'good' && checkedRecord !== this.#record ? 'unknown' : measure, failure);
+      rollout.recordVerdict(verdict === 'good' && checkedRecord !== this.#record ? 'unknown' : verdict, failure);
       this.#nextGateAt = this.#clock.now() + gateMs;
     });
   }
 
-  async #measure(gate: Gate, version: string): Promise<[Measure, failure?: string]> {
+  async #callGate(gate: Gate, version: string): Promise<[Measure, failure?: string]> {
     const { signal } = this.#closed;
     const controller = new AbortController();
     const limit = { clock: this.#clock, timeoutMs: GATE_DEADLINE_MS, signal, what: 'it', letsProcessEnd: true };
     try {
-      const measure = await withLimit(limit, () => gate(version, controller.signal));
-      if (['good', 'bad', 'unknown'].includes(measure)) return [measure];
-      throw new Error(`it answered ${describeValue(measure)}`);
+      const verdict = await withLimit(limit, () => gate(version, controller.signal));
+      if (['good', 'bad', 'unknown'].includes(verdict)) return [verdict];
+      throw new Error(`it answered ${describeValue(verdict)}`);
     } catch (cause) {
       const message = `the gate failed for ${this.#subject} ${version}: ${reasonOf(cause)}`;
       if (!signal.aborted) this.#report(new QuorateError('gate-failed', message, { cause }));
-      return ['error', reasonOf(cause).slice(0, MAX_REASON)];
+      return ['error', reasonOf(cause).slice(0, MAX_REASON_LENGTH)];
     } finally {
       controller.abort();
     }

@@ -38,12 +38,12 @@ export const OUTPUT = 'output';
  */
 export function launch({ directory, command, cwd, env }: Launch): ChildProcess {
   const [name = '', ...args] = command;
-  const passed = preserveEnv(findProgram(name, cwd, env.PATH), env);
+  const wrapped = preserveEnv(findProgram(name, cwd, env.PATH), env);
   const output = openSync(join(directory, OUTPUT), 'a', 0o640);
   try {
-    return spawn('/bin/sh', ['-c', LAUNCHER, join(directory, CLAIM), ...passed.command, ...args], {
+    return spawn('/bin/sh', ['-c', LAUNCHER, join(directory, CLAIM), ...wrapped.command, ...args], {
       cwd,
-      env: passed.env,
+      env: wrapped.env,
       detached: true,
       stdio: ['ignore', output, output],
     });
@@ -117,7 +117,7 @@ const ENV = '/usr/bin/env';
 const SHELL_NAME = /^[a-z_]\w*$/i;
 
 /** Whether `env` supports `-S`, as GNU `env` does. */
-let canSplit: boolean | undefined;
+let envSupportsSplit: boolean | undefined;
 
 /**
  * Wraps a program so that all its environment variables survive the shell. Some shells, such as dash, drop names like
@@ -129,7 +129,7 @@ function preserveEnv(
   env: NodeJS.ProcessEnv,
 ): { readonly command: readonly string[]; readonly env: NodeJS.ProcessEnv } {
   const names = Object.keys(env).filter((name) => /^[^=]+$/.test(name) && !SHELL_NAME.test(name));
-  if (names.length === 0 || !(canSplit ||= spawnSync(ENV, ['-S', '/bin/sh -c :']).status === 0))
+  if (names.length === 0 || !(envSupportsSplit ||= spawnSync(ENV, ['-S', '/bin/sh -c :']).status === 0))
     return { command: [program], env };
   const tempName = (i: number): string => `QUORATE_VARIABLE_${i}`;
   const words = [

@@ -12,8 +12,8 @@ import type { AppWorld } from './world.js';
 export const SHARED_KEYS = 'callTimeoutMs maxWatches pollMs coordinator log';
 
 /** The options that tie an app and its engine to a simulated process. */
-export function settingsOf(owner: SimulatedProcess, id: NodeId): AppSettings {
-  const { world, appClock: clock, random } = owner;
+export function settingsOf(simProcess: SimulatedProcess, id: NodeId): AppSettings {
+  const { world, appClock: clock, random } = simProcess;
   const options: TestAppOptions = world.settings.options;
   return { ...pickOptions(options, SHARED_KEYS), clock, random, onError: world.reporterOf(id) };
 }
@@ -22,8 +22,8 @@ export function settingsOf(owner: SimulatedProcess, id: NodeId): AppSettings {
  * Like `createApp`, but gives rate limiters a clock that includes skipped time, since they use the clock to decide when
  * a cached refusal expires.
  */
-export function createSimulatedApp(owner: SimulatedProcess, engine: AppEngine, settings: AppSettings): App {
-  const clock = { ...owner.clock, hold: () => owner.world.hold() };
+export function createSimulatedApp(simProcess: SimulatedProcess, engine: AppEngine, settings: AppSettings): App {
+  const clock = { ...simProcess.clock, hold: () => simProcess.world.hold() };
   return createApp({ ...engine, rateLimiter: (name, rule) => engine.rateLimiter(name, { ...rule, clock }) }, settings);
 }
 

@@ -96,20 +96,20 @@ export class EventFaults {
   }
 
   #inject(point: FaultPoint, plan: FaultPlan): boolean {
-    const { owner, phase, description } = point;
+    const { owner: simProcess, phase, description } = point;
     const world = this.#world;
-    const member = this.#members.running.find(({ id }) => id === owner.id);
-    if (member === undefined || !owner.isAlive || this.#members.isClosed) return false;
+    const member = this.#members.running.find(({ id }) => id === simProcess.id);
+    if (member === undefined || !simProcess.isAlive || this.#members.isClosed) return false;
     if (phase !== 'timer') world.expectWork(QUIET_MS); // a polling loop is not work
     const fault = this.#activeFault === undefined ? plan(point) : undefined;
     if (fault === undefined) return false;
     world.history.addFault(
-      `process ${owner.id} ${fault === 'crash' ? 'crashed' : `froze for ${LONGEST_FAULT_MS / 1000} s`} ${description}`,
+      `process ${simProcess.id} ${fault === 'crash' ? 'crashed' : `froze for ${LONGEST_FAULT_MS / 1000} s`} ${description}`,
       callersIn(point.origin),
     );
     this.#activeFault = world.test
       .enter(() => this.#applyFault(member, fault))
-      .catch((error: unknown) => void (this.#members.isClosed || world.fail(owner.id, error)))
+      .catch((error: unknown) => void (this.#members.isClosed || world.fail(simProcess.id, error)))
       .finally(() => (this.#activeFault = undefined));
     return true;
   }

@@ -40,7 +40,7 @@ interface Visit {
 }
 
 /** The state that one run's test apps share with `exploreFaults`. */
-interface Run {
+interface ExplorationRun {
   readonly plan: FaultPlan;
   readonly replay: string;
   /** Aborts when the test runner has given up on the test. */
@@ -49,7 +49,7 @@ interface Run {
 }
 
 /** Holds the current run while a scenario's code executes. */
-export const exploration = new AsyncLocalStorage<Run>();
+export const exploration = new AsyncLocalStorage<ExplorationRun>();
 
 const FAULTS = ['crash', 'freeze'] as const;
 
@@ -84,10 +84,10 @@ export async function exploreFaults(
   signal?.throwIfAborted();
   const timeout = new AbortController();
   onTestTimeout(() => timeout.abort());
-  const { visits, hasStruck } = await runWith(scenario, replay, timeout.signal);
+  const { visits, hasStruck: wasInjected } = await runWith(scenario, replay, timeout.signal);
   const points = visits.filter(({ pass }) => pass === 1);
   if (replay !== undefined) {
-    if (hasStruck) return { points: points.length, covered: 0, runs: 1 };
+    if (wasInjected) return { points: points.length, covered: 0, runs: 1 };
     throw new InvalidOptionError(
       'replay',
       replay,
@@ -138,7 +138,7 @@ async function runWith(
     name === undefined
       ? 'The scenario fails even without a fault.'
       : `Replay: exploreFaults(scenario, { replay: ${JSON.stringify(name)} })`;
-  const run: Run = { plan, replay, timedOut, opened: [] };
+  const run: ExplorationRun = { plan, replay, timedOut, opened: [] };
   try {
     await exploration.run(run, scenario);
     for (const app of run.opened) await app.close();

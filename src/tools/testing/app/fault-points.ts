@@ -54,15 +54,15 @@ export class FaultPoints {
   }
 
   /** Runs a handler, a step, a request or a function under a lock. */
-  async run<Result>(owner: SimulatedProcess, activity: Activity, work: () => Result): Promise<Awaited<Result>> {
-    const running = { ...activity, owner, waits: 0 };
+  async run<Result>(simProcess: SimulatedProcess, activity: Activity, work: () => Result): Promise<Awaited<Result>> {
+    const running = { ...activity, owner: simProcess, waits: 0 };
     const { code, item } = activity;
     const name = nameOf(activity);
     const at = (phase: FaultPhase, when: string): Promise<void> | undefined =>
-      this.#reach({ owner, phase, label: `${code}: ${phase}`, description: `in ${name}, ${when}` });
+      this.#reach({ owner: simProcess, phase, label: `${code}: ${phase}`, description: `in ${name}, ${when}` });
     const recovery = at('start', 'just before it began');
     if (recovery) await recovery;
-    if (item !== undefined) this.#recordRun(name, owner.id);
+    if (item !== undefined) this.#recordRun(name, simProcess.id);
     this.#running.add(running);
     try {
       return await this.#context.run(running, work);
@@ -73,18 +73,18 @@ export class FaultPoints {
   }
 
   /** Adds a fault point just before a timer's callback. */
-  timer(owner: SimulatedProcess, callback: () => void): () => void {
-    const pointAt = this.#beginWait(owner, 'timer');
+  timer(simProcess: SimulatedProcess, callback: () => void): () => void {
+    const pointAt = this.#beginWait(simProcess, 'timer');
     const origin = this.inject && new Error();
     return () => {
-      if (this.inject?.({ ...pointAt('timer', 'before its timer fired'), origin }) === true) owner.call(callback);
+      if (this.inject?.({ ...pointAt('timer', 'before its timer fired'), origin }) === true) simProcess.call(callback);
       else callback();
     };
   }
 
   /** Adds fault points before a write to the app, and between its commit and its caller. */
-  write(owner: SimulatedProcess, call: string, send: () => Promise<unknown>): Promise<unknown> {
-    const pointAt = this.#beginWait(owner, call);
+  write(simProcess: SimulatedProcess, call: string, send: () => Promise<unknown>): Promise<unknown> {
+    const pointAt = this.#beginWait(simProcess, call);
     const sent = this.#reach(pointAt('write', `before ${call} was sent`))?.then(send) ?? send();
     return sent.then(async (result) => {
       await this.#reach(pointAt('committed', `after ${call} committed but before it returned`));
@@ -100,14 +100,14 @@ export class FaultPoints {
    * Labels a timer or write. Waits are numbered within their activity, so code outside any activity, such as a polling
    * loop, gets no number.
    */
-  #beginWait(owner: SimulatedProcess, wait: string): (phase: FaultPhase, when: string) => FaultPoint {
+  #beginWait(simProcess: SimulatedProcess, wait: string): (phase: FaultPhase, when: string) => FaultPoint {
     const running = this.#context.getStore();
-    const isInside = running?.owner === owner && this.#running.has(running);
+    const isInside = running?.owner === simProcess && this.#running.has(running);
     const location = isInside ? `${running.code}: wait ${++running.waits}, ${wait}` : `the program: ${wait}`;
     const name = isInside ? nameOf(running) : 'the program';
     return (phase, when) => {
       const label = phase === 'committed' ? `${location} committed` : location;
-      return { owner, phase, label, description: `in ${name}, ${when}` };
+      return { owner: simProcess, phase, label, description: `in ${name}, ${when}` };
     };
   }
 

@@ -1,7 +1,7 @@
 import { memorySegmentFiles, type SegmentFiles } from '../../../services/stream/embedded/files.js';
 
 /** A write that is not durable yet, and the bytes that it replaced. */
-interface Write {
+interface UnsyncedWrite {
   readonly name: string;
   readonly position: number;
   readonly length: number;
@@ -17,7 +17,7 @@ export interface TearingFiles extends SegmentFiles {
 /** @param delay - waits as long as a sync takes */
 export function tearingFiles(random: () => number, delay: () => Promise<void>): TearingFiles {
   const files = memorySegmentFiles();
-  const unsynced = new Set<Write>();
+  const unsynced = new Set<UnsyncedWrite>();
   return {
     ...files,
     async write(name, position, bytes) {

@@ -23,7 +23,7 @@ type PlatformFunction = (...args: unknown[]) => unknown;
 const worlds: AppWorld[] = [];
 const replacements = new Replacements();
 
-const current = (): SimulatedProcess | undefined => processes.getStore() ?? worlds.at(-1)?.test;
+const currentProcess = (): SimulatedProcess | undefined => processes.getStore() ?? worlds.at(-1)?.test;
 
 /** Routes the global timers, clocks and randomness to a world, until the returned function is called. */
 export function simulateGlobals(world: AppWorld): Cancel {
@@ -52,11 +52,11 @@ export function simulateGlobals(world: AppWorld): Cancel {
 function replace<Args extends unknown[]>(
   object: object,
   name: string,
-  simulated: (owner: SimulatedProcess, ...args: Args) => unknown,
+  simulated: (simProcess: SimulatedProcess, ...args: Args) => unknown,
 ): void {
   const apply = (real: PlatformFunction, _: unknown, args: Args): unknown => {
-    const owner = current();
-    return owner === undefined ? real.apply(object, args) : simulated(owner, ...args);
+    const simProcess = currentProcess();
+    return simProcess === undefined ? real.apply(object, args) : simulated(simProcess, ...args);
   };
   replacements.set(object, name, new Proxy(Reflect.get(object, name) as PlatformFunction, { apply }));
 }
@@ -64,11 +64,11 @@ function replace<Args extends unknown[]>(
 function replaceTimers(): void {
   for (const object of [globalThis, timers]) {
     for (const name of ['setTimeout', 'setInterval'])
-      replace(object, name, (owner, callback: () => void, ms, ...args: unknown[]) => {
-        return new VirtualTimer(owner, delayOf(ms), callback, args, name === 'setInterval');
+      replace(object, name, (simProcess, callback: () => void, ms, ...args: unknown[]) => {
+        return new VirtualTimer(simProcess, delayOf(ms), callback, args, name === 'setInterval');
       });
-    replace(object, 'setImmediate', (owner, callback: () => void, ...args: unknown[]) => {
-      return new VirtualTimer(owner, IMMEDIATE_MS, callback, args);
+    replace(object, 'setImmediate', (simProcess, callback: () => void, ...args: unknown[]) => {
+      return new VirtualTimer(simProcess, IMMEDIATE_MS, callback, args);
     });
     for (const name of ['clearTimeout', 'clearInterval', 'clearImmediate'] as const) {
       const clear = object[name] as PlatformFunction;
@@ -76,17 +76,17 @@ function replaceTimers(): void {
     }
   }
   type Rest = [value?: unknown, options?: SleepOptions];
-  replace(promises, 'setTimeout', (owner, ms, ...rest: Rest) => sleep(owner, delayOf(ms), ...rest));
-  replace(promises, 'setInterval', (owner, ms, ...rest: Rest) => ticks(owner, delayOf(ms), ...rest));
-  replace(promises, 'setImmediate', (owner, ...rest: Rest) => sleep(owner, IMMEDIATE_MS, ...rest));
-  replace(promises.scheduler, 'wait', (owner, ms, options?: SleepOptions) =>
-    sleep(owner, delayOf(ms), undefined, options),
+  replace(promises, 'setTimeout', (simProcess, ms, ...rest: Rest) => sleep(simProcess, delayOf(ms), ...rest));
+  replace(promises, 'setInterval', (simProcess, ms, ...rest: Rest) => ticks(simProcess, delayOf(ms), ...rest));
+  replace(promises, 'setImmediate', (simProcess, ...rest: Rest) => sleep(simProcess, IMMEDIATE_MS, ...rest));
+  replace(promises.scheduler, 'wait', (simProcess, ms, options?: SleepOptions) =>
+    sleep(simProcess, delayOf(ms), undefined, options),
   );
-  replace(promises.scheduler, 'yield', (owner) => sleep(owner, IMMEDIATE_MS));
+  replace(promises.scheduler, 'yield', (simProcess) => sleep(simProcess, IMMEDIATE_MS));
   replace(AbortSignal, 'timeout', timeoutSignal);
   // A hold keeps the process from exiting. A crashed simulated process never releases its holds, so they must not keep
   // the real process alive.
-  replacements.set(systemClock, 'hold', () => current()!.world.hold());
+  replacements.set(systemClock, 'hold', () => currentProcess()!.world.hold());
 }
 
 function replaceClocks(): void {
@@ -94,8 +94,8 @@ function replaceClocks(): void {
   replace(performance, 'now', ({ clock }) => clock.now());
   replace(process, 'uptime', ({ clock }) => clock.now() / 1000);
   replace(process.hrtime, 'bigint', nanoseconds);
-  replace(process, 'hrtime', (owner, [seconds, rest]: [number, number] = [0, 0]) => {
-    const elapsed = nanoseconds(owner) - BigInt(seconds) * 1_000_000_000n - BigInt(rest);
+  replace(process, 'hrtime', (simProcess, [seconds, rest]: [number, number] = [0, 0]) => {
+    const elapsed = nanoseconds(simProcess) - BigInt(seconds) * 1_000_000_000n - BigInt(rest);
     return [Number(elapsed / 1_000_000_000n), Number(elapsed % 1_000_000_000n)];
   });
   replace(Date, 'now', ({ clock }) => clock.wall());
@@ -130,9 +130,9 @@ function replaceWebCrypto(): void {
   const { subtle } = crypto;
   for (const name of Object.keys(Object.getPrototypeOf(subtle) as object)) {
     const real = (Reflect.get(subtle, name) as PlatformFunction).bind(subtle);
-    replace(subtle, name, (owner, ...args) => {
+    replace(subtle, name, (simProcess, ...args) => {
       // Run outside any simulated process, so that the underlying requests are not virtualized twice.
-      return virtualizeWork(owner, Promise.resolve(processes.run(undefined as never, real, ...args)));
+      return virtualizeWork(simProcess, Promise.resolve(processes.run(undefined as never, real, ...args)));
     });
   }
 }
@@ -162,29 +162,29 @@ function replaceRandomness(): void {
   replace(Math, 'random', ({ random }) => random());
   replace(crypto, 'getRandomValues', fillBuffer);
   const { randomFillSync } = nodeCrypto;
-  replace(nodeCrypto, 'randomFillSync', (owner, ...args: [NodeJS.ArrayBufferView, number?, number?]) => {
+  replace(nodeCrypto, 'randomFillSync', (simProcess, ...args: [NodeJS.ArrayBufferView, number?, number?]) => {
     randomFillSync(...args); // checks the arguments
-    return fillBuffer(owner, ...args);
+    return fillBuffer(simProcess, ...args);
   });
   for (const object of [crypto, nodeCrypto]) replace(object, 'randomUUID', uuid);
-  replace(nodeCrypto, 'randomBytes', (owner, size: number, callback?: unknown) => {
-    return returnOrCallBack(owner, fill(owner.random, Buffer.alloc(size)), callback);
+  replace(nodeCrypto, 'randomBytes', (simProcess, size: number, callback?: unknown) => {
+    return returnOrCallBack(simProcess, fill(simProcess.random, Buffer.alloc(size)), callback);
   });
-  replace(nodeCrypto, 'randomInt', (owner, ...args) => {
+  replace(nodeCrypto, 'randomInt', (simProcess, ...args) => {
     const [max, min = 0] = args.filter((arg) => typeof arg === 'number').reverse();
-    return returnOrCallBack(owner, min + Math.floor(owner.random() * (max! - min)), args.at(-1));
+    return returnOrCallBack(simProcess, min + Math.floor(simProcess.random() * (max! - min)), args.at(-1));
   });
 }
 
 /** Returns a value, or passes it to the callback if there is one. */
-function returnOrCallBack(owner: SimulatedProcess, value: unknown, callback: unknown): unknown {
+function returnOrCallBack(simProcess: SimulatedProcess, value: unknown, callback: unknown): unknown {
   if (typeof callback !== 'function') return value;
-  return void new VirtualTimer(owner, IMMEDIATE_MS, callback as () => void, [null, value]);
+  return void new VirtualTimer(simProcess, IMMEDIATE_MS, callback as () => void, [null, value]);
 }
 
 /** Fills the caller's buffer with seeded bytes. `offset` and `size` are in elements, not bytes. */
 function fillBuffer(
-  owner: SimulatedProcess,
+  simProcess: SimulatedProcess,
   target: ArrayBufferView | ArrayBuffer,
   offset = 0,
   size = Infinity,
@@ -193,7 +193,7 @@ function fillBuffer(
   const { BYTES_PER_ELEMENT: width = 1 } = view as Partial<Uint8Array>;
   const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
   fill(
-    trackFill(view) ? owner.world.poolRandom : owner.random,
+    trackFill(view) ? simProcess.world.poolRandom : simProcess.random,
     bytes.subarray(offset * width, (offset + size) * width),
   );
   return target;

@@ -21,7 +21,7 @@ export class History {
   readonly #points: FaultPoints;
   readonly #replay: string | undefined;
   #faults: string[] = [];
-  #final: string | undefined;
+  #frozenSummary: string | undefined;
   #hash = 0;
 
   /** @param replay - how to repeat the run, if the seed is not enough */
@@ -47,7 +47,7 @@ export class History {
 
   /** Freezes the summary, so that later errors do not show the test app's shutdown. */
   end(): void {
-    this.#final = this.#summary();
+    this.#frozenSummary = this.#summary();
   }
 
   #summary(): string {
@@ -70,7 +70,7 @@ export class History {
   explain(error: unknown): unknown {
     if (!(error instanceof Error) || this.#explained.has(error)) return error;
     this.#explained.add(error);
-    const message = `${error.message}\n${this.#final ?? this.#summary()}`;
+    const message = `${error.message}\n${this.#frozenSummary ?? this.#summary()}`;
     const stack = error.stack?.replace(error.message, () => message);
     for (const [name, value] of Object.entries({ message, stack }))
       Reflect.defineProperty(error, name, { value, writable: true, configurable: true });

@@ -24,7 +24,7 @@ import { observeWrites } from './writes.js';
 export const MEMBER_KEYS = `${RAFT_TUNING_KEYS} maxBytes maxKeys segmentBytes onWarning` as const;
 
 /** The timeout for a program's start, in milliseconds. */
-const START_MS = 120_000;
+const START_TIMEOUT_MS = 120_000;
 /** The delay before a restart after a failure, in milliseconds. */
 const RESTART_MS = 1000;
 
@@ -90,11 +90,11 @@ export class SimulatedMember implements Member {
   async start(definition: AnyState, started = deferred<unknown>()): Promise<void> {
     checkDefinition(definition);
     if (!this.isDown) throw new InvalidOptionError('id', this.id, 'a member that is down; crash or stop it first');
-    const owner = new SimulatedProcess(this.id, this.#world, this.#random, () => this.clockOffsetMs);
+    const simProcess = new SimulatedProcess(this.id, this.#world, this.#random, () => this.clockOffsetMs);
     const journal = new SlowJournal(this.#store, this.#world.timeline.protocolClock, () => this.#beginWrite());
-    const transport = owner.transport(this.id);
+    const transport = simProcess.transport(this.id);
     const incarnation: Incarnation = (this.#incarnation = {
-      owner,
+      owner: simProcess,
       transport,
       journal,
       started,
@@ -104,7 +104,7 @@ export class SimulatedMember implements Member {
     this.#world.record(`${this.id} starts`);
     try {
       await this.#files.tear();
-      await owner.enter(() => this.#open(incarnation, definition));
+      await simProcess.enter(() => this.#open(incarnation, definition));
       this.definition = definition;
     } catch (error) {
       await this.#end(incarnation, 'cannot start');
@@ -114,13 +114,13 @@ export class SimulatedMember implements Member {
 
   /** Runs `work` in the process, once its program has started. */
   async run<Value>(work: (app: App, started: unknown) => Value | PromiseLike<Value>): Promise<Value> {
-    const { owner, app, started, ended } = this.#running;
+    const { owner: simProcess, app, started, ended } = this.#running;
     const inProcess = async (): Promise<Value> => {
       const result = await started.promise;
-      await pauseInBackground(owner.clock, 1); // a frozen or dead process takes no request
-      return this.#world.points.run(owner, { code: 'a request' }, () => work(app!, result));
+      await pauseInBackground(simProcess.clock, 1); // a frozen or dead process takes no request
+      return this.#world.points.run(simProcess, { code: 'a request' }, () => work(app!, result));
     };
-    return unlessAborted(owner.enter(inProcess), ended.signal);
+    return unlessAborted(simProcess.enter(inProcess), ended.signal);
   }
 
   async crash(): Promise<void> {
@@ -163,30 +163,30 @@ export class SimulatedMember implements Member {
 
   async #open(incarnation: Incarnation, state: AnyState): Promise<void> {
     const { id } = this;
-    const { owner, transport } = incarnation;
+    const { owner: simProcess, transport } = incarnation;
     const options: TestAppOptions = this.#world.settings.options;
     const host = { id, transport };
     const program = checkOptions('the result of program', this.#program(host), 'an object with start');
     checkFunction('start of the program', program.start);
-    const settings = settingsOf(owner, id);
+    const settings = settingsOf(simProcess, id);
     const engine = await openAppReplica({
       heartbeatIntervalMs: Math.ceil(this.#world.settings.electionTimeoutMs / HEARTBEATS),
       ...pickOptions(options, MEMBER_KEYS),
       ...settings,
       state,
       transport,
-      journal: owner.wrapDevice(incarnation.journal),
-      files: owner.wrapDevice(this.#files),
+      journal: simProcess.wrapDevice(incarnation.journal),
+      files: simProcess.wrapDevice(this.#files),
       members: Object.fromEntries(this.#world.settings.ids.map((member) => [member, null])),
       seed: Math.floor(this.#random() * 2 ** 32),
     });
     const { node } = engine.member;
     node.on('leader', () => void (node.status().leader === id && this.#world.record(`${id} leads`)));
-    const app = (incarnation.app = createSimulatedApp(owner, engine, {
+    const app = (incarnation.app = createSimulatedApp(simProcess, engine, {
       ...settings,
       sagas: program.sagas ?? options.sagas,
     }));
-    observeWrites(app, owner, state);
+    observeWrites(app, simProcess, state);
     this.#supervise(incarnation, () => program.start(app, host)).catch((error: unknown) => this.#world.fail(id, error));
   }
 
@@ -204,16 +204,19 @@ export class SimulatedMember implements Member {
 
   async #ready(): Promise<void> {
     const started = this.#running.started.promise.then(() => true);
-    if (await waitAtMost({ clock: this.#world.timeline.clock, timeoutMs: START_MS }, started))
+    if (await waitAtMost({ clock: this.#world.timeline.clock, timeoutMs: START_TIMEOUT_MS }, started))
       return this.run((app) => app.ready());
     const remedy = 'it must return once it has started its work, so do not await an endless loop in it';
-    throw new QuorateError('timeout', `the program of ${this.id} has not started within ${START_MS} ms; ${remedy}`);
+    throw new QuorateError(
+      'timeout',
+      `the program of ${this.id} has not started within ${START_TIMEOUT_MS} ms; ${remedy}`,
+    );
   }
 
-  #end({ owner, journal, ended, transport }: Incarnation, event: string): Promise<void> {
+  #end({ owner: simProcess, journal, ended, transport }: Incarnation, event: string): Promise<void> {
     this.#incarnation = null;
     this.#world.record(`${this.id} ${event}`);
-    owner.kill();
+    simProcess.kill();
     journal.crash();
     const message = `member ${this.id} ended during the call; try again on a member that is running`;
     ended.abort(new QuorateError('closed', message, { outcome: 'unknown' }));

@@ -40,13 +40,13 @@ export async function openTestApp<State extends AnyState = AnyState, Result = un
   const settings = checkSettings('openTestApp', pickOptions(options, 'members seed wallMs electionTimeoutMs'));
   const state = checkDefinition<AnyState>(options.state ?? defineState({}, {}));
   const program = programOf(options, main) as unknown as (host: TestHost) => TestProgram;
-  const explored = exploration.getStore();
-  explored?.timedOut.throwIfAborted();
-  const quiet = explored && options.log === undefined && { onError() {} }; // the trace already records the errors
-  const world = new AppWorld({ ...settings, options: { ...quiet, ...options } }, explored?.replay);
+  const explorationRun = exploration.getStore();
+  explorationRun?.timedOut.throwIfAborted();
+  const quiet = explorationRun && options.log === undefined && { onError() {} }; // the trace already records the errors
+  const world = new AppWorld({ ...settings, options: { ...quiet, ...options } }, explorationRun?.replay);
   const members = new Members(world, (id) => new SimulatedMember(id, state, world, program));
   const testApp = testAppOf(world, members, state, simulateGlobals(world));
-  explored?.opened.push({ history: world.history, close: () => testApp.close() });
+  explorationRun?.opened.push({ history: world.history, close: () => testApp.close() });
   try {
     await testApp.run(() => members.open());
   } catch (error) {

@@ -45,15 +45,16 @@ export function detectRealIo(replacements: Replacements): void {
 }
 
 function checkResource(type: string, resource: { ondone?: () => void; readonly cb?: unknown }): void {
-  const owner = processes.getStore();
-  if (owner === undefined) return;
-  if (type === 'Timeout') return virtualizeTimeout(owner, resource);
-  if (type === 'Immediate') return virtualizeImmediate(owner, resource);
+  const simProcess = processes.getStore();
+  if (simProcess === undefined) return;
+  if (type === 'Timeout') return virtualizeTimeout(simProcess, resource);
+  if (type === 'Immediate') return virtualizeImmediate(simProcess, resource);
   const found = RESOURCES.find(([pattern]) => pattern.test(type));
   if (found !== undefined) fail(errorOf(found[1], found[2]));
   if (!/REQUEST$|^ZLIB$/.test(type)) return;
   // Synchronous calls create these resources too, but without a callback.
-  if (!/^RANDOM|^ZLIB$/.test(type)) return queueMicrotask(() => resource.ondone && virtualizeRequest(owner, resource));
+  if (!/^RANDOM|^ZLIB$/.test(type))
+    return queueMicrotask(() => resource.ondone && virtualizeRequest(simProcess, resource));
   const error = errorOf('the thread pool', 'call the synchronous function of node:crypto or node:zlib');
   queueMicrotask(() => void ((resource.ondone ?? resource.cb) && fail(error)));
 }
@@ -68,7 +69,7 @@ function errorOf(name: string, remedy: string): QuorateError {
 }
 
 function fail(error: QuorateError): QuorateError {
-  const owner = processes.getStore();
-  owner?.world.fail(owner.id, error);
+  const simProcess = processes.getStore();
+  simProcess?.world.fail(simProcess.id, error);
   return error;
 }

@@ -19,7 +19,7 @@ let lastId = 2 ** 40; // above the ids of real timers
 
 /** A timeout, interval or immediate of a simulated process, with the same methods as a Node.js timer. */
 export class VirtualTimer {
-  readonly #owner: SimulatedProcess;
+  readonly #process: SimulatedProcess;
   readonly #ms: number;
   readonly #fire: () => void;
   readonly #id = ++lastId;
@@ -28,16 +28,17 @@ export class VirtualTimer {
   #hasRef = true;
   #isClosed = false;
 
-  constructor(owner: SimulatedProcess, ms: number, callback: () => void, args: unknown[] = [], repeats = false) {
+  constructor(simProcess: SimulatedProcess, ms: number, callback: () => void, args: unknown[] = [], repeats = false) {
     checkFunction('callback', callback);
     const fire = (): void => {
       if (repeats) this.refresh();
       else this.#end();
       Reflect.apply(callback, this, args);
     };
-    this.#owner = owner;
+    this.#process = simProcess;
     this.#ms = ms;
-    this.#fire = owner.world.points.timer(owner, AsyncResource.bind(fire)); // keeps the program's own AsyncLocalStorage
+    // Keeps the program's own AsyncLocalStorage.
+    this.#fire = simProcess.world.points.timer(simProcess, AsyncResource.bind(fire));
     this.refresh();
   }
 
@@ -49,7 +50,7 @@ export class VirtualTimer {
   refresh(): this {
     if (this.#isClosed) return this;
     this.#cancel?.();
-    this.#cancel = this.#owner.clock.after(this.#ms, this.#fire);
+    this.#cancel = this.#process.clock.after(this.#ms, this.#fire);
     return this.#setRef(this.#hasRef);
   }
 
@@ -89,7 +90,7 @@ export class VirtualTimer {
   #setRef(hasRef: boolean): this {
     this.#hasRef = hasRef;
     this.#release?.();
-    this.#release = hasRef && this.#cancel !== undefined ? this.#owner.world.hold() : undefined;
+    this.#release = hasRef && this.#cancel !== undefined ? this.#process.world.hold() : undefined;
     return this;
   }
 }
@@ -101,10 +102,15 @@ export interface SleepOptions {
 }
 
 /** Simulates `setTimeout` from `node:timers/promises`. */
-export function sleep(owner: SimulatedProcess, ms: number, value?: unknown, options?: SleepOptions): Promise<unknown> {
+export function sleep(
+  simProcess: SimulatedProcess,
+  ms: number,
+  value?: unknown,
+  options?: SleepOptions,
+): Promise<unknown> {
   const { signal, ref = true } = options ?? {};
   return new Promise((resolve, reject) => {
-    const timer = new VirtualTimer(owner, ms, () => {
+    const timer = new VirtualTimer(simProcess, ms, () => {
       unwatch?.();
       resolve(value);
     });
@@ -121,19 +127,20 @@ export function sleep(owner: SimulatedProcess, ms: number, value?: unknown, opti
 
 /** Simulates `setInterval` from `node:timers/promises`. */
 export async function* ticks(
-  owner: SimulatedProcess,
+  simProcess: SimulatedProcess,
   ms: number,
   value?: unknown,
   options?: SleepOptions,
 ): AsyncGenerator<unknown> {
-  const { clock } = owner;
-  for (let at = clock.now() + ms; ; at += ms) yield await sleep(owner, Math.max(at - clock.now(), 0), value, options);
+  const { clock } = simProcess;
+  for (let at = clock.now() + ms; ; at += ms)
+    yield await sleep(simProcess, Math.max(at - clock.now(), 0), value, options);
 }
 
 /** Simulates `AbortSignal.timeout`. */
-export function timeoutSignal(owner: SimulatedProcess, ms: number): AbortSignal {
+export function timeoutSignal(simProcess: SimulatedProcess, ms: number): AbortSignal {
   const controller = new AbortController();
   const abort = (): void => controller.abort(new DOMException('The operation timed out', 'TimeoutError'));
-  new VirtualTimer(owner, delayOf(ms), abort).unref();
+  new VirtualTimer(simProcess, delayOf(ms), abort).unref();
   return controller.signal;
 }

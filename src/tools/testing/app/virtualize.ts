@@ -26,7 +26,7 @@ interface RealImmediate extends NodeJS.Immediate {
  * Moves a new real timer to the virtual clock. Such a timer comes from a function that was captured before the test app
  * opened, such as `promisify(setTimeout)`. Node.js is still constructing the timer, so the move waits for a microtask.
  */
-export function virtualizeTimeout(owner: SimulatedProcess, resource: object): void {
+export function virtualizeTimeout(simProcess: SimulatedProcess, resource: object): void {
   const real = resource as RealTimeout;
   // Only Node.js's internal timers start unreferenced and without arguments, such as the one that expires its cached
   // Date header.
@@ -34,7 +34,13 @@ export function virtualizeTimeout(owner: SimulatedProcess, resource: object): vo
   queueMicrotask(() => {
     if (real._destroyed) return;
     const callback = real._onTimeout.bind(real);
-    const timer = new VirtualTimer(owner, delayOf(real._idleTimeout), callback, real._timerArgs, real._repeat !== null);
+    const timer = new VirtualTimer(
+      simProcess,
+      delayOf(real._idleTimeout),
+      callback,
+      real._timerArgs,
+      real._repeat !== null,
+    );
     if (!real.hasRef()) timer.unref();
     clearRealTimeout(real);
     for (const name of ['refresh', 'ref', 'unref', 'hasRef', Symbol.toPrimitive] as const)
@@ -45,12 +51,12 @@ export function virtualizeTimeout(owner: SimulatedProcess, resource: object): vo
 }
 
 /** As {@link virtualizeTimeout}, for an immediate. */
-export function virtualizeImmediate(owner: SimulatedProcess, resource: object): void {
+export function virtualizeImmediate(simProcess: SimulatedProcess, resource: object): void {
   const real = resource as RealImmediate;
   queueMicrotask(() => {
     if (real._destroyed) return;
     const callback = real._onImmediate.bind(real);
-    const timer = new VirtualTimer(owner, IMMEDIATE_MS, callback, real._argv);
+    const timer = new VirtualTimer(simProcess, IMMEDIATE_MS, callback, real._argv);
     clearRealImmediate(real);
     Reflect.set(real, '_onImmediate', callback); // Node.js 26 does not clear an immediate without a callback
     // The real clearImmediate reads this field, and does nothing more if it is true.
@@ -59,12 +65,15 @@ export function virtualizeImmediate(owner: SimulatedProcess, resource: object): 
 }
 
 /** Makes work in the thread pool take a fixed virtual time, so that results arrive in the order of the calls. */
-export function virtualizeWork<Value>(owner: SimulatedProcess, work: Promise<Value>): Promise<Value> {
-  return new Promise((resolve) => afterWork(owner, work, () => resolve(work)));
+export function virtualizeWork<Value>(simProcess: SimulatedProcess, work: Promise<Value>): Promise<Value> {
+  return new Promise((resolve) => afterWork(simProcess, work, () => resolve(work)));
 }
 
 /** As {@link virtualizeWork}, for a request of `node:crypto` that has a callback. */
-export function virtualizeRequest(owner: SimulatedProcess, request: { ondone?: (...args: unknown[]) => void }): void {
+export function virtualizeRequest(
+  simProcess: SimulatedProcess,
+  request: { ondone?: (...args: unknown[]) => void },
+): void {
   const callback = AsyncResource.bind(request.ondone!.bind(request));
   const done = deferred();
   let results: unknown[];
@@ -72,7 +81,7 @@ export function virtualizeRequest(owner: SimulatedProcess, request: { ondone?: (
     results = args;
     done.resolve();
   };
-  afterWork(owner, done.promise, () => callback(...results));
+  afterWork(simProcess, done.promise, () => callback(...results));
 }
 
 function afterWork({ world, clock }: SimulatedProcess, work: Promise<unknown>, callback: () => void): void {

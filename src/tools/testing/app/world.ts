@@ -106,13 +106,13 @@ export class AppWorld extends World {
   }
 
   /** Call this whenever the app of `simProcess` is used, to detect calls from other processes. */
-  recordUse(owner: SimulatedProcess): void {
-    if (owner === this.test) return;
+  recordUse(simProcess: SimulatedProcess): void {
+    if (simProcess === this.test) return;
     const caller = processes.getStore();
     if (caller === undefined) return this.#onDirectCall();
-    if (caller === owner || caller === this.test || this.#hasWarned) return;
+    if (caller === simProcess || caller === this.test || this.#hasWarned) return;
     this.#hasWarned = true;
-    const problem = `${caller.id} calls the app of another process (${owner.id}), and will hang when that crashes`;
+    const problem = `${caller.id} calls the app of another process (${simProcess.id}), and will hang when that crashes`;
     const remedy = 'simulated processes share module variables, so keep the app in a variable of the option program';
     this.record(problem);
     warn(this.settings.options, 'simulation-failed', `${problem}; ${remedy}`);

@@ -8,7 +8,7 @@ type Method = (...args: unknown[]) => Promise<unknown>;
  * Adds fault points to the writes of a member's app. Reads need none, since a fault at the next timer or write has the
  * same effect.
  */
-export function observeWrites(app: App, owner: SimulatedProcess, state: AnyState): void {
+export function observeWrites(app: App, simProcess: SimulatedProcess, state: AnyState): void {
   const observed = new WeakSet<object>();
   const observe = <Part extends object>(part: Part, name: string, methods: readonly string[]): Part => {
     if (observed.has(part)) return part;
@@ -16,8 +16,10 @@ export function observeWrites(app: App, owner: SimulatedProcess, state: AnyState
     for (const method of methods) {
       const real = (Reflect.get(part, method) as Method).bind(part);
       const write: Method = (...args) =>
-        processes.getStore() === owner
-          ? owner.world.points.write(owner, `${name}.${method === 'write' ? 'append' : method}`, () => real(...args))
+        processes.getStore() === simProcess
+          ? simProcess.world.points.write(simProcess, `${name}.${method === 'write' ? 'append' : method}`, () =>
+              real(...args),
+            )
           : real(...args);
       Reflect.set(part, method, write);
     }

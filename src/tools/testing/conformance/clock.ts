@@ -34,7 +34,7 @@ export interface ClockSupports {
 
 type ClockTest = (
   name: string,
-  run: (clock: Clock, pass: (ms: number) => Promise<unknown>) => Promise<void>,
+  run: (clock: Clock, advance: (ms: number) => Promise<unknown>) => Promise<void>,
 ) => ConformanceCase;
 
 /**
@@ -68,19 +68,19 @@ export function clockCases(setup: ClockSetup, supports: ClockSupports): readonly
 
 function timeCases(test: ClockTest): ConformanceCase[] {
   return [
-    test('never goes back', async (clock, pass) => {
+    test('never goes back', async (clock, advance) => {
       let last = clock.now();
       assert(Number.isFinite(last), 'now() to be a finite number', last);
       for (let i = 0; i < 1000; i++) {
-        if (i % 200 === 0) await pass(1);
+        if (i % 200 === 0) await advance(1);
         const now = clock.now();
         assert(now >= last, `now() never to fall below ${last}`, now);
         last = now;
       }
     }),
-    test('moves on while time passes', async (clock, pass) => {
+    test('moves on while time passes', async (clock, advance) => {
       const start = clock.now();
-      await pass(10);
+      await advance(10);
       assert(clock.now() > start, `now() to have moved on from ${start} in 10 ms`, clock.now());
     }),
     test('tells the time of the day as milliseconds', async (clock) => {
@@ -92,11 +92,11 @@ function timeCases(test: ClockTest): ConformanceCase[] {
 
 function soonCases(test: ClockTest): ConformanceCase[] {
   return [
-    test('calls soon once, in order, and not within the call', async (clock, pass) => {
+    test('calls soon once, in order, and not within the call', async (clock, advance) => {
       const called: number[] = [];
       for (const i of [0, 1, 2]) clock.soon!(() => called.push(i));
       same('called within soon()', called, []);
-      await pass(20);
+      await advance(20);
       same('called by soon()', called, [0, 1, 2]);
     }),
   ];
@@ -104,7 +104,7 @@ function soonCases(test: ClockTest): ConformanceCase[] {
 
 function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCase[] {
   return [
-    test('never calls a timer within after(), whatever the delay', async (clock, pass) => {
+    test('never calls a timer within after(), whatever the delay', async (clock, advance) => {
       let fired = 0;
       for (const ms of [0, -5, -Infinity, 1]) {
         let inside = true;
@@ -115,62 +115,62 @@ function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCas
         same(`timers that fired within after(${ms})`, fired, 0);
         inside = false;
       }
-      await pass(10);
+      await advance(10);
       same('how many timers fired later', fired, 4);
     }),
-    test('fires once, and not too early', async (clock, pass) => {
+    test('fires once, and not too early', async (clock, advance) => {
       const [start, times] = [clock.now(), [] as number[]];
       clock.after(15, () => times.push(clock.now() - start));
-      await pass(40);
+      await advance(40);
       same('how often the timer fired', times.length, 1);
       assert(times[0]! >= 15 - earlyMs, `a timer of 15 ms to fire at most ${earlyMs} ms early`, times[0]);
     }),
-    test('takes delays beyond what platforms know, Infinity among them, for long', async (clock, pass) => {
+    test('takes delays beyond what platforms know, Infinity among them, for long', async (clock, advance) => {
       let fired = 0;
       const cancels = [2 ** 31, 2 ** 32 + 5, Infinity].map((ms) => clock.after(ms, () => fired++));
-      await pass(20);
+      await advance(20);
       for (const cancel of cancels) cancel();
       same('how many timers fired at once', fired, 0);
     }),
-    test('arms timers from within timers, to fire later', async (clock, pass) => {
+    test('arms timers from within timers, to fire later', async (clock, advance) => {
       const seen: string[] = [];
       clock.after(1, () => {
         clock.after(0, () => seen.push('inner'));
         seen.push('outer');
       });
-      await pass(20);
+      await advance(20);
       // After a stall, the outer timer and the first wait fire together, so the inner timer needs a second wait.
-      await pass(20);
+      await advance(20);
       same('the order', seen, ['outer', 'inner']);
     }),
   ];
 }
 
 function orderCases(test: ClockTest, { orderedTies }: ClockSupports): ConformanceCase[] {
-  const fire = async (clock: Clock, pass: (ms: number) => Promise<unknown>, delays: number[]): Promise<number[]> => {
+  const fire = async (clock: Clock, advance: (ms: number) => Promise<unknown>, delays: number[]): Promise<number[]> => {
     const order: number[] = [];
     delays.forEach((ms, i) => void clock.after(ms, () => order.push(i)));
-    await pass(60);
+    await advance(60);
     return order;
   };
   return [
-    test('fires timers in the order of their times', async (clock, pass) => {
-      same('the order', await fire(clock, pass, [30, 10, 20, 0, 40]), [3, 1, 2, 0, 4]);
+    test('fires timers in the order of their times', async (clock, advance) => {
+      same('the order', await fire(clock, advance, [30, 10, 20, 0, 40]), [3, 1, 2, 0, 4]);
     }),
     ...(orderedTies
       ? [
-          test('fires timers of equal times in the order in which they were armed', async (clock, pass) => {
+          test('fires timers of equal times in the order in which they were armed', async (clock, advance) => {
             const many = Array.from({ length: 100 }, (_, i) => i);
             same(
               'the order',
               await fire(
                 clock,
-                pass,
+                advance,
                 many.map(() => 10),
               ),
               many,
             );
-            same('the order with no delay or less', await fire(clock, pass, [0, -1, 0, -100, 0]), [0, 1, 2, 3, 4]);
+            same('the order with no delay or less', await fire(clock, advance, [0, -1, 0, -100, 0]), [0, 1, 2, 3, 4]);
           }),
         ]
       : []),
@@ -179,35 +179,35 @@ function orderCases(test: ClockTest, { orderedTies }: ClockSupports): Conformanc
 
 function cancelCases(test: ClockTest): ConformanceCase[] {
   return [
-    test('fires nothing that was cancelled, however often', async (clock, pass) => {
+    test('fires nothing that was cancelled, however often', async (clock, advance) => {
       let fired = 0;
       const cancels = [0, 5, 10].map((ms) => clock.after(ms, () => fired++));
       for (const cancel of [...cancels, ...cancels]) cancel();
-      await pass(30);
+      await advance(30);
       same('how many timers fired', fired, 0);
     }),
-    test('cancels one timer only', async (clock, pass) => {
+    test('cancels one timer only', async (clock, advance) => {
       const seen: string[] = [];
       clock.after(5, () => seen.push('first'));
       const cancel = clock.after(5, () => seen.push('second'));
       clock.after(5, () => seen.push('third'));
       cancel();
-      await pass(30);
+      await advance(30);
       same('what fired', seen.sort(), ['first', 'third']);
     }),
-    test('takes a cancel after the timer fired, and within it, for nothing', async (clock, pass) => {
+    test('takes a cancel after the timer fired, and within it, for nothing', async (clock, advance) => {
       let fired = 0;
       const cancel = clock.after(1, () => {
         fired++;
         cancel();
       });
-      await pass(20);
+      await advance(20);
       clock.after(1, () => fired++);
       cancel();
-      await pass(20);
+      await advance(20);
       same('how many timers fired', fired, 2);
     }),
-    test('cancels a timer that is due, from within another', async (clock, pass) => {
+    test('cancels a timer that is due, from within another', async (clock, advance) => {
       let fired = 0;
       const cancels: (() => void)[] = [];
       const first = (): void => {
@@ -215,7 +215,7 @@ function cancelCases(test: ClockTest): ConformanceCase[] {
         for (const cancel of cancels) cancel();
       };
       for (let i = 0; i < 3; i++) cancels.push(clock.after(5, first));
-      await pass(30);
+      await advance(30);
       same('how many timers fired', fired, 1);
     }),
   ];

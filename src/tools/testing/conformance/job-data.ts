@@ -54,8 +54,8 @@ function addCases(test: JobTest): ConformanceCase[] {
 function limitCases(test: JobTest): ConformanceCase[] {
   return [
     test('adds none beyond maxJobs, and counts only unfinished jobs', async (f) => {
-      const side = f.withQueue('x');
-      const add = (...ids: string[]) => f.add(...side.jobs('s'), ...ids.map((id) => ({ id, maxJobs: 2 })));
+      const otherQueue = f.withQueue('x');
+      const add = (...ids: string[]) => f.add(...otherQueue.jobs('s'), ...ids.map((id) => ({ id, maxJobs: 2 })));
       await rejects('adding three jobs with maxJobs 2', 'queue-full', () => add('a', 'b', 'c'));
       same('the jobs after the refused add', await f.engine.states(f.queue, ['a', 'b', 'c']), [null, null, null]);
       same('adding two jobs with maxJobs 2', await add('a', 'b', 'a'), [true, true, true, false]);
@@ -174,18 +174,19 @@ function stringCases(test: JobTest): ConformanceCase[] {
         [progress, checkpoint, outcome].every((text) => text === large),
         'large texts of a worker to come back',
       );
-      const side = f.withQueue('x');
-      await side.add(parent(side, 'p', ...ids));
-      for (const child of await side.claimOnly(ids)) await side.settle(child, { type: 'done', outcome: large });
-      await side.claimNext('p');
+      const otherQueue = f.withQueue('x');
+      await otherQueue.add(parent(otherQueue, 'p', ...ids));
+      for (const child of await otherQueue.claimOnly(ids))
+        await otherQueue.settle(child, { type: 'done', outcome: large });
+      await otherQueue.claimNext('p');
       for (let from = 0; from < 4;) {
-        const page = await f.engine.childOutcomes(side.queue, 'p', from);
+        const page = await f.engine.childOutcomes(otherQueue.queue, 'p', from);
         assertShort('outcomes', page);
         assert(page.length > 0 && page.every((child) => child.outcome === large), 'large outcomes to come back');
         from += page.length;
       }
       await f.engine.remove(f.queue, ids);
-      await f.engine.remove(side.queue, [...ids, 'p']);
+      await f.engine.remove(otherQueue.queue, [...ids, 'p']);
     }),
   ];
 }
@@ -208,18 +209,18 @@ async function assertOutcomes(f: JobFixture, id: string, expected: readonly Chil
 function childCases(test: JobTest): ConformanceCase[] {
   return [
     test('starts a parent when each child has finished or was removed, and keeps how', async (f) => {
-      const side = f.withQueue('x');
-      same('the answer', await f.add(parent(f, 'p', ...side.jobs('z', 'y', 'x'))), [true]);
+      const otherQueue = f.withQueue('x');
+      same('the answer', await f.add(parent(f, 'p', ...otherQueue.jobs('z', 'y', 'x'))), [true]);
       await f.assertJob('p', { state: 'waiting', runAt: null, children: 3 });
       assertFields('counts', await f.engine.counts(f.queue), { waiting: 1, delayed: 0, oldestMs: 0 });
-      const [z, y] = await side.claimOnly(['z', 'y', 'x']);
-      await f.engine.remove(side.queue, ['x']);
-      for (const _ of [1, 2]) await side.settle(y!, { type: 'dead', outcome: 'bad' });
-      await f.engine.remove(side.queue, ['y']);
-      await side.settle(z!, { type: 'retry', delayMs: 0, outcome: 'not yet' });
+      const [z, y] = await otherQueue.claimOnly(['z', 'y', 'x']);
+      await f.engine.remove(otherQueue.queue, ['x']);
+      for (const _ of [1, 2]) await otherQueue.settle(y!, { type: 'dead', outcome: 'bad' });
+      await f.engine.remove(otherQueue.queue, ['y']);
+      await otherQueue.settle(z!, { type: 'retry', delayMs: 0, outcome: 'not yet' });
       await f.assertNone();
-      await side.settle(await side.claimNext('z'), { type: 'done', outcome: 'good' });
-      await f.engine.sweep(side.queue, { state: 'done', maxAgeMs: HOUR, maxCount: 0 });
+      await otherQueue.settle(await otherQueue.claimNext('z'), { type: 'done', outcome: 'good' });
+      await f.engine.sweep(otherQueue.queue, { state: 'done', maxAgeMs: HOUR, maxCount: 0 });
       assert((await f.claimNext('p')).runAt !== null, 'a parent that started to have runAt');
       const outcomes = [
         { state: 'done', outcome: 'good' },

@@ -59,15 +59,15 @@ class Model {
   }
 
   async run(): Promise<void> {
-    const usual = [() => this.#add(), () => this.#claim(), () => this.#settle(), () => this.#settle()];
-    const rare = [
+    const commonSteps = [() => this.#add(), () => this.#claim(), () => this.#settle(), () => this.#settle()];
+    const rareSteps = [
       () => this.#upsert(),
       () => this.#cancel(),
       () => this.#remove(),
       () => this.#retry(),
       () => this.#runNow(),
     ];
-    const steps = [...usual, ...usual, ...rare];
+    const steps = [...commonSteps, ...commonSteps, ...rareSteps];
     for (let step = 1; step <= STEPS; step++) {
       await this.#pick(steps)!();
       if (step % 30 === 0) await this.#compare();
@@ -118,7 +118,7 @@ class Model {
     const job = this.#draft();
     if (engine.upsert === undefined || job.key === null) return;
     const last = this.#jobsIn('waiting')
-      .filter(({ key, held }) => key === job.key && held === undefined)
+      .filter(({ key, held: lastClaim }) => key === job.key && lastClaim === undefined)
       .at(-1);
     const isDistinct = engine.caps.roundTrips === true && this.#starts.some(({ id }) => id === last?.id);
     const target = last?.isChild === false && last.children.length === 0 && !isDistinct ? last : job;
@@ -138,7 +138,7 @@ class Model {
     if (this.#jobsIn('running').length >= concurrency) return false;
     if (job.key === null || job.held !== undefined) return true;
     const open = this.#jobs.filter(isOpen).filter(sharesKey);
-    const unstarted = open.filter(({ held }) => held === undefined);
+    const unstarted = open.filter(({ held: lastClaim }) => lastClaim === undefined);
     return unstarted[0] === job && open.length - unstarted.length < keyConcurrency;
   }
 
@@ -220,7 +220,8 @@ class Model {
     this.#moveLast(job);
     if (!roundTrips) return;
     const parentOf = (child: ModelJob) => this.#jobs.find(({ children }) => children.includes(child));
-    const mayWait = ({ state, key, held }: ModelJob) => state === 'waiting' && (key === null || held === undefined);
+    const mayWait = ({ state, key, held: lastClaim }: ModelJob) =>
+      state === 'waiting' && (key === null || lastClaim === undefined);
     const parent = parentOf(job);
     if (parent !== undefined && (parent.state === 'dead' || mayWait(parent))) {
       job.endedAs = undefined;

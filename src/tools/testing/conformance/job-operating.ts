@@ -197,7 +197,7 @@ function watchCases(test: JobTest): ConformanceCase[] {
   return [
     test('wakes workers after each change that lets a job start', async (f) => {
       const { queue } = f;
-      const side = f.withQueue('x');
+      const otherQueue = f.withQueue('x');
       const starts = async (id: string, cause: string, change: (engine: JobEngine) => Promise<unknown>) => {
         await assertWakes(f, 'ready', cause, change);
         return f.claimNext(id);
@@ -213,8 +213,8 @@ function watchCases(test: JobTest): ConformanceCase[] {
       await starts('s', 'a schedule', (e) =>
         e.changeSchedule(queue, { name: 's', expected: null, text: 't', jobs: f.jobs('s') }),
       );
-      await f.add(parent(f, 'p', ...side.jobs('child')));
-      await starts('p', 'the end of a child', async () => side.finish([await side.claimNext('child')]));
+      await f.add(parent(f, 'p', ...otherQueue.jobs('child')));
+      await starts('p', 'the end of a child', async () => otherQueue.finish([await otherQueue.claimNext('child')]));
       await f.engine.setPaused(queue, true);
       await f.add('held');
       await starts('held', 'a pause', (e) => e.setPaused(queue, false));

@@ -10,7 +10,7 @@ export function repeatCases(test: JobTest): ConformanceCase[] {
 function laterAttempts(test: JobTest): ConformanceCase[] {
   return [
     test('keeps the priority of a job that is retried, or has waited for its key or its children', async (f) => {
-      const side = f.withQueue('x');
+      const otherQueue = f.withQueue('x');
       await f.add(...['x', 'y', 'z'].map((id) => ({ id, priority: 4 })));
       await f.pass();
       for (const key of [null, 'k']) {
@@ -27,8 +27,8 @@ function laterAttempts(test: JobTest): ConformanceCase[] {
         await f.finish([last]);
         await f.claimNext(`after-${key}`);
       }
-      await f.add({ ...parent(f, 'parent', ...side.jobs('child')), priority: 5 });
-      await side.finish(await side.claimOnly(['child']));
+      await f.add({ ...parent(f, 'parent', ...otherQueue.jobs('child')), priority: 5 });
+      await otherQueue.finish(await otherQueue.claimOnly(['child']));
       await f.claimNext('parent');
     }),
     test('puts a job that is retried behind those of its priority that could start earlier', async (f) => {

@@ -84,12 +84,15 @@ function trees(test: TripTest): ConformanceCase[] {
       }),
     ),
     test('keeps the place of a parent that waits for a retried child in another queue', async (f, engine) => {
-      const side = f.withQueue('x');
-      await f.add({ ...parent(f, 'p', ...side.jobs({ id: 'child', key: 'k' })), key: 'k' }, { id: 'last', key: 'k' });
-      await engine.cancel(side.queue, ['child'], 'dead');
-      await engine.retry(side.queue, ['child']);
+      const otherQueue = f.withQueue('x');
+      await f.add(
+        { ...parent(f, 'p', ...otherQueue.jobs({ id: 'child', key: 'k' })), key: 'k' },
+        { id: 'last', key: 'k' },
+      );
+      await engine.cancel(otherQueue.queue, ['child'], 'dead');
+      await engine.retry(otherQueue.queue, ['child']);
       await f.assertNone();
-      await side.settle(await side.claimNext('child'), { type: 'done', outcome: 'good' });
+      await otherQueue.settle(await otherQueue.claimNext('child'), { type: 'done', outcome: 'good' });
       await f.claimOnly(['p']);
       same('outcomes', await engine.childOutcomes(f.queue, 'p', 0), [{ state: 'done', outcome: 'good' }]);
     }),

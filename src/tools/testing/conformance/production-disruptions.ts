@@ -32,13 +32,13 @@ export async function checkDisruption(
   servers: DisruptedPlace,
   { losesData }: { readonly losesData: boolean },
 ): Promise<void> {
-  const exposed = fixture.track(await (servers.openExposed?.() ?? servers.open()));
+  const affectedClient = fixture.track(await (servers.openExposed?.() ?? servers.open()));
   const other = await fixture.open();
   for (const name of 'abcdefgh') await other.put(`watched/${name}`, 'before');
-  const watcher = await fixture.watch(exposed, 'watched/');
-  const ids = new IdBlocks(exposed, 'orders', { log: QUIET });
+  const watcher = await fixture.watch(affectedClient, 'watched/');
+  const ids = new IdBlocks(affectedClient, 'orders', { log: QUIET });
   const { last } = await ids.take();
-  const owner = await mutexOf(exposed, fixture.ttlMs).lock();
+  const owner = await mutexOf(affectedClient, fixture.ttlMs).lock();
   const next = waitBehind(owner, other, fixture.ttlMs);
   next.catch(() => {}); // awaited below, unless the case fails first
   await untilQueued(fixture, other);
@@ -53,8 +53,8 @@ export async function checkDisruption(
     assert(overlapMs <= 0, 'no ms left of the validUntil of the old owner when the next owner has the lock', overlapMs);
   if (other.caps.fencing !== 'none') checkTokens(owner, grant, losesData);
   await grant.release();
-  await lockInTurn([exposed, other, await fixture.open(), exposed], fixture.ttlMs);
-  await checkIds(exposed, ids, last, losesData);
+  await lockInTurn([affectedClient, other, await fixture.open(), affectedClient], fixture.ttlMs);
+  await checkIds(affectedClient, ids, last, losesData);
   await checkWatch(other, watcher);
 }
 

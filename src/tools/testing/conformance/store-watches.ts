@@ -26,7 +26,7 @@ function changeCases(test: StoreTest): ConformanceCase[] {
       await watcher.until(() => watcher.state.get('a/1') === 'two', 'a watch to report a new value');
       await store.delete('a/1');
       await watcher.until(() => watcher.state.size === 0, 'a watch to report a deletion');
-      same('the events', watcher.events.map(formatEvent), ['resync', 'put a/1=one', 'put a/1=two', 'delete a/1']);
+      same('the events', watcher.events.map(formatWatchEvent), ['resync', 'put a/1=one', 'put a/1=two', 'delete a/1']);
     }),
     test('tells what other clients change, until the same is seen everywhere', async (store, fixture) => {
       const clients = [store, await fixture.open()];
@@ -94,7 +94,7 @@ function waitAndCloseCases(test: StoreTest): ConformanceCase[] {
   ];
 }
 
-function formatEvent(event: WatchEvent): string {
+function formatWatchEvent(event: WatchEvent): string {
   if (event.type === 'resync') return 'resync';
   return event.type === 'put' ? `put ${event.entry.key}=${event.entry.text}` : `delete ${event.key}`;
 }

@@ -103,8 +103,8 @@ async function channelsApart(fixture: TransportFixture): Promise<void> {
   await fixture.deliver(a, 'one', one, 'b', 1);
   await fixture.deliver(a, 'two', two, 'b', 2);
   await fixture.deliver(a, 'one', one, 'b', 3);
-  fixture.sameMessages('channel "one"', one, [1, 3]);
-  fixture.sameMessages('channel "two"', two, [2]);
+  fixture.assertMessages('channel "one"', one, [1, 3]);
+  fixture.assertMessages('channel "two"', two, [2]);
 }
 
 /** Detects a receiver that returns views of a buffer that it later reuses. */
@@ -114,7 +114,7 @@ async function keepsReceivedBytes(fixture: TransportFixture): Promise<void> {
   const size = Math.min(3000, a.channel('c').supports.maxBytes - 64);
   const sent = Array.from({ length: 50 }, (_, i) => ({ number: i, bytes: new Uint8Array(size).fill(i) }));
   for (const message of sent) await fixture.deliver(a, 'c', atB, 'b', message);
-  fixture.sameMessages('the messages at the end', atB, sent);
+  fixture.assertMessages('the messages at the end', atB, sent);
 }
 
 async function reusesChannels(fixture: TransportFixture): Promise<void> {
@@ -162,8 +162,8 @@ async function losesNone(fixture: TransportFixture): Promise<void> {
   const distinct = (watch: ChannelRecorder): number => new Set(watch.contents).size;
   await atB.until(`all ${sentToB.length} messages`, () => distinct(atB) >= sentToB.length);
   await atA.until(`all ${sentToA.length} messages`, () => distinct(atA) >= sentToA.length);
-  fixture.sameMessages('messages from a to b', atB, sentToB);
-  fixture.sameMessages('messages from b to a', atA, sentToA);
+  fixture.assertMessages('messages from a to b', atB, sentToB);
+  fixture.assertMessages('messages from b to a', atA, sentToA);
 }
 
 async function handsOutCopies(fixture: TransportFixture): Promise<void> {
@@ -189,5 +189,5 @@ async function rejectsUnencodable(fixture: TransportFixture): Promise<void> {
     throws('send of a value that messages must not hold', 'not-encodable', () => a.channel('c').send('b', value));
   }
   await fixture.deliver(a, 'c', atB, 'b', 'well');
-  fixture.sameMessages('what arrived', atB, ['well']);
+  fixture.assertMessages('what arrived', atB, ['well']);
 }

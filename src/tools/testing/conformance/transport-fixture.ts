@@ -96,8 +96,8 @@ export class TransportFixture {
   async open(id: NodeId): Promise<Transport> {
     const transport = await this.openAlone(id);
     for (const { transport: other } of this.#opened.values()) {
-      this.introduce(transport, other);
-      this.introduce(other, transport);
+      this.shareAddress(transport, other);
+      this.shareAddress(other, transport);
     }
     await this.settle();
     return transport;
@@ -119,7 +119,7 @@ export class TransportFixture {
   }
 
   /** Tells one transport the address of another, where that is needed. */
-  introduce(transport: Transport, other: Transport): void {
+  shareAddress(transport: Transport, other: Transport): void {
     if (this.supports.addresses && transport !== other) transport.setAddress(other.id, other.status().address);
   }
 
@@ -169,7 +169,7 @@ export class TransportFixture {
    * Asserts that only these messages arrived: each exactly once if the transport guarantees that, otherwise at least
    * once.
    */
-  sameMessages(label: string, watch: ChannelRecorder, sent: readonly unknown[]): void {
+  assertMessages(label: string, watch: ChannelRecorder, sent: readonly unknown[]): void {
     const unmatched = [...watch.contents];
     for (const message of sent) {
       const index = unmatched.findIndex((content) => findDifference(message, content) === null);

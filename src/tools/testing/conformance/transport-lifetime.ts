@@ -58,7 +58,7 @@ async function forgetsAddresses(fixture: TransportFixture): Promise<void> {
   a.setAddress('b', null);
   a.setAddress('b', null);
   a.setAddress('a', a.status().address); // setting its own address has no effect
-  fixture.introduce(a, b);
+  fixture.shareAddress(a, b);
   await fixture.settle();
   const atB = fixture.watch(b, 'c');
   await fixture.deliver(a, 'c', atB, 'b', 'still here');
@@ -119,7 +119,7 @@ async function repliesToUnknownPeers(fixture: TransportFixture): Promise<void> {
   const [a, b] = [await fixture.openAlone('a'), await fixture.openAlone('b')];
   const atA = fixture.watch(a, 'c');
   fixture.watch(b, 'c', (from) => b.channel('c').send(from, 'answer'));
-  fixture.introduce(a, b);
+  fixture.shareAddress(a, b);
   await fixture.settle();
   await fixture.until(
     atA,

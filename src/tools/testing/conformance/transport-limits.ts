@@ -35,9 +35,9 @@ async function oneListener(fixture: TransportFixture): Promise<void> {
   const second = fixture.watch(b, 'c');
   first.stop(); // must not stop the second listener
   await fixture.deliver(a, 'c', second, 'b', 2);
-  fixture.sameMessages('what the first listener got', first, [1]);
+  fixture.assertMessages('what the first listener got', first, [1]);
   const isLate = !fixture.exact && second.contents.includes(1); // a duplicate may have been in flight
-  fixture.sameMessages('what the second listener got', second, isLate ? [1, 2] : [2]);
+  fixture.assertMessages('what the second listener got', second, isLate ? [1, 2] : [2]);
 }
 
 async function nobodyListens(fixture: TransportFixture): Promise<void> {

@@ -64,8 +64,8 @@ class LivenessSearch<State> {
 
   /** Backtracks from the last state of the path. If that state is a dead end, returns the path as a counterexample. */
   #leave(): LivenessViolation | null {
-    const { moves, id } = this.#path.at(-1)!;
-    if (!moves) return { chain: this.#chain(), loopsTo: null };
+    const { moves: hasSuccessor, id } = this.#path.at(-1)!;
+    if (!hasSuccessor) return { chain: this.#chain(), loopsTo: null };
     this.#path.pop();
     this.#pathIndexes[id] = DONE;
     return null;

@@ -208,12 +208,19 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
   #crash(words: Uint32Array, nodeIndex: number, emit: () => void): void {
     if (countOf(words[this.#countersIndex]!, 'crashes') >= (this.#model.crashes ?? 0)) return;
     const pendingWrites = this.#nodes.node(words[nodeIndex]!).pending.flat().length;
-    for (let keep = 0; keep <= pendingWrites; keep++) {
+    for (let survivingWrites = 0; survivingWrites <= pendingWrites; survivingWrites++) {
       const label = (): string => {
-        const kept = pendingWrites === 0 ? '' : `, ${keep} of ${pendingWrites} pending writes kept`;
+        const kept = pendingWrites === 0 ? '' : `, ${survivingWrites} of ${pendingWrites} pending writes kept`;
         return `${this.#model.nodes[nodeIndex]!}: crash and restart${kept}`;
       };
-      this.#step(words, nodeIndex, { type: 'crash', keep }, label, this.#counting('crashes', emit), true);
+      this.#step(
+        words,
+        nodeIndex,
+        { type: 'crash', keep: survivingWrites },
+        label,
+        this.#counting('crashes', emit),
+        true,
+      );
     }
   }
 

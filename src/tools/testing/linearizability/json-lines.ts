@@ -28,7 +28,7 @@ export function parseKeyValueHistory(lines: Iterable<string>): KeyValueOperation
   const operations: KeyValueOperation[] = [];
   const open = new Map<number, number>();
   let lineNumber = 0;
-  let last = -Infinity;
+  let previousTime = -Infinity;
   for (const line of lines) {
     lineNumber++;
     if (line.trim() === '') continue;
@@ -38,8 +38,8 @@ export function parseKeyValueHistory(lines: Iterable<string>): KeyValueOperation
     if (typeof timeNs !== 'number' || !Number.isFinite(timeNs)) {
       throw malformed(lineNumber, 'needs a number as "timeNs"');
     }
-    const at: number = Math.max(timeNs / NS_PER_MS, nextTime(last));
-    last = at;
+    const at: number = Math.max(timeNs / NS_PER_MS, nextTime(previousTime));
+    previousTime = at;
     if (type === 'call') open.set(id, operations.push(parseCall(fields, at, lineNumber)) - 1);
     else if (type === 'return') applyReturn(operations, open, { id, fields, at, number: lineNumber });
     else throw malformed(lineNumber, 'needs "call" or "return" as "type"');

@@ -1,4 +1,4 @@
-import { grouped } from '../../../base/collections/grouped.js';
+import { groupBy } from '../../../base/collections/grouped.js';
 import type { HistoryOperation } from './history.js';
 
 /** An operation to draw. */
@@ -42,10 +42,10 @@ export interface Layout {
 }
 
 /** The gap between consecutive events, in pixels. */
-const GAP = 9;
-const PADDING = 8;
-const CHARACTER = 6.7;
-const BADGE = 22;
+const EVENT_GAP_PX = 9;
+const LABEL_PADDING_PX = 8;
+const CHAR_WIDTH_PX = 6.7;
+const BADGE_WIDTH_PX = 22;
 
 interface TimelineEvent {
   readonly at: number;
@@ -64,7 +64,7 @@ export function layOut(items: readonly TimelineItem[], left: number): Layout {
   const ticks: Tick[] = [];
   let x = left;
   for (const { at, isCall, item } of eventsOf(items)) {
-    x += GAP;
+    x += EVENT_GAP_PX;
     if (!isCall) x = Math.max(x, lefts.get(item)! + widthOf(item));
     (isCall ? lefts : rights).set(item, x);
     ticks.push({ at, x });
@@ -73,7 +73,7 @@ export function layOut(items: readonly TimelineItem[], left: number): Layout {
     const from = lefts.get(item)!;
     return { ...item, left: from, right: rights.get(item) ?? from + widthOf(item) };
   });
-  const right = Math.max(x, ...placed.map((bar) => bar.right)) + 3 * GAP;
+  const right = Math.max(x, ...placed.map((bar) => bar.right)) + 3 * EVENT_GAP_PX;
   return { ...assignLanes(placed), ticks, right };
 }
 
@@ -87,12 +87,12 @@ function eventsOf(items: readonly TimelineItem[]): TimelineEvent[] {
 }
 
 function widthOf({ label, number }: TimelineItem): number {
-  return label.length * CHARACTER + 2 * PADDING + (number === null ? 0 : BADGE);
+  return label.length * CHAR_WIDTH_PX + 2 * LABEL_PADDING_PX + (number === null ? 0 : BADGE_WIDTH_PX);
 }
 
 /** Assigns each process a lane, with several rows if the process has overlapping operations. */
 function assignLanes(placed: readonly Omit<Bar, 'row'>[]): Pick<Layout, 'bars' | 'lanes' | 'rows'> {
-  const byProcess = grouped(placed, (bar) => String(bar.operation.process));
+  const byProcess = groupBy(placed, (bar) => String(bar.operation.process));
   const processes = [...byProcess.keys()].sort((a, b) => Number(a) - Number(b) || (a < b ? -1 : 1));
   const bars: Bar[] = [];
   const lanes: Lane[] = [];

@@ -17,12 +17,12 @@ export function queueModel(): SequentialModel<QueueState, QueueInput, QueueOutpu
     step,
     key: canonicalText,
     isRead: ({ op }, output) => op === 'dequeue' && output === null,
-    mistake,
+    mistake: validateOperation,
     hindsight: (operations) => queueHindsight(operations, step),
   };
 }
 
-const mistake = validateByOp("'enqueue' or 'dequeue'", {
+const validateOperation = validateByOp("'enqueue' or 'dequeue'", {
   enqueue: acceptAny,
   dequeue: expectOutput('{ value }, or null when the queue was empty', (output) => {
     return output === null || hasField(output, 'value');

@@ -46,14 +46,14 @@ export class HistoryRecorder<Input, Output> {
   readonly #clock: Pick<Clock, 'now'> | null;
   readonly #maxOperations: number;
   readonly #operations: RecordedOperation<Input, Output>[] = [];
-  #last = 0;
+  #lastTime = 0;
 
   /** @throws `InvalidOptionError` */
   constructor(options: HistoryRecorderOptions = {}) {
     checkOptionKeys('HistoryRecorder', options, 'clock maxOperations');
     this.#clock = checkOptions('options', options).clock ?? null;
     this.#maxOperations = checkNumber('maxOperations', options.maxOperations ?? 1_000_000, { min: 1 });
-    if (this.#clock !== null) this.#last = -Infinity;
+    if (this.#clock !== null) this.#lastTime = -Infinity;
   }
 
   /**
@@ -117,7 +117,7 @@ export class HistoryRecorder<Input, Output> {
   }
 
   #now(): number {
-    this.#last = this.#clock === null ? this.#last + 1 : Math.max(this.#clock.now(), this.#last + TICK_MS);
-    return this.#last;
+    this.#lastTime = this.#clock === null ? this.#lastTime + 1 : Math.max(this.#clock.now(), this.#lastTime + TICK_MS);
+    return this.#lastTime;
   }
 }

@@ -13,11 +13,11 @@ export function twinsOf(
   windows: readonly Interval[],
 ): Int32Array<ArrayBuffer> {
   const twins = new Int32Array(operations.length).fill(NONE);
-  const last = new Map<unknown, number>();
+  const latestByKey = new Map<unknown, number>();
   for (const operation of inOrderOfReturn(windows)) {
     const key = keyOf(operations[operation]!);
-    twins[operation] = last.get(key) ?? NONE;
-    last.set(key, operation);
+    twins[operation] = latestByKey.get(key) ?? NONE;
+    latestByKey.set(key, operation);
   }
   return twins;
 }

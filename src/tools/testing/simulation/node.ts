@@ -58,7 +58,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   Checkpoint
 > {
   readonly id: NodeId;
-  readonly disk = new SimulatedDisk<Write, Checkpoint>(() => this.#workDisk());
+  readonly disk = new SimulatedDisk<Write, Checkpoint>(() => this.#processDiskQueue());
   up = false;
   lost = false;
   application!: Application;
@@ -69,8 +69,8 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   #machine!: Machine<Message, Command, Output, Write, State>;
   /** Incremented at each start and stop, so that events for an earlier incarnation can be ignored. */
   #incarnation = 0;
-  #written = 0;
-  #stored = 0;
+  #writeCount = 0;
+  #durableCount = 0;
   #deferred: DeferredEffect<Message, Output>[] = [];
   /** The virtual time of the scheduled wake-up. */
   #wakeEventAt = Infinity;
@@ -117,8 +117,8 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     this.application = application;
     this.up = true;
     this.#incarnation++;
-    this.#written = 0;
-    this.#stored = 0;
+    this.#writeCount = 0;
+    this.#durableCount = 0;
     this.#wakeEventAt = Infinity;
     this.#armWake();
     this.#world.statusChanged(this.id, true);
@@ -183,9 +183,12 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     const reached = { type: 'reachedTheDisk', ...this.disk.crash(() => this.#world.random()) };
     if (reached.operations + reached.records > 0) this.#world.record(this.id, reached);
     this.#world.statusChanged(this.id, false);
-    const stop = this.#incarnation;
+    const stoppedIncarnation = this.#incarnation;
     if (downMs === Infinity) this.lost = true;
-    else this.#world.after(downMs, () => (this.#incarnation === stop && !this.lost ? this.start() : undefined));
+    else
+      this.#world.after(downMs, () =>
+        this.#incarnation === stoppedIncarnation && !this.lost ? this.start() : undefined,
+      );
   }
 
   #pause(ms: number): void {
@@ -243,12 +246,12 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
       if (effects.writes.length > 0) this.#store(effects.writes);
       for (let i = 0; i < effects.messages.length; i++) {
         const { to, message, after } = effects.messages[i]!;
-        if (after <= this.#stored) this.#world.send(this.id, to, message);
+        if (after <= this.#durableCount) this.#world.send(this.id, to, message);
         else this.#deferred.push({ after, to, effect: message });
       }
       for (let i = 0; i < effects.outputs.length; i++) {
         const { output, after } = effects.outputs[i]!;
-        if (after <= this.#stored) this.#protocol.deliver(this, output);
+        if (after <= this.#durableCount) this.#protocol.deliver(this, output);
         else this.#deferred.push({ after, to: null, effect: output });
       }
     }
@@ -256,8 +259,8 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
 
   #store(writes: readonly Write[]): void {
     this.#protocol.written?.(this, writes);
-    this.#written += writes.length;
-    const upTo = this.#written;
+    this.#writeCount += writes.length;
+    const upTo = this.#writeCount;
     this.disk.append(writes, () => {
       this.#release(upTo);
       this.#step({ type: 'stored', upTo });
@@ -266,7 +269,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
 
   /** Marks the writes up to `upTo` as durable, and releases the effects that waited for them. */
   #release(upTo: number): void {
-    this.#stored = upTo;
+    this.#durableCount = upTo;
     if (this.#deferred.length === 0) return;
     const deferred = this.#deferred;
     this.#deferred = [];
@@ -279,7 +282,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   }
 
   /** Completes pending disk operations one at a time, each after its own delay. */
-  #workDisk(): void {
+  #processDiskQueue(): void {
     if (this.#diskWorking || this.disk.idle) return;
     this.#diskWorking = true;
     const stall = Math.max(0, this.#stalledUntil - this.#world.now());
@@ -287,7 +290,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
       this.#diskWorking = false;
       if (this.#failureDownMs !== null) return this.#crash(this.#failureDownMs); // a failed write ends the incarnation
       this.disk.completeNext();
-      if (this.up) this.#workDisk();
+      if (this.up) this.#processDiskQueue();
     });
   }
 

@@ -133,7 +133,7 @@ export function simulate<Message, Command, Output, Write, State>(
   const total = { runs: 0, steps: 0, commands: 0, trace: 0 };
   for (let seed = first; seed < first + seeds; seed++) {
     const faults = options.faults ?? nemesis({ seed, nodes, durationMs, weights });
-    const run = (subset: readonly TimedFault[]): Run =>
+    const run = (subset: readonly TimedFault[]): RunResult =>
       runOnce(make(seed), options, { ...settings, seed, faults: subset });
     const { failure, steps, commands, trace } = run(faults);
     if (failure !== null) throw new SimulationError(failure, shrinkFailure(failure, run));
@@ -163,7 +163,7 @@ interface Failure {
   readonly recent: string;
 }
 
-interface Run {
+interface RunResult {
   readonly failure: Failure | null;
   readonly steps: number;
   readonly commands: number;
@@ -201,7 +201,7 @@ function runOnce<Message, Command, Output, Write, State>(
   scenario: InferredScenario<Message, Command, Output, Write, State>,
   model: Partial<ClusterModel<Message, Command, Output, Write, State>>,
   { seed, nodes, conditions, faults, durationMs, settleMs, commandEveryMs }: Settings & Pick<Failure, 'faults'>,
-): Run {
+): RunResult {
   const hosts: SimulatedHost<Command, Write, State, null, unknown>[] = [];
   const simulation = new Simulation({ seed, nodes, conditions, faults }, protocolOf(scenario, model, hosts));
   hosts.push(...simulation.nodes.values());
@@ -234,7 +234,7 @@ function runOnce<Message, Command, Output, Write, State>(
 }
 
 /** Shrinks a failure to the fewest faults found that still cause the same kind of error. */
-function shrinkFailure(failure: Failure, run: (faults: readonly TimedFault[]) => Run): Failure {
+function shrinkFailure(failure: Failure, run: (faults: readonly TimedFault[]) => RunResult): Failure {
   let smallest = failure;
   const fails = (faults: readonly TimedFault[]): boolean => {
     const { failure: found } = run(faults);

@@ -3,7 +3,7 @@ import type { CheckpointOptions, JournalRecord } from '../../../base/core/journa
 import { MemoryJournal, type MemoryStore } from '../../../io/storage/memory.js';
 
 /** An append that is not durable yet. */
-interface Write {
+interface PendingAppend {
   readonly records: readonly JournalRecord[];
   readonly resolve: (done: Promise<void>) => void;
 }
@@ -12,7 +12,7 @@ interface Write {
 export class SlowJournal extends MemoryJournal {
   readonly #clock: Clock;
   readonly #delayMs: () => number;
-  #writes: Write[] = [];
+  #writes: PendingAppend[] = [];
 
   /** @param delayMs - how long the next write takes */
   constructor(store: MemoryStore, clock: Clock, delayMs: () => number) {

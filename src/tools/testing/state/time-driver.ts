@@ -165,8 +165,8 @@ export class TimeDriver {
     const isAdvancing = waits.some(({ kind }) => kind === 'advance');
     const counting = isAdvancing ? waits.filter(({ kind }) => kind !== 'run') : waits;
     const first = counting.reduce((a, b) => (b.until < a.until ? b : a));
-    const [before, mayLeap] = [clock.now(), waits.every(({ kind }) => kind !== 'call')];
-    if (!this.#timeline.step(first.until, mayLeap)) first.expire();
+    const [before, maySkipIdleTime] = [clock.now(), waits.every(({ kind }) => kind !== 'call')];
+    if (!this.#timeline.step(first.until, maySkipIdleTime)) first.expire();
     if (isAdvancing) for (const wait of waits) if (wait.kind === 'run') wait.until += clock.now() - before;
   }
 

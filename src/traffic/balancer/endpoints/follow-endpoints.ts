@@ -1,7 +1,13 @@
 import { describeValue, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { onErrorIn, reporter, type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
+import {
+  resolveOnErrorOption,
+  reporter,
+  type LogOptions,
+  type Report,
+  type ReportOptions,
+} from '../../../base/core/report.js';
 import { checkSignal, unlessAborted } from '../../../base/waiting/index.js';
 import type { Endpoint } from '../../health/endpoint.js';
 import type { Balancer } from '../balancer.js';
@@ -68,7 +74,7 @@ export async function followEndpoints(
   if (!(Symbol.asyncIterator in Object(source)))
     throw new InvalidOptionError('source', source, 'an async iterable of lists; for one list, use replaceNodes');
   const { signal, onEndpoints, allowEmpty = false } = options;
-  const onError = onErrorIn(options) ?? sourceReporter(options, source);
+  const onError = resolveOnErrorOption(options) ?? sourceReporter(options, source);
   const maxNodes = checkNumber('maxNodes', options.maxNodes ?? 65_536, { min: 1 });
   for await (const list of untilAborted(source, signal)) {
     const errors: unknown[] = [];
@@ -96,7 +102,7 @@ export async function followEndpoints(
  */
 export function sourceReporter(options: ReportOptions, source: object): Report {
   const report = reporter(options, 'the list of servers was not updated');
-  if (onErrorIn(options)) return report;
+  if (resolveOnErrorOption(options)) return report;
   return (error) => {
     const isClosed = isQuorateError(error, 'closed') || (Object(error) as Partial<Error>).name === 'AbortError';
     if (!isClosed && !(skipsInvalid(source) && noServersReason(error) === undefined)) report(error);

@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { systemRandom } from '../../../base/core/system.js';
 import type { Lease } from '../balancer.js';
-import { checkFunction, draw } from '../checks.js';
+import { checkFunction, drawRandom } from '../checks.js';
 import { Grouped, isLease, MAX_CHOICES, type Group, type GroupedOptions } from './grouped.js';
 import { checkOverprovisioning } from './priority-loads.js';
 
@@ -88,7 +88,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
    */
   pick(context: Context): Lease {
     this.#refresh();
-    const drawn = draw(this.#random);
+    const drawn = drawRandom(this.#random);
     const share = this.#localShare;
     const zone =
       drawn < share ? this.group(this.#zone) : chooseByWeight(this.#otherZones, (drawn - share) / (1 - share));
@@ -133,7 +133,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
     yield this.group(this.#zone);
     const remaining = new Map(this.#otherZones);
     for (let drawn = 0; drawn < MAX_CHOICES && remaining.size > 0; drawn++) {
-      const zone = chooseByWeight(remaining, draw(this.#random))!;
+      const zone = chooseByWeight(remaining, drawRandom(this.#random))!;
       remaining.delete(zone);
       yield zone;
     }

@@ -1,7 +1,7 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { systemRandom } from '../../../base/core/system.js';
 import type { Balancer, Lease } from '../balancer.js';
-import { checkFunction, draw } from '../checks.js';
+import { checkFunction, drawRandom } from '../checks.js';
 import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js';
 import { forbidInside, walkLayers } from './layer.js';
 import { checkOverprovisioning, divideLoad, type LoadDivision, type PriorityLoadsOptions } from './priority-loads.js';
@@ -114,7 +114,7 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
   }
 
   #drawLevel(): Group<number, Context> | undefined {
-    let at = 100 * draw(this.#random);
+    let at = 100 * drawRandom(this.#random);
     for (let i = 0; i < this.#levels.length; i++) {
       at -= this.#division.loads[i]!;
       if (at < 0) return this.#levels[i];

@@ -77,14 +77,14 @@ function healthOf(share: number, overprovisioning: number): number {
  * Gives each level, in order, its percentage of `total` until 100 is used up. Any rounding remainder goes to the first
  * level with a share.
  */
-function percentages(parts: readonly number[], total: number): number[] {
-  let left = 100;
-  const loads = parts.map((part) => {
-    const load = part === 0 ? 0 : Math.min(left, Math.round((100 * part) / total));
-    left -= load;
+function percentages(shares: readonly number[], total: number): number[] {
+  let remaining = 100;
+  const loads = shares.map((share) => {
+    const load = share === 0 ? 0 : Math.min(remaining, Math.round((100 * share) / total));
+    remaining -= load;
     return load;
   });
-  const first = parts.findIndex((part) => part > 0);
-  if (first !== -1) loads[first]! += left;
+  const first = shares.findIndex((share) => share > 0);
+  if (first !== -1) loads[first]! += remaining;
   return loads;
 }

@@ -9,7 +9,7 @@ type Path = readonly (string | number)[];
  * Copies a response so that a codec without `Date` support can send it. Each `Date` is replaced by its timestamp as a
  * string, and the added `dates` field lists their paths.
  */
-export function packDates(answer: object): object {
+export function packDates(response: object): object {
   const dates: Path[] = [];
   function pack(value: unknown, path: Path, parents: readonly unknown[]): unknown {
     if (typeof value !== 'object' || value === null || parents.includes(value)) return value;
@@ -17,22 +17,23 @@ export function packDates(answer: object): object {
       dates.push(path);
       return String(value.getTime());
     }
-    const inner = (part: unknown, key: string | number): unknown => pack(part, [...path, key], [...parents, value]);
-    if (Array.isArray(value)) return value.map(inner);
+    const packChild = (child: unknown, key: string | number): unknown =>
+      pack(child, [...path, key], [...parents, value]);
+    if (Array.isArray(value)) return value.map(packChild);
     if (!isPlain(value)) return value;
-    return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, inner(part, key)]));
+    return Object.fromEntries(Object.entries(value).map(([key, child]) => [key, packChild(child, key)]));
   }
-  return { ...(pack(answer, [], []) as object), dates };
+  return { ...(pack(response, [], []) as object), dates };
 }
 
 /** Restores the dates of a received response, in place. @throws MalformedError */
-export function unpackDates(answer: { readonly dates?: unknown }): void {
-  if (!Array.isArray(answer.dates)) return;
-  for (const path of answer.dates as unknown[]) {
+export function unpackDates(response: { readonly dates?: unknown }): void {
+  if (!Array.isArray(response.dates)) return;
+  for (const path of response.dates as unknown[]) {
     const keys = Array.isArray(path) ? path.map(String) : [];
-    const last = keys.pop() ?? '';
-    const parent = keys.reduce(fieldOf, answer) as Record<string, unknown>;
-    parent[last] = dateAt(Number(fieldOf(parent, last)));
+    const lastKey = keys.pop() ?? '';
+    const parent = keys.reduce(fieldOf, response) as Record<string, unknown>;
+    parent[lastKey] = dateAt(Number(fieldOf(parent, lastKey)));
   }
 }
 

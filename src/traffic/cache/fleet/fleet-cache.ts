@@ -10,7 +10,7 @@ import {
   checkOptions,
   pickOptions,
 } from '../../../base/core/options.js';
-import { onErrorIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { resolveOnErrorOption, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { HashRing } from '../../../base/hashing/ring.js';
@@ -123,7 +123,7 @@ export class FleetCache<Value> implements AsyncDisposable {
   /** When each unreachable owner first failed to respond. */
   readonly #unreachableSince = new Map<NodeId, number>();
   readonly #onError: (error: unknown) => void;
-  #ownersAway = 0;
+  #ownerFailures = 0;
 
   /**
    * @throws InvalidOptionError
@@ -144,7 +144,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     this.#id = transport.id;
     this.#onError = onError;
     this.#clock = clock;
-    this.#warnsOnly = !onErrorIn(options) && options.log === undefined;
+    this.#warnsOnly = !resolveOnErrorOption(options) && options.log === undefined;
     this.#options = { ...pickOptions(options, CACHE_KEYS), onError };
     this.#main = new Cache(this.#options);
     const fetchFromOwner = this.#fetchFromOwner.bind(this);
@@ -225,7 +225,7 @@ export class FleetCache<Value> implements AsyncDisposable {
       members: this.#ring.nodes,
       own: this.#main.status(),
       hot: this.#hot.cache.status(),
-      ownersAway: this.#ownersAway,
+      ownersAway: this.#ownerFailures,
       behind: this.#invalidator.behind,
     };
   }
@@ -257,7 +257,7 @@ export class FleetCache<Value> implements AsyncDisposable {
       return parseAnswer(answer) as OwnerResponse<Value>;
     } catch (error) {
       if (signal.aborted || isQuorateError(error, 'load-failed')) throw error;
-      this.#ownersAway++;
+      this.#ownerFailures++;
       if (!(this.#warnsOnly && this.#mayBeRestarting(owner, error))) this.#onError(error);
       return this.#fetchLocal(key, signal);
     }

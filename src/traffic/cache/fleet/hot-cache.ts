@@ -11,7 +11,7 @@ export interface OwnerResponse<Value> {
   readonly leftMs?: number | undefined;
 }
 
-interface Copy<Value> extends OwnerResponse<Value> {
+interface CachedCopy<Value> extends OwnerResponse<Value> {
   readonly value: Value;
   /** The hard expiry time. After it, the copy is not served even during revalidation. */
   until: number;
@@ -33,7 +33,7 @@ const HOT_SHARE = 1 / 8;
  * lifetime.
  */
 export class HotCache<Value> {
-  readonly cache: Cache<string, Copy<Value>>;
+  readonly cache: Cache<string, CachedCopy<Value>>;
   readonly #clock: Clock;
 
   constructor(
@@ -52,7 +52,7 @@ export class HotCache<Value> {
     const fixedMs = typeof ttlMs === 'number' ? ttlMs : Infinity;
     const freshMs = Math.min(fixedMs, checkNumber('hotTtlMs', hotTtlMs ?? 1000, { min: 0, integer: false }));
     this.#clock = clock;
-    this.cache = new Cache<string, Copy<Value>>({
+    this.cache = new Cache<string, CachedCopy<Value>>({
       ...rest,
       ...(maxEntries === undefined ? {} : { maxEntries: Math.ceil(maxEntries * HOT_SHARE) }),
       ...(maxBytes === undefined ? {} : { maxBytes: Math.ceil(maxBytes * HOT_SHARE) }),
@@ -77,7 +77,7 @@ export class HotCache<Value> {
 
   async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {
     const entry = this.cache.entryOf(key);
-    const until = (entry?.value as Copy<Value> | undefined)?.until ?? Infinity;
+    const until = (entry?.value as CachedCopy<Value> | undefined)?.until ?? Infinity;
     // Expire the entry instead of deleting it, so that the caller can join a request in flight.
     if (until < Infinity && until <= this.#clock.now()) entry!.freshUntil = -Infinity;
     return (await this.cache.fetch(key, options))?.value;

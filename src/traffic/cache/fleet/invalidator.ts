@@ -9,7 +9,7 @@ const MAX_KEYS = 1000;
 /** The maximum number of unlisted peers, and of former members, to track. */
 const MAX_UNLISTED = 100;
 /** The shorter timeout for a member that has timed out before. It is enough for a nearby member that has recovered. */
-const SILENT_WAIT_MS = 50;
+const UNRESPONSIVE_TIMEOUT_MS = 50;
 /** The backoff is constant, because a recovered member serves deleted values until the next retry. */
 const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 1000 };
 
@@ -28,16 +28,16 @@ export class Invalidator {
   /** The unconfirmed keys of each member; `null` means all keys. */
   readonly #missed = new Map<NodeId, Set<string> | null>();
   /** Members that have timed out, and sent nothing since. */
-  readonly #silent = new Set<NodeId>();
+  readonly #unresponsive = new Set<NodeId>();
   #members: ReadonlySet<NodeId> = new Set();
   /** Peers that sent a request but are not in this member's list. They may own keys according to their own lists. */
   readonly #unlistedPeers = new Set<NodeId>();
   /** The keys that this member deleted most recently. */
   readonly #recent: string[] = [];
-  #count = 0;
+  #deleteCount = 0;
   /** The value of `#deleteCount` when each former member left, if it had confirmed every delete. */
   readonly #countAtLeave = new Map<NodeId, number>();
-  #cancel: Cancel | null = null;
+  #cancelRetry: Cancel | null = null;
   #closed = false;
 
   constructor(options: InvalidatorOptions) {
@@ -46,7 +46,7 @@ export class Invalidator {
 
   /** The members with unconfirmed deletes. */
   get behind(): readonly NodeId[] {
-    return [...new Set([...this.#missed.keys(), ...this.#silent])];
+    return [...new Set([...this.#missed.keys(), ...this.#unresponsive])];
   }
 
   /** Sets the list of other members. New and returning members are sent the deletes that they missed. */
@@ -54,10 +54,10 @@ export class Invalidator {
     const before = this.#members;
     this.#members = new Set(members);
     for (const id of before)
-      if (!this.#members.has(id) && !this.#missed.delete(id)) this.#countAtLeave.set(id, this.#count);
-    for (const id of this.#silent) if (!this.#members.has(id)) this.#silent.delete(id);
+      if (!this.#members.has(id) && !this.#missed.delete(id)) this.#countAtLeave.set(id, this.#deleteCount);
+    for (const id of this.#unresponsive) if (!this.#members.has(id)) this.#unresponsive.delete(id);
     for (const id of members) {
-      const count = before.has(id) ? 0 : this.#count - (this.#countAtLeave.get(id) ?? 0);
+      const count = before.has(id) ? 0 : this.#deleteCount - (this.#countAtLeave.get(id) ?? 0);
       if (count > 0) void this.#send(id, count > MAX_KEYS ? null : new Set(this.#recent.slice(-count)));
       this.#countAtLeave.delete(id);
       this.#unlistedPeers.delete(id);
@@ -67,13 +67,13 @@ export class Invalidator {
 
   /** Records that a peer has sent a request, and so is alive. */
   markSeen(id: NodeId): void {
-    this.#silent.delete(id);
+    this.#unresponsive.delete(id);
     if (!this.#members.has(id)) evictOldest(this.#unlistedPeers.add(id), MAX_UNLISTED);
   }
 
   /** Records a delete for future members, and sends it once to each unlisted peer. `null` means all keys. */
   record(key: string | null): void {
-    this.#count += key === null ? MAX_KEYS + 1 : 1;
+    this.#deleteCount += key === null ? MAX_KEYS + 1 : 1;
     if (key !== null && this.#recent.push(key) > MAX_KEYS) this.#recent.shift();
     const keys = key === null ? null : [key];
     for (const id of this.#unlistedPeers)
@@ -82,17 +82,17 @@ export class Invalidator {
 
   /** Sends a delete to a member. Resolves when the member confirms or the attempt fails. */
   sendDelete(member: NodeId, keys: ReadonlySet<string> | null): Promise<void> {
-    if (!this.#silent.has(member)) return this.#send(member, keys);
-    return this.#send(member, keys, SILENT_WAIT_MS);
+    if (!this.#unresponsive.has(member)) return this.#send(member, keys);
+    return this.#send(member, keys, UNRESPONSIVE_TIMEOUT_MS);
   }
 
   async #send(member: NodeId, keys: ReadonlySet<string> | null, timeoutMs?: number): Promise<void> {
     try {
       await this.#options.sendDelete(member, keys && [...keys], timeoutMs);
-      this.#silent.delete(member);
+      this.#unresponsive.delete(member);
     } catch (error) {
       if (this.#closed) return;
-      if (this.#members.has(member) && isQuorateError(error, 'timeout')) this.#silent.add(member);
+      if (this.#members.has(member) && isQuorateError(error, 'timeout')) this.#unresponsive.add(member);
       if (this.#members.has(member)) this.#queueRetry(member, keys);
       else this.#countAtLeave.delete(member);
       this.#options.onError(error);
@@ -101,7 +101,7 @@ export class Invalidator {
 
   close(): void {
     this.#closed = true;
-    this.#cancel?.();
+    this.#cancelRetry?.();
   }
 
   #queueRetry(member: NodeId, keys: ReadonlySet<string> | null): void {
@@ -109,11 +109,11 @@ export class Invalidator {
     const all = missed === null || keys === null ? null : new Set([...(missed ?? []), ...keys]);
     this.#missed.set(member, all !== null && all.size > MAX_KEYS ? null : all);
     const { clock, random } = this.#options;
-    this.#cancel ??= clock.after(backOffMs(BACK_OFF, 1, random), () => void this.#retry());
+    this.#cancelRetry ??= clock.after(backOffMs(BACK_OFF, 1, random), () => void this.#retry());
   }
 
   async #retry(): Promise<void> {
-    this.#cancel = null;
+    this.#cancelRetry = null;
     const missed = [...this.#missed];
     this.#missed.clear();
     await Promise.all(missed.map(([member, keys]) => this.#send(member, keys)));

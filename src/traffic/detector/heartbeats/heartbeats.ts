@@ -4,7 +4,13 @@ import type { Log } from '../../../base/core/log.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { logIn, onErrorIn, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import {
+  resolveLogOption,
+  resolveOnErrorOption,
+  reporter,
+  type Report,
+  type ReportOptions,
+} from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
 import type { WithGpidOrText } from '../../../base/id/gpid.js';
@@ -141,12 +147,12 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
       throw new InvalidOptionError('transport', transport, 'a transport');
     this.#clock = checkClock(options.clock);
     this.#logger = logger;
-    this.#log = logIn(options);
+    this.#log = resolveLogOption(options);
     this.#report = reporter(options, 'heartbeats have too many peers');
-    const run = new LocalIncarnation(options.gpid, JSON.stringify([transport.id, channelName]), this.#clock);
+    const incarnation = new LocalIncarnation(options.gpid, JSON.stringify([transport.id, channelName]), this.#clock);
     // Use `Object.create`, because a spread would drop inherited options.
-    const withRun = Object.create(options, { gpid: { value: run.gpid } }) as HeartbeatOptions;
-    this.#machine = new HeartbeatMachine(withRun, initialState(options));
+    const machineOptions = Object.create(options, { gpid: { value: incarnation.gpid } }) as HeartbeatOptions;
+    this.#machine = new HeartbeatMachine(machineOptions, initialState(options));
     this.#progressEveryMs = (progressTimeoutMs ?? Infinity) / 8;
     this.#self = transport.id;
     this.#channel = transport.channel(channelName);
@@ -154,12 +160,12 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
       machine: this.#machine,
       clock: this.#clock,
       send: (to, message) => {
-        run.markUsed();
+        incarnation.markUsed();
         if (!this.#channel.send(to, message)) this.#dropped++;
       },
       store: async () => {}, // the machine has no durable state
       deliver: (output) => this.#deliver(output),
-      failed: (error) => this.#fail(error, onErrorIn(options)),
+      failed: (error) => this.#fail(error, resolveOnErrorOption(options)),
     });
     this.#stopListening = this.#channel.listen({
       message: (from, message) => this.#receive(from, message),

@@ -59,7 +59,7 @@ export class Peer {
     return peer;
   }
 
-  state(lookAt: number): PeerState {
+  state(nextCheckAt: number): PeerState {
     return {
       id: this.id,
       condition: this.condition,
@@ -80,7 +80,7 @@ export class Peer {
       lostUntil: this.lostUntil,
       guest: this.guest,
       goneAt: this.goneAt,
-      lookAt,
+      lookAt: nextCheckAt,
       detector: this.detector?.state() ?? null,
     };
   }

@@ -8,7 +8,7 @@ import { isBackgroundSignal, onAbort } from '../../../base/waiting/index.js';
 import type { HealthCheck } from '../health-checks.js';
 
 /** The host, port and socket options with which a check connects. */
-export interface Target extends HostPort {
+export interface CheckTarget extends HostPort {
   readonly autoSelectFamilyAttemptTimeout: number;
 }
 
@@ -16,7 +16,7 @@ export interface Target extends HostPort {
  * The timeout for connecting to each IP address of a host name. The Node.js default of 250 ms is too short for distant
  * servers.
  */
-const ATTEMPT_MS = 1000;
+const CONNECT_ATTEMPT_MS = 1000;
 
 /**
  * Returns a function that gives the host and port of a server: from the option `address`, or else from its name, such
@@ -25,14 +25,14 @@ const ATTEMPT_MS = 1000;
  * @throws InvalidOptionError if `address` is not a function. The returned function also throws it if it must parse a
  * name that is not a valid address
  */
-export function targetOf(address: ((node: string) => HostPort) | undefined): (node: string) => Target {
+export function createTargetResolver(address: ((node: string) => HostPort) | undefined): (node: string) => CheckTarget {
   if (address !== undefined)
     checkFunction('address', address, 'a function that returns { host, port } for the name of a server');
   return (node) => {
     // Without host and port, Node.js would check port 80 of this machine.
     const resolved = checkSync('address', address?.(node)) ?? parseAddress('node', node);
     const { host, port } = typeof resolved === 'string' ? parseAddress('the result of address', resolved) : resolved;
-    return { host, port, autoSelectFamilyAttemptTimeout: ATTEMPT_MS };
+    return { host, port, autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS };
   };
 }
 
@@ -66,13 +66,13 @@ export interface TcpCheckOptions {
  * @throws InvalidOptionError
  */
 export function tcpCheck(options: TcpCheckOptions = {}): HealthCheck {
-  const target = targetOf(checkOptions('options', options).address);
+  const target = createTargetResolver(checkOptions('options', options).address);
   checkOptionKeys('tcpCheck', options, 'address');
   return connectCheck(target);
 }
 
 /** A check that connects, sends `greeting` if there is one, and disconnects. */
-export function connectCheck(target: (node: string) => Target, greeting?: Uint8Array): HealthCheck {
+export function connectCheck(target: (node: string) => CheckTarget, greeting?: Uint8Array): HealthCheck {
   return (node, { signal }) =>
     new Promise<void>((resolve, reject) => {
       signal.throwIfAborted();

@@ -14,7 +14,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { decoder } from '../../../base/core/utf8.js';
 import { isBackgroundSignal } from '../../../base/waiting/index.js';
 import type { HealthCheck } from '../health-checks.js';
-import { HealthCheckError, targetOf } from './checks.js';
+import { HealthCheckError, createTargetResolver } from './checks.js';
 
 /** Options of {@link httpCheck}. */
 export interface HttpCheckOptions extends HttpExpectation {
@@ -52,7 +52,7 @@ export function httpCheck(options: HttpCheckOptions = {}): HealthCheck {
   const { path = '/', method = 'GET', headers = {}, tls, address } = checkOptions('options', options);
   checkOptionKeys('httpCheck', options, 'path method headers tls address expectedStatus bodyMatch maxBodyBytes');
   checkTlsKeys(tls);
-  const target = targetOf(address);
+  const target = createTargetResolver(address);
   checkRequest(method, path, headers);
   const expect = httpExpectation(options);
   if (method === 'HEAD' && options.bodyMatch !== undefined)

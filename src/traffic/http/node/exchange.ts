@@ -11,7 +11,7 @@ import { trailersOf, type HeaderFields } from './fields.js';
 import { abortResponse, hasDisconnected, http2StreamOf, onResponseClosed } from './outgoing.js';
 import { ProxiedRequest } from './proxied-request.js';
 import type { ProxyHost } from './proxy-host.js';
-import { forwardsLeft, bodyFramingOf } from './request.js';
+import { maxForwardsOf, bodyFramingOf } from './request.js';
 
 /** Bodies up to this size are sent as a string in the same write as the headers, which is cheaper than two writes. */
 const SMALL_BYTES = 4096;
@@ -49,7 +49,7 @@ export class Exchange extends ProxiedRequest {
     const response = this.#response;
     if (hasDisconnected(response)) return this.end(ABORTED);
     this.body = bodyFramingOf(request);
-    if (forwardsLeft(request) === 0) {
+    if (maxForwardsOf(request) === 0) {
       this.end(ABORTED);
       response.writeHead(this.method === 'OPTIONS' ? 200 : 501, { 'Content-Length': 0 }).end();
     } else if (this.body) {
@@ -115,13 +115,13 @@ export class Exchange extends ProxiedRequest {
     this.call!.pipeBody(response);
   }
 
-  onEnd(last: Buffer | null, trailers: HeaderFields): void {
+  onEnd(lastChunk: Buffer | null, trailers: HeaderFields): void {
     const response = this.#response;
     this.end(this.result);
     if (trailers.length > 0) response.addTrailers(trailersOf(trailers));
-    if (last === null) response.end();
-    else if (last.length <= SMALL_BYTES) response.end(last.toString('latin1'), 'latin1');
-    else response.end(last);
+    if (lastChunk === null) response.end();
+    else if (lastChunk.length <= SMALL_BYTES) response.end(lastChunk.toString('latin1'), 'latin1');
+    else response.end(lastChunk);
   }
 
   protected refuse(failure: ProxyFailure): void {

@@ -4,7 +4,7 @@ import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core
 import { reasonOf } from '../../../base/core/reason.js';
 import {
   reporter,
-  warner,
+  createWarnOnce,
   redirectWarnings,
   type Report,
   type ReportOptions,
@@ -37,7 +37,7 @@ export function fetchListener(
   checkFunction('handler', handler);
   checkOptionKeys('fetchListener', checkOptions('options', options), 'onError log');
   const report = reporter(options, 'the handler of an HTTP request failed');
-  const warnOnce = warner(options);
+  const warnOnce = createWarnOnce(options);
   return (incoming, outgoing) =>
     void serve(handler, incoming as IncomingMessage, outgoing as ServerResponse, report, warnOnce);
 }

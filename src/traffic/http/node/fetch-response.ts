@@ -5,7 +5,7 @@ import { http2StreamOf, type Flushable } from './outgoing.js';
 import type { Upload } from './upload.js';
 
 /** A request that is being answered. */
-interface Exchange {
+interface ResponseContext {
   readonly incoming: IncomingMessage;
   readonly outgoing: ServerResponse & Flushable;
   readonly upload: Upload;
@@ -28,7 +28,7 @@ const DECODED_ENCODINGS = /^(?:(?:x-)?gzip|deflate|br)$/i;
  * Writes a fetch `Response`. A body that is already complete is sent with its length. Otherwise the headers are flushed
  * and the body is streamed with backpressure.
  */
-export async function sendResponse(response: Response, exchange: Exchange): Promise<void> {
+export async function sendResponse(response: Response, exchange: ResponseContext): Promise<void> {
   const reader = response.body?.getReader() as ReadableStreamDefaultReader<Uint8Array> | undefined;
   const cancel = (): void => void reader?.cancel().catch(() => {});
   const unwatch = onAbort(exchange.disconnected, cancel);
@@ -49,7 +49,7 @@ export async function sendResponse(response: Response, exchange: Exchange): Prom
 async function sendBody(
   response: Response,
   reader: ReadableStreamDefaultReader<Uint8Array>,
-  exchange: Exchange,
+  exchange: ResponseContext,
 ): Promise<void> {
   const reads = [reader.read(), reader.read()];
   const [first, second] = (await waitAtMost({ clock: systemClock, timeoutMs: 0 }, Promise.all(reads))) ?? [];
@@ -58,7 +58,7 @@ async function sendBody(
   return sendStream(response, () => reads.shift() ?? reader.read(), reader.closed, exchange);
 }
 
-async function sendWhole(response: Response, body: Uint8Array | string, exchange: Exchange): Promise<void> {
+async function sendWhole(response: Response, body: Uint8Array | string, exchange: ResponseContext): Promise<void> {
   const { incoming, outgoing, upload } = exchange;
   const hasBody = incoming.method !== 'HEAD' && response.status !== 204 && response.status !== 304;
   const mustClose = upload.mayBeTooLong && incoming.httpVersionMajor === 1;
@@ -81,7 +81,7 @@ async function sendStream(
   response: Response,
   read: () => Promise<{ readonly value?: Uint8Array | undefined }>,
   closed: Promise<unknown>,
-  exchange: Exchange,
+  exchange: ResponseContext,
 ): Promise<void> {
   const { outgoing, disconnected } = exchange;
   outgoing.strictContentLength = true;
@@ -104,12 +104,12 @@ async function sendStream(
   await end(exchange, '');
 }
 
-async function end(exchange: Exchange, last: Uint8Array | string): Promise<void> {
+async function end(exchange: ResponseContext, lastChunk: Uint8Array | string): Promise<void> {
   const { incoming, outgoing, upload } = exchange;
   const { socket } = incoming;
   const drained = upload.drain(); // before `end`, after which Node.js would read an untouched body without a limit
   exchange.isEnded = true;
-  outgoing.end(last);
+  outgoing.end(lastChunk);
   if (await drained) return;
   // An HTTP/2 client may keep its side of the stream open and read slowly. Destroy the stream only after the trailers,
   // the response's last frame.
@@ -119,7 +119,11 @@ async function end(exchange: Exchange, last: Uint8Array | string): Promise<void>
 }
 
 /** @throws before anything is changed, if Node.js refuses the status or a field */
-function writeHead(response: Response, { incoming, outgoing }: Exchange, extraHeaders: OutgoingHttpHeaders = {}): void {
+function writeHead(
+  response: Response,
+  { incoming, outgoing }: ResponseContext,
+  extraHeaders: OutgoingHttpHeaders = {},
+): void {
   const isHttp1 = incoming.httpVersionMajor === 1;
   const fields: OutgoingHttpHeaders = {};
   const wasDecoded = Boolean(response.url) && DECODED_ENCODINGS.test(response.headers.get('content-encoding') ?? '');

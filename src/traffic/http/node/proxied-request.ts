@@ -4,7 +4,7 @@ import { isShortage } from '../../../base/core/reason.js';
 import type { RequestResult } from '../../balancer/balancer.js';
 import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.js';
 import type { CookiePick } from '../../balancer/layers/sessions/cookie-sessions.js';
-import { Attempts, isRepeatable, type RetryableRequest } from '../attempts.js';
+import { HttpAttempts, isRepeatable, type RetryableRequest } from '../attempts.js';
 import { ERROR_FIELD, isFailure } from '../failed-calls.js';
 import type { ServerLease } from '../server.js';
 import { withSetCookies, type ResponseHead } from './response-head.js';
@@ -37,12 +37,12 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   #changes: ParsedHeaderChanges | undefined;
   /** Removes the request from the pool's queue. Set only if the pool has a queue. */
   #leaveQueue: AbortController | undefined;
-  #attempts: Attempts | undefined;
+  #attempts: HttpAttempts | undefined;
   /** The deadline for the response to start, across all attempts. */
   #responseDeadline = 0;
   /** A description of the current wait, for the timeout error. */
   #waitingFor = '';
-  #limitMs = 0;
+  #waitTimeoutMs = 0;
 
   constructor(request: IncomingMessage, host: ProxyHost) {
     this.request = request;
@@ -82,7 +82,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
 
   abstract onReady(call: UpstreamCall): void;
   abstract onAnswer(head: ResponseHead, answer: IncomingMessage): void;
-  abstract onEnd(last: Buffer | null, trailers: HeaderFields): void;
+  abstract onEnd(lastChunk: Buffer | null, trailers: HeaderFields): void;
 
   /** Picks a server, and sends the request there. */
   begin(): void {
@@ -140,12 +140,12 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
     } catch (error) {
       return this.fail(ABORTED, error);
     }
-    this.awaitAnswer(pool.attemptMs(this, this.#attempts?.leftMs ?? pool.initialTimeLeft(this.#responseDeadline)));
+    this.awaitAnswer(pool.attemptMs(this, this.#attempts?.remainingMs ?? pool.initialTimeLeft(this.#responseDeadline)));
     this.call.begin(Boolean(this.body) || !isRepeatable(this));
   }
 
-  protected get attempts(): Attempts {
-    return (this.#attempts ??= new Attempts(
+  protected get attempts(): HttpAttempts {
+    return (this.#attempts ??= new HttpAttempts(
       this.host.pool,
       this,
       this.#responseDeadline,
@@ -210,14 +210,14 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
 
   #startTimeout(waitingFor: string, ms: number): void {
     this.#waitingFor = waitingFor;
-    this.#limitMs = ms;
+    this.#waitTimeoutMs = ms;
     this.deadline = this.host.pool.clock.now() + ms;
     this.host.deadlines.add(this, this.deadline);
   }
 
   /** Handles a timeout. */
   expire(): void {
-    const limitMs = Math.round(this.#limitMs);
+    const limitMs = Math.round(this.#waitTimeoutMs);
     this.deadline = Infinity;
     if (this.isClientSlow && this.isAnswered)
       return this.drop(new TimeoutError('the proxy, waiting for a slow client,', limitMs));

@@ -98,7 +98,7 @@ export function bodyFramingOf(request: IncomingMessage): BodyFraming {
 }
 
 /** The request's `Max-Forwards` (RFC 9110, section 7.6.2); `undefined` if there is no limit. */
-export function forwardsLeft({ method, headers }: IncomingMessage): number | undefined {
+export function maxForwardsOf({ method, headers }: IncomingMessage): number | undefined {
   if (method !== 'OPTIONS' && method !== 'TRACE') return undefined;
   const maxForwards = String(headers['max-forwards']);
   return /^\d{1,15}$/.test(maxForwards) ? Number(maxForwards) : undefined;
@@ -124,16 +124,16 @@ export function requestHead(request: IncomingMessage, body: BodyFraming, options
   const target = targetOf(request);
   const host = (target.host ?? (headers[':authority'] as string | undefined) ?? headers.host) || options.host;
   const hopByHop = namedByConnection(headers.connection);
-  const maxForwards = forwardsLeft(request);
+  const maxForwards = maxForwardsOf(request);
   let fields: string[] = [];
-  add(fields, request, 'host', options.preserveHost ? host : options.host);
+  addRequestField(fields, request, 'host', options.preserveHost ? host : options.host);
   for (const name in headers) {
     const key = name.toLowerCase(); // the application may have added names in any case
     if (isDropped(key, client) || hopByHop?.has(key) === true) continue;
     if (key.includes('_') && isDropped(key.replaceAll('_', '-'), client)) continue; // some servers treat _ as -
     if (key === 'max-forwards' && maxForwards !== undefined) fields.push(name, String(maxForwards - 1));
-    else if (key !== 'cookie' || cookie === undefined) add(fields, request, name, headers[name]);
-    else if (cookie !== '') add(fields, request, name, cookie);
+    else if (key !== 'cookie' || cookie === undefined) addRequestField(fields, request, name, headers[name]);
+    else if (cookie !== '') addRequestField(fields, request, name, cookie);
   }
   addForwarded(fields, request, host, options);
   if (changes !== undefined) {
@@ -154,7 +154,7 @@ export function requestHead(request: IncomingMessage, body: BodyFraming, options
  * Validates and appends a value from `request.headers`, which a lenient parser or the application may have set to
  * anything.
  */
-function add(fields: string[], { rawHeaders }: IncomingMessage, name: string, value: unknown): void {
+function addRequestField(fields: string[], { rawHeaders }: IncomingMessage, name: string, value: unknown): void {
   try {
     addField(fields, name, value, 'request.headers');
   } catch (error) {
@@ -176,13 +176,13 @@ function addForwarded(fields: string[], request: IncomingMessage, host: string, 
   const { headers, httpVersion } = request;
   const { address, proto, isTrusted } = options.client;
   const trustedHeaders = isTrusted ? headers : NO_HEADERS;
-  add(fields, request, 'x-forwarded-for', appendToList(trustedHeaders['x-forwarded-for'], address));
-  add(fields, request, 'x-forwarded-host', trustedHeaders['x-forwarded-host'] ?? host);
-  add(fields, request, 'x-forwarded-proto', trustedHeaders['x-forwarded-proto'] ?? proto);
-  add(fields, request, 'via', appendToList(headers.via, `${httpVersion} quorate`));
+  addRequestField(fields, request, 'x-forwarded-for', appendToList(trustedHeaders['x-forwarded-for'], address));
+  addRequestField(fields, request, 'x-forwarded-host', trustedHeaders['x-forwarded-host'] ?? host);
+  addRequestField(fields, request, 'x-forwarded-proto', trustedHeaders['x-forwarded-proto'] ?? proto);
+  addRequestField(fields, request, 'via', appendToList(headers.via, `${httpVersion} quorate`));
   if (!options.forwarded && trustedHeaders.forwarded === undefined) return;
   const node = address.includes(':') ? `"[${address}]"` : address;
-  add(
+  addRequestField(
     fields,
     request,
     'forwarded',

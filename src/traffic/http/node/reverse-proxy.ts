@@ -108,7 +108,7 @@ export function reverseProxy(options: ReverseProxyOptions): ReverseProxy {
   const listener = (
     request: IncomingMessage | Http2ServerRequest,
     response: ServerResponse | Http2ServerResponse,
-  ): void => proxy.answer(request as IncomingMessage, response as ServerResponse);
+  ): void => proxy.handleRequest(request as IncomingMessage, response as ServerResponse);
   return Object.assign(listener, {
     upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => proxy.upgrade(request, socket, head),
     status: () => proxy.pool.status(),

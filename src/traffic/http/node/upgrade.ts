@@ -30,10 +30,10 @@ export class Upgrade extends ProxiedRequest {
   /** Whether one side has finished sending, so that the proxy is only waiting for the connection to close. */
   #isHalfClosed = false;
 
-  constructor(request: IncomingMessage, socket: Duplex, first: Buffer, host: ProxyHost) {
+  constructor(request: IncomingMessage, socket: Duplex, initialData: Buffer, host: ProxyHost) {
     super(request, host);
     this.#socket = socket;
-    this.#early = [first];
+    this.#early = [initialData];
     socket.on('data', this.#bufferEarlyData).on('end', this.#destroyClient);
     socket.on('error', this.#destroyClient).on('close', () => this.#onClose());
   }
@@ -71,11 +71,11 @@ export class Upgrade extends ProxiedRequest {
     outgoing.end();
   }
 
-  onUpgrade(head: ResponseHead, answer: IncomingMessage, server: Socket, first: Buffer): void {
+  onUpgrade(head: ResponseHead, answer: IncomingMessage, server: Socket, initialData: Buffer): void {
     server.on('error', (error) => this.isEnded || this.drop(error));
     if (!this.#writeHead(head, answer, ['Connection', 'Upgrade', 'Upgrade', answer.headers.upgrade ?? ''])) return;
     const client = this.#socket.off('data', this.#bufferEarlyData).off('end', this.#destroyClient);
-    client.write(first);
+    client.write(initialData);
     for (const data of this.#early.splice(0)) server.write(data);
     client.pipe(server).pipe(client);
     client.on('end', () => {
@@ -107,9 +107,9 @@ export class Upgrade extends ProxiedRequest {
     this.call!.pipeBody(this.#socket);
   }
 
-  onEnd(last: Buffer | null): void {
+  onEnd(lastChunk: Buffer | null): void {
     this.call!.abandon();
-    this.#socket.end(last ?? undefined);
+    this.#socket.end(lastChunk ?? undefined);
     this.#awaitClient();
   }
 

@@ -5,7 +5,7 @@ import { readFlag } from '../../../base/core/callback-results.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import { CircuitBreaker, type BreakerState, type CircuitBreakerOptions } from '../breaker/circuit-breaker.js';
 import { canRepeat, isWorthRepeating, type RepeatRules } from '../calls/repeating.js';
-import { discard, failureIn, tryToJudge } from '../http-answers.js';
+import { discard, responseFailureOf, tryClassify } from '../http-answers.js';
 import type { CallOptions } from '../policy.js';
 
 /** Options of {@link Failover}. */
@@ -94,8 +94,8 @@ export class Failover {
             attempt.isUsed = true;
             return task(this.#targets[index]!, signal);
           }, options);
-          const failure = failureIn(result);
-          if (failure === undefined || tryToJudge(() => this.#shouldFailOver(failure)) !== true) return result;
+          const failure = responseFailureOf(result);
+          if (failure === undefined || tryClassify(() => this.#shouldFailOver(failure)) !== true) return result;
           discard(response);
           response = result;
         } catch (error) {
@@ -108,9 +108,9 @@ export class Failover {
         }
       }
       if (response === undefined) throw lastFailure!.error;
-      const last = response;
+      const lastResponse = response;
       response = undefined;
-      return last;
+      return lastResponse;
     } finally {
       discard(response);
     }

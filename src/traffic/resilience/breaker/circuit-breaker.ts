@@ -5,7 +5,7 @@ import { checkFunction, checkNumber, checkFewKeys, checkOptions, defaultUpTo } f
 import { ignoreRejection, numberSource } from '../../../base/core/callback-results.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { exponentialMs } from '../../../base/waiting/index.js';
-import { failureIn, tryToJudge } from '../http-answers.js';
+import { responseFailureOf, tryClassify } from '../http-answers.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { breakerVerdictOf, type Verdict } from '../verdict.js';
 import { CountWindow, TimeWindow, type OutcomeWindow } from './outcome-window.js';
@@ -249,8 +249,8 @@ export class CircuitBreaker implements Policy {
     return {
       succeeded: (value) => {
         const now = this.#clock.now();
-        const failure = failureIn(value);
-        const verdict = failure && tryToJudge(() => judge(failure, signal));
+        const failure = responseFailureOf(value);
+        const verdict = failure && tryClassify(() => judge(failure, signal));
         this.leave(pass, now > slowAt ? 'failed' : (verdict ?? 'succeeded'), now);
         return value;
       },
@@ -278,7 +278,7 @@ export class CircuitBreaker implements Policy {
   status(): CircuitBreakerStatus {
     const now = this.#clock.now();
     const { window } = this.#settings;
-    window.forget(now);
+    window.dropExpired(now);
     const { calls, failures } = window;
     const retryAfterMs = this.#untilProbe(now);
     return { state: this.#state, forced: this.#forced, calls, failures, refused: this.#refused, retryAfterMs };

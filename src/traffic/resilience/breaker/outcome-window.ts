@@ -30,7 +30,7 @@ export class CountWindow {
     if (++this.#next === results.length) this.#next = 0;
   }
 
-  forget(): void {
+  dropExpired(): void {
     // Results never expire by age; newer results overwrite them.
   }
 
@@ -55,7 +55,7 @@ export class TimeWindow {
   }
 
   add(failed: boolean, now: number): void {
-    if (now >= this.#endsAt) this.forget(now);
+    if (now >= this.#endsAt) this.dropExpired(now);
     const index = ringIndexOf(this.#bucket);
     this.#calls[index]!++;
     this.calls++;
@@ -64,7 +64,7 @@ export class TimeWindow {
     this.failures++;
   }
 
-  forget(now: number): void {
+  dropExpired(now: number): void {
     const bucket = Math.max(this.#bucket, Math.floor(now / this.#bucketMs));
     for (let expired = Math.min(bucket - this.#bucket, BUCKETS); expired > 0; expired--) {
       const index = ringIndexOf(bucket - expired + 1);

@@ -6,7 +6,7 @@ import { warnOnce } from '../../../base/core/report.js';
 import { ignoreRejection, numberSource } from '../../../base/core/callback-results.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { backOffMs, recordLastError, pause, type BackOff } from '../../../base/waiting/index.js';
-import { requestedWaitOf, discard, failureIn, ReturnedFailure, tryToJudge } from '../http-answers.js';
+import { requestedWaitOf, discard, responseFailureOf, ReturnedFailure, tryClassify } from '../http-answers.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RetryBudget } from '../retry-budget.js';
 import { canRepeat, isWorthRepeating, type RepeatRules } from './repeating.js';
@@ -122,8 +122,8 @@ export class Retry implements Policy {
       let ms: number | undefined;
       try {
         const result = await task(signal);
-        const failure = failureIn(result);
-        ms = failure && tryToJudge(() => this.#nextDelay(failure, attempt, signal));
+        const failure = responseFailureOf(result);
+        ms = failure && tryClassify(() => this.#nextDelay(failure, attempt, signal));
         if (ms === undefined) {
           recordLastError(signal);
           return result;

@@ -73,7 +73,7 @@ export class TimeLimit implements Policy {
   ): Promise<T> {
     const signal = signalOf(options);
     const controller = new AbortController();
-    const last = trackLastError(controller.signal, signal);
+    const lastAttempt = trackLastError(controller.signal, signal);
     const { promise, resolve, reject } = deferred<T>();
     const giveUp = (reason: unknown): void => {
       reject(reason); // reject before aborting, since the abort may make the task reject too
@@ -82,7 +82,7 @@ export class TimeLimit implements Policy {
     const call: { expire: (() => void) | null } = {
       expire: () => {
         this.#timedOut++;
-        giveUp(new TimeoutError('the call', this.#timeoutMs, { cause: last.error }));
+        giveUp(new TimeoutError('the call', this.#timeoutMs, { cause: lastAttempt.error }));
       },
     };
     const unwatch = watchLimit({ clock: this.#clock, signal }, () => {}, giveUp);

@@ -59,10 +59,10 @@ export class Bulkhead implements Policy {
 
   /** Ends a call. Does nothing if the key has no open call. */
   leave(key = ''): void {
-    const left = (this.#perKey.get(key) ?? 0) - 1;
-    if (left < 0) return;
-    if (left === 0) this.#perKey.delete(key);
-    else this.#perKey.set(key, left);
+    const remaining = (this.#perKey.get(key) ?? 0) - 1;
+    if (remaining < 0) return;
+    if (remaining === 0) this.#perKey.delete(key);
+    else this.#perKey.set(key, remaining);
     this.#inFlight--;
   }
 

@@ -5,7 +5,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { isShortage } from '../../../base/core/reason.js';
 import { ignoreRejection } from '../../../base/core/callback-results.js';
 import { checkClock } from '../../../base/core/system.js';
-import { failureIn, statusOf, tryToJudge } from '../http-answers.js';
+import { responseFailureOf, statusOf, tryClassify } from '../http-answers.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isOutOfTime } from '../verdict.js';
 import { gradient2, type ConcurrencyAlgorithm } from './algorithm.js';
@@ -120,9 +120,9 @@ export class ConcurrencyLimiter implements Policy {
     let result: 'succeeded' | 'dropped' | 'ignored' = 'ignored';
     try {
       const value = await task(signal);
-      const failure = failureIn(value);
+      const failure = responseFailureOf(value);
       if (failure === undefined) result = 'succeeded';
-      else if (tryToJudge(() => ignoreRejection(this.#isDrop(failure, signal)))) result = 'dropped';
+      else if (tryClassify(() => ignoreRejection(this.#isDrop(failure, signal)))) result = 'dropped';
       return value;
     } catch (error) {
       if (ignoreRejection(this.#isDrop(error, signal))) result = 'dropped';

@@ -20,7 +20,7 @@ export interface LimitDecision {
   readonly debt: number;
 }
 
-interface Settings {
+interface BatcherSettings {
   readonly store: LimitStore;
   readonly capacity: number;
   readonly timeoutMs: number;
@@ -45,13 +45,13 @@ const MAX_RETRY_MS = 300_000;
  * charge is `times` calls of one key, each with the same cost.
  */
 export class ChargeBatcher {
-  readonly #settings: Settings;
+  readonly #settings: BatcherSettings;
   /** The unsent charges, by key and cost. */
   readonly #waiting = new Map<string, Map<number, WaitingCharge>>();
   #waitingCharges = 0;
   #isSendScheduled = false;
   /** Whether the last request had one call, and no other request was open. */
-  #wasAlone = false;
+  #lastRequestWasSingle = false;
   /** The requests in flight. Timed-out requests to a pooled store move to `#hanging` until they finish. */
   readonly #inFlight = new Set<Batch>();
   readonly #hanging = new Set<Batch>();
@@ -67,7 +67,7 @@ export class ChargeBatcher {
   isAway = false;
   lastError: unknown;
 
-  constructor(settings: Settings) {
+  constructor(settings: BatcherSettings) {
     const { store, clock, timeoutMs } = settings;
     this.#settings = settings;
     this.#deadlines = new Deadlines({
@@ -136,7 +136,7 @@ export class ChargeBatcher {
     };
     // Under light load, send without waiting for the end of the turn. A pooled store always waits, because it allows
     // one request at a time, and an early request would delay the other calls of this turn.
-    if (this.#wasAlone && this.#inFlight.size === 0 && !store.isPooled) void Promise.resolve().then(send);
+    if (this.#lastRequestWasSingle && this.#inFlight.size === 0 && !store.isPooled) void Promise.resolve().then(send);
     else soon(clock, send);
   }
 
@@ -164,7 +164,7 @@ export class ChargeBatcher {
     const { store, capacity, clock, timeoutMs } = this.#settings;
     const [isProbe, now] = [this.isAway, clock.now()];
     if (isProbe) this.#triedAt = now; // later calls do not wait for the probe
-    this.#wasAlone = this.#inFlight.size === 0 && batch.length === 1 && batch[0]!.times === 1;
+    this.#lastRequestWasSingle = this.#inFlight.size === 0 && batch.length === 1 && batch[0]!.times === 1;
     this.#inFlight.add(batch);
     this.#deadlines.add(batch, now + timeoutMs);
     try {

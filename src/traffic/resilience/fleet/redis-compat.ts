@@ -6,7 +6,7 @@ import { encoder } from '../../../base/core/utf8.js';
 import type { RateRule } from '../limits/algorithm.js';
 import { escapeKey, isValidName, prefixOf, VALID_NAME, type Charge } from './limit-store.js';
 import type { RedisRateLimiterOptions } from './redis-rate-limiter.js';
-import { debtOf, DEFAULT_PREFIX, RedisStore } from './redis-store.js';
+import { parseDebt, DEFAULT_PREFIX, RedisStore } from './redis-store.js';
 
 /*
  * Compatibility: the keys of a limiter without a `name`, which is deprecated.
@@ -21,11 +21,11 @@ import { debtOf, DEFAULT_PREFIX, RedisStore } from './redis-store.js';
  */
 
 /** The role of a key that holds a count and needs no marker. */
-const UNMARKED = '0';
+const UNMARKED_ROLE = '0';
 /** The role of a short key that holds the count itself. */
-const COUNT = '1';
+const COUNT_ROLE = '1';
 /** The role of a short key that mirrors the count of a long key. */
-const COPY = '2';
+const COPY_ROLE = '2';
 
 /**
  * Where a count is kept: under the limiter's own prefix, under the short key, or both. A limiter with default options
@@ -57,24 +57,24 @@ for i, key in ipairs(KEYS) do
     local debt = math.min(math.max(stored, atLeast), math.floor(capacity))
     if cost > 0 then times = math.min(times, math.floor((capacity - debt) / cost)) end
     local after = math.max(0, math.floor(debt + cost * times))
-    local value = string.format('%.0f', now + after) .. (role == '${UNMARKED}' and '' or '.00' .. role .. rule)
+    local value = string.format('%.0f', now + after) .. (role == '${UNMARKED_ROLE}' and '' or '.00' .. role .. rule)
     if after ~= stored then redis.call('SET', key, value, 'PX', math.floor(after / 1000) + 1) end
     return debt
   end
-  if role ~= '${COPY}' then
-    if hasOtherRule and storedRole == '${COPY}' then stored = 0 end
+  if role ~= '${COPY_ROLE}' then
+    if hasOtherRule and storedRole == '${COPY_ROLE}' then stored = 0 end
     debts[#debts + 1] = charge(least)
     least = 0
   elseif not hasOtherRule and stored <= capacity then
     charge(read(KEYS[i + 1]))
-    if storedRole ~= '${COPY}' then least = stored end
+    if storedRole ~= '${COPY_ROLE}' then least = stored end
   end
 end
 return #debts > 0 and debts or least`;
 
 /** A charge of one key in Redis. */
 interface KeyCharge extends Charge {
-  readonly role: typeof UNMARKED | typeof COUNT | typeof COPY;
+  readonly role: typeof UNMARKED_ROLE | typeof COUNT_ROLE | typeof COPY_ROLE;
 }
 
 /** The counts of a `RedisRateLimiter` without a `name`. */
@@ -113,16 +113,16 @@ export class UnnamedRedisStore extends RedisStore {
   }
 
   #keysOf({ key, cost, times }: Charge, layout: Layout): readonly KeyCharge[] {
-    const role = this.prefix === DEFAULT_PREFIX ? COUNT : UNMARKED;
+    const role = this.prefix === DEFAULT_PREFIX ? COUNT_ROLE : UNMARKED_ROLE;
     const count: KeyCharge = { key: this.prefix + (this.#isVerbatim ? key : escapeKey(key)), cost, times, role };
     if (layout === 'own' || LIKE_LONG_KEY.test(key)) return [count];
     const short = { key: DEFAULT_PREFIX + key, cost, times };
-    return layout === 'short' ? [{ ...short, role: COUNT }] : [{ ...short, role: COPY }, count];
+    return layout === 'short' ? [{ ...short, role: COUNT_ROLE }] : [{ ...short, role: COPY_ROLE }, count];
   }
 
   async #runAll(groups: readonly (readonly KeyCharge[])[], capacity: number): Promise<readonly number[]> {
-    const answers = await this.unlessSplit(() => this.#run(groups.flat(), capacity, 0));
-    if (answers !== undefined) return groups.map((_, at) => debtOf(answers[at]));
+    const answers = await this.tryMultiKey(() => this.#run(groups.flat(), capacity, 0));
+    if (answers !== undefined) return groups.map((_, at) => parseDebt(answers[at]));
     if (!this.#mayWriteBoth && groups.some((keys) => keys.length > 1))
       await this.#checkPermissions(groups.flat(), capacity);
     return Promise.all(groups.map((keys) => this.#runSequentially(keys, capacity)));
@@ -139,7 +139,7 @@ export class UnnamedRedisStore extends RedisStore {
 
   async #runSequentially(keys: readonly KeyCharge[], capacity: number): Promise<number> {
     let debt = 0;
-    for (const key of keys) debt = debtOf((await this.#run([key], capacity, debt))[0]);
+    for (const key of keys) debt = parseDebt((await this.#run([key], capacity, debt))[0]);
     return debt;
   }
 
@@ -151,7 +151,7 @@ export class UnnamedRedisStore extends RedisStore {
 }
 
 /** An invalid name only gets a warning, since version 0.1 ignored the option. */
-export function nameIn(options: RedisRateLimiterOptions): string | undefined {
+export function validNameOf(options: RedisRateLimiterOptions): string | undefined {
   const { name } = options;
   if (name === undefined || isValidName(name)) return name;
   const problem = `name is ${describeValue(name)}; it must be ${VALID_NAME}`;

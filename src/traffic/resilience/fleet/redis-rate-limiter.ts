@@ -2,7 +2,7 @@ import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { RateRule } from '../limits/algorithm.js';
 import type { RateLimitResult } from '../limits/result.js';
 import { prefixOf } from './limit-store.js';
-import { nameIn, UnnamedRedisStore } from './redis-compat.js';
+import { validNameOf, UnnamedRedisStore } from './redis-compat.js';
 import { RedisStore } from './redis-store.js';
 import {
   SHARED_KEYS,
@@ -77,6 +77,6 @@ export class RedisRateLimiter extends SharedRateLimiter {
 
 /** @internal */
 export function redisStoreOf(options: RedisRateLimiterOptions, rule: RateRule): RedisStore {
-  const name = nameIn(options);
+  const name = validNameOf(options);
   return name === undefined ? new UnnamedRedisStore(options, rule) : new RedisStore(options, prefixOf(rule, name));
 }

@@ -36,7 +36,7 @@ export class RedisStore implements LimitStore {
   batchSize: number;
   readonly #script: RedisScript;
   /** Whether each key needs a separate script call, since keys may be on different servers. */
-  #isSplit: boolean;
+  #needsSingleKeyCalls: boolean;
 
   /** @param limitPrefix - what follows `keyPrefix` in all keys of this limit */
   constructor(options: RedisRateLimiterOptions, limitPrefix: string, defaultBatchSize = 32, script = SCRIPT) {
@@ -45,7 +45,7 @@ export class RedisStore implements LimitStore {
       throw new InvalidOptionError('redis', redis, 'a Redis client with eval, such as an ioredis client');
     if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');
     this.#script = new RedisScript(redis, script);
-    this.#isSplit = options.batchSize === 1;
+    this.#needsSingleKeyCalls = options.batchSize === 1;
     this.prefix = keyPrefix + limitPrefix;
     this.batchSize = checkNumber('batchSize', batchSize, { min: 1, max: 1000 });
   }
@@ -57,19 +57,19 @@ export class RedisStore implements LimitStore {
       for (const { cost, times } of batch) args.push(cost, times);
       return this.eval(keys, args);
     };
-    const answers = await this.unlessSplit(() => run(charges));
-    if (answers !== undefined) return charges.map((_, at) => debtOf(answers[at]));
-    return Promise.all(charges.map(async (charge) => debtOf((await run([charge]))[0])));
+    const answers = await this.tryMultiKey(() => run(charges));
+    if (answers !== undefined) return charges.map((_, at) => parseDebt(answers[at]));
+    return Promise.all(charges.map(async (charge) => parseDebt((await run([charge]))[0])));
   }
 
   /** Runs a script with several keys. Resolves with `undefined` if each key needs a separate script call. */
-  protected async unlessSplit(run: () => Promise<readonly unknown[]>): Promise<readonly unknown[] | undefined> {
-    if (this.#isSplit) return undefined;
+  protected async tryMultiKey(run: () => Promise<readonly unknown[]>): Promise<readonly unknown[] | undefined> {
+    if (this.#needsSingleKeyCalls) return undefined;
     try {
       return await run();
     } catch (error) {
       if (!/CROSSSLOT|same (hash )?slot/i.test(reasonOf(error))) throw error;
-      this.#isSplit = true; // Redis Cluster rejected the script without running it
+      this.#needsSingleKeyCalls = true; // Redis Cluster rejected the script without running it
       this.batchSize = 1;
       return undefined;
     }
@@ -81,6 +81,6 @@ export class RedisStore implements LimitStore {
   }
 }
 
-export function debtOf(answer: unknown): number {
+export function parseDebt(answer: unknown): number {
   return checkNumber('the answer of Redis', Number(answer), { min: 0, max: 2 ** 63, integer: false });
 }

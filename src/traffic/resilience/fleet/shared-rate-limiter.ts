@@ -80,9 +80,9 @@ export abstract class SharedRateLimiter implements Policy {
    * available again.
    */
   readonly #callCost: number;
-  readonly #capacity: number;
+  readonly #maxDebt: number;
   readonly #retryMs: number;
-  readonly #whenAway: 'share' | 'allow' | 'refuse';
+  readonly #whenUnavailable: 'share' | 'allow' | 'refuse';
   readonly #fallback: DividedRateLimiter;
   readonly #refusals: KeyedNumbers;
   readonly #batcher: ChargeBatcher;
@@ -100,15 +100,15 @@ export abstract class SharedRateLimiter implements Policy {
     this.prefix = store.prefix;
     this.#storeName = store.name;
     this.#callCost = (this.rule.windowMs * 1000) / this.rule.limit;
-    this.#capacity = (this.rule.burst + 0.001) * this.#callCost; // with the tolerance of `gcra`
+    this.#maxDebt = (this.rule.burst + 0.001) * this.#callCost; // with the tolerance of `gcra`
     this.#retryMs = checkNumber('retryMs', retryMs, { min: 0, integer: false });
-    this.#whenAway = whenAway;
+    this.#whenUnavailable = whenAway;
     this.#fallback = new DividedRateLimiter(pickOptions(options, DIVIDED_KEYS));
     this.#refusals = new KeyedNumbers(2, REFUSAL_CACHE_MS, options.maxKeys ?? 1_000_000);
     this.#clock = checkClock(options.clock);
     this.#batcher = new ChargeBatcher({
       store,
-      capacity: this.#capacity,
+      capacity: this.#maxDebt,
       timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }),
       retryMs,
       clock: this.#clock,
@@ -207,7 +207,7 @@ export abstract class SharedRateLimiter implements Policy {
   }
 
   #stateOf(debt: number, calls: number): RateLimitState {
-    const available = this.#capacity - debt;
+    const available = this.#maxDebt - debt;
     return {
       limit: this.rule.burst,
       remaining: Math.max(0, Math.floor(available / this.#callCost)),
@@ -245,7 +245,7 @@ export abstract class SharedRateLimiter implements Policy {
 
   /** Whether to use the local share while the store is unavailable. @throws RefusedError if `whenAway` is `'refuse'` */
   #usesLocalShare(): boolean {
-    if (this.#whenAway !== 'refuse') return this.#whenAway === 'share';
+    if (this.#whenUnavailable !== 'refuse') return this.#whenUnavailable === 'share';
     throw new RefusedError(
       'limit-unavailable',
       `cannot check the rate limit: ${this.#storeName} is unavailable`,

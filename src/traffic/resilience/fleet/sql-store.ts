@@ -68,8 +68,8 @@ export class SqlStore implements LimitStore {
     this.#table = table;
     this.#upserts = {
       single: singleUpsertOf(table.name),
-      oneEach: batchUpsertOf(table.name, afterOne),
-      manyEach: batchUpsertOf(table.name, afterMany),
+      oneEach: batchUpsertOf(table.name, debtAfterOneSql),
+      manyEach: batchUpsertOf(table.name, debtAfterManySql),
     };
     this.#clock = checkClock(options.clock);
     this.#report = reporter(options, `could not delete expired rows from ${table.name}`);
@@ -143,10 +143,10 @@ export class SqlStore implements LimitStore {
     const insert = (rows: readonly unknown[][], onConflict: string): Promise<unknown> =>
       run(`INSERT INTO ${name} (id, full_at) VALUES ${rows.map(() => '(?, ?)').join()} ${onConflict}`, rows.flat());
     const ids = [...charges.keys()].sort();
-    const [keep, replace] = ON_CONFLICT[dialect as keyof typeof ON_CONFLICT];
+    const [lockClause, overwriteClause] = ON_CONFLICT[dialect as keyof typeof ON_CONFLICT];
     await insert(
       ids.map((id) => [id, 0]),
-      keep,
+      lockClause,
     );
     const storedRows = await run(
       `SELECT id, full_at, ${NOW[dialect]} AS moment FROM ${name} WHERE id IN (${ids.map(() => '?').join()})`,
@@ -160,7 +160,7 @@ export class SqlStore implements LimitStore {
     });
     await insert(
       rows.map(({ id, fullAt }) => [id, fullAt]),
-      replace,
+      overwriteClause,
     );
     return rows;
   }
@@ -182,9 +182,13 @@ export class SqlStore implements LimitStore {
     [this.#chargesToSweep, this.#sweepAt] = [SWEEP.afterCharges, this.#clock.now() + SWEEP.afterMs];
     try {
       this.#sweptUpTo = await autocommitWrite(database, async (query) => {
-        const { size, last, least } = (await statement(dialect, pageStats)(query, this.#sweptUpTo))[0]!;
-        if (Number(least ?? 1) <= 0) await statement(dialect, remove)(query, this.#sweptUpTo, last);
-        return Number(size) < SWEEP.rows ? '' : String(last);
+        const {
+          size,
+          last: lastId,
+          least: minRemaining,
+        } = (await statement(dialect, pageStats)(query, this.#sweptUpTo))[0]!;
+        if (Number(minRemaining ?? 1) <= 0) await statement(dialect, remove)(query, this.#sweptUpTo, lastId);
+        return Number(size) < SWEEP.rows ? '' : String(lastId);
       });
     } catch (error) {
       [this.#chargesToSweep, this.#sweepAt] = [Infinity, this.#clock.now() + SWEEP.afterFailureMs];
@@ -200,21 +204,21 @@ const ON_CONFLICT = {
 } as const;
 
 /** {@link debtAfter} in PostgreSQL. `$2` is the capacity. */
-function afterCharge(debt: string, cost: string, times: string): string {
+function debtAfterSql(debt: string, cost: string, times: string): string {
   const fitting = `floor(($2::float8 - ${debt}) / nullif(greatest(${cost}, 0), 0))`; // `least` ignores null
   return `greatest(0, floor(${debt} + ${cost} * least(${times}, ${fitting})))::bigint`;
 }
 
-/** Like {@link afterCharge}, for the charge at an index of a JSON list. */
-function afterOne(debt: string, list: string, at = '0'): string {
-  return afterCharge(debt, `(${list} -> ${at})::float8`, `(${list} -> (${at} + 1))::float8`);
+/** Like {@link debtAfterSql}, for the charge at an index of a JSON list. */
+function debtAfterOneSql(debt: string, list: string, at = '0'): string {
+  return debtAfterSql(debt, `(${list} -> ${at})::float8`, `(${list} -> (${at} + 1))::float8`);
 }
 
-/** Like {@link afterCharge}, for all charges of a JSON list. It takes longer to plan. */
-function afterMany(debt: string, list: string): string {
+/** Like {@link debtAfterSql}, for all charges of a JSON list. It takes longer to plan. */
+function debtAfterManySql(debt: string, list: string): string {
   return `(WITH RECURSIVE steps (place, total) AS (
       SELECT 0, ${debt}::bigint UNION ALL
-      SELECT place + 2, ${afterOne('total', list, 'place')} FROM steps WHERE place < jsonb_array_length(${list}))
+      SELECT place + 2, ${debtAfterOneSql('total', list, 'place')} FROM steps WHERE place < jsonb_array_length(${list}))
     SELECT total FROM steps ORDER BY place DESC LIMIT 1)`;
 }
 
@@ -241,7 +245,7 @@ function singleUpsertOf(table: string): Upsert {
   return upsertOf(
     table,
     `VALUES ($1, ${NOW.postgres} + $5::float8::bigint)`,
-    afterCharge('owed', '$3::float8', '$4::float8'),
+    debtAfterSql('owed', '$3::float8', '$4::float8'),
   );
 }
 

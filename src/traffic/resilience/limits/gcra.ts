@@ -11,30 +11,30 @@ export function gcra(rule: RateRule): LimitAlgorithm {
 
 /** Like {@link gcra}, but a full bucket admits up to `maxCalls` calls at once. Calls beyond `burst` become debt. */
 export function gcraWithDebt({ limit, windowMs, burst }: RateRule, maxCalls: number): LimitAlgorithm {
-  const paceMs = windowMs / limit;
-  const burstMs = burst * paceMs;
-  const maxDebtMs = Math.max(burst, maxCalls) * paceMs;
+  const intervalMs = windowMs / limit;
+  const burstMs = burst * intervalMs;
+  const maxDebtMs = Math.max(burst, maxCalls) * intervalMs;
   // Absorbs floating-point error, which would make many limits allow one call too few.
-  const toleranceMs = paceMs / 1000;
+  const toleranceMs = intervalMs / 1000;
   /**
    * When the bucket will be full ("theoretical arrival time"). Capped at `maxDebtMs` from now, so that a clock that was
    * set back cannot lock callers out for longer.
    */
-  const fullAt = (numbers: Float64Array, at: number, now: number): number => {
-    if (numbers[at]! > now + maxDebtMs) numbers[at] = now + maxDebtMs;
-    return Math.max(numbers[at]!, now);
+  const fullAt = (state: Float64Array, offset: number, now: number): number => {
+    if (state[offset]! > now + maxDebtMs) state[offset] = now + maxDebtMs;
+    return Math.max(state[offset]!, now);
   };
   return {
     width: 1,
     keepMs: burstMs,
-    waitMs(numbers, at, calls, now) {
-      const ms = fullAt(numbers, at, now) - now + Math.min(calls * paceMs, burstMs) - burstMs;
+    waitMs(state, offset, calls, now) {
+      const ms = fullAt(state, offset, now) - now + Math.min(calls * intervalMs, burstMs) - burstMs;
       return ms <= toleranceMs ? 0 : ms;
     },
-    count(numbers, at, calls, now) {
-      numbers[at] = fullAt(numbers, at, now) + calls * paceMs;
+    count(state, offset, calls, now) {
+      state[offset] = fullAt(state, offset, now) + calls * intervalMs;
     },
-    remaining: (numbers, at, now) => burst - (fullAt(numbers, at, now) - now - toleranceMs) / paceMs,
-    resetMs: (numbers, at, now) => fullAt(numbers, at, now) - now,
+    remaining: (state, offset, now) => burst - (fullAt(state, offset, now) - now - toleranceMs) / intervalMs,
+    resetMs: (state, offset, now) => fullAt(state, offset, now) - now,
   };
 }

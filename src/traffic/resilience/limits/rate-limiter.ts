@@ -58,7 +58,7 @@ export class RateLimiter implements Policy {
   #algorithm: LimitAlgorithm;
   #keys: KeyedNumbers;
   /** The number of keys evicted before the last `setLimit`. */
-  #forgotten = 0;
+  #evictedBefore = 0;
   #allowed = 0;
   #refused = 0;
   #hasWarned = false;
@@ -90,13 +90,13 @@ export class RateLimiter implements Policy {
     const rule = ruleOf(options);
     const { limit, windowMs, burst } = this.#rule;
     if (rule.limit === limit && rule.windowMs === windowMs && rule.burst === burst) return;
-    const former = this.#algorithm;
+    const oldAlgorithm = this.#algorithm;
     const algorithm = this.#algorithmOf(rule);
     const keys = new KeyedNumbers(algorithm.width, algorithm.keepMs, this.#maxKeys);
     const now = this.#clock.now();
     this.#keys.forEach((key, numbers, at) => {
-      const history = former.history?.(numbers, at, now, rule.burst) ?? [
-        [Math.min(burst - former.remaining(numbers, at, now), rule.burst), now],
+      const history = oldAlgorithm.history?.(numbers, at, now, rule.burst) ?? [
+        [Math.min(burst - oldAlgorithm.remaining(numbers, at, now), rule.burst), now],
       ];
       for (const [calls, time] of history) {
         if (calls <= 0) continue;
@@ -104,7 +104,7 @@ export class RateLimiter implements Policy {
         algorithm.count(keys.numbers, offset, calls, time);
       }
     });
-    this.#forgotten += this.#keys.forgotten;
+    this.#evictedBefore += this.#keys.forgotten;
     this.#rule = rule;
     this.#algorithm = algorithm;
     this.#keys = keys;
@@ -185,7 +185,7 @@ export class RateLimiter implements Policy {
   /** Returns the counters. */
   status(): RateLimiterStatus {
     const { size: keys, forgotten } = this.#keys;
-    return { allowed: this.#allowed, refused: this.#refused, keys, forgotten: this.#forgotten + forgotten };
+    return { allowed: this.#allowed, refused: this.#refused, keys, forgotten: this.#evictedBefore + forgotten };
   }
 
   #warnOfEviction(): void {

@@ -13,47 +13,47 @@ export function slidingCounter(rule: RateRule): LimitAlgorithm {
   refuseBurst(rule);
   const { limit, windowMs } = rule;
   /** Advances a key to the current window, and returns the milliseconds elapsed in it. */
-  const advance = (numbers: Float64Array, at: number, now: number): number => {
+  const advance = (state: Float64Array, offset: number, now: number): number => {
     const window = Math.floor(now / windowMs);
-    const last = numbers[at + WINDOW]!;
-    if (window === last - 1) return 0; // this caller read the clock slightly before the previous caller
-    if (window !== last) {
-      numbers[at + PREVIOUS] = window === last + 1 ? numbers[at + CURRENT]! : 0;
-      numbers[at + CURRENT] = 0;
-      numbers[at + WINDOW] = window;
+    const lastWindow = state[offset + WINDOW]!;
+    if (window === lastWindow - 1) return 0; // this caller read the clock slightly before the previous caller
+    if (window !== lastWindow) {
+      state[offset + PREVIOUS] = window === lastWindow + 1 ? state[offset + CURRENT]! : 0;
+      state[offset + CURRENT] = 0;
+      state[offset + WINDOW] = window;
     }
     return now - window * windowMs;
   };
-  const remaining = (numbers: Float64Array, at: number, now: number): number => {
-    const elapsed = advance(numbers, at, now) / windowMs;
-    return limit - numbers[at + CURRENT]! - numbers[at + PREVIOUS]! * (1 - elapsed);
+  const remaining = (state: Float64Array, offset: number, now: number): number => {
+    const elapsed = advance(state, offset, now) / windowMs;
+    return limit - state[offset + CURRENT]! - state[offset + PREVIOUS]! * (1 - elapsed);
   };
   return {
     width: 3,
     keepMs: 2 * windowMs,
-    waitMs(numbers, at, calls, now) {
-      if (calls <= remaining(numbers, at, now) + 1e-9 * limit) return 0;
-      const elapsed = advance(numbers, at, now);
-      const current = numbers[at + CURRENT]!;
+    waitMs(state, offset, calls, now) {
+      if (calls <= remaining(state, offset, now) + 1e-9 * limit) return 0;
+      const elapsed = advance(state, offset, now);
+      const current = state[offset + CURRENT]!;
       const free = limit - calls - current;
-      if (free >= 0) return windowMs * (1 - free / numbers[at + PREVIOUS]!) - elapsed;
+      if (free >= 0) return windowMs * (1 - free / state[offset + PREVIOUS]!) - elapsed;
       return windowMs - elapsed + Math.max(0, windowMs * (1 - (limit - calls) / current));
     },
-    count(numbers, at, calls, now) {
-      advance(numbers, at, now);
-      numbers[at + CURRENT]! += calls;
+    count(state, offset, calls, now) {
+      advance(state, offset, now);
+      state[offset + CURRENT]! += calls;
     },
     remaining,
-    resetMs(numbers, at, now) {
-      const elapsed = advance(numbers, at, now);
-      if (numbers[at + CURRENT]! > 0) return 2 * windowMs - elapsed;
-      return numbers[at + PREVIOUS]! > 0 ? windowMs - elapsed : 0;
+    resetMs(state, offset, now) {
+      const elapsed = advance(state, offset, now);
+      if (state[offset + CURRENT]! > 0) return 2 * windowMs - elapsed;
+      return state[offset + PREVIOUS]! > 0 ? windowMs - elapsed : 0;
     },
-    history(numbers, at, now) {
-      const endOfPrevious = now - advance(numbers, at, now) - 0.5;
+    history(state, offset, now) {
+      const endOfPrevious = now - advance(state, offset, now) - 0.5;
       return [
-        [numbers[at + PREVIOUS]!, endOfPrevious],
-        [numbers[at + CURRENT]!, now],
+        [state[offset + PREVIOUS]!, endOfPrevious],
+        [state[offset + CURRENT]!, now],
       ];
     },
   };

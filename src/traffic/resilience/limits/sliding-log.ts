@@ -10,39 +10,39 @@ const [OLDEST, COUNT, TIMES] = [0, 1, 2];
 export function slidingLog(rule: RateRule): LimitAlgorithm {
   refuseBurst(rule);
   const { limit, windowMs } = rule;
-  const slotOf = (numbers: Float64Array, at: number, nth: number): number =>
-    at + TIMES + ((numbers[at + OLDEST]! + nth) % limit);
+  const slotOf = (state: Float64Array, offset: number, nth: number): number =>
+    offset + TIMES + ((state[offset + OLDEST]! + nth) % limit);
 
   /** Drops calls that have left the window, and returns how many remain. */
-  const dropExpired = (numbers: Float64Array, at: number, now: number): number => {
-    const count = numbers[at + COUNT]!;
+  const dropExpired = (state: Float64Array, offset: number, now: number): number => {
+    const count = state[offset + COUNT]!;
     // If the clock was set back, clamp future times to now, so that no call is kept longer than one window.
-    if (count > 0 && numbers[slotOf(numbers, at, count - 1)]! > now)
-      for (let i = at + TIMES; i < at + TIMES + limit; i++) numbers[i] = Math.min(numbers[i]!, now);
+    if (count > 0 && state[slotOf(state, offset, count - 1)]! > now)
+      for (let i = offset + TIMES; i < offset + TIMES + limit; i++) state[i] = Math.min(state[i]!, now);
     let expired = 0;
-    while (expired < count && numbers[slotOf(numbers, at, expired)]! + windowMs <= now) expired++;
-    numbers[at + OLDEST] = (numbers[at + OLDEST]! + expired) % limit;
-    return (numbers[at + COUNT] = count - expired);
+    while (expired < count && state[slotOf(state, offset, expired)]! + windowMs <= now) expired++;
+    state[offset + OLDEST] = (state[offset + OLDEST]! + expired) % limit;
+    return (state[offset + COUNT] = count - expired);
   };
   return {
     width: TIMES + limit,
     keepMs: windowMs,
-    waitMs(numbers, at, calls, now) {
-      const tooMany = dropExpired(numbers, at, now) + calls - limit;
-      return tooMany <= 0 ? 0 : numbers[slotOf(numbers, at, tooMany - 1)]! + windowMs - now;
+    waitMs(state, offset, calls, now) {
+      const tooMany = dropExpired(state, offset, now) + calls - limit;
+      return tooMany <= 0 ? 0 : state[slotOf(state, offset, tooMany - 1)]! + windowMs - now;
     },
-    count(numbers, at, calls, now) {
-      for (let i = 0; i < calls; i++) numbers[slotOf(numbers, at, numbers[at + COUNT]!++)] = now;
+    count(state, offset, calls, now) {
+      for (let i = 0; i < calls; i++) state[slotOf(state, offset, state[offset + COUNT]!++)] = now;
     },
-    remaining: (numbers, at, now) => limit - dropExpired(numbers, at, now),
-    resetMs(numbers, at, now) {
-      const count = dropExpired(numbers, at, now);
-      return count === 0 ? 0 : numbers[slotOf(numbers, at, count - 1)]! + windowMs - now;
+    remaining: (state, offset, now) => limit - dropExpired(state, offset, now),
+    resetMs(state, offset, now) {
+      const count = dropExpired(state, offset, now);
+      return count === 0 ? 0 : state[slotOf(state, offset, count - 1)]! + windowMs - now;
     },
-    history(numbers, at, now, maxCalls) {
-      const count = dropExpired(numbers, at, now);
+    history(state, offset, now, maxCalls) {
+      const count = dropExpired(state, offset, now);
       const length = Math.min(count, maxCalls);
-      return Array.from({ length }, (_, i) => [1, numbers[slotOf(numbers, at, count - length + i)]!]);
+      return Array.from({ length }, (_, i) => [1, state[slotOf(state, offset, count - length + i)]!]);
     },
   };
 }

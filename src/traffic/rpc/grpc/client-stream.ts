@@ -48,7 +48,7 @@ export class ClientStream {
   readonly #request: GrpcRequest;
   readonly #settings: GrpcSettings;
   readonly #open: OpenCalls<ClientStream>;
-  readonly #letProcessEnd = holdProcess(systemClock); // real sockets need the system clock, even with a custom clock
+  readonly #releaseProcessHold = holdProcess(systemClock); // real sockets need the system clock, even with a custom clock
   readonly #output = deferred<unknown>();
   /**
    * The caller's async context, for its input iterator and metadata listener. Connection events run in the context of
@@ -63,7 +63,7 @@ export class ClientStream {
    */
   #reset: AbortController | undefined;
   #head: IncomingHttpHeaders | undefined;
-  #answer: IncomingMessages | undefined;
+  #messages: IncomingMessages | undefined;
   #isEnded = false;
   #failure: { readonly reason: unknown } | undefined;
   /** The error with which Node.js destroyed the stream. */
@@ -157,7 +157,7 @@ export class ClientStream {
       return this.#onStatus(status, head);
     if (headerError !== undefined) return this.#end(headerError);
     const limits = { maxBytes: this.#settings.maxMessageBytes, remedy: REMEDY };
-    const answer = (this.#answer = new IncomingMessages(this.#stream!, head['grpc-encoding'], limits));
+    const answer = (this.#messages = new IncomingMessages(this.#stream!, head['grpc-encoding'], limits));
     const { call } = attempt;
     if (call.reader !== undefined) call.reader.onItems(this.#items(answer));
     else
@@ -231,7 +231,7 @@ export class ClientStream {
 
   /** The server or the connection has ended the call. */
   #end(error: QuorateError | undefined, hasStatus = false): void {
-    this.#answer?.end();
+    this.#messages?.end();
     if (error !== undefined) this.#fail(error);
     else if (this.#request.attempt.call.reader !== undefined) this.#output.resolve(undefined);
     this.#release(hasStatus);
@@ -240,7 +240,7 @@ export class ClientStream {
   /** Cancels the call locally, and discards unread messages. */
   #cancel(reason: unknown): void {
     this.#fail(reason);
-    this.#answer?.fail(reason);
+    this.#messages?.fail(reason);
     this.#release(false);
   }
 
@@ -257,7 +257,7 @@ export class ClientStream {
     const stream = this.#stream;
     if (hasStatus && stream!.writableFinished) stream!.resume();
     else if (stream !== undefined) setImmediate(() => this.#resetStream(stream));
-    this.#letProcessEnd();
+    this.#releaseProcessHold();
     this.#open.delete(this);
     this.#request.connection.remove(this);
   }

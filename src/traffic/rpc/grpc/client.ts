@@ -12,7 +12,7 @@ import { OpenCalls } from '../open-calls.js';
 import type { OutgoingCall } from '../outgoing-call.js';
 import { RpcServerList, type ServerAddresses } from '../servers.js';
 import { serviceClient, type ServiceClient } from '../service-client.js';
-import { isSource } from '../streams/send-each.js';
+import { isAnyIterable } from '../streams/send-each.js';
 import { checkGrpcOptions, secureContextOf, type GrpcClientOptions, type GrpcSettings } from './client-options.js';
 import { ClientStream, type GrpcTarget } from './client-stream.js';
 import { Connections, type GrpcConnectionStatus } from './connections.js';
@@ -119,11 +119,11 @@ export class GrpcClient implements AsyncDisposable {
     if (this.#streams.size >= maxCalls)
       throw new OverloadedError('the gRPC client', `${maxCalls} open calls (maxCalls)`);
     const fields = redirectWarnings(this.#options.warnOnce, () =>
-      withMetadata(headOf(target, authority?.text ?? to), call.metadata),
+      withMetadata(requestHeadersOf(target, authority?.text ?? to), call.metadata),
     );
     if (compresses) fields['grpc-encoding'] = 'gzip';
     const body = input instanceof OutgoingItems ? input : encodeMessage(target.codecs, 'input', input);
-    const connection = this.#connections.to(to);
+    const connection = this.#connections.connectionTo(to);
     const stream = new ClientStream({ attempt, target, fields, body, connection }, this.#settings, this.#streams);
     this.#streams.add(stream);
     connection.add(stream);
@@ -151,7 +151,7 @@ export class GrpcClient implements AsyncDisposable {
 /** @throws InvalidOptionError */
 function addressesOf(servers: unknown, connections: Connections): ServerAddresses {
   const allowed = "a list of addresses, such as ['stock:50051'], or a source of them";
-  if (!isSource(servers)) throw new InvalidOptionError('servers', servers, allowed);
+  if (!isAnyIterable(servers)) throw new InvalidOptionError('servers', servers, allowed);
   const check = (option: string, address: unknown): string => (parseAddress(option, address), address as string);
   return {
     check,
@@ -162,7 +162,7 @@ function addressesOf(servers: unknown, connections: Connections): ServerAddresse
   };
 }
 
-function headOf({ path, contentType }: GrpcTarget, authority: string): Record<string, string> {
+function requestHeadersOf({ path, contentType }: GrpcTarget, authority: string): Record<string, string> {
   return {
     ':method': 'POST',
     ':path': `/${path}`,
@@ -174,14 +174,14 @@ function headOf({ path, contentType }: GrpcTarget, authority: string): Record<st
   };
 }
 
-function targetOf(candidates: readonly CallCodec[], service: string, method: string, owner: WarnOnce): GrpcTarget {
+function targetOf(candidates: readonly CallCodec[], service: string, method: string, warnOnce: WarnOnce): GrpcTarget {
   const path = `${service}/${method}`;
   for (const codec of candidates) {
-    const codecs = redirectWarnings(owner, () => codec.of(service, method));
+    const codecs = redirectWarnings(warnOnce, () => codec.of(service, method));
     if (codecs !== undefined)
-      return { path: codecs.path ?? path, contentType: grpcTypeOf(codec.type), codecs: withWarnings(owner, codecs) };
+      return { path: codecs.path ?? path, contentType: grpcTypeOf(codec.type), codecs: withWarnings(warnOnce, codecs) };
   }
-  return { path, contentType: 'application/grpc+msgpack', codecs: withWarnings(owner) };
+  return { path, contentType: 'application/grpc+msgpack', codecs: withWarnings(warnOnce) };
 }
 
 /**

@@ -53,7 +53,7 @@ export class Connections {
    *
    * @throws QuorateError with outcome `failed`
    */
-  to(address: string): Connection {
+  connectionTo(address: string): Connection {
     if (this.#isClosed) throw new ClosedError('the gRPC client');
     let server = this.#servers.get(address);
     if (server === undefined) this.#servers.set(address, (server = {}));

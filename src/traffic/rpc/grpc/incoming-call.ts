@@ -4,7 +4,7 @@ import { PROTOBUF_TYPE, unsupportedTypeError, type MethodCodecs } from '../codec
 import { streamsInput } from '../contract.js';
 import { cancelled, toPublicError } from '../errors.js';
 import { checkedFields, metadataOf, validOrEmpty, withMetadata } from '../header-metadata.js';
-import { ENDED, IncomingCall, type ServerResources } from '../incoming-call.js';
+import { CALL_ENDED_ERROR, IncomingCall, type ServerResources } from '../incoming-call.js';
 import { checkEncoding, readSingleMessage } from '../message-reader.js';
 import type { Metadata } from '../metadata.js';
 import { standardCodecsOf, type Route } from '../routes.js';
@@ -136,10 +136,15 @@ export class GrpcCall extends IncomingCall {
     this.#stopInput();
   }
 
-  #finish(trailers: Record<string, string>, last: Uint8Array | Promise<Uint8Array> | Promise<void> | undefined): void {
+  #finish(
+    trailers: Record<string, string>,
+    lastFrame: Uint8Array | Promise<Uint8Array> | Promise<void> | undefined,
+  ): void {
     const stream = this.#stream;
-    if (last instanceof Promise) {
-      last.then((frame) => this.#finish(trailers, frame ?? undefined)).catch((error: Error) => stream.destroy(error));
+    if (lastFrame instanceof Promise) {
+      lastFrame
+        .then((frame) => this.#finish(trailers, frame ?? undefined))
+        .catch((error: Error) => stream.destroy(error));
       return;
     }
     if (!this.isOpen) return;
@@ -147,12 +152,12 @@ export class GrpcCall extends IncomingCall {
       stream.sendTrailers(trailers);
       if (!stream.readableEnded) this.#stopInput();
     });
-    stream.end(last);
+    stream.end(lastFrame);
   }
 
   /** Tells a client that is still sending to stop, after the status has been queued. */
   #stopInput(): void {
-    this.input!.fail(ENDED);
+    this.input!.fail(CALL_ENDED_ERROR);
     setImmediate(() => this.#stream.close(constants.NGHTTP2_NO_ERROR));
   }
 

@@ -47,9 +47,9 @@ export class BodyWriter {
   }
 
   /** Ends the body, after the last bytes if there are any. */
-  end(last?: Uint8Array): void {
+  end(lastChunk?: Uint8Array): void {
     if (this.isEnded) return;
-    if (last !== undefined) this.#buffer.add(last);
+    if (lastChunk !== undefined) this.#buffer.add(lastChunk);
     if (this.#buffer.length > 0) this.#controller.enqueue(this.#buffer.take());
     this.isEnded = true;
     this.#controller.close();

@@ -31,7 +31,7 @@ import type { OutgoingCall } from '../outgoing-call.js';
 import { serviceClient, type ServiceClient } from '../service-client.js';
 import { sendEach } from '../streams/send-each.js';
 import { BodyWriter } from './bodies.js';
-import { LIMITED_LINES, lineOf, LINES_TYPE, linesIn, MAX_ITEM_BYTES, parseLine } from './lines.js';
+import { LIMITED_LINES, encodeLine, LINES_TYPE, createLineReader, MAX_ITEM_BYTES, parseLine } from './lines.js';
 import {
   callError,
   errorOf,
@@ -39,8 +39,8 @@ import {
   hasNoValue,
   MAX_TIMEOUT,
   readError,
-  TIMEOUT,
-  typeOf,
+  TIMEOUT_HEADER,
+  contentTypeOf,
   writeValue,
 } from './wire.js';
 
@@ -94,7 +94,7 @@ export function httpClient(options: HttpClientOptions): HttpClient {
   const clock = checkClock(options.clock);
   const codecs = checkCodecs(options.codecs);
   const negotiation = new Negotiation(codecs, clock);
-  const sender: Sender = { fetch, prefix, clock, negotiation, common: { type, input: common, output: common } };
+  const sender: SendSettings = { fetch, prefix, clock, negotiation, common: { type, input: common, output: common } };
   const settings = {
     middleware: checkList('middleware', options.middleware ?? [], 'functions'),
     timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false }),
@@ -116,7 +116,7 @@ export function httpClient(options: HttpClientOptions): HttpClient {
 }
 
 /** The settings used to send a client's calls. */
-interface Sender {
+interface SendSettings {
   readonly fetch: Fetch;
   readonly prefix: string;
   readonly clock: Clock;
@@ -128,9 +128,9 @@ interface Sender {
 }
 
 /** A call in flight. */
-interface Exchange {
+interface HttpCall {
   readonly call: OutgoingCall;
-  readonly sender: Sender;
+  readonly sender: SendSettings;
   /**
    * Aborts the request. A streaming call is also aborted after its response, which may arrive before all items are
    * sent.
@@ -138,7 +138,7 @@ interface Exchange {
   readonly controller: AbortController;
 }
 
-async function send(input: unknown, call: OutgoingCall, sender: Sender): Promise<unknown> {
+async function send(input: unknown, call: OutgoingCall, sender: SendSettings): Promise<unknown> {
   const { service, method, metadata, timeoutMs, signal } = call;
   formatMetadata(metadata); // called only to validate
   const controller = new AbortController();
@@ -162,7 +162,7 @@ async function send(input: unknown, call: OutgoingCall, sender: Sender): Promise
 }
 
 /** Sends a unary call with the preferred codec, and falls back to the next if the server rejects it. */
-async function request(input: unknown, exchange: Exchange): Promise<unknown> {
+async function request(input: unknown, exchange: HttpCall): Promise<unknown> {
   const { call, sender } = exchange;
   const { negotiation, common } = sender;
   const agreed = negotiation.choose('', call);
@@ -191,7 +191,7 @@ const RESERVED_HEADERS =
  * @throws the server's error, if it sent one
  */
 async function post(
-  { call, sender, controller }: Exchange,
+  { call, sender, controller }: HttpCall,
   body: unknown,
   type: string,
   accept: string,
@@ -205,7 +205,7 @@ async function post(
       ...Object.fromEntries(Object.entries(metadata).filter(([name]) => !RESERVED_HEADERS.test(name))),
       accept: COMMON_CODECS.has(accept) ? accept : `${acceptedType}, ${JSON_TYPE}`, // JSON is needed for errors
       'content-type': type,
-      ...(timeoutMs <= MAX_TIMEOUT && { [TIMEOUT]: String(Math.ceil(timeoutMs)) }),
+      ...(timeoutMs <= MAX_TIMEOUT && { [TIMEOUT_HEADER]: String(Math.ceil(timeoutMs)) }),
     },
     signal: controller.signal,
     ...(body !== undefined && { body: body as BodyInit }),
@@ -216,7 +216,7 @@ async function post(
   if (!response.ok) throw await errorOf(response, clock);
   // The request may have been redirected to an unrelated page, such as a login page.
   const isForeignRedirect = response.redirected && !new URL(response.url).pathname.endsWith(path);
-  if (isForeignRedirect || typeOf(response) !== accept) throw notRpcError(response, clock);
+  if (isForeignRedirect || contentTypeOf(response) !== accept) throw notRpcError(response, clock);
   return response;
 }
 
@@ -225,7 +225,7 @@ async function bytesOf(response: Response): Promise<Uint8Array> {
 }
 
 /** Makes a streaming call. Resolves when the call ends, with its output unless that is streamed. */
-async function callWithStreams(input: unknown, exchange: Exchange): Promise<unknown> {
+async function callWithStreams(input: unknown, exchange: HttpCall): Promise<unknown> {
   const { call, sender, controller } = exchange;
   const sendsItems = streamsInput(call.stream);
   const codecs = sender.codec?.of(call.service, call.method)?.json ?? { input: json, output: json };
@@ -250,7 +250,7 @@ async function callWithStreams(input: unknown, exchange: Exchange): Promise<unkn
 function linesOf(
   items: AsyncIterable<unknown>,
   mapping: JsonMapping,
-  { sender, controller }: Exchange,
+  { sender, controller }: HttpCall,
 ): ReadableStream {
   if (!canStreamBodies()) {
     const remedy = 'use rpcClient with WebSockets, or a method that takes a list';
@@ -261,7 +261,7 @@ function linesOf(
   const stop = (): void => sending.end(stopped);
   const lines = new BodyWriter(sender.clock, stop);
   onAbort(controller.signal, stop);
-  sendEach(items, sending, (item) => sending.wait(() => lines.write(lineOf(mapping.toJson(item))))).then(
+  sendEach(items, sending, (item) => sending.wait(() => lines.write(encodeLine(mapping.toJson(item))))).then(
     () => lines.end(),
     (error: unknown) => error !== stopped && controller.abort(withUnknownOutcome(error)), // a server that stops reading may still respond
   );
@@ -295,10 +295,10 @@ function decodeItem(mapping: JsonMapping, item: unknown): unknown {
 async function* itemsOf(
   response: Response,
   mapping: JsonMapping,
-  { sender, controller }: Exchange,
+  { sender, controller }: HttpCall,
   finished: Deferred,
 ): AsyncGenerator<unknown, void, undefined> {
-  const lines = linesIn(response.body, MAX_ITEM_BYTES);
+  const lines = createLineReader(response.body, MAX_ITEM_BYTES);
   let count = 0;
   try {
     for (let line; (line = await lines.next()) !== undefined;) {

@@ -6,10 +6,10 @@ import { JSON_TYPE } from '../codecs.js';
 import { MessageMemory } from '../memory.js';
 import type { RpcServer } from '../server.js';
 import { ConnectCall } from './connect/call.js';
-import { STREAM_TYPES, VERSION } from './connect/wire.js';
+import { STREAM_TYPES, VERSION_HEADER } from './connect/wire.js';
 import { PlainCall } from './plain-call.js';
 import { CallLimit, checkPrefix } from './serving.js';
-import { typeOf } from './wire.js';
+import { contentTypeOf } from './wire.js';
 
 /** Options of {@link httpHandler}. */
 export interface HttpHandlerOptions extends LogOptions {
@@ -83,8 +83,8 @@ const NOT_GRPC = 'httpHandler cannot speak gRPC or gRPC-Web; use Connect, or ser
  */
 function protocolOf(request: Request, ownTypes: ReadonlySet<string>): 'own' | 'connect' | 'grpc' {
   const { headers, method, url } = request;
-  if (headers.has(VERSION) || (method === 'GET' && new URL(url).searchParams.has('connect'))) return 'connect';
-  const type = typeOf(request) ?? JSON_TYPE;
+  if (headers.has(VERSION_HEADER) || (method === 'GET' && new URL(url).searchParams.has('connect'))) return 'connect';
+  const type = contentTypeOf(request) ?? JSON_TYPE;
   if (ownTypes.has(type)) return 'own';
   if (type === 'application/proto' || type.startsWith(STREAM_TYPES)) return 'connect';
   return type.startsWith('application/grpc') ? 'grpc' : 'own';

@@ -30,7 +30,7 @@ const REMEDY = 'send smaller items, or raise maxBodyBytes of httpHandler if a cl
 export const EMPTY_LINE = /* @__PURE__ */ Uint8Array.of(NEWLINE);
 
 /** Encodes a value as a line of JSON. @throws QuorateError with code `not-encodable` or `too-large` */
-export function lineOf(value: unknown, maxBytes = Infinity): Uint8Array {
+export function encodeLine(value: unknown, maxBytes = Infinity): Uint8Array {
   const text = json.encode(value ?? null);
   if (text.length > maxBytes) throw tooLarge(maxBytes);
   const line = new Uint8Array(text.length + 1);
@@ -40,7 +40,11 @@ export function lineOf(value: unknown, maxBytes = Infinity): Uint8Array {
 }
 
 /** Reads a body's non-blank lines. @param maxBytes - the maximum length of a line */
-export function linesIn(body: ReadableStream<Uint8Array> | null, maxBytes: number, quota?: InputQuota): MessageReader {
+export function createLineReader(
+  body: ReadableStream<Uint8Array> | null,
+  maxBytes: number,
+  quota?: InputQuota,
+): MessageReader {
   const line = new ByteCollector();
   const append = (chunk: Uint8Array): ByteCollector => {
     if (line.length + chunk.length > maxBytes) throw tooLarge(maxBytes);
@@ -54,9 +58,9 @@ export function linesIn(body: ReadableStream<Uint8Array> | null, maxBytes: numbe
     push(chunk, onMessage) {
       let start = 0;
       for (let end; (end = chunk.indexOf(NEWLINE, start)) !== -1; start = end + 1) {
-        const last = chunk.subarray(start, end);
+        const lineTail = chunk.subarray(start, end);
         // Most lines need no copy.
-        const bytes = line.length === 0 && last.length <= maxBytes ? last : append(last).take();
+        const bytes = line.length === 0 && lineTail.length <= maxBytes ? lineTail : append(lineTail).take();
         if (!isBlank(bytes)) onMessage({ flags: 0, bytes });
       }
       append(chunk.subarray(start));

@@ -5,13 +5,13 @@ import { RequestError } from '../../../io/requests/request.js';
 import { COMMON_CODECS, JSON_TYPE, unsupportedTypeError } from '../codecs.js';
 import { streamsInput, streamsOutput } from '../contract.js';
 import { cancelled, notEncodable, toPublicError } from '../errors.js';
-import { ENDED } from '../incoming-call.js';
+import { CALL_ENDED_ERROR } from '../incoming-call.js';
 import { mappingOf } from '../json.js';
 import type { Metadata } from '../metadata.js';
 import { bodyConsumedError, BodyMessages, bodyOf, wholeBody } from './bodies.js';
-import { EMPTY_LINE, lineOf, LINES_TYPE, linesIn, maxItemBytesOf, parseLine } from './lines.js';
+import { EMPTY_LINE, encodeLine, LINES_TYPE, createLineReader, maxItemBytesOf, parseLine } from './lines.js';
 import { FetchCall, pathOf } from './serving.js';
-import { answerType, hasNoValue, parseTimeout, TIMEOUT, typeOf, writeError, writeValue } from './wire.js';
+import { answerType, hasNoValue, parseTimeout, TIMEOUT_HEADER, contentTypeOf, writeError, writeValue } from './wire.js';
 
 /** The interval between keep-alive lines in a stream. Proxies often time out after a minute of silence. */
 const KEEP_ALIVE_MS = 15_000;
@@ -29,8 +29,8 @@ export class PlainCall extends FetchCall {
     if (!this.allowed.includes(request.method))
       throw new RequestError('method-not-allowed', 'calls must be POST requests');
     const { stream, codecs, takesInput } = this.server.route(this.path);
-    const timeoutMs = parseTimeout(request.headers.get(TIMEOUT));
-    const type = typeOf(request);
+    const timeoutMs = parseTimeout(request.headers.get(TIMEOUT_HEADER));
+    const type = contentTypeOf(request);
     const supported = streamsInput(stream) ? new Map([[LINES_TYPE, codecs.get(JSON_TYPE)!]]) : codecs;
     const input = supported.get(type ?? JSON_TYPE)?.input;
     if (input === undefined) throw unsupportedTypeError(type ?? 'none', supported.keys());
@@ -38,7 +38,7 @@ export class PlainCall extends FetchCall {
     this.type = streamsOutput(stream) ? JSON_TYPE : answerType(request, codecs);
     this.codecs = { input, output: codecs.get(this.type)!.output };
     this.admit();
-    if (streamsInput(stream)) this.input = linesIn(bodyOf(request), this.limits.maxBytes, this.quota);
+    if (streamsInput(stream)) this.input = createLineReader(bodyOf(request), this.limits.maxBytes, this.quota);
     const bytes = streamsInput(stream) ? null : await this.#readBody(type ?? JSON_TYPE, takesInput);
     // Require a content type to prevent CSRF: a cross-site page can send a body without one, with this site's cookies.
     if (bytes !== null && type === undefined) throw unsupportedTypeError('none', codecs.keys());
@@ -68,13 +68,13 @@ export class PlainCall extends FetchCall {
   }
 
   protected override stopReading(): void {
-    this.input!.fail(ENDED);
+    this.input!.fail(CALL_ENDED_ERROR);
   }
 
   protected override encode(value: unknown): Uint8Array {
     const { output } = this.codecs;
     if (streamsOutput(this.kind))
-      return lineOf({ result: mappingOf(output).toJson(value) ?? null }, this.#maxItemBytes);
+      return encodeLine({ result: mappingOf(output).toJson(value) ?? null }, this.#maxItemBytes);
     try {
       const { type, bytes } = writeValue(value, this.type, output);
       this.type = type;
@@ -104,12 +104,12 @@ export class PlainCall extends FetchCall {
   protected succeed(output: Uint8Array | undefined): void {
     if (output !== undefined) return this.respond(200, output, this.type);
     if (this.output === undefined) this.respondStream(LINES_TYPE); // middleware responded instead of the handler
-    this.finish(lineOf({ end: this.sent }));
+    this.finish(encodeLine({ end: this.sent }));
   }
 
   protected sendError(error: unknown): void {
     const publicError = toPublicError(error);
-    if (this.output !== undefined) return this.finish(writeError(publicError, (body) => lineOf({ error: body })));
+    if (this.output !== undefined) return this.finish(writeError(publicError, (body) => encodeLine({ error: body })));
     const type = answerType(this.request, COMMON_CODECS);
     const bytes = writeError(publicError, (body) => COMMON_CODECS.get(type)!.encode(body));
     this.respondError(publicError, httpStatusOf(publicError), bytes, type);

@@ -173,11 +173,11 @@ export abstract class FetchCall extends IncomingCall {
   }
 
   /** Ends the response, after the message that is being written. */
-  protected finish(last?: Uint8Array): void {
+  protected finish(lastChunk?: Uint8Array): void {
     this.#unwatch?.();
-    if (this.writing === undefined) return this.output?.end(last);
+    if (this.writing === undefined) return this.output?.end(lastChunk);
     const unwatch = onAbort(this.request.signal, () => this.end(cancelled()));
-    void this.writing.then(() => this.output!.end(last)).finally(unwatch);
+    void this.writing.then(() => this.output!.end(lastChunk)).finally(unwatch);
   }
 
   protected get isOpen(): boolean {

@@ -63,7 +63,7 @@ const MAX_ERROR_BYTES = 8 << 20;
 
 /** Decodes an error response's body, if it is JSON or MessagePack. */
 async function bodyOf(response: Response): Promise<unknown> {
-  const codec = COMMON_CODECS.get(typeOf(response) ?? '');
+  const codec = COMMON_CODECS.get(contentTypeOf(response) ?? '');
   return codec?.decode(await readBody(response.body, MAX_ERROR_BYTES, 'send smaller details'));
 }
 
@@ -98,7 +98,7 @@ export function callError(error: unknown, signal: AbortSignal): unknown {
 }
 
 /** The content type of a request or an answer, without parameters: frameworks and proxies add `; charset=utf-8`. */
-export function typeOf({ headers }: Request | Response): string | undefined {
+export function contentTypeOf({ headers }: Request | Response): string | undefined {
   return withoutParameters(headers.get('content-type') ?? undefined);
 }
 
@@ -121,7 +121,7 @@ export function hasNoValue({ headers }: Request | Response): boolean {
 
 /** Chooses the response's content type: the request's, unless `Accept` excludes it. */
 export function answerType(request: Request, supported: ReadonlyMap<string, unknown>): string {
-  const requestType = typeOf(request) ?? JSON_TYPE;
+  const requestType = contentTypeOf(request) ?? JSON_TYPE;
   const accepted = (request.headers.get('accept') ?? '*/*').split(',').map((range) => withoutParameters(range)!);
   const acceptsRequestType = accepted.some(
     (range) => range === requestType || range === '*/*' || range === 'application/*',
@@ -135,13 +135,13 @@ function withoutParameters(type: string | undefined): string | undefined {
 }
 
 /** The header with the caller's timeout, in milliseconds. */
-export const TIMEOUT = 'timeout-ms';
+export const TIMEOUT_HEADER = 'timeout-ms';
 
 /** The largest value of the timeout header, 115 days. Without the header there is no timeout. */
 export const MAX_TIMEOUT = 9_999_999_999;
 
 /** Parses a timeout header into milliseconds. @throws MalformedError */
-export function parseTimeout(text: string | null, field = TIMEOUT): number {
+export function parseTimeout(text: string | null, field = TIMEOUT_HEADER): number {
   if (text === null) return Infinity;
   if (/^\d{1,10}$/.test(text)) return Number(text);
   throw new MalformedError(`${field} must be a whole number of milliseconds`);

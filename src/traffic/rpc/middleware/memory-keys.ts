@@ -5,7 +5,7 @@ import type { WarnOnce } from '../../../base/core/report.js';
 import { warnerOf, type ServedCall } from '../call-context.js';
 import { streamsOutput } from '../contract.js';
 import { errorForCaller } from '../errors.js';
-import { FOR_STREAM, freesKey, keyReused, resultNotKept, type KeyedCall } from './stored-keys.js';
+import { STREAM_REPLAY_HINT, freesKey, keyReused, resultNotKept, type KeyedCall } from './stored-keys.js';
 
 interface KeyEntry {
   readonly name: string;
@@ -39,7 +39,7 @@ export class MemoryKeys {
     const existing = this.#calls.get(name);
     if (existing !== undefined && existing.expiresAt > now) {
       if (existing.inputSum !== inputSum) throw keyReused();
-      if (streamsOutput(context.stream)) throw resultNotKept(FOR_STREAM);
+      if (streamsOutput(context.stream)) throw resultNotKept(STREAM_REPLAY_HINT);
       return existing.answer
         .catch(() => Promise.reject(existing.error as Error))
         .finally(() => (context.hasBegun = existing.hasBegun));

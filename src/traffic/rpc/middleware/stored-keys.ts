@@ -62,7 +62,7 @@ const KEY_PREFIX = 'idempotency/keys/';
 /** An index of the keys by the time at which they expire. */
 const EXPIRY_PREFIX = 'idempotency/expiry/';
 
-const ALIVE_MS = 15_000;
+const CLAIM_HEARTBEAT_TTL_MS = 15_000;
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
 /** How long a caller waits for its response to be stored. */
@@ -86,8 +86,8 @@ export const resultNotKept = (detail: string): RequestError =>
 export const freesKey = (callerError: QuorateError, hasBegun: boolean): boolean =>
   callerError.outcome === 'failed' && !(hasBegun && UNSTATED_OUTCOME in callerError);
 
-export const FOR_STREAM = 'for a stream, which cannot be replayed; use a new key';
-const CHECK_EFFECT = 'check its effect before you use a new key';
+export const STREAM_REPLAY_HINT = 'for a stream, which cannot be replayed; use a new key';
+const CHECK_EFFECT_HINT = 'check its effect before you use a new key';
 
 const ignoreConflict = (error: unknown): null => {
   if (isQuorateError(error, 'conflict')) return null;
@@ -126,7 +126,7 @@ export class StoredKeys {
         return replay(record.response);
       }
       if (!this.#isRunning(record))
-        throw resultNotKept(`by a call whose server stopped before it ended; ${CHECK_EFFECT}`);
+        throw resultNotKept(`by a call whose server stopped before it ended; ${CHECK_EFFECT_HINT}`);
       await pause(this.#clock, backOffMs(BACK_OFF, polls), context.signal).catch(() => {
         throw isQuorateError(context.signal.reason) ? context.signal.reason : context.givenUp();
       });
@@ -136,14 +136,14 @@ export class StoredKeys {
   /** Returns a key's record. If there is none or it has expired, writes a new claim first. */
   async #claim(hash: string, claim: string, { name, inputSum, context }: KeyedCall): Promise<KeyRecord> {
     for (;;) {
-      const stored = await this.#read(hash);
-      if (stored !== null && !this.#hasExpired(stored.record)) return stored.record;
+      const existing = await this.#read(hash);
+      if (existing !== null && !this.#hasExpired(existing.record)) return existing.record;
       const now = this.#clock.wall();
-      const times = { expiresAt: Math.ceil(now + this.#ttlMs), aliveUntil: now + ALIVE_MS };
+      const times = { expiresAt: Math.ceil(now + this.#ttlMs), aliveUntil: now + CLAIM_HEARTBEAT_TTL_MS };
       const record: KeyRecord = { format: 1, name, inputSum, claim, ...times };
       await this.#store.put(`${EXPIRY_PREFIX}${String(record.expiresAt).padStart(16, '0')}-${hash}`, '');
       try {
-        await this.#store.put(KEY_PREFIX + hash, this.#codec.encode(record), { ifRevision: stored?.revision ?? 0n });
+        await this.#store.put(KEY_PREFIX + hash, this.#codec.encode(record), { ifRevision: existing?.revision ?? 0n });
         return record;
       } catch (error) {
         if (isQuorateError(error, 'conflict')) continue;
@@ -160,7 +160,9 @@ export class StoredKeys {
     try {
       const output = await run();
       bytes = this.#encode(record, () =>
-        streamsOutput(context.stream) ? storedError(resultNotKept(FOR_STREAM)) : storedOutput(context.asSent(output)),
+        streamsOutput(context.stream)
+          ? storedError(resultNotKept(STREAM_REPLAY_HINT))
+          : storedOutput(context.asSent(output)),
       );
       return output;
     } catch (error) {
@@ -182,16 +184,16 @@ export class StoredKeys {
       // Store a `result-not-kept` error instead.
     }
     const response = storedError(
-      resultNotKept(`by a call whose response does not fit into the store; ${CHECK_EFFECT}`),
+      resultNotKept(`by a call whose response does not fit into the store; ${CHECK_EFFECT_HINT}`),
     );
     return this.#codec.encode({ ...record, response });
   }
 
   async #keepAlive(hash: string, record: KeyRecord, ended: AbortSignal): Promise<void> {
     for (;;) {
-      await pauseInBackground(this.#clock, ALIVE_MS / 3, ended);
+      await pauseInBackground(this.#clock, CLAIM_HEARTBEAT_TTL_MS / 3, ended);
       if (ended.aborted) return;
-      const bytes = this.#codec.encode({ ...record, aliveUntil: this.#clock.wall() + ALIVE_MS });
+      const bytes = this.#codec.encode({ ...record, aliveUntil: this.#clock.wall() + CLAIM_HEARTBEAT_TTL_MS });
       // A missed heartbeat only makes retries stop waiting sooner.
       await this.#replace(hash, record.claim, bytes).catch(() => {});
     }
@@ -212,9 +214,9 @@ export class StoredKeys {
 
   /** Updates or deletes a record, but only if it still belongs to this claim and has no response. */
   async #replace(hash: string, claim: string, bytes: Uint8Array | null): Promise<void> {
-    const stored = await this.#read(hash);
-    if (stored?.record.claim !== claim || stored.record.response !== undefined) return;
-    const condition = { ifRevision: stored.revision };
+    const existing = await this.#read(hash);
+    if (existing?.record.claim !== claim || existing.record.response !== undefined) return;
+    const condition = { ifRevision: existing.revision };
     await (bytes === null
       ? this.#store.delete(KEY_PREFIX + hash, condition)
       : this.#store.put(KEY_PREFIX + hash, bytes, condition));
@@ -243,11 +245,13 @@ export class StoredKeys {
   async #deleteIfExpired(index: string): Promise<boolean> {
     const [time, hash = ''] = index.slice(EXPIRY_PREFIX.length).split('-');
     if (Number(time) > this.#clock.wall()) return false;
-    const stored = await this.#read(hash);
+    const existing = await this.#read(hash);
     // A later claim of the same key has its own entry in the index.
-    if (stored?.record.expiresAt === Number(time)) {
-      if (this.#isRunning(stored.record)) return false;
-      if ((await this.#store.delete(KEY_PREFIX + hash, { ifRevision: stored.revision }).catch(ignoreConflict)) === null)
+    if (existing?.record.expiresAt === Number(time)) {
+      if (this.#isRunning(existing.record)) return false;
+      if (
+        (await this.#store.delete(KEY_PREFIX + hash, { ifRevision: existing.revision }).catch(ignoreConflict)) === null
+      )
         return false;
     }
     await this.#store.delete(index);

@@ -5,7 +5,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { warn } from '../../../base/core/report.js';
 import { PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from '../codecs.js';
 import { protoJsonCodec } from './json/codec.js';
-import { readMessage, withoutDefaults, type ValueForm, type MessageValues } from './read.js';
+import { readMessage, withoutDefaults, type ProtoDecodeOptions, type MessageValues } from './read.js';
 import {
   declaredIn,
   isService,
@@ -59,14 +59,14 @@ export interface ProtobufOptions {
 export function protobufCodec(root: ProtobufRoot, options: ProtobufOptions = {}): CallCodec {
   checkRoot(root);
   checkOptionKeys('protobufCodec', checkOptions('options', options), 'int64 keepUnknownFields');
-  const form = { ...formOf(options), fillsOptional: true };
+  const decodeOptions = { ...decodeOptionsOf(options), fillsOptional: true };
   return {
     type: PROTOBUF_TYPE,
     of(service, name) {
       const services = servicesNamed(root, service);
       const methods = (services.length > 1 ? resolveAmbiguous(root, service, services) : services[0])?.methods ?? {};
       const method = getOwn(methods, name) ?? getOwn(methods, capitalize(name));
-      return method && methodCodecs(method, form);
+      return method && methodCodecs(method, decodeOptions);
     },
   };
 }
@@ -91,7 +91,7 @@ export function checkRoot(root: ProtobufRoot): void {
 }
 
 /** @throws InvalidOptionError */
-export function formOf({ int64 = 'number', keepUnknownFields = false }: ProtobufOptions): ValueForm {
+export function decodeOptionsOf({ int64 = 'number', keepUnknownFields = false }: ProtobufOptions): ProtoDecodeOptions {
   if (!['number', 'bigint'].includes(int64)) throw new InvalidOptionError('int64', int64, "'number' or 'bigint'");
   return { int64, keepUnknownFields: checkBoolean('keepUnknownFields', keepUnknownFields) };
 }
@@ -122,7 +122,7 @@ function capitalize(name: string): string {
 /** @param onRead - called with each decoded message */
 export function methodCodecs(
   method: ServiceMethod,
-  form: ValueForm,
+  decodeOptions: ProtoDecodeOptions,
   onRead?: (values: MessageValues) => void,
 ): MethodCodecs {
   const { resolvedRequestType: input, resolvedResponseType: output } = method.resolve();
@@ -130,7 +130,7 @@ export function methodCodecs(
     encode: (value) => writeMessage(type, value, 'program'),
     decode(bytes) {
       try {
-        const values = readMessage(type, bytes, form);
+        const values = readMessage(type, bytes, decodeOptions);
         onRead?.(values);
         return values;
       } catch (cause) {
@@ -139,7 +139,7 @@ export function methodCodecs(
     },
   });
   const path = `${nameOf(method.parent!)}/${method.name}`;
-  const shared = { path, withoutDefaults: (value: unknown) => withoutDefaults(input, value, form) };
+  const shared = { path, withoutDefaults: (value: unknown) => withoutDefaults(input, value, decodeOptions) };
   const json = {
     input: protoJsonCodec(input, binary(input)),
     output: protoJsonCodec(output, binary(output)),

@@ -2,7 +2,7 @@ import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { wellFormed } from '../../../base/core/key.js';
 import { typeOf } from '../json.js';
-import type { Slot } from './layout.js';
+import type { FieldInfo } from './layout.js';
 import type { MessageValues } from './read.js';
 import { wellKnownName, type MessageType } from './reflected.js';
 
@@ -23,7 +23,7 @@ export function isMessageLike({ fieldsArray }: MessageType, value: unknown): boo
  * Whether a value means "unset": `null`, or `''` (an empty form field) or `false` (from `condition && value`) where the
  * field's type cannot hold it.
  */
-export function isBlank({ field: { type, resolvedType } }: Slot, value: unknown): boolean {
+export function isBlank({ field: { type, resolvedType } }: FieldInfo, value: unknown): boolean {
   if (value === null) return true;
   if (resolvedType === null) return type === 'bytes' && value === false;
   const name = wellKnownName(resolvedType);
@@ -37,7 +37,7 @@ export function fieldOf(message: MessageValues, name: string): unknown {
 }
 
 /** Whether a later field of the same `oneof` is set, which would override this field when decoded. */
-export function isOverridden({ field, oneofSiblings }: Slot, message: MessageValues): boolean {
+export function isOverridden({ field, oneofSiblings }: FieldInfo, message: MessageValues): boolean {
   const { fields } = field.parent as MessageType;
   return oneofSiblings.some((other) => fields[other]!.id > field.id && (fieldOf(message, other) ?? null) !== null);
 }

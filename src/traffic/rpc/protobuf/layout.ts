@@ -12,7 +12,7 @@ import {
 import { enumScalar, scalarOf, type Scalar } from './scalars.js';
 
 /** Precomputed field information for encoding and decoding. `protobufjs` would recompute much of it on each access. */
-export interface Slot extends Pick<Field, 'name' | 'repeated' | 'required'> {
+export interface FieldInfo extends Pick<Field, 'name' | 'repeated' | 'required'> {
   readonly field: Field;
   readonly jsonName: string;
   /** The field's message type. Exactly one of `message` and `scalar` is set. */
@@ -32,11 +32,11 @@ export interface Slot extends Pick<Field, 'name' | 'repeated' | 'required'> {
 
 /** The fields of a message type, indexed once. */
 export interface Layout {
-  readonly slots: readonly Slot[];
-  readonly required: readonly Slot[];
-  readonly byId: Readonly<Record<number, Slot | undefined>>;
+  readonly slots: readonly FieldInfo[];
+  readonly required: readonly FieldInfo[];
+  readonly byId: Readonly<Record<number, FieldInfo | undefined>>;
   /** The fields by JSON name and by `.proto` name, both of which ProtoJSON accepts. */
-  readonly byJsonKey: ReadonlyMap<string, Slot>;
+  readonly byJsonKey: ReadonlyMap<string, FieldInfo>;
   readonly names: ReadonlySet<string>;
   /** The name of a well-known type that has its own form in JSON. All wrappers are `Wrapper`. */
   readonly special: string | undefined;
@@ -52,7 +52,7 @@ export function layoutOf(type: MessageType): Layout {
 }
 
 function createLayout(type: MessageType): Layout {
-  const slots = Object.entries(type.fields).map(slotOf); // keys are interned strings, which are faster to look up
+  const slots = Object.entries(type.fields).map(fieldInfoOf); // keys are interned strings, which are faster to look up
   const entriesBy = <Key>(keyOf: (field: Field) => Key) => slots.map((slot) => [keyOf(slot.field), slot] as const);
   const name = wellKnownName(type);
   return {
@@ -73,7 +73,7 @@ function defaultValueOf({ type, resolvedType, typeDefault }: Field): unknown {
   return isMessage(resolvedType) ? undefined : (resolvedType.valuesById[typeDefault as number] ?? typeDefault);
 }
 
-function slotOf([name, field]: [string, Field]): Slot {
+function fieldInfoOf([name, field]: [string, Field]): FieldInfo {
   field.resolve();
   const { type, repeated, required, keyType, resolvedType, partOf } = field;
   const message = isMessage(resolvedType) ? resolvedType : undefined;

@@ -4,19 +4,20 @@ import { typeOf } from '../json.js';
 import { layoutOf } from './layout.js';
 import type { MessageValues } from './read.js';
 import { nameOf, type MessageType } from './reflected.js';
-import { isWide } from './scalars.js';
+import { canHold64Bits } from './scalars.js';
 
 /** Whether a well-known type is given as a native value, such as a `Date`, rather than as its fields. */
 export function isPlainValue(type: MessageType, value: unknown): boolean {
-  const { special, slots } = layoutOf(type);
-  if (special === 'Wrapper') return /^(number|boolean)$/.test(typeof value) || isWide(value) || isBytes(value);
-  if (special === 'Timestamp') return typeof value === 'string' || typeOf(value) === 'Date';
-  if (special === 'Duration') return typeof value === 'string';
-  if (special === 'FieldMask') return typeof value === 'string' || Array.isArray(value);
-  if (special === 'ListValue') return Array.isArray(value);
-  if (special === 'Value')
+  const { special: wellKnownType, slots } = layoutOf(type);
+  if (wellKnownType === 'Wrapper')
+    return /^(number|boolean)$/.test(typeof value) || canHold64Bits(value) || isBytes(value);
+  if (wellKnownType === 'Timestamp') return typeof value === 'string' || typeOf(value) === 'Date';
+  if (wellKnownType === 'Duration') return typeof value === 'string';
+  if (wellKnownType === 'FieldMask') return typeof value === 'string' || Array.isArray(value);
+  if (wellKnownType === 'ListValue') return Array.isArray(value);
+  if (wellKnownType === 'Value')
     return isObject(value) ? !hasKind(type, value) && hasOtherKeys(type, value) : value !== undefined;
-  if (special !== 'Struct' || !isObject(value)) return false;
+  if (wellKnownType !== 'Struct' || !isObject(value)) return false;
   const fields = value['fields'] ?? {};
   if (!isObject(fields)) return true;
   const itemType = slots[0]!.message!;
@@ -35,17 +36,17 @@ function hasKind(type: MessageType, value: unknown): boolean {
  * `kind` on a `Value`.
  */
 function hasOtherKeys(type: MessageType, value: MessageValues): boolean {
-  const { names, special } = layoutOf(type);
+  const { names, special: wellKnownType } = layoutOf(type);
   return Object.keys(value).some((key) => {
-    if (names.has(key) || !isExtra(value, key)) return false;
+    if (names.has(key) || !holdsData(value, key)) return false;
     const name = value[key] as string;
-    if (key === 'kind' && special === 'Value') return !(names.has(name) && name in value);
+    if (key === 'kind' && wellKnownType === 'Value') return !(names.has(name) && name in value);
     return !(key.startsWith('$') && name === nameOf(type));
   });
 }
 
 /** Whether a key that is not a field holds data. */
-export function isExtra(message: MessageValues, key: string): boolean {
+export function holdsData(message: MessageValues, key: string): boolean {
   return Object.hasOwn(message, key) && message[key] !== undefined && typeof message[key] !== 'function';
 }
 

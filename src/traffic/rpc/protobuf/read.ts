@@ -1,6 +1,6 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';
-import { layoutOf, type Layout, type Slot } from './layout.js';
+import { layoutOf, type Layout, type FieldInfo } from './layout.js';
 import type { MessageType } from './reflected.js';
 import { DELIMITED, GROUP, malformed, WireReader } from './wire-reader.js';
 
@@ -14,7 +14,7 @@ export const UNKNOWN_FIELDS = /* @__PURE__ */ Symbol.for('quorate.unknownFields'
 export type MessageValues = Record<string, unknown> & { [UNKNOWN_FIELDS]?: Uint8Array[] };
 
 /** Options for the representation of decoded values. */
-export interface ValueForm {
+export interface ProtoDecodeOptions {
   readonly int64: 'number' | 'bigint';
   /** Whether an optional field of proto2 or of an edition has its default when it is not set. */
   readonly fillsOptional?: boolean;
@@ -22,64 +22,70 @@ export interface ValueForm {
 }
 
 /** Decodes without rounding integers or filling in optional fields. */
-export const EXACT: ValueForm = { int64: 'bigint' };
+export const LOSSLESS_DECODING: ProtoDecodeOptions = { int64: 'bigint' };
 
 /**
  * Reads a message into plain values. Decision 15 explains why this does not use `protobufjs`.
  *
  * @throws MalformedError
  */
-export function readMessage(type: MessageType, bytes: Uint8Array, form: ValueForm): MessageValues {
+export function readMessage(type: MessageType, bytes: Uint8Array, options: ProtoDecodeOptions): MessageValues {
   // Use a plain `Uint8Array` view, so that decoded bytes fields are not Buffers.
   const wire = new WireReader(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
-  return readFields(type, wire, form);
+  return readFields(type, wire, options);
 }
 
 /** @param existing - an earlier occurrence of the same field, to merge into */
 function readFields(
   type: MessageType,
   wire: WireReader,
-  form: ValueForm,
+  options: ProtoDecodeOptions,
   existing?: unknown,
   groupTag?: number,
 ): MessageValues {
   const layout = layoutOf(type);
-  const values = (existing as MessageValues | undefined) ?? defaultsOf(layout, form);
-  if (groupTag !== undefined) readGroup(layout, wire, groupTag, values, form);
-  else while (wire.hasMore) readField(layout, wire, wire.tag(), values, form);
+  const values = (existing as MessageValues | undefined) ?? defaultsOf(layout, options);
+  if (groupTag !== undefined) readGroup(layout, wire, groupTag, values, options);
+  else while (wire.hasMore) readField(layout, wire, wire.tag(), values, options);
   for (const { name } of layout.required)
     if (!Object.hasOwn(values, name)) throw malformed(`lacks its required field ${name}`);
   return values;
 }
 
 /** A separate function, since a closure in `readFields` would cost every message an allocation. */
-function readGroup(layout: Layout, wire: WireReader, opening: number, values: MessageValues, form: ValueForm): void {
-  wire.group(opening, (tag) => readField(layout, wire, tag, values, form));
+function readGroup(
+  layout: Layout,
+  wire: WireReader,
+  opening: number,
+  values: MessageValues,
+  options: ProtoDecodeOptions,
+): void {
+  wire.group(opening, (tag) => readField(layout, wire, tag, values, options));
 }
 
 /** Creates a message with default values, because Protobuf omits zeros and empty strings on the wire. */
-function defaultsOf({ slots }: Layout, form: ValueForm): MessageValues {
+function defaultsOf({ slots }: Layout, options: ProtoDecodeOptions): MessageValues {
   const values: MessageValues = {};
   for (const slot of slots) {
     if (slot.repeated) values[slot.name] = [];
     else if (slot.key !== undefined) values[slot.name] = {};
-    else if (!slot.hasPresence || (form.fillsOptional === true && canBeFilled(slot)))
-      values[slot.name] = defaultOf(slot, form);
+    else if (!slot.hasPresence || (options.fillsOptional === true && canBeFilled(slot)))
+      values[slot.name] = defaultOf(slot, options);
   }
   return values;
 }
 
 /** Removes the fields that reading would fill in. A zero stays in a `oneof`, a map or a field with presence. */
-export function withoutDefaults(type: MessageType | undefined, value: unknown, form: ValueForm): unknown {
+export function withoutDefaults(type: MessageType | undefined, value: unknown, options: ProtoDecodeOptions): unknown {
   if (type === undefined || typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map((item) => withoutDefaults(type, item, form));
+  if (Array.isArray(value)) return value.map((item) => withoutDefaults(type, item, options));
   if (!isPlain(value)) return value;
   const layout = layoutOf(type);
-  const defaults = defaultsOf(layout, form);
+  const defaults = defaultsOf(layout, options);
   const fields = new Map<string, unknown>(Object.entries(value));
   for (const { name, key, message } of layout.slots) {
     const field = fields.get(name);
-    const inner = (item: unknown): unknown => withoutDefaults(message, item, form);
+    const inner = (item: unknown): unknown => withoutDefaults(message, item, options);
     if (field === undefined || isDefault(field, defaults[name])) fields.delete(name);
     else if (key === undefined) fields.set(name, inner(field));
     else
@@ -94,61 +100,67 @@ function isDefault(value: unknown, initial: unknown): boolean {
   return isBytes(value) && value.length === initial.length && value.every((byte, index) => byte === initial[index]);
 }
 
-function canBeFilled({ field, required, message }: Slot): boolean {
+function canBeFilled({ field, required, message }: FieldInfo): boolean {
   return field.partOf === null && !required && message === undefined && field.typeDefault !== null;
 }
 
-function defaultOf(slot: Slot, form: ValueForm): unknown {
-  if (slot.message !== undefined) return readMessage(slot.message, new Uint8Array(), form);
+function defaultOf(slot: FieldInfo, options: ProtoDecodeOptions): unknown {
+  if (slot.message !== undefined) return readMessage(slot.message, new Uint8Array(), options);
   const { initial } = slot;
   if (typeof initial === 'object') return new Uint8Array(initial as Uint8Array);
-  return typeof initial === 'bigint' ? integerOf(slot, initial, form) : initial;
+  return typeof initial === 'bigint' ? integerOf(slot, initial, options) : initial;
 }
 
 /** A field with the wrong wire type is an unknown field, as the specification says. */
-function readField(layout: Layout, wire: WireReader, tag: number, values: MessageValues, form: ValueForm): void {
+function readField(
+  layout: Layout,
+  wire: WireReader,
+  tag: number,
+  values: MessageValues,
+  options: ProtoDecodeOptions,
+): void {
   const slot = layout.byId[tag >>> 3];
-  if (slot === undefined) return readUnknown(wire, tag, values, form);
+  if (slot === undefined) return readUnknown(wire, tag, values, options);
   const { name } = slot;
   const wireType = tag & 7;
   // Accept a group-encoded field in length-prefixed form too, because grpcurl does not write groups for files that use
   // editions.
   const isOneValue =
     slot.key === undefined && (wireType === GROUP ? slot.field.delimited : wireType === wireTypeOf(slot));
-  if (isOneValue && slot.repeated) (values[name] as unknown[]).push(readValue(slot, wire, tag, form));
+  if (isOneValue && slot.repeated) (values[name] as unknown[]).push(readValue(slot, wire, tag, options));
   else if (isOneValue) {
     for (const sibling of slot.oneofSiblings)
       if (values[sibling] !== undefined) Reflect.deleteProperty(values, sibling);
     const existing = slot.message !== undefined && Object.hasOwn(values, name) ? values[name] : undefined;
-    values[name] = readValue(slot, wire, tag, form, existing);
+    values[name] = readValue(slot, wire, tag, options, existing);
   } else if (wireType === DELIMITED && slot.repeated) {
     const list = values[name] as unknown[];
-    for (const items = wire.items(); items.hasMore;) list.push(readValue(slot, items, 0, form));
+    for (const items = wire.items(); items.hasMore;) list.push(readValue(slot, items, 0, options));
   } else if (wireType === DELIMITED && slot.key !== undefined)
-    readEntry(slot, wire.items(), values[name] as MessageValues, form);
-  else readUnknown(wire, tag, values, form);
+    readEntry(slot, wire.items(), values[name] as MessageValues, options);
+  else readUnknown(wire, tag, values, options);
 }
 
-function readUnknown(wire: WireReader, tag: number, values: MessageValues, form: ValueForm): void {
-  if (form.keepUnknownFields === true) (values[UNKNOWN_FIELDS] ??= []).push(wire.field(tag));
+function readUnknown(wire: WireReader, tag: number, values: MessageValues, options: ProtoDecodeOptions): void {
+  if (options.keepUnknownFields === true) (values[UNKNOWN_FIELDS] ??= []).push(wire.field(tag));
   else wire.skip(tag);
 }
 
-function wireTypeOf({ scalar }: Slot): number {
+function wireTypeOf({ scalar }: FieldInfo): number {
   return scalar?.wireType ?? DELIMITED;
 }
 
-function readEntry(slot: Slot, wire: WireReader, map: MessageValues, form: ValueForm): void {
+function readEntry(slot: FieldInfo, wire: WireReader, map: MessageValues, options: ProtoDecodeOptions): void {
   const { keyType } = slot.field;
   let key: unknown = keyType === 'string' ? '' : keyType === 'bool' ? false : 0;
   let value: unknown;
   while (wire.hasMore) {
     const tag = wire.tag();
     if (tag === 8 + slot.key!.wireType) key = slot.key!.read(wire);
-    else if (tag === 16 + wireTypeOf(slot)) value = readValue(slot, wire, tag, form, value);
+    else if (tag === 16 + wireTypeOf(slot)) value = readValue(slot, wire, tag, options, value);
     else wire.skip(tag);
   }
-  setOwn(map, String(key), value ?? defaultOf(slot, form));
+  setOwn(map, String(key), value ?? defaultOf(slot, options));
 }
 
 /** Sets an own property, even for `__proto__`, where plain assignment would set the prototype. */
@@ -157,15 +169,21 @@ export function setOwn(object: MessageValues, key: string, value: unknown): void
   else Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true });
 }
 
-function readValue(slot: Slot, wire: WireReader, tag: number, form: ValueForm, existing?: unknown): unknown {
+function readValue(
+  slot: FieldInfo,
+  wire: WireReader,
+  tag: number,
+  options: ProtoDecodeOptions,
+  existing?: unknown,
+): unknown {
   const { scalar, message } = slot;
-  if ((tag & 7) === GROUP) return readFields(message!, wire, form, existing, tag);
-  if (scalar === undefined) return readFields(message!, wire.nested(), form, existing);
+  if ((tag & 7) === GROUP) return readFields(message!, wire, options, existing, tag);
+  if (scalar === undefined) return readFields(message!, wire.nested(), options, existing);
   const value = scalar.read(wire);
-  return scalar.isLong === true ? integerOf(slot, value as number | bigint, form) : value;
+  return scalar.isLong === true ? integerOf(slot, value as number | bigint, options) : value;
 }
 
-function integerOf({ name }: Slot, integer: number | bigint, { int64 }: ValueForm): number | bigint {
+function integerOf({ name }: FieldInfo, integer: number | bigint, { int64 }: ProtoDecodeOptions): number | bigint {
   if (int64 === 'bigint') return BigInt(integer);
   const number = Number(integer);
   if (Number.isSafeInteger(number)) return number;

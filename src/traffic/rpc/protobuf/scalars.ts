@@ -80,13 +80,13 @@ function integerScalar(type: string): Scalar {
     read: INTEGER_READERS[type]!,
     fit(value) {
       if (typeof value === 'number') return Number.isInteger(value) && value >= min && value <= max ? value : undefined;
-      if (!isLong || !isWide(value)) return undefined;
+      if (!isLong || !canHold64Bits(value)) return undefined;
       const integer = typeof value === 'bigint' ? value : parseDigits(String(value));
       if (integer === undefined || integer < minBig || integer > maxBig) return undefined;
       return { low: Number(BigInt.asIntN(32, integer)), high: Number(BigInt.asIntN(32, integer >> 32n)) };
     },
     problem: (value) =>
-      `must be a whole number from ${isWide(value) ? `${minBig} to ${maxBig}` : `${min} to ${max}`} (${type})`,
+      `must be a whole number from ${canHold64Bits(value) ? `${minBig} to ${maxBig}` : `${min} to ${max}`} (${type})`,
   };
 }
 
@@ -130,7 +130,7 @@ function unzigzag(integer: bigint): bigint {
 }
 
 /** Whether a value's type can hold all 64 bits: a string, a bigint or a `Long`. */
-export function isWide(value: unknown): value is { toString(): string } {
+export function canHold64Bits(value: unknown): value is { toString(): string } {
   return typeof value === 'string' || typeof value === 'bigint' || '__isLong__' in Object(value);
 }
 

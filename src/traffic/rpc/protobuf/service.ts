@@ -15,7 +15,7 @@ import {
 } from '../contract.js';
 import {
   checkRoot,
-  formOf,
+  decodeOptionsOf,
   methodCodecs,
   servicesIn,
   servicesNamed,
@@ -55,7 +55,7 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
 ): ServiceDefinition<M> {
   checkRoot(root);
   checkOptionKeys('protobufService', checkOptions('options', options), 'int64 keepUnknownFields methods');
-  const form = formOf(options);
+  const form = decodeOptionsOf(options);
   const service = findService(root, name);
   const declared = methodsOf(service);
   const chosen: readonly (readonly [string, Method | undefined])[] =

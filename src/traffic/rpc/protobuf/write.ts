@@ -13,9 +13,9 @@ import {
   isMessageLike,
 } from './convert.js';
 import { anyFromJson, fieldsFromJson, isNewEnumValue, scalarFromJson } from './json/from-json.js';
-import { layoutOf, type Slot } from './layout.js';
+import { layoutOf, type FieldInfo } from './layout.js';
 import { FieldTypeError, refuse } from './field-type-error.js';
-import { isExtra, isObject, isPlainValue } from './plain-values.js';
+import { holdsData, isObject, isPlainValue } from './plain-values.js';
 import { setOwn, UNKNOWN_FIELDS, type MessageValues } from './read.js';
 import { isMessage, type MessageType } from './reflected.js';
 import { isKey } from './scalars.js';
@@ -25,10 +25,10 @@ import { MAX_DEPTH } from './wire-reader.js';
  * Where a value comes from. Values from this `program` are converted to their fields' types, values from a `peer` must
  * match exactly, and `json` is ProtoJSON.
  */
-type Source = 'program' | 'peer' | 'json';
+type ValueOrigin = 'program' | 'peer' | 'json';
 
 /** Validates a message, and encodes it with `protobufjs`. @throws QuorateError with code `not-encodable` */
-export function writeMessage(type: MessageType, value: unknown, source: Source): Uint8Array {
+export function writeMessage(type: MessageType, value: unknown, source: ValueOrigin): Uint8Array {
   const normalizer = new MessageNormalizer();
   try {
     const needsNoValue = type.fieldsArray.length === 0 && source !== 'json';
@@ -60,44 +60,44 @@ class MessageNormalizer {
     return this.#keys.reduce<string>(pathTo, '');
   }
 
-  encode(type: MessageType, value: unknown, source: Source): Uint8Array {
+  encode(type: MessageType, value: unknown, source: ValueOrigin): Uint8Array {
     const message = this.#message(type, value, source);
     return type.encode(message).finish();
   }
 
   /** Records a conversion, or refuses the value if it must not be converted. */
-  #convert(problem: string, source: Source, isPossible = true): void {
+  #recordConversion(problem: string, source: ValueOrigin, isPossible = true): void {
     if (source !== 'program' || !isPossible) refuse(problem);
     this.converted ??= { path: this.path, problem };
   }
 
-  #message(type: MessageType, value: unknown, source: Source): MessageValues {
+  #message(type: MessageType, value: unknown, source: ValueOrigin): MessageValues {
     const layout = layoutOf(type);
-    const { special, slots } = layout;
+    const { special: wellKnownType, slots } = layout;
     if (source === 'json') return this.#json(type, value);
-    if (special !== undefined && isPlainValue(type, value)) {
-      const isOnlyField = special === 'Wrapper' || (special === 'FieldMask' && Array.isArray(value));
+    if (wellKnownType !== undefined && isPlainValue(type, value)) {
+      const isOnlyField = wellKnownType === 'Wrapper' || (wellKnownType === 'FieldMask' && Array.isArray(value));
       return isOnlyField ? this.#fields(slots, { [slots[0]!.name]: value }, source) : this.#json(type, jsonOf(value));
     }
-    if (!isObject(value)) this.#convert('must be a plain object', source, isMessageLike(type, value));
+    if (!isObject(value)) this.#recordConversion('must be a plain object', source, isMessageLike(type, value));
     const input = isObject(value) || !isEmptyCollection(value) ? (value as MessageValues) : {};
-    if (special === 'Any' && '@type' in input) return this.#any(type, input, source);
+    if (wellKnownType === 'Any' && '@type' in input) return this.#any(type, input, source);
     const isInstance = input['$type'] === type; // a protobufjs instance inherits defaults for its unset fields
     const fields = isInstance ? { ...input } : input;
     for (const name in fields)
-      if (!layout.names.has(name) && isExtra(fields, name)) this.#checkExtraKey(type, fields, name, source);
+      if (!layout.names.has(name) && holdsData(fields, name)) this.#checkExtraKey(type, fields, name, source);
     const message = this.#fields(slots, fields, source);
     const unknown = isInstance ? input['$unknowns'] : input[UNKNOWN_FIELDS];
     if (unknown !== undefined) message['$unknowns'] = unknown;
-    else if (special === 'Value' && Object.values(message).every((kind) => kind === undefined))
+    else if (wellKnownType === 'Value' && Object.values(message).every((kind) => kind === undefined))
       this.#warnUnsetValue(source);
     return message;
   }
 
   /** Warns about an unset `Value`, because the application may have meant to send the JSON value `null` or `{}`. */
-  #warnUnsetValue(source: Source): void {
+  #warnUnsetValue(source: ValueOrigin): void {
     if (source === 'program')
-      this.#convert('is sent as not set; write { nullValue: 0 } or { structValue: {} }', source);
+      this.#recordConversion('is sent as not set; write { nullValue: 0 } or { structValue: {} }', source);
   }
 
   #json(type: MessageType, json: unknown): MessageValues {
@@ -111,7 +111,7 @@ class MessageNormalizer {
     return message;
   }
 
-  #any(any: MessageType, { '@type': typeUrl, ...fields }: MessageValues, source: Source): MessageValues {
+  #any(any: MessageType, { '@type': typeUrl, ...fields }: MessageValues, source: ValueOrigin): MessageValues {
     const type = any.lookup(String(typeUrl).replace(/.*\//, ''));
     if (!isMessage(type)) refuse('has a @type that is not in the .proto file');
     const url = String(typeUrl).replace(/^\./, '');
@@ -122,22 +122,22 @@ class MessageNormalizer {
    * Warns about a key that is not a field, which is common for database rows. Throws if that would leave a well-known
    * type empty.
    */
-  #checkExtraKey(type: MessageType, fields: MessageValues, name: string, source: Source): void {
-    const { special, slots } = layoutOf(type);
+  #checkExtraKey(type: MessageType, fields: MessageValues, name: string, source: ValueOrigin): void {
+    const { special: wellKnownType, slots } = layoutOf(type);
     const missing = slots.filter((slot) => fields[slot.name] === undefined);
     const intended = missing.find((slot) => normalizeName(slot.name) === normalizeName(name));
     const problem = `is not a field of ${type.name}`;
-    const isEmpty = special === 'Any' ? missing[0] === slots[0] : missing.length === slots.length;
+    const isEmpty = wellKnownType === 'Any' ? missing[0] === slots[0] : missing.length === slots.length;
     this.#keys.push(name);
-    if (special !== undefined && special !== 'Value' && isEmpty && !name.startsWith('$'))
+    if (wellKnownType !== undefined && wellKnownType !== 'Value' && isEmpty && !name.startsWith('$'))
       refuse(`${problem}; write { ${Object.keys(type.fields).join(', ')} }`);
-    if (intended !== undefined) this.#convert(`${problem}; write ${intended.name}`, source);
+    if (intended !== undefined) this.#recordConversion(`${problem}; write ${intended.name}`, source);
     const describe = () => `${this.path} ${problem}, so it is not sent; add it to the .proto file, or leave it out`;
     warnOnce(type.fullName, 'not-encodable', describe);
     this.#keys.pop();
   }
 
-  #fields(slots: readonly Slot[], fields: MessageValues, source: Source): MessageValues {
+  #fields(slots: readonly FieldInfo[], fields: MessageValues, source: ValueOrigin): MessageValues {
     const message: MessageValues = {};
     let choices = 0;
     for (const slot of slots) {
@@ -153,37 +153,37 @@ class MessageNormalizer {
     return message;
   }
 
-  #checkOneof({ name, oneofSiblings }: Slot, message: MessageValues): void {
+  #checkOneof({ name, oneofSiblings }: FieldInfo, message: MessageValues): void {
     const sibling = oneofSiblings.find((other) => Object.hasOwn(message, other) && message[other] !== undefined);
     if (sibling === undefined || message[name] === undefined) return;
     this.#keys.push(sibling);
     refuse(`is in the same oneof as ${name}; set only one of them`);
   }
 
-  #single(slot: Slot, value: unknown, fields: MessageValues, source: Source): unknown {
+  #single(slot: FieldInfo, value: unknown, fields: MessageValues, source: ValueOrigin): unknown {
     const { field, scalar } = slot;
     if (value === undefined) return undefined;
     if (value || source === 'json') return this.#value(slot, value, source);
     if (value === null && scalar === undefined && layoutOf(slot.message!).special === 'Value')
       this.#warnUnsetValue(source);
     if (value === null && (scalar === undefined || field.partOf !== null)) return undefined;
-    if (isBlank(slot, value)) this.#convert(scalar?.problem(value) ?? 'must be a plain object', source);
+    if (isBlank(slot, value)) this.#recordConversion(scalar?.problem(value) ?? 'must be a plain object', source);
     else if (isOverridden(slot, fields))
-      this.#convert('is in the same oneof as a later field; set only one of them', source);
+      this.#recordConversion('is in the same oneof as a later field; set only one of them', source);
     else return this.#value(slot, value, source);
     return undefined;
   }
 
-  #unset({ required, scalar, field }: Slot, source: Source): unknown {
+  #unset({ required, scalar, field }: FieldInfo, source: ValueOrigin): unknown {
     if (!required) return undefined;
-    this.#convert('is required', source, scalar !== undefined);
+    this.#recordConversion('is required', source, scalar !== undefined);
     return field.typeDefault;
   }
 
-  #list(slot: Slot, value: unknown, source: Source): unknown[] {
+  #list(slot: FieldInfo, value: unknown, source: ValueOrigin): unknown[] {
     const list: unknown[] = [];
     if (!Array.isArray(value)) {
-      if (value !== undefined) this.#convert('must be an array', source, !value);
+      if (value !== undefined) this.#recordConversion('must be an array', source, !value);
       return list;
     }
     for (let i = 0; i < value.length; i++) {
@@ -195,9 +195,13 @@ class MessageNormalizer {
     return list;
   }
 
-  #map(slot: Slot, value: unknown, source: Source): MessageValues {
+  #map(slot: FieldInfo, value: unknown, source: ValueOrigin): MessageValues {
     if (!isObject(value))
-      this.#convert('must be a plain object', source, !value || Array.isArray(value) || isEmptyCollection(value));
+      this.#recordConversion(
+        'must be a plain object',
+        source,
+        !value || Array.isArray(value) || isEmptyCollection(value),
+      );
     const map: MessageValues = {};
     for (const [rawKey, content] of Object.entries(value ?? {})) {
       const key = this.#key(slot, rawKey, source);
@@ -209,11 +213,11 @@ class MessageNormalizer {
     return map;
   }
 
-  #key({ key: scalar, field, roundsKeys }: Slot, rawKey: string, source: Source): string {
+  #key({ key: scalar, field, roundsKeys }: FieldInfo, rawKey: string, source: ValueOrigin): string {
     let key = rawKey;
     if (!isKey(scalar!, key)) {
       key = convertKey(field.keyType!, key);
-      this.#convert(`has a key that is not of type ${field.keyType}`, source, isKey(scalar!, key));
+      this.#recordConversion(`has a key that is not of type ${field.keyType}`, source, isKey(scalar!, key));
     }
     if (roundsKeys && !Number.isSafeInteger(Number(key)))
       refuse('needs the package long, which protobufjs has not found; install it');
@@ -221,11 +225,11 @@ class MessageNormalizer {
   }
 
   /** Returns `undefined` for a value that is skipped. */
-  #value({ message, scalar, field }: Slot, value: unknown, source: Source): unknown {
+  #value({ message, scalar, field }: FieldInfo, value: unknown, source: ValueOrigin): unknown {
     if (scalar === undefined) return this.#message(message!, value, source);
     const normalized = scalar.fit(source === 'json' ? scalarFromJson(field, value) : value);
     if (normalized !== undefined || (source === 'json' && isNewEnumValue(field, value))) return normalized;
-    this.#convert(scalar.problem(value), source, field.resolvedType === null);
+    this.#recordConversion(scalar.problem(value), source, field.resolvedType === null);
     const converted = convertScalar(field.type, value);
     return scalar.fit(converted) ?? refuse(scalar.problem(converted));
   }

@@ -41,7 +41,7 @@ export interface LinkOptions {
 }
 
 /** One end of a stream. It sends items as fast as the other end reads them, and yields the items that arrive. */
-export class Link implements ServedStreams {
+export class StreamLink implements ServedStreams {
   readonly id: number;
   readonly peer: NodeId;
   /** Called at the first message from the other end, which shows that it has accepted the call. */

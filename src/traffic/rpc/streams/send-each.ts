@@ -2,7 +2,7 @@ import { reporter, type Report } from '../../../base/core/report.js';
 import type { Interruptible } from '../../../base/waiting/index.js';
 
 /** Whether a value is an object that `for await` can read. */
-export function isSource(value: unknown): value is AsyncIterable<unknown> | Iterable<unknown> {
+export function isAnyIterable(value: unknown): value is AsyncIterable<unknown> | Iterable<unknown> {
   return typeof value === 'object' && value !== null && (Symbol.asyncIterator in value || Symbol.iterator in value);
 }
 

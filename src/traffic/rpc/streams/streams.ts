@@ -12,7 +12,7 @@ import type { MethodCodecs } from '../codecs.js';
 import { withUnknownOutcome } from '../errors.js';
 import { messagePack } from '../lone-surrogates.js';
 import type { CallBody } from '../wire.js';
-import { QUEUE_FULL_RETRY_MS, Link, WINDOW, type LinkOptions } from './link.js';
+import { QUEUE_FULL_RETRY_MS, StreamLink, WINDOW, type LinkOptions } from './link.js';
 
 /** The channel for stream items. The streaming calls themselves are ordinary requests. */
 const CHANNEL = 'rpc/streams';
@@ -27,7 +27,7 @@ const QUEUED_BYTES = 4 << 20;
 function itemLimit(
   transport: Transport,
   clock: Clock,
-  links: ReadonlyMap<number, Link>,
+  links: ReadonlyMap<number, StreamLink>,
 ): NonNullable<LinkOptions['admits']> {
   let full: readonly PeerStatus[] = [];
   let readAt = 0;
@@ -49,7 +49,7 @@ function itemLimit(
  */
 export class Streams {
   readonly #options: LinkOptions;
-  readonly #links = new Map<number, Link>();
+  readonly #links = new Map<number, StreamLink>();
   readonly stop: () => void;
   #nextId = Math.floor(systemRandom() * 2 ** 52); // random, so that the ids of different clients do not collide
 
@@ -75,7 +75,9 @@ export class Streams {
     const { to, input, call } = attempt;
     const [kind, onItems] = [call.stream, call.reader?.onItems];
     const linkOptions = this.#optionsWith(codecs?.input, codecs?.output);
-    const link = this.#add(new Link(this.#nextId++, to, linkOptions, { allowed: onItems === undefined ? 0 : WINDOW }));
+    const link = this.#add(
+      new StreamLink(this.#nextId++, to, linkOptions, { allowed: onItems === undefined ? 0 : WINDOW }),
+    );
     const controller = new AbortController();
     const unwatch = call.signal && onAbort(call.signal, () => controller.abort(call.signal!.reason));
     link.onTaken = () => {
@@ -109,11 +111,11 @@ export class Streams {
    *
    * @throws MalformedError if the call has an invalid stream id or window
    */
-  accept(from: NodeId, stream: unknown, codecs?: MethodCodecs): Link {
+  accept(from: NodeId, stream: unknown, codecs?: MethodCodecs): StreamLink {
     const { id, window } = Object(stream) as Readonly<Record<string, unknown>>;
     if (!isCount(id) || !isCount(window) || this.#links.has(id))
       throw new MalformedError('the call has an invalid stream id or window');
-    return this.#add(new Link(id, from, this.#optionsWith(codecs?.output, codecs?.input), { credit: window }));
+    return this.#add(new StreamLink(id, from, this.#optionsWith(codecs?.output, codecs?.input), { credit: window }));
   }
 
   #optionsWith(sent: Codec | undefined, received: Codec | undefined): LinkOptions {
@@ -122,13 +124,13 @@ export class Streams {
     return { ...this.#options, codec };
   }
 
-  #add(link: Link): Link {
+  #add(link: StreamLink): StreamLink {
     this.#links.set(link.id, link);
     return link;
   }
 
   /** Closes and forgets a link when its call is over. */
-  close(link: Link): void {
+  close(link: StreamLink): void {
     this.#links.delete(link.id);
     link.fail(new ClosedError('the stream'));
   }

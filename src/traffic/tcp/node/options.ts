@@ -10,7 +10,7 @@ import { ConsistentHashing } from '../../balancer/consistent-hashing.js';
 import { formatProxyHeader } from '../../balancer/keys/proxy-header.js';
 import type { Endpoint } from '../../health/endpoint.js';
 import type { HealthChecksOptions, IsHealthyOptions } from '../../health/health-checks.js';
-import { connectCheck, targetOf } from '../../health/node/checks.js';
+import { connectCheck, createTargetResolver } from '../../health/node/checks.js';
 import type { ServersOptions } from '../../http/server-options.js';
 import { DURATION_RANGE, ServerPool } from '../../http/server-pool.js';
 import { DefaultTcpBalancer } from './default-balancer.js';
@@ -95,7 +95,7 @@ export interface TcpProxyOptions extends Pick<
   readonly onError?: (error: unknown, client?: Socket) => void;
 }
 
-export const NAME = 'this TCP proxy';
+export const PROXY_NAME = 'this TCP proxy';
 const TIMEOUT_RANGE = { min: 1, max: Infinity, integer: false };
 const POOL_KEYS = 'servers ejection autoDrainMs maxAttempts timeoutMs connectTimeoutMs onError log random clock';
 const KEYS = `${POOL_KEYS} signal checks balancer sticky proxyProtocol maxConnections idleTimeoutMs
@@ -136,7 +136,7 @@ export function createPool(options: TcpProxyOptions): ServerPool<Socket> {
   const strategy = options.sticky ? byClientAddress : (clock: Clock) => new DefaultTcpBalancer(clock);
   return new ServerPool<Socket>(
     { ...pickOptions(options, POOL_KEYS), balancer: balancerOf(options) },
-    { name: NAME, checks: checksOf(options), stickyKey: undefined, parseName, strategy },
+    { name: PROXY_NAME, checks: checksOf(options), stickyKey: undefined, parseName, strategy },
   );
 }
 
@@ -166,5 +166,5 @@ function checksOf({
     checks === true ? {} : checkOptions('checks', checks, 'true, or an object with options of HealthChecks');
   const header = proxyProtocol ? formatProxyHeader(proxyProtocol) : undefined;
   if (checkSettings.isHealthy !== undefined) return { ...checkSettings, isHealthy: checkSettings.isHealthy };
-  return { ...checkSettings, check: checkSettings.check ?? connectCheck(targetOf(undefined), header) };
+  return { ...checkSettings, check: checkSettings.check ?? connectCheck(createTargetResolver(undefined), header) };
 }

@@ -6,7 +6,7 @@ import type { Report } from '../../../base/core/report.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import type { Lease } from '../../balancer/balancer.js';
 import { ABORTED, ANSWERED, AttemptTracker, FAILED } from '../../balancer/layers/attempts.js';
-import { targetOf } from '../../health/node/checks.js';
+import { createTargetResolver } from '../../health/node/checks.js';
 import { NoAnswerError, type FailedAttempt } from '../../http/errors.js';
 import type { ServerPool } from '../../http/server-pool.js';
 import type { PooledServer, ServerLease } from '../../http/server.js';
@@ -14,7 +14,7 @@ import { CLOSED_BY_SERVER } from './default-balancer.js';
 import type { TcpProxySettings } from './options.js';
 import { headerFor, prepare, reset } from './sockets.js';
 
-const target = /* @__PURE__ */ targetOf(undefined);
+const target = /* @__PURE__ */ createTargetResolver(undefined);
 const targets = /* @__PURE__ */ new WeakMap<PooledServer, ReturnType<typeof target>>();
 
 /** Connects to a server, caching its parsed address. */

@@ -5,7 +5,7 @@ import { checkOptions } from '../../../base/core/options.js';
 import { reporter, type Report } from '../../../base/core/report.js';
 import { deferred, onAbort, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
 import type { ServerPool } from '../../http/server-pool.js';
-import { NAME, createPool, settingsOf, type TcpProxySettings, type TcpProxyOptions } from './options.js';
+import { PROXY_NAME, createPool, settingsOf, type TcpProxySettings, type TcpProxyOptions } from './options.js';
 import { isGone, reset } from './sockets.js';
 import { Tunnel } from './tunnel.js';
 
@@ -36,9 +36,9 @@ export class Tunnels {
     client.on('error', () => {}); // client errors are routine; the tunnel cleans up on 'close'
     const { maxConnections } = this.settings;
     if (isGone(client)) return void client.destroy();
-    if (this.#closed !== undefined) return this.#refuse(client, new ClosedError(NAME));
+    if (this.#closed !== undefined) return this.#refuse(client, new ClosedError(PROXY_NAME));
     if (this.#open.size >= maxConnections)
-      return this.#refuse(client, new OverloadedError(NAME, `${maxConnections} connections (maxConnections)`));
+      return this.#refuse(client, new OverloadedError(PROXY_NAME, `${maxConnections} connections (maxConnections)`));
     const tunnel = new Tunnel(client, this);
     this.#open.add(tunnel);
     if (this.pool.firstList === undefined) tunnel.start();

@@ -151,7 +151,7 @@ describe('a config file watcher', () => {
         watches.push(new FileWatcher(at('a.json'), { changed, failed: () => {} }));
       }
     });
-    for (const watch of watches) await watch.renew();
+    for (const watch of watches) await watch.refresh();
     watches[0]!.close();
     write(at('a.json'), 1);
     await secondNotified;

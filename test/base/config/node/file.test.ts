@@ -238,6 +238,7 @@ it.each([
 const anyRecord = z.record(z.string(), z.unknown());
 
 it('an optional file that exists but is malformed is rejected', async () => {
-  const sources = [file(new URL(import.meta.url), { optional: true, format: 'json' })]; // this test file is not valid JSON
+  // This test file is not valid JSON.
+  const sources = [file(new URL(import.meta.url), { optional: true, format: 'json' })];
   await expect(openConfig({ schema: anyRecord, sources })).rejects.toMatchObject({ code: 'invalid-config' });
 });

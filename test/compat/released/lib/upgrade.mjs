@@ -95,7 +95,10 @@ class Cluster {
     await this.step('c', 'new');
   }
 
-  /** Gives the new version time to change a format and to write snapshots in it. Then one server returns to the old version. */
+  /**
+   * Gives the new version time to change a format and to write snapshots in it. Then one server returns to the old
+   * version.
+   */
   async waitAndTakeOneBack() {
     await sleep(WAIT_MS);
     await this.work(ROUNDS_PER_SNAPSHOT);

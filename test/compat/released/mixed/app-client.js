@@ -1,5 +1,5 @@
-// A client of an app. It runs the workloads of the store, jobs and streams, uses a shared rate limit, starts sagas that the other
-// version finishes, and adds jobs from commands.
+// A client of an app. It runs the workloads of the store, jobs and streams, uses a shared rate limit, starts sagas that
+// the other version finishes, and adds jobs from commands.
 import assert from 'node:assert/strict';
 import { app } from './app.js';
 import * as jobs from './jobs-client.js';

@@ -1,4 +1,5 @@
-// A client of mixed-jobs.mjs: adds jobs for the worker of the other version, and builds up a backlog that outlasts the upgrade.
+// A client of mixed-jobs.mjs: adds jobs for the worker of the other version, and builds up a backlog that outlasts the
+// upgrade.
 import assert from 'node:assert/strict';
 import { FinalError } from 'quorate/jobs';
 import { connectJobs } from 'quorate/jobs/node';

@@ -1,4 +1,5 @@
-// A client of mixed-streams.mjs. With a client of the other version it shares a stream, a consumer group and an aggregate.
+// A client of mixed-streams.mjs. With a client of the other version it shares a stream, a consumer group and an
+// aggregate.
 import assert from 'node:assert/strict';
 import { Aggregate } from 'quorate/stream';
 import { connectStreams } from 'quorate/stream/node';

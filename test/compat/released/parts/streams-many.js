@@ -1,4 +1,5 @@
-// More than 1,000 embedded streams, counting dead-letter streams. Those beyond 1,000 are created by a different log entry.
+// More than 1,000 embedded streams, counting dead-letter streams. Those beyond 1,000 are created by a different log
+// entry.
 import { join } from 'node:path';
 import { open } from './streams-embedded.js';
 import { checkBytes, checkStreams, makeBytes, makeStreams } from './support/streams.js';

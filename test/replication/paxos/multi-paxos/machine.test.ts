@@ -90,7 +90,8 @@ describe('Multi-Paxos member', () => {
     };
     const member = new Member().receive('b', { type: 'accept', ballot, entries: [change], chosenIndex: 1, round: 1 });
     expect(member.receive('c', from('c', 2, 0)).state.leader).toBe('b');
-    expect(member.receive('c', from('c', 3, 1)).state.leader).toBe('c'); // `c` knows of the change, so the new members elected it
+    // `c` knows of the change, so the new members elected it.
+    expect(member.receive('c', from('c', 3, 1)).state.leader).toBe('c');
     member.receive('d', from('d', 4, 0)).at(9999);
     expect(member.receive('c', from('c', 5, 0)).state.leader).toBe('c'); // no other leader is alive
   });
@@ -120,7 +121,8 @@ describe('Multi-Paxos member', () => {
 describe('Multi-Paxos leader', () => {
   it('holds proposals until a membership change is chosen and the new members have promised', () => {
     const member = leader();
-    member.at(member.state.timers.heartbeat).receive('b', accepted(first, 0, 1)); // confirms that a quorum knows the current membership
+    // Confirms that a quorum knows the current membership.
+    member.at(member.state.timers.heartbeat).receive('b', accepted(first, 0, 1));
     member.command({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
     expect(outputsOf(member.command(propose(2)), 'accepted')).toEqual([]);
     member.flush();
@@ -185,7 +187,8 @@ describe('Multi-Paxos leader serving `readIndex` requests', () => {
       .flush()
       .receive('b', promised(first, 1, found));
     for (let ask = 1; ask <= 20; ask++) member.receive('b', { type: 'readIndex', ask, incarnation: 5 });
-    for (let ask = 1; ask <= 20; ask++) member.receive('b', { type: 'readIndex', ask, incarnation: 6 }); // after a restart
+    // After a restart.
+    for (let ask = 1; ask <= 20; ask++) member.receive('b', { type: 'readIndex', ask, incarnation: 6 });
     expect(member.state.reads).toMatchObject([
       { from: 'b', id: 20, incarnation: 5 },
       { from: 'b', id: 20, incarnation: 6 },

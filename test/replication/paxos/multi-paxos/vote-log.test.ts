@@ -6,7 +6,7 @@ import {
   compact,
   emptyVotes,
   entryAt,
-  firstNumberFrom,
+  lowestVoteNumberFrom,
   lastIndex,
   evictIfOverLimit,
   storedBallotAt,
@@ -32,7 +32,7 @@ describe('vote log', () => {
         for (const [index, number] of naive) expect(locateVotes(log, index).number).toBe(number);
         for (let index = 1; index <= 12; index++) expect(ballotAt(log, index)?.round).toBe(rounds.get(index));
         const voted = [...naive].filter(([index]) => index >= 5).map(([, number]) => number);
-        if (voted.length > 0) expect(firstNumberFrom(log, 5)).toBeLessThanOrEqual(Math.min(...voted));
+        if (voted.length > 0) expect(lowestVoteNumberFrom(log, 5)).toBeLessThanOrEqual(Math.min(...voted));
       }),
     );
   });
@@ -64,9 +64,11 @@ describe('vote log', () => {
     evictIfOverLimit(log, 90);
     expect([log.memoryFrom, log.bytes]).toEqual([76, 25 * 65]);
     compact(log, 80, 61);
-    expect([log.snapshotIndex, log.firstIndex, log.memoryFrom, firstNumberFrom(log, 61)]).toEqual([80, 61, 76, 61]);
+    expect([log.snapshotIndex, log.firstIndex, log.memoryFrom, lowestVoteNumberFrom(log, 61)]).toEqual([
+      80, 61, 76, 61,
+    ]);
     compact(log, 100, 101);
-    expect([log.entries.length, log.bytes, firstNumberFrom(log, 101)]).toEqual([0, 0, 101]);
+    expect([log.entries.length, log.bytes, lowestVoteNumberFrom(log, 101)]).toEqual([0, 0, 101]);
   });
 });
 

@@ -235,8 +235,8 @@ export const registerMutants: readonly Mutant[] = [
     name: "registers: collects a tombstone while a member's change is undecided",
     suite: suite('deletion'),
     file: file('deletion'),
-    find: 'found.value !== null || mustStay ||',
-    replace: 'found.value !== null ||',
+    find: 'chosen.value !== null || isStillNeeded ||',
+    replace: 'chosen.value !== null ||',
   },
   {
     name: 'registers: an acceptor buffers unlimited unflushed bytes',

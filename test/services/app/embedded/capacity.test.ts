@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { capacityMetrics, Metrics } from '../../../../src/entries/metrics.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { CapacityAccount } from '../../../../src/replication/state/capacity.js';
+import { CapacityMonitor } from '../../../../src/replication/state/capacity.js';
 import type { AppMember } from '../../../../src/services/app/embedded/member.js';
 import { clusterViewOf } from '../../../../src/tools/inspect/cluster.js';
 import { readLogStatus } from '../../../../src/tools/inspect/log-status.js';
@@ -58,7 +58,7 @@ it(
 
 it('a member warns of a quota only after it has replayed its journal', () => {
   const [log, status] = [vi.fn(), { appliedIndex: 1, lastIndex: 2 }];
-  const account = new CapacityAccount('a', new VirtualClock(), { log });
+  const account = new CapacityMonitor('a', new VirtualClock(), { log });
   account.add(() => ({ resource: 'jobs', used: 1, limit: 1, remedy: '' }));
   account.skipReplay({ status: () => status });
   account.check();

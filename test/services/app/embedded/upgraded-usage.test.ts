@@ -4,7 +4,7 @@ import { valueOf } from '../../../../src/replication/state/call-result.js';
 import type { AnyState } from '../../../../src/replication/state/define.js';
 import { sagasState } from '../../../../src/services/app/embedded/sagas.js';
 import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
-import type { Writable } from '../../../../src/services/jobs/embedded/rows.js';
+import type { WritableState } from '../../../../src/services/jobs/embedded/rows.js';
 import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
 import { transactionState } from '../../../../src/services/transaction/store/state.js';
 import { claimOf, newJob } from '../../jobs/embedded/job-builders.js';
@@ -22,7 +22,7 @@ function open(state: AnyState, old: object) {
 
 it.each([3, 300])('%i jobs completed by version 0.3 do not count as used capacity', (count) => {
   const { run, usage } = open(jobsState(), {
-    dropHistory({ queues }: Writable) {
+    dropHistory({ queues }: WritableState) {
       const { history: _, ...tally } = queues.get('q')!;
       queues.set('q', tally);
     },

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { connectConsul, type ConsulOptions, type Fetch } from '../../../../src/entries/coordination/consul.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { Keys } from '../../../../src/services/coordination/consul/keys.js';
+import { KeyCodec } from '../../../../src/services/coordination/consul/keys.js';
 import { countKeys } from '../../../../src/services/coordination/create-store.js';
 
 /** Opens a store on a mock that responds to every transaction with `answer`. */
@@ -88,6 +88,6 @@ it.each([
   ['é\t', 'p/.c3.a9.09'],
   ['../.2e', 'p/.2e.2e/.2e2e'],
 ])('the key %j is stored as %s, and read back', (key, name) => {
-  const keys = new Keys('p/', true);
+  const keys = new KeyCodec('p/', true);
   expect([keys.encode(key), keys.decode(name)]).toEqual([name, key]);
 });

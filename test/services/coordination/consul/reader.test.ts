@@ -3,9 +3,9 @@ import { QuorateError } from '../../../../src/base/core/errors.js';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { chooseKeys } from '../../../../src/services/coordination/consul/choose-keys.js';
-import { Keys } from '../../../../src/services/coordination/consul/keys.js';
-import { Reader } from '../../../../src/services/coordination/consul/reader.js';
-import { MAX_BLOCKING, Waits } from '../../../../src/services/coordination/consul/waits.js';
+import { KeyCodec } from '../../../../src/services/coordination/consul/keys.js';
+import { ConsulReader } from '../../../../src/services/coordination/consul/reader.js';
+import { MAX_BLOCKING, ChangeWaiter } from '../../../../src/services/coordination/consul/waits.js';
 
 const { signal } = new AbortController();
 
@@ -17,7 +17,7 @@ it('a limited listing fills its limit without duplicates when keys were just del
       pairs: operations.flatMap(({ KV }) => pairs.filter(({ Key }) => Key.startsWith(KV.Key))),
     }),
   };
-  const reader = new Reader(client as never, new Keys('', true));
+  const reader = new ConsulReader(client as never, new KeyCodec('', true));
   const first = [{ key: 'b' }, { key: 'bb' }, { key: 'c' }];
   for (const limit of [2, 3])
     expect(await reader.first('', limit)).toMatchObject({ entries: first.slice(0, limit), revision: 9n });
@@ -25,7 +25,7 @@ it('a limited listing fills its limit without duplicates when keys were just del
 
 it('a failed read rejects instead of returning an empty result', async () => {
   const client = { transact: async () => ({ pairs: [], failure: { What: 'no leader' } }) };
-  await expect(new Reader(client as never, new Keys('', true)).trees(['a'])).rejects.toMatchObject({
+  await expect(new ConsulReader(client as never, new KeyCodec('', true)).trees(['a'])).rejects.toMatchObject({
     code: 'unavailable',
   });
 });
@@ -45,7 +45,7 @@ it.each([
 it('a polling wait resolves only when its own keys change, and rejects if a read fails', async () => {
   const clock = new VirtualClock();
   const trees = vi.fn(async () => ['ab', 'b', 'c', 'd'].map((key) => ({ key, revision: 2n })));
-  const waits = new Waits(
+  const waits = new ChangeWaiter(
     { trees, tree: () => deferred().promise, key: async () => ({ entries: [{}] }) } as never,
     clock,
   );
@@ -71,7 +71,7 @@ it('a long listing is read in transactions of 64 operations, and sorted', async 
     pairs: operations.map(({ KV }) => ({ ...KV, Value: null, ModifyIndex: 1 })).reverse(),
   }));
   const client = { transact, ask: async () => ({ names, revision: 1n }) };
-  const { entries } = await new Reader(client as never, new Keys('', true)).first('', 130);
+  const { entries } = await new ConsulReader(client as never, new KeyCodec('', true)).first('', 130);
   expect(entries.map(({ key }) => key)).toEqual(names.slice(0, 130));
   expect(transact.mock.calls.map(([operations]) => operations.length)).toEqual([64, 64, 2]);
 });
@@ -81,7 +81,7 @@ it('`untilGone` repeats its query from the latest index until the key is deleted
     entries: after < 2n ? [{}] : [],
     revision: after + 1n,
   }));
-  await new Waits({ key } as never, new VirtualClock()).untilGone('a', signal);
+  await new ChangeWaiter({ key } as never, new VirtualClock()).untilGone('a', signal);
   expect(key.mock.calls.map(([, , after]) => after)).toEqual([undefined, 1n, 2n]);
 });
 
@@ -94,7 +94,7 @@ it.each([
   async (prefix, ms, queries) => {
     const clock = new VirtualClock();
     const tree = vi.fn(async () => {});
-    const waits = new Waits({ tree } as never, clock);
+    const waits = new ChangeWaiter({ tree } as never, clock);
     const known = { entries: [], revision: 1n };
     const stop = new AbortController();
     const abandoned = Array.from({ length: MAX_BLOCKING }, () => waits.changed('b', known, stop.signal));

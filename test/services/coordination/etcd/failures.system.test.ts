@@ -166,7 +166,8 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     };
     const clock: Clock = {
       ...systemClock,
-      after: (ms, callback) => (ms === 60_000 ? () => {} : systemClock.after(ms, callback)), // disables the periodic reopening of streams
+      // Disables the periodic reopening of streams.
+      after: (ms, callback) => (ms === 60_000 ? () => {} : systemClock.after(ms, callback)),
     };
     const { store, other } = await connect({ endpoints: [`${url}/first`, url], fetch, clock, callTimeoutMs: 1000 });
     const follower = await follow(store);

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { readAnswer } from '../../../../src/services/coordination/etcd/responses.js';
-import { Keys } from '../../../../src/services/coordination/etcd/keys.js';
+import { EtcdKeyCodec } from '../../../../src/services/coordination/etcd/keys.js';
 import {
   verifyCheckpoint,
   readCheckpoint,
@@ -14,7 +14,7 @@ const first = { header, count: '3', kvs: [newest] };
 
 function open() {
   const read = vi.fn(async ({ decode }: { decode: (answer: object) => unknown }) => decode(first));
-  return { read, watched: { client: { read } as never, keys: new Keys(''), prefix: '' } };
+  return { read, watched: { client: { read } as never, keys: new EtcdKeyCodec(''), prefix: '' } };
 }
 
 it('the initial checkpoint detects a different key count or newest entry', async () => {

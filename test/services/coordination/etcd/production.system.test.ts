@@ -52,7 +52,8 @@ async function operatorSettings() {
     const response = await fetch(url, init);
     if (!url.endsWith('/txn')) return response;
     const { header } = (await response.clone().json()) as { header?: { revision: string } };
-    await server.post('kv/compaction', { revision: header?.revision }).catch(() => {}); // a concurrent write has already compacted this revision
+    // A concurrent write has already compacted this revision.
+    await server.post('kv/compaction', { revision: header?.revision }).catch(() => {});
     return response;
   };
   return fixtureOn(server, { fetch: compacting });

@@ -45,7 +45,8 @@ describe.runIf(isInstalled('etcd'))('etcd with authentication', () => {
   });
 
   it('logs in again when a rebuilt server hangs on the old token', async () => {
-    for (let n = 0; n < 50; n++) await server.post('auth/authenticate', { name: 'app', password: 'secret' }); // lengthens the Raft log
+    // Lengthens the Raft log.
+    for (let n = 0; n < 50; n++) await server.post('auth/authenticate', { name: 'app', password: 'secret' });
     await using store = await connectEtcd({ endpoints, ...user, callTimeoutMs: 1000, onError: () => {} });
     await server.stop();
     server = await startEtcd({ ports: server.ports });

@@ -3,9 +3,9 @@ import { QuorateError, TimeoutError } from '../../../../src/base/core/errors.js'
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { createPool, type PoolOptions } from '../../../../src/services/coordination/postgres/connections.js';
-import { postgresError, isCollision, isUnprepared } from '../../../../src/io/sql/postgres-errors.js';
+import { postgresError, isCollision, needsSchemaSetup } from '../../../../src/io/sql/postgres-errors.js';
 import { queryOf } from '../../../../src/services/coordination/postgres/user-pool.js';
-import { Statements } from '../../../../src/services/coordination/postgres/statements.js';
+import { StatementRunner } from '../../../../src/services/coordination/postgres/statements.js';
 
 const { signal } = new AbortController();
 const failure = (code: string, message = 'refused'): Error => Object.assign(new Error(message), { code });
@@ -41,7 +41,7 @@ function open(changes?: Partial<PoolOptions>) {
     pools[at]!.unsafe.mockRejectedValue(failure('25006'));
     await expect(pool.query('', [], signal)).rejects.toThrow('refused');
   };
-  const statements = new Statements({ ...settings, pool, schema: 'shop', pollMs: 1 });
+  const statements = new StatementRunner({ ...settings, pool, schema: 'shop', pollMs: 1 });
   return { ...settings, pool, pools, usual: pools[0]!, demote, statements };
 }
 
@@ -218,7 +218,7 @@ it.each([
 it('only collisions and missing-schema errors are classified as retryable', () => {
   const codes = ['40001', '40003', '40P01', '23505', '57P01', '3F000', '42P01', '42883', '55000'];
   expect(codes.filter((code) => isCollision(failure(code)))).toEqual(['40001', '40P01', '23505']);
-  expect(codes.filter((code) => isUnprepared(failure(code)))).toEqual(['3F000', '42P01', '42883']);
+  expect(codes.filter((code) => needsSchemaSetup(failure(code)))).toEqual(['3F000', '42P01', '42883']);
 });
 
 it('a persistent "already exists" error is reported as a wrong schema, not a collision', () => {

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { wrapUserQuery } from '../../../../src/services/coordination/postgres/user-pool.js';
-import { Tables } from '../../../../src/services/coordination/postgres/tables.js';
+import { StoreTables } from '../../../../src/services/coordination/postgres/tables.js';
 
 const ROW = { is_there: true, format: 1, incarnation: '1', revision: '5' };
 const failure = (code: string): Error => Object.assign(new Error('no replica identity'), { code });
@@ -12,7 +12,7 @@ async function open(fieldsFor: (text: string) => object = () => ({})) {
   const log = vi.fn();
   const report = vi.fn();
   const settings = { clock: new VirtualClock(), callTimeoutMs: 1000, tls: null, report, pollMs: 1 };
-  const tables = new Tables({ ...settings, pool: wrapUserQuery(query), schema: 'shop', log });
+  const tables = new StoreTables({ ...settings, pool: wrapUserQuery(query), schema: 'shop', log });
   await tables.prepare();
   return { tables, query, log, report, write: () => tables.select('write', 'SELECT 1', []) };
 }

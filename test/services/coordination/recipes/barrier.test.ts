@@ -51,7 +51,8 @@ describe('a barrier', () => {
     const client = owners.client();
     const store = owners.open({
       async openSession(ttlMs) {
-        const { id } = await client.openSession(60_000); // the store keeps the session longer than the client, as after a leader change
+        // The store keeps the session longer than the client, as after a leader change.
+        const { id } = await client.openSession(60_000);
         return { id, ttlMs, renew: () => new Promise(() => {}), end: async () => {} };
       },
     });

@@ -87,7 +87,8 @@ describe.runIf(isInstalled('redis'))(
       onTestFinished(stop);
       sentinels[0]!.process.kill('SIGSTOP');
       await using store = await open(`redis+sentinel://${hosts}/main`);
-      await primary.call('ACL', 'SETUSER', 'default', '-replicaof', '-slaveof', '-client'); // prevents the sentinels from demoting the old primary
+      // Prevents the sentinels from demoting the old primary.
+      await primary.call('ACL', 'SETUSER', 'default', '-replicaof', '-slaveof', '-client');
       await until(async () => (await sentinels[1]!.call('SENTINEL', 'FAILOVER', 'main')) === 'OK');
       await until(async () => String(await replica.call('ROLE')).startsWith('master'));
       await until(async () => {

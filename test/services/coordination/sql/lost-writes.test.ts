@@ -14,7 +14,8 @@ onSqlite('a store whose database has lost a write', (here) => {
     const onError = vi.fn();
     await using store = sqlStore({ database, prefix, onError });
     const kept = await store.put('a', '1');
-    await expect(store.put('a', '2', { ifRevision: 0n })).rejects.toThrow(); // the rejected write's revision is rolled back
+    // The rejected write's revision is rolled back.
+    await expect(store.put('a', '2', { ifRevision: 0n })).rejects.toThrow();
     await Promise.all([store.put('a', '3'), store.get('a'), store.put('a', '4')]);
     expect(onError).not.toHaveBeenCalled();
     await database.connection((query) => query(`UPDATE ${prefix}_head SET revision = ${kept}`));

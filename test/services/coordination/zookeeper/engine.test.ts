@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { ZooKeeperEngine } from '../../../../src/services/coordination/zookeeper/engine.js';
-import { Paths } from '../../../../src/services/coordination/zookeeper/paths.js';
+import { ZnodePaths } from '../../../../src/services/coordination/zookeeper/paths.js';
 import { FakeZooKeeper } from '../../../support/servers/fake-zookeeper.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 import { onFakeZooKeeper } from '../on-mocks.js';
@@ -162,7 +162,7 @@ describe('ZooKeeperEngine', () => {
       ...settings,
       clock,
       library: new FakeZooKeeper(clock),
-      paths: new Paths('/r'),
+      paths: new ZnodePaths('/r'),
     });
     onTestFinished(() => engine.close());
     return { clock, engine, signal: new AbortController().signal };

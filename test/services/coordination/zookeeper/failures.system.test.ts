@@ -6,7 +6,7 @@ import { systemClock, type Clock } from '../../../../src/entries/core.js';
 import { createStore } from '../../../../src/services/coordination/create-store.js';
 import { ZooKeeperEngine } from '../../../../src/services/coordination/zookeeper/engine.js';
 import { loadZooKeeper, type ZooKeeperPackage } from '../../../../src/services/coordination/zookeeper/load.js';
-import { Paths } from '../../../../src/services/coordination/zookeeper/paths.js';
+import { ZnodePaths } from '../../../../src/services/coordination/zookeeper/paths.js';
 import { WatchRecorder } from '../../../../src/tools/testing/conformance/store-fixture.js';
 import { Relay } from '../../../support/relay.js';
 import { isInstalled } from '../../../support/servers/installed.js';
@@ -106,7 +106,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     const library = withCommitHook(await loadZooKeeper(), () => beforeCommit());
     const servers = `127.0.0.1:${server.port}`;
     const common = {
-      paths: new Paths(root),
+      paths: new ZnodePaths(root),
       clock: systemClock,
       callTimeoutMs: 5000,
       tls: null,

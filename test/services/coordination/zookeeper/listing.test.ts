@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { listEntries } from '../../../../src/services/coordination/zookeeper/listing.js';
-import { Paths } from '../../../../src/services/coordination/zookeeper/paths.js';
+import { ZnodePaths } from '../../../../src/services/coordination/zookeeper/paths.js';
 
 const statAt = (revision: number) => ({ mzxid: Buffer.of(0, 0, 0, 0, 0, 0, 0, revision) }) as never;
 
@@ -16,7 +16,7 @@ function open(...answers: unknown[]) {
     remove: vi.fn(),
     write: vi.fn(),
   };
-  const reader = { nodes: nodes as never, paths: new Paths('/r'), watch: () => () => {} };
+  const reader = { nodes: nodes as never, paths: new ZnodePaths('/r'), watch: () => () => {} };
   return { nodes, list: (prefix: string, limit = Infinity) => listEntries(reader, prefix, limit, statAt(5)) };
 }
 

@@ -3,7 +3,7 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { add } from '../../../../src/services/jobs/sql/add.js';
 import { compactQueue } from '../../../../src/services/jobs/sql/maintenance.js';
 import { reclaim, start } from '../../../../src/services/jobs/sql/claim.js';
-import { Session } from '../../../../src/services/jobs/sql/session.js';
+import { JobSession } from '../../../../src/services/jobs/sql/session.js';
 import { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.js';
 import { DELAYED, DONE, READY, RUNNING, schemaOf } from '../../../../src/services/jobs/sql/tables.js';
 import { claimOf, newJob, newJobs } from '../embedded/job-builders.js';
@@ -43,7 +43,7 @@ const failWith = (marks: object): never => {
 function open(dialect: 'postgres' | 'mysql', ...answers: Answer[]) {
   const statements: { text: string; values: readonly unknown[] }[] = [];
   answers.push([/ AS now/, [HEAD]]);
-  const session = new Session(dialect, 't', async (text: string, values: readonly unknown[] = []) => {
+  const session = new JobSession(dialect, 't', async (text: string, values: readonly unknown[] = []) => {
     statements.push({ text, values });
     const rows = answers.find(([pattern]) => pattern.test(text))?.[1] ?? [];
     return typeof rows === 'function' ? rows(values) : rows;
@@ -54,7 +54,7 @@ function open(dialect: 'postgres' | 'mysql', ...answers: Answer[]) {
   const mock = (way: 'read' | 'autocommit' | 'transaction') =>
     vi
       .spyOn(engine.access, way)
-      .mockImplementation((_: unknown, work: (session: Session) => Promise<unknown>) => work(session));
+      .mockImplementation((_: unknown, work: (session: JobSession) => Promise<unknown>) => work(session));
   const sent = (pattern: RegExp) => statements.filter(({ text }) => pattern.test(text));
   return {
     engine,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { claimInPostgres } from '../../../../src/services/jobs/sql/postgres-claim.js';
-import { Session } from '../../../../src/services/jobs/sql/session.js';
+import { JobSession } from '../../../../src/services/jobs/sql/session.js';
 import { claimOf } from '../embedded/job-builders.js';
 
 const rows = [1, 2, 3].map((seq) => ({ seq, path: `q/${seq}`, input: '1', meta: '{}' }));
@@ -16,7 +16,7 @@ async function claim(changes: object) {
     rows: null,
     ...changes,
   });
-  const session = new Session('postgres', 'p', () => [{ answer }]);
+  const session = new JobSession('postgres', 'p', () => [{ answer }]);
   const request = {
     queue: 'q',
     claim: claimOf('c', { ttlMs: 900 }),

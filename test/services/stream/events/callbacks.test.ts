@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { forgetWarnings } from '../../../../src/base/core/report.js';
+import { resetWarnings } from '../../../../src/base/core/report.js';
 import { openShards } from '../../../../src/entries/shards.js';
 import { Aggregate, openMemoryProjection, upcasting } from '../../../../src/entries/stream.js';
 import { World } from '../world.js';
@@ -38,7 +38,7 @@ it.each([
   ['when keys share their initial state', () => ({ ...EMPTY }), [{}], 1],
   ['only if the initial state is shared', () => ({ items: [] }), [{}, 0], 0],
 ])('an aggregate warns %s', async (_, initial: () => typeof EMPTY, events, count) => {
-  forgetWarnings();
+  resetWarnings();
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   const evolve = (state: typeof EMPTY, event: unknown) => (state.items.push(event), state);

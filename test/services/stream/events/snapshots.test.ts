@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { crc32 } from '../../../../src/base/core/crc32.js';
-import { forgetWarnings } from '../../../../src/base/core/report.js';
+import { resetWarnings } from '../../../../src/base/core/report.js';
 import { Aggregate, storeSnapshots, type SnapshotStore } from '../../../../src/entries/stream.js';
 import { StateCopy } from '../../../../src/services/stream/events/state-copy.js';
 import { parseState, serializeState } from '../../../../src/services/stream/events/state-text.js';
@@ -103,7 +103,7 @@ describe('aggregate snapshots', () => {
   it.each([0, 3, 10, 12])(
     "warns and ignores a deleted stream's snapshot when the new stream has %i events",
     async (count) => {
-      forgetWarnings();
+      resetWarnings();
       using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
       const { world, snapshots, bank } = await withSnapshot();
       const stream = accountsIn(world.open());

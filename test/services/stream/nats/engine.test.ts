@@ -75,7 +75,7 @@ describe.each([1, 3])('with %i replicas', (replicas) => {
     await expect(fixture.append(stream, [...'abcd'])).rejects.toMatchObject({ outcome: 'unknown' });
     fake.beforePublish = () => {};
     await fixture.append(stream, [...'abcd']);
-    await fixture.has(stream, [...'abcd']);
+    await fixture.assertIds(stream, [...'abcd']);
   });
 
   it('gives two writers gapless versions of a key, and still deduplicates its old ids', async () => {
@@ -87,13 +87,13 @@ describe.each([1, 3])('with %i replicas', (replicas) => {
         fixture.append(stream, [`${round}a`, { id: `${round}b`, headers }]),
         fixture.append(stream, [{ id: `${round}c`, headers }], {}, fixture.other),
       ]);
-    const all = await fixture.all(stream);
+    const all = await fixture.readAll(stream);
     expect(all.map(({ version }) => `r${version! - 1}`)).toEqual(numbered(30));
     expect(all.filter(({ id }) => !id.endsWith('a')).map((record) => record.headers)).toEqual(Array(20).fill(headers));
     for (const { id, version, offset } of all.slice(0, 4)) {
       expect(await fixture.append(stream, [id], { expected: 0 })).toMatchObject({ added: 0, version });
       const { records } = await fixture.other.readKey(stream, { partition: 0, key: 'k', afterVersion: version! });
-      expect([records, await fixture.all(stream, 0, offset + 1)].map(idsOf)).toEqual(
+      expect([records, await fixture.readAll(stream, 0, offset + 1)].map(idsOf)).toEqual(
         Array(2).fill(idsOf(all.slice(version!))),
       );
     }
@@ -116,8 +116,8 @@ describe('appending to NATS', () => {
   it.each([false, true])('rejects the whole append if one message is too large (versioned: %s)', async (versioned) => {
     const { bench: fixture, server, stream } = await openFakeEngine({ versioned });
     Object.assign(server, { maxPayloadBytes: 2000 });
-    await fixture.refuse('too-large', stream, ['a', { id: 'b', key: 'other', data: dataOf(2000) }]);
-    await fixture.has(stream, []);
+    await fixture.assertRefused('too-large', stream, ['a', { id: 'b', key: 'other', data: dataOf(2000) }]);
+    await fixture.assertIds(stream, []);
   });
 
   it.each([jetStreamError(10_023), new QuorateError('store-full', 'full')])(
@@ -125,7 +125,7 @@ describe('appending to NATS', () => {
     async (error) => {
       const { bench: fixture, client, stream } = await openFakeEngine();
       vi.spyOn(client, 'publish').mockRejectedValueOnce(error);
-      await expect(fixture.offer(stream, ['a'])).rejects.toMatchObject({ code: 'stream-full', outcome: 'unknown' });
+      await expect(fixture.tryAppend(stream, ['a'])).rejects.toMatchObject({ code: 'stream-full', outcome: 'unknown' });
     },
   );
 
@@ -133,7 +133,7 @@ describe('appending to NATS', () => {
     const { bench: fixture, client, fake, stream } = await openFakeEngine();
     fake.streams.clear();
     vi.spyOn(client, 'publish').mockRejectedValueOnce(Object.assign(new Error('503'), { name: 'NoResponders' }));
-    await expect(fixture.offer(stream, ['a'])).rejects.toMatchObject({ code: 'stream-deleted' });
+    await expect(fixture.tryAppend(stream, ['a'])).rejects.toMatchObject({ code: 'stream-deleted' });
   });
 
   it('rejects with the abort reason when its signal aborts', async () => {

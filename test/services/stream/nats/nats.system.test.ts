@@ -59,7 +59,7 @@ describe.runIf(hasNats)('NATS messages', () => {
     own.set('odd', '"open');
     await client.publish(subject, '2', { msgID: 'b', headers: own });
     await client.publish(subject, '3');
-    expect((await bench.all(stream)).slice(1)).toMatchObject([
+    expect((await bench.readAll(stream)).slice(1)).toMatchObject([
       { id: 'b', key: 'k', data: '2', headers: { odd: '"open' }, offset: 1 },
       { id: `${subject}:3`, key: null, data: '3', headers: {}, offset: 2 },
     ]);
@@ -73,7 +73,7 @@ describe.runIf(hasNats)('NATS messages', () => {
       return { id: key + at, key, data: '[\n1]', headers: { ...names, key } };
     });
     await bench.append(stream, records);
-    expect(await bench.all(stream)).toMatchObject(records);
+    expect(await bench.readAll(stream)).toMatchObject(records);
   });
 
   it('rejects only the append that exceeds max_payload', async () => {
@@ -100,10 +100,10 @@ describe.runIf(hasNats)('appending to NATS', () => {
     const { bench, stream, manager } = await setUp();
     await manager.streams.update(nameOf(stream), { max_msg_size: 2000 });
     const records = ['a', { id: 'b', data: dataOf(3000) }, 'c'];
-    await expect(bench.offer(stream, records)).rejects.toMatchObject({ code: 'too-large', outcome: 'unknown' });
+    await expect(bench.tryAppend(stream, records)).rejects.toMatchObject({ code: 'too-large', outcome: 'unknown' });
     await manager.streams.update(nameOf(stream), { max_msg_size: -1 });
     await bench.append(stream, records);
-    await bench.has(stream, ['a', 'b', 'c']);
+    await bench.assertIds(stream, ['a', 'b', 'c']);
   });
 
   it('keeps per-key order while two processes interleave their messages', async () => {
@@ -121,7 +121,7 @@ describe.runIf(hasNats)('appending to NATS', () => {
     ]);
     const answers = await Promise.all([write('a', bench.engine), write('b', bench.other)]);
     expect(answers.map(({ added }) => added)).toEqual([499, 500]);
-    const all = await bench.all(stream);
+    const all = await bench.readAll(stream);
     for (const key of 'ab') expect(idsOf(all.filter((record) => record.key === key))).toEqual(numbered(500, key));
   });
 
@@ -146,8 +146,8 @@ describe.runIf(hasNats)('appending to NATS', () => {
       { id: 'b', key: 'other', data: '"it stays"' },
     ]);
     await bench.engine.erase(stream, 0, 'k');
-    await bench.refuse('erased', stream, [{ id: 'c', key: 'other' }, 'd']);
-    await bench.has(stream, ['b']);
+    await bench.assertRefused('erased', stream, [{ id: 'c', key: 'other' }, 'd']);
+    await bench.assertIds(stream, ['b']);
     const paths = readdirSync(server.folder, { recursive: true, encoding: 'utf8' }).map((one) =>
       join(server.folder, one),
     );
@@ -175,7 +175,7 @@ describe.runIf(hasNats)('reading from NATS', () => {
     await bench.append(stream, numbered(1000));
     expect(await bench.pages(stream)).toHaveLength(1);
     for (const seq of [2, 1000]) await manager.streams.deleteMessage(nameOf(stream), seq);
-    expect(await bench.all(stream)).toHaveLength(998);
+    expect(await bench.readAll(stream)).toHaveLength(998);
     expect((await manager.streams.info(nameOf(stream))).state.consumer_count).toBe(0);
   });
 
@@ -203,7 +203,7 @@ describe.runIf(hasNats)('retention', () => {
         numbered(size > 1000 ? 20 : 900, `${key}`).map((id) => ({ id, key, data })),
       );
     while (await bench.engine.sweep(stream));
-    const bytes = (await bench.all(stream)).reduce((sum, record) => sum + recordBytes(record), 0);
+    const bytes = (await bench.readAll(stream)).reduce((sum, record) => sum + recordBytes(record), 0);
     expect(bytes).toBeGreaterThanOrEqual(20_000);
     expect(bytes).toBeLessThan(60_000);
     expect((await bench.bounds(stream)).bytes! / bytes).toBeCloseTo(1, 0);
@@ -240,7 +240,7 @@ describe.runIf(hasNats)('the underlying JetStream streams', () => {
   it('does not recreate manually deleted partitions under the old stream id', async () => {
     const { bench, stream, manager } = await setUp({ partitions: 2 });
     await manager.streams.delete(nameOf(stream));
-    await expect(bench.offer(stream, ['a'])).rejects.toMatchObject({ code: 'stream-deleted' });
+    await expect(bench.tryAppend(stream, ['a'])).rejects.toMatchObject({ code: 'stream-deleted' });
     await expect(bench.open()).rejects.toMatchObject({ code: 'state-damaged' });
     await manager.streams.delete(nameOf(stream).replace(/0$/, '1'));
     expect((await bench.open()).id).not.toBe(stream.id);

@@ -17,7 +17,7 @@ describe('a versioned append', () => {
   it.each([1, 3])('stores an id once if it is repeated within the append (%i replicas)', async (replicas) => {
     const { bench, stream } = await withKey('', replicas);
     expect(await bench.append(stream, [...'abb', { id: 'b', key: 'other' }])).toMatchObject({ added: 2 });
-    await bench.has(stream, [...'ab']);
+    await bench.assertIds(stream, [...'ab']);
   });
 
   it('skips ids already used by another key, and stores the other records', async () => {
@@ -27,7 +27,7 @@ describe('a versioned append', () => {
       [...'ab'].map((id) => ({ id, key: 'other' })),
     );
     expect(await bench.append(stream, [...'abc'])).toMatchObject({ added: 1, version: 1 });
-    await bench.has(stream, [...'abc']);
+    await bench.assertIds(stream, [...'abc']);
   });
 
   it('stores ids already used by another key when `expected` is set', async () => {
@@ -45,19 +45,19 @@ describe('a versioned append', () => {
   it('fails if the leader reports a sequence conflict but has no newer message', async () => {
     const { bench, stream, client } = await withKey();
     vi.spyOn(client, 'publish').mockRejectedValueOnce(jetStreamError(10_071));
-    await expect(bench.offer(stream, ['d'])).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(bench.tryAppend(stream, ['d'])).rejects.toMatchObject({ code: 'unavailable' });
   });
 
   it('is rejected if its only key is erased concurrently', async () => {
     const { bench, stream, client, erase } = await withKey();
     beforeNext(client, 'publish', erase);
-    await bench.refuse('erased', stream, ['d']);
+    await bench.assertRefused('erased', stream, ['d']);
   });
 
   it('has outcome `unknown` if one of its keys is erased concurrently', async () => {
     const { bench, stream, client, erase } = await withKey();
     beforeNext(client, 'publish', erase);
-    await expect(bench.offer(stream, ['d', { id: 'e', key: 'other' }])).rejects.toMatchObject({
+    await expect(bench.tryAppend(stream, ['d', { id: 'e', key: 'other' }])).rejects.toMatchObject({
       code: 'erased',
       outcome: 'unknown',
     });
@@ -125,7 +125,7 @@ describe('erasing a key', () => {
   it('blocks later appends even if the key had no records', async () => {
     const { bench, stream, erase } = await withKey('');
     await erase();
-    await bench.refuse('erased', stream, ['a']);
+    await bench.assertRefused('erased', stream, ['a']);
   });
 
   it('fails if the leader rejects the erasure marker but has no newer message', async () => {

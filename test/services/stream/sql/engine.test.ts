@@ -10,7 +10,7 @@ import { appendInOneStatement } from '../../../../src/services/stream/sql/append
 import { appendPending } from '../../../../src/services/stream/sql/append.js';
 import { requireStream, seesLaterCommits } from '../../../../src/services/stream/sql/catalog.js';
 import { SqlStreamEngine } from '../../../../src/services/stream/sql/sql-engine.js';
-import type { Session } from '../../../../src/services/stream/sql/tables.js';
+import type { StreamSession } from '../../../../src/services/stream/sql/tables.js';
 import { RowLockedError, lockVersions } from '../../../../src/services/stream/sql/versions.js';
 import { driverError, scriptedDatabase, type SqlResponses } from '../../transaction/scripted-database.js';
 import { infoOf, recordOf } from '../samples.js';
@@ -89,7 +89,11 @@ describe('SqlStreamEngine on SQLite', () => {
   function simulateLock(key: string) {
     const failures = { left: Infinity };
     const { insertion } = SqlSession.prototype;
-    const locks = vi.spyOn(SqlSession.prototype, 'insertion').mockImplementation(function (this: Session, table, rows) {
+    const locks = vi.spyOn(SqlSession.prototype, 'insertion').mockImplementation(function (
+      this: StreamSession,
+      table,
+      rows,
+    ) {
       if (rows.some((row) => row['path'] === `s1/0/k${key}`) && failures.left-- > 0) throw driverError('55P03');
       return insertion.call(this, table, rows);
     });
@@ -176,7 +180,7 @@ describe('SQL statements for PostgreSQL and MySQL', () => {
   const row = { name: 'orders', id: 's1', parts: 3, hash: 'murmur2', versioned: 0, max_bytes: null, max_age_ms: null };
   function mockServer(dialect: 'postgres' | 'mysql', answers: SqlResponses = {}) {
     const server = scriptedDatabase(dialect, answers);
-    const session: Session = new SqlSession(dialect, 'p', server.query);
+    const session: StreamSession = new SqlSession(dialect, 'p', server.query);
     return { ...server, session };
   }
 

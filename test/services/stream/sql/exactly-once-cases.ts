@@ -187,7 +187,8 @@ export function exactlyOnceCases(fixture: DatabaseFixture): void {
         // Freeze the old owner after it has passed all its local checks.
         if (text.includes('SET place')) await ((isCut = true), inside.resolve(), thawed.promise);
         const rows = await send();
-        if (isCut && text === 'ROLLBACK') ended.resolve(text); // ignore COMMIT, which a position poll may send meanwhile
+        // Ignore COMMIT, which a position poll may send meanwhile.
+        if (isCut && text === 'ROLLBACK') ended.resolve(text);
         return rows;
       });
       (await streamOn(cut, name)).consume('g', write, { database, ttlMs: 2000 });

@@ -308,7 +308,8 @@ export function branchCases(fixture: DatabaseFixture): void {
     await runAndCancel("UPDATE things SET big = 1, at = '2001-01-01', ratio = 0.3, name = 'AB'", 'DELETE FROM things');
     expect((await exactly()).map(({ rest }) => Number(rest))).toEqual([1]);
     const context = await start();
-    const rename = at.branch((query) => query("UPDATE things SET name = 'ab'")); // MySQL compares this as equal to the old name
+    // MySQL compares this as equal to the old name.
+    const rename = at.branch((query) => query("UPDATE things SET name = 'ab'"));
     await rename.run(context);
     await rename.cancel(context);
     expect(await run('SELECT name FROM things')).toEqual([{ name: 'Ab ' }]);

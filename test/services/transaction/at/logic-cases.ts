@@ -133,7 +133,8 @@ export function logicCases(fixture: DatabaseFixture): void {
       const branch = await open([`UPDATE ${how} SET a = 5, b = 6`, `DELETE FROM ${how} WHERE id = 2`]);
       const retype = dialect === 'mysql' ? `MODIFY ${change}` : 'ALTER b TYPE varchar(9)';
       await run(`ALTER TABLE ${how} ${how === 'retyped' ? retype : change}`);
-      await run(`INSERT INTO ${how} (id) VALUES (3)`, `UPDATE ${how} SET a = 1 WHERE id = 3`); // other writers can continue
+      // Other writers can continue.
+      await run(`INSERT INTO ${how} (id) VALUES (3)`, `UPDATE ${how} SET a = 1 WHERE id = 3`);
       await expectUndone([how], [`UPDATE ${how} SET ${Object.keys(row).at(-1)!} = 7 WHERE id = 3`]);
       await branch.cancel();
       expect(await run(`SELECT * FROM ${how} WHERE id < 3 ORDER BY id`)).toEqual([1, 2].map((id) => ({ id, ...row })));

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import type { Participant } from '../../../../src/services/transaction/commit/participant.js';
 import { BackgroundRetries } from '../../../../src/services/transaction/commit/background-retries.js';
-import { Resource } from '../../../../src/services/transaction/commit/resource.js';
+import { ResourceManager } from '../../../../src/services/transaction/commit/resource.js';
 
 function start(given: Partial<Participant>) {
   const clock = new VirtualClock();
@@ -10,7 +10,7 @@ function start(given: Partial<Participant>) {
   const answers: unknown[] = [];
   const journal = { settlements: new Map(), addSettlement: () => Promise.reject(new Error('disk full')) };
   const participant: Participant = { prepare: () => 'yes', commit() {}, abort() {}, ...given };
-  const resource = new Resource(
+  const resource = new ResourceManager(
     participant,
     journal as never,
     repeated,

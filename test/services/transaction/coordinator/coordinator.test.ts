@@ -3,7 +3,7 @@ import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { FinalError, saga, type Step } from '../../../../src/entries/transaction.js';
 import { DeferredCreation } from '../../../../src/services/transaction/coordinator/deferred-creation.js';
-import { Waiters } from '../../../../src/services/transaction/coordinator/waiters.js';
+import { ResultWaiters } from '../../../../src/services/transaction/coordinator/waiters.js';
 import { dyingStore, Scene } from './scene.js';
 
 let scene: Scene;
@@ -21,7 +21,8 @@ const transfer = (credit: () => unknown = () => scene.logAction('credit')()) =>
 
 it('another process resumes a saga after a crash without rerunning stored steps', async () => {
   const kind = transfer();
-  const dying = scene.openDying([kind], 3); // three writes: the creation, then the start and the result of the first step
+  // Three writes: the creation, then the start and the result of the first step.
+  const dying = scene.openDying([kind], 3);
   void dying.run(kind, 't1', 5).catch(() => {});
   await scene.clock.run(100);
   expect(scene.log).toEqual(['debit']);
@@ -265,7 +266,7 @@ it.each([
 });
 
 it('awaited transactions are polled round-robin when they exceed one batch', () => {
-  const waiters = new Waiters(10);
+  const waiters = new ResultWaiters(10);
   for (const id of ['a', 'b', 'c']) void waiters.wait(id);
   expect([waiters.next(2), waiters.next(2), waiters.next(2)].flat().join('')).toBe('abcabc');
 });

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { forgetWarnings } from '../../../../src/base/core/report.js';
+import { resetWarnings } from '../../../../src/base/core/report.js';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { seededRandom, TimeoutError } from '../../../../src/entries/core.js';
 import { saga, type Coordinator, type StepContext, type VersionedStep } from '../../../../src/entries/transaction.js';
@@ -14,7 +14,7 @@ const SLOW = { pollMs: HOUR, leaseMs: 4 * HOUR, keepMs: 999 * DAY };
 type Run = (step: VersionedStep<number>, input: number) => unknown;
 let scene: Scene;
 beforeEach(() => void (scene = new Scene()));
-beforeEach(forgetWarnings);
+beforeEach(resetWarnings);
 
 async function start(run: Run, options: Parameters<typeof saga>[2] = {}, store = scene.store) {
   const kind = saga('test', run, options);

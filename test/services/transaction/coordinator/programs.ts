@@ -38,7 +38,8 @@ export function generateProgram(random: () => number): Program {
   let id = 0;
   const call = (fault: Call['fault'], name = pick('a', 'b')): Call => ({
     ...{ id: ++id, name, fault, ms: pick(0, 0, 10, 40) },
-    kind: pick('undo', 'reserve', 'prepare', fault === 'mute' ? 'undo' : 'recall'), // a recall would reveal the result of a mute call
+    // A recall would reveal the result of a mute call.
+    kind: pick('undo', 'reserve', 'prepare', fault === 'mute' ? 'undo' : 'recall'),
   });
   const usual = (name?: string): Call => call(pick('none', 'none', 'none', 'once'), name);
   const part = (depth: number): Program =>

@@ -65,7 +65,8 @@ it('running a saga again after a crash during its rollback continues the rollbac
       await step(name, scene.logAction(name), { undo: scene.logAction(`undo ${name}`) });
     await step('third', () => (isRefused ? fail(new FinalError('no'))() : scene.logAction('third')()));
   });
-  const dying = scene.openDying([kind], 5); // five writes: the creation, the start of the first step, two results, and the decision to abort
+  // Five writes: the creation, the start of the first step, two results, and the decision to abort.
+  const dying = scene.openDying([kind], 5);
   void dying.run(kind, 't1', null).catch(() => {});
   await scene.clock.run(1000);
   expect(await scene.store.get('t1')).toMatchObject({ state: 'aborting' });
@@ -146,7 +147,8 @@ it('undoes parallel steps in reverse order when the second fails (dtm: SagaConRo
 it('aborts without running a branch if the timeout expires before the first (dtm: XaTimeout)', async () => {
   await scene.store.create({ id: 't1', name: 'test', input: '{}', dueInMs: 0 });
   await scene.clock.run(35_000);
-  const branch = { ...seat(), recall: () => Promise.resolve(null) }; // like a database branch, it can report that it never ran
+  // Like a database branch, it can report that it never ran.
+  const branch = { ...seat(), recall: () => Promise.resolve(null) };
   const kind = saga('test', (step: Step) => step('first', branch), { timeoutMs: 35_000 });
   const coordinator = scene.open([kind]);
   await expect(scene.settle(coordinator.result('t1'))).rejects.toMatchObject({ cause: { code: 'time-limit' } });

@@ -5,9 +5,13 @@ import { BranchFence, FinalError, inDatabase, saga, type Step } from '../../../.
 import { firstCalls, jointWorks } from '../../../../src/services/transaction/branch.js';
 import { DeferredCreation } from '../../../../src/services/transaction/coordinator/deferred-creation.js';
 import { History } from '../../../../src/services/transaction/coordinator/history.js';
-import { ClaimLostError, Ledger, NotCommittedError } from '../../../../src/services/transaction/coordinator/ledger.js';
+import {
+  ClaimLostError,
+  SagaLedger,
+  NotCommittedError,
+} from '../../../../src/services/transaction/coordinator/ledger.js';
 import { checkCoordinatorOptions } from '../../../../src/services/transaction/coordinator/options.js';
-import { Run } from '../../../../src/services/transaction/coordinator/run.js';
+import { SagaRun } from '../../../../src/services/transaction/coordinator/run.js';
 import { decisionOf } from '../../../../src/services/transaction/decision.js';
 import type { TransactionHistory } from '../../../../src/services/transaction/store/store.js';
 import { scriptedDatabase, type SqlResponses } from '../scripted-database.js';
@@ -68,7 +72,7 @@ function open(answers: SqlResponses = {}) {
     onProblem,
   });
   const run = async (history: TransactionHistory, steps: (step: Step) => unknown) => {
-    const end = new Run(saga('order', steps, { timeoutMs: LIMIT_MS }), history, settings, null).run();
+    const end = new SagaRun(saga('order', steps, { timeoutMs: LIMIT_MS }), history, settings, null).run();
     return scene.settle(end);
   };
   return { store, query, settings, run };
@@ -309,7 +313,7 @@ describe('Ledger and DeferredCreation', () => {
 
   it('all later writes fail with ClaimLostError once the store rejects a write', async () => {
     const { store, settings } = open();
-    const ledger = new Ledger(NEW, settings, null);
+    const ledger = new SagaLedger(NEW, settings, null);
     store.update.mockResolvedValueOnce(false);
     await expect(ledger.write({})).rejects.toThrow(ClaimLostError);
     await expect(ledger.flush()).rejects.toThrow(ClaimLostError);
@@ -318,7 +322,7 @@ describe('Ledger and DeferredCreation', () => {
 
   it('after a step fails to commit, the only write allowed is releasing the transaction', async () => {
     const { store, query, settings } = open();
-    const ledger = new Ledger(NEW, settings, null);
+    const ledger = new SagaLedger(NEW, settings, null);
     void ledger.keepOpen(query, Promise.reject(commitUnknown));
     ledger.add('pay', {});
     await ledger.commitOpenStep();
@@ -334,14 +338,14 @@ describe('Ledger and DeferredCreation', () => {
     const { store, query, settings } = open();
     store[call].mockResolvedValue(answer);
     await expect(
-      new Ledger(NEW, settings, new DeferredCreation(transaction, store)).writeIn(query, {}),
+      new SagaLedger(NEW, settings, new DeferredCreation(transaction, store)).writeIn(query, {}),
     ).rejects.toThrow(ClaimLostError);
   });
 
   it("shares a database transaction only with steps in the store's database", () => {
     const { store, settings } = open();
     const branches = [store, open().store].map(({ database }) => inDatabase(new BranchFence(database), { run() {} }));
-    expect(branches.map((branch) => new Ledger(NEW, settings, null).jointWorkOf(branch) !== null)).toEqual([
+    expect(branches.map((branch) => new SagaLedger(NEW, settings, null).jointWorkOf(branch) !== null)).toEqual([
       true,
       false,
     ]);
@@ -349,14 +353,14 @@ describe('Ledger and DeferredCreation', () => {
 
   it('forces writes to disk by default', async () => {
     const { store, settings } = open();
-    const ledger = new Ledger(NEW, settings, null);
+    const ledger = new SagaLedger(NEW, settings, null);
     await ledger.write({ attempts: 1 });
     await ledger.write({ attempts: 2 }, false);
     expect(store.updateUnforced.mock.calls).toEqual([['t', 1, { state: 'open', attempts: 2 }]]);
   });
 
   it('stays in `aborting` when a pivot succeeds late', () => {
-    const ledger = new Ledger({ ...NEW, state: 'aborting' }, open().settings, null);
+    const ledger = new SagaLedger({ ...NEW, state: 'aborting' }, open().settings, null);
     ledger.passPivot();
     expect(ledger.state).toBe('aborting');
   });

@@ -1,11 +1,11 @@
 import { getEventListeners } from 'node:events';
 import { expect, it } from 'vitest';
-import { Waiters } from '../../../../src/services/transaction/coordinator/waiters.js';
+import { ResultWaiters } from '../../../../src/services/transaction/coordinator/waiters.js';
 
 const reason = new Error('given up');
 
 it('an aborted waiter frees its slot, and the other waiters get the result', async () => {
-  const waiters = new Waiters(3);
+  const waiters = new ResultWaiters(3);
   const leaving = new AbortController();
   const { signal } = new AbortController();
   const all = Promise.allSettled([leaving.signal, signal, undefined].map((each) => waiters.wait('a', each)));
@@ -18,20 +18,20 @@ it('an aborted waiter frees its slot, and the other waiters get the result', asy
 });
 
 it('a waiter that is both aborted and rejected frees its slot only once', async () => {
-  const waiters = new Waiters(3);
+  const waiters = new ResultWaiters(3);
   void waiters.wait('a');
   await expect(waiters.wait('a', AbortSignal.abort(reason), Promise.reject(new Error('late')))).rejects.toBe(reason);
   expect(waiters.size).toBe(1);
 });
 
 it('awaited transactions are polled round-robin', () => {
-  const waiters = new Waiters(3);
+  const waiters = new ResultWaiters(3);
   for (const id of 'abc') void waiters.wait(id);
   expect([2, 2, 2].map((count) => waiters.next(count).join(''))).toEqual(['ab', 'ca', 'bc']);
 });
 
 it('close rejects current and future waiters', async () => {
-  const waiters = new Waiters(9);
+  const waiters = new ResultWaiters(9);
   const present = [...'aab'].map((id) => waiters.wait(id));
   waiters.close(reason);
   const all = Promise.allSettled([...present, waiters.wait('c')]);

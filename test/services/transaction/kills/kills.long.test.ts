@@ -71,7 +71,8 @@ onEachDatabase('transfers whose process is killed at successive writes', (here) 
     );
     const rows = await here.database.connection((query) => query('SELECT balance FROM accounts ORDER BY id'));
     expect(rows.map(({ balance }) => Number(balance))).toEqual(expected);
-    const last = { id: `${kind} last`, from: 0, to: 1, amount: 0 }; // the earlier transfers may all have aborted, since each lost its process
+    // The earlier transfers may all have aborted, since each lost its process.
+    const last = { id: `${kind} last`, from: 0, to: 1, amount: 0 };
     expect(await runTeller(here.address, { ...orders, transfers: [last], diesAt: null })).toEqual([true]);
     if (kind === 'XA') expect(await new XaBranches(here.database, { coordinator }).prepared()).toEqual([]);
   });

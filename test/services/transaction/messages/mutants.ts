@@ -17,9 +17,8 @@ export const messagesMutants: readonly Mutant[] = [
     suite: outbox,
     file: `${folder}/message-table.ts`,
     find: "const messages = await this.#select(parts.join(' UNION ALL '), ...busy);",
-    replace: `const cursor = this as unknown as { seen?: number };
-    const messages = (await this.#select(parts.join(' UNION ALL '), ...busy)).filter(({ place }) => place > (cursor.seen ?? 0));
-    cursor.seen = Math.max(cursor.seen ?? 0, ...messages.map(({ place }) => place));`,
+    replace:
+      "const cursor = this as unknown as { seen?: number };\n    const messages = (await this.#select(parts.join(' UNION ALL '), ...busy)).filter(({ rowId }) => rowId > (cursor.seen ?? 0));\n    cursor.seen = Math.max(cursor.seen ?? 0, ...messages.map(({ rowId }) => rowId));",
   },
   {
     name: 'a relay takes keys that another relay holds',
@@ -46,8 +45,8 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'a slow key keeps its slot until all its messages are sent',
     suite: 'test/services/transaction/messages/relay.test.ts',
     file: `${folder}/relay.ts`,
-    find: 'const TURN_MS = 1000;',
-    replace: 'const TURN_MS = Infinity;',
+    find: 'const TIME_SLICE_MS = 1000;',
+    replace: 'const TIME_SLICE_MS = Infinity;',
   },
   {
     name: 'branches that wait for rows take all connections of a pool',

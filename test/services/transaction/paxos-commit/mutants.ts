@@ -7,7 +7,10 @@ const explorer = 'test/services/transaction/paxos-commit/explorer.system.test.ts
 const simulation = 'test/services/transaction/paxos-commit/simulation.test.ts';
 const costs = 'test/services/transaction/paxos-commit/costs.test.ts';
 
-/** Bugs that implementations of Paxos and of commit protocols have had. The first three must be found by the explorer, not by luck. */
+/**
+ * Bugs that implementations of Paxos and of commit protocols have had. The first three must be found by the explorer,
+ * not by luck.
+ */
 export const paxosCommitMutants: readonly Mutant[] = [
   {
     name: 'Paxos Commit aborts for a silent participant though an acceptor has its vote',
@@ -34,8 +37,8 @@ export const paxosCommitMutants: readonly Mutant[] = [
     name: 'Paxos Commit forgets a transaction before all participants have finished',
     suite: machine,
     file: `${folder}/ending.ts`,
-    find: 'if (owing === null || owing.length > 0 || isBusy(tx)) return;',
-    replace: 'if (owing === null || isBusy(tx)) return;',
+    find: 'if (unacknowledged === null || unacknowledged.length > 0 || isBusy(tx)) return;',
+    replace: 'if (unacknowledged === null || isBusy(tx)) return;',
   },
   {
     name: 'Paxos Commit proposes the votes of the lowest ballot',

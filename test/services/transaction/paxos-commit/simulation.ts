@@ -184,7 +184,8 @@ class Transactions implements PaxosCommitScenario {
   #prepare(transaction: string, id: NodeId): Vote {
     const work = this.#work.get(transaction)!.get(id)!;
     if (work.at !== 'open') return work.at === 'prepared' ? 'yes' : 'no';
-    work.at = work.vote === 'yes' ? 'prepared' : 'aborted'; // a read-only participant has nothing left to commit or abort
+    // A read-only participant has nothing left to commit or abort.
+    work.at = work.vote === 'yes' ? 'prepared' : 'aborted';
     return work.vote;
   }
 

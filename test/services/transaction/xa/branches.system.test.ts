@@ -242,7 +242,8 @@ onDatabases(ALL_SERVERS, 'an XA branch', (here) => {
     'explains how to enable prepared transactions when they are disabled',
     async () => {
       await here.database.connection((query) => query('ALTER SYSTEM SET max_prepared_transactions = 0'));
-      await here.database.connection((query) => query('CHECKPOINT')); // otherwise the server would not start, since its WAL still has prepared transactions
+      // Otherwise the server would not start, since its WAL still has prepared transactions.
+      await here.database.connection((query) => query('CHECKPOINT'));
       await here.server!.restart();
       const context = await start();
       await expect(credit.run(context)).rejects.toMatchObject({

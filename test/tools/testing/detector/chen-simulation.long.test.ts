@@ -45,7 +45,8 @@ describe.each(rows)('detection within $bound ms', ({ bound, recurrence }) => {
     (method) => {
       const { heartbeats, mistakes, mistakeRecurrenceMs } = measure(method, bound);
       expect(mistakes).toBeGreaterThanOrEqual(400);
-      const referenceError = mistakeRecurrenceMs.standardError * Math.sqrt(heartbeats / REFERENCE_HEARTBEATS) + 5; // the reference is rounded
+      // The reference is rounded.
+      const referenceError = mistakeRecurrenceMs.standardError * Math.sqrt(heartbeats / REFERENCE_HEARTBEATS) + 5;
       expect(zScore(mistakeRecurrenceMs, 1000 * recurrence[method], referenceError)).toBeLessThan(3);
     },
   );

@@ -79,7 +79,8 @@ export function successors(model: NaiveModel, state: NaiveSystemState): NaiveSys
         ? other.from === envelope.from && other.to === envelope.to
         : canonical(other) === canonical(envelope);
     };
-    if (state.messages.findIndex(same) < i) return; // only the first message on an ordered link, or the first of several equal messages
+    // Only the first message on an ordered link, or the first of several equal messages.
+    if (state.messages.findIndex(same) < i) return;
     const { from, to, message } = envelope;
     const without = { ...state, messages: state.messages.toSpliced(i, 1) };
     const duplicated = { ...state, duplications: state.duplications + 1 };

@@ -41,7 +41,8 @@ describe('a recording', () => {
 function hangingJournal(journal: Journal): Journal {
   let appended = 0;
   const append: Journal['append'] = (records) => {
-    return appended++ === 0 ? journal.append(records) : new Promise(() => {}); // the first append bootstraps the cluster
+    // The first append bootstraps the cluster.
+    return appended++ === 0 ? journal.append(records) : new Promise(() => {});
   };
   return new Proxy(journal, {
     get(target, name) {

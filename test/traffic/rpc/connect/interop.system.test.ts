@@ -222,7 +222,8 @@ describe.each(VARIANTS)(
         ];
         for (let code = 1; code <= 16; code++) {
           const call = client[name]!({ responseStatus: { code, message } });
-          const expected = code === Number(Code.Internal) ? { code } : { code, rawMessage: message }; // the message of an internal error stays on the server
+          // The message of an internal error stays on the server.
+          const expected = code === Number(Code.Internal) ? { code } : { code, rawMessage: message };
           expect(await errorOf(name === 'unaryCall' ? call : sizesOf(call))).toMatchObject(expected);
         }
       },

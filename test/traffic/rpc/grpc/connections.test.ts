@@ -17,7 +17,8 @@ it('stops only the calls that are waiting for removed servers', async () => {
   const addresses = await Promise.all([1, 2, 3].map(async () => (await serveRawTcp()).address));
   const { connections } = setUp();
   const stopped: number[] = [];
-  for (let i = 0; i < 9; i++) connections.to(addresses[i % 3]!).add({ start: () => 1, stop: () => stopped.push(i) });
+  for (let i = 0; i < 9; i++)
+    connections.connectionTo(addresses[i % 3]!).add({ start: () => 1, stop: () => stopped.push(i) });
   connections.retainOnly([addresses[1]!]);
   expect(stopped).toEqual([0, 3, 6, 2, 5, 8]);
 });
@@ -26,7 +27,7 @@ it('reports a silent server once, at the seventh failure in a row', async () => 
   const { address } = await serveRawTcp();
   const { clock, report, connections } = setUp();
   const reports = Array.from({ length: 8 }, () => {
-    tryOrUndefined(() => connections.to(address));
+    tryOrUndefined(() => connections.connectionTo(address));
     clock.advance(10_000);
     return report.mock.calls.length;
   });
@@ -36,7 +37,7 @@ it('reports a silent server once, at the seventh failure in a row', async () => 
 it('retires a connection past a budget of 900 resets, which refills by one every 35 ms', async () => {
   const { address } = await serveRawHttp2(() => {});
   const { clock, connections } = setUp();
-  const connection = connections.to(address);
+  const connection = connections.connectionTo(address);
   await new Promise<void>((resolve) => {
     const call = {
       start(): undefined {

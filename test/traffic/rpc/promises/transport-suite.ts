@@ -261,7 +261,8 @@ export function testCallGuarantees(transport: RpcTestTransport): void {
     const { client, seen, expectRecorded } = await scene(transport, (_, { signal }) => aborted(signal));
     for (let timeoutMs = 50; seen.runs === 0; timeoutMs *= 2)
       expect(await failure(client.read(1, { timeoutMs }))).toMatchObject({ code: 'timeout', outcome: 'unknown' });
-    await expectRecorded('timeout', 'cancelled'); // the server may see the caller's cancellation before its own deadline
+    // The server may see the caller's cancellation before its own deadline.
+    await expectRecorded('timeout', 'cancelled');
   });
 
   it.each([

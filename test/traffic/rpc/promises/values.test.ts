@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { forgetWarnings } from '../../../../src/base/core/report.js';
+import { resetWarnings } from '../../../../src/base/core/report.js';
 import { NotEncodableError } from '../../../../src/entries/codec.js';
 import { protobufCodec } from '../../../../src/entries/rpc.js';
 import { COMMON_CODECS } from '../../../../src/traffic/rpc/codecs.js';
@@ -39,7 +39,7 @@ function acceptedValues(
 ) {
   const warnings = catchWarnings();
   return values.filter((value) => {
-    forgetWarnings();
+    resetWarnings();
     warnings.length = 0;
     let bytes: Uint8Array;
     try {

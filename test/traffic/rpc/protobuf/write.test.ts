@@ -1,11 +1,11 @@
 import protobuf from 'protobufjs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { forgetWarnings } from '../../../../src/base/core/report.js';
+import { resetWarnings } from '../../../../src/base/core/report.js';
 import { protobufCodec } from '../../../../src/entries/rpc.js';
 import { catchWarnings } from '../../../support/warnings.js';
 import { codecsOf, stock } from './shop.js';
 
-beforeEach(forgetWarnings);
+beforeEach(resetWarnings);
 
 describe('a well-known type', () => {
   const { input } = stock.codec!.of('', 'echoAll')!.json!;

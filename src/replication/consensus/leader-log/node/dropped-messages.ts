@@ -4,10 +4,10 @@ import type { MessageLimits } from '../../../log/message-limits.js';
 import type { LeaderLogCommand } from '../commands.js';
 import type { LeaderLogMessage } from '../messages.js';
 
-type Report = 'unreachable' | 'snapshotFailed';
+type DropReport = 'unreachable' | 'snapshotFailed';
 
 /** The report for a dropped message. Heartbeats and replies need no report: later messages repeat their content. */
-function reportOf(message: LeaderLogMessage): Report | null {
+function reportOf(message: LeaderLogMessage): DropReport | null {
   if (message.type === 'installSnapshot') return 'snapshotFailed';
   return message.type === 'appendEntries' && message.entries.length > 0 ? 'unreachable' : null;
 }
@@ -19,7 +19,7 @@ function reportOf(message: LeaderLogMessage): Report | null {
 export class DroppedMessages {
   readonly #limits: () => MessageLimits;
   readonly #submit: (command: LeaderLogCommand) => void;
-  readonly #reports = new Map<NodeId, Report>();
+  readonly #reports = new Map<NodeId, DropReport>();
 
   constructor(limits: () => MessageLimits, submit: (command: LeaderLogCommand) => void) {
     this.#limits = limits;

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../base/core/clock.js';
 import { checkNodeId, type NodeId } from '../../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
-import { reporter, warner, type ReportOptions } from '../../../../base/core/report.js';
+import { reporter, createWarnOnce, type ReportOptions } from '../../../../base/core/report.js';
 import type { LeaderLogStatus } from './status.js';
 
 /** The option `failback`: which member should lead whenever it can. */
@@ -40,25 +40,25 @@ type Status = Pick<
   'id' | 'leader' | 'term' | 'members' | 'learners' | 'peers' | 'commitIndex' | 'changing' | 'transferringTo'
 >;
 
-interface Node {
+interface FailbackNode {
   status(): Status;
   transferLeadership(to: NodeId): Promise<unknown>;
 }
 
-interface Host {
+interface FailbackHost {
   /** `over` is the reason why the node closed, or `null` while it is open. */
   readonly driver: { readonly over: unknown };
   heartbeat(): Promise<void>;
 }
 
-interface Settings extends ReportOptions {
+interface FailbackSettings extends ReportOptions {
   readonly clock: Clock;
   readonly failback: Required<FailbackOptions> | null;
   readonly tuning: { readonly electionTimeoutMs: number };
 }
 
 /** Transfers leadership to the preferred member whenever it has been healthy for long enough, until the node closes. */
-export async function runFailback(node: Node, host: Host, settings: Settings): Promise<void> {
+export async function runFailback(node: FailbackNode, host: FailbackHost, settings: FailbackSettings): Promise<void> {
   if (settings.failback === null) return;
   const { clock } = settings;
   const { to, afterMs } = settings.failback;
@@ -67,7 +67,7 @@ export async function runFailback(node: Node, host: Host, settings: Settings): P
   const health = new FollowerHealth(to, electionTimeoutMs);
   const isOpen = (): boolean => host.driver.over === null;
   let retryAt = -Infinity;
-  const warnOnce = warner(settings);
+  const warnOnce = createWarnOnce(settings);
   while (isOpen()) {
     await host.heartbeat();
     const status = node.status();

@@ -62,7 +62,7 @@ export class SnapshotTransfers {
     const { index, offset, data, done, configuration } = output;
     if (offset === 0) {
       this.abandon();
-      this.#incoming = new IncomingSnapshot(journal, group, output, protocol, (header) => this.#check(header));
+      this.#incoming = new IncomingSnapshot(journal, group, output, protocol, (header) => this.#checkHeader(header));
     }
     const incoming = this.#incoming!;
     incoming.add(data, done, () => {
@@ -72,7 +72,7 @@ export class SnapshotTransfers {
   }
 
   /** Stops the node if the snapshot would replace a committed entry with another. */
-  #check(header: SnapshotHeader): void {
+  #checkHeader(header: SnapshotHeader): void {
     const { state } = this.#host;
     const index = highestKnownCommit(state);
     this.#incomingHistory = header.history;

@@ -4,27 +4,27 @@ import { retryCall } from '../../waits.js';
 import type { TaskTable } from './table.js';
 
 /** How many tasks a process adds before it first counts the queue. */
-const FIRST_COUNT = 100;
+const ADDS_BEFORE_FIRST_COUNT = 100;
 
 /** How long a full queue rejects tasks before it is counted again. */
-const COUNT_AGAIN_MS = 5000;
+const RECOUNT_MS = 5000;
 
 /** Limits a queue to about `maxTasks`. Counts the queue periodically, and more often as it fills up. */
 export class TaskQuota {
   readonly #table: TaskTable;
   readonly #maxTasks: number;
   /** How many tasks this process adds before it counts the queue again. */
-  #untilCount: number;
+  #addsUntilRecount: number;
   #fullUntil = -Infinity;
   /** The count in progress, which concurrent calls share. */
-  #counting: Promise<void> | null = null;
+  #pendingCount: Promise<void> | null = null;
   /** One promise for each call that has reserved a slot and may not have written its task yet. */
-  readonly #adding = new Set<Promise<void>>();
+  readonly #pendingAdds = new Set<Promise<void>>();
 
   constructor(table: TaskTable, maxTasks: number) {
     this.#table = table;
     this.#maxTasks = maxTasks;
-    this.#untilCount = Math.min(FIRST_COUNT, maxTasks);
+    this.#addsUntilRecount = Math.min(ADDS_BEFORE_FIRST_COUNT, maxTasks);
   }
 
   /**
@@ -35,20 +35,21 @@ export class TaskQuota {
    */
   async reserve(signal: AbortSignal, ended: Promise<void>): Promise<void> {
     const { store } = this.#table;
-    const count = (): Promise<void> => (this.#counting ??= this.#count().finally(() => (this.#counting = null)));
-    while (this.#untilCount <= 0) {
+    const count = (): Promise<void> =>
+      (this.#pendingCount ??= this.#count().finally(() => (this.#pendingCount = null)));
+    while (this.#addsUntilRecount <= 0) {
       if (store.clock.now() < this.#fullUntil) throw new OverloadedError('the queue of tasks', this.#maxTasks);
       await retryCall(store, signal, () => unlessAborted(count(), signal));
     }
-    this.#untilCount--;
-    this.#adding.add(ended);
-    void ended.then(() => this.#adding.delete(ended));
+    this.#addsUntilRecount--;
+    this.#pendingAdds.add(ended);
+    void ended.then(() => this.#pendingAdds.delete(ended));
   }
 
   async #count(): Promise<void> {
-    await Promise.all(this.#adding); // otherwise their slots would be handed out twice
+    await Promise.all(this.#pendingAdds); // otherwise their slots would be handed out twice
     const freeSlots = this.#maxTasks - (await this.#table.count(this.#maxTasks));
-    this.#untilCount = Math.ceil(freeSlots / 10);
-    if (freeSlots <= 0) this.#fullUntil = this.#table.store.clock.now() + COUNT_AGAIN_MS;
+    this.#addsUntilRecount = Math.ceil(freeSlots / 10);
+    if (freeSlots <= 0) this.#fullUntil = this.#table.store.clock.now() + RECOUNT_MS;
   }
 }

@@ -12,7 +12,7 @@ const MAX_AHEAD = 256;
 const MAX_SORTED = 4 * TASKS_PER_MS;
 
 /** The most maintenance reminders (those that start no task) in one batch. */
-const MAX_CHECKS = 32;
+const MAX_MAINTENANCE = 32;
 
 /**
  * A worker's ordered buffer of due reminders. Some engines need a request per listed entry, so the read-ahead follows
@@ -22,7 +22,7 @@ export class ReminderBuffer {
   readonly #table: TaskTable;
   #due: Reminder[] = [];
   /** How many reminders were taken since the last read. */
-  #used = 0;
+  #takenCount = 0;
   /** The keys of reminders that yielded no work since the last read. */
   #missed = new Set<string>();
   /** The keys of the maintenance reminders handled since the last read, and in the round before. */
@@ -43,12 +43,12 @@ export class ReminderBuffer {
   /**
    * Refills the buffer with the earliest reminders.
    *
-   * @param free - the number of free task slots
+   * @param freeSlots - the number of free task slots
    * @returns the time until the first reminder is due, in milliseconds, or 0 if it is due now
    */
-  async read(free: number, signal: AbortSignal): Promise<number> {
+  async read(freeSlots: number, signal: AbortSignal): Promise<number> {
     this.#earliestAdded = Infinity;
-    const listed = await this.#list(Math.min(2 * this.#used, MAX_AHEAD) + free + 1, signal);
+    const listed = await this.#list(Math.min(2 * this.#takenCount, MAX_AHEAD) + freeSlots + 1, signal);
     const now = this.#table.now();
     // A missed start reminder that still exists was not deleted by the worker that claimed its task. Treat it as
     // maintenance.
@@ -57,7 +57,7 @@ export class ReminderBuffer {
     this.#due = listed.filter(({ due }) => due <= now).map(demoteIfMissed);
     this.#missed = new Set();
     [this.#handledBefore, this.#handled] = [this.#handled, new Set()];
-    this.#used = 0;
+    this.#takenCount = 0;
     return Math.max((listed[0]?.due ?? Infinity) - now, 0);
   }
 
@@ -72,14 +72,14 @@ export class ReminderBuffer {
   }
 
   /** Removes and returns the next reminders, of which at most `freeSlots` start a task. */
-  take(free: number): readonly Reminder[] {
+  take(freeSlots: number): readonly Reminder[] {
     let [starts, checks] = [0, 0];
     for (const { isStart } of this.#due) {
-      if (starts === free || checks === MAX_CHECKS) break;
+      if (starts === freeSlots || checks === MAX_MAINTENANCE) break;
       if (isStart) starts++;
       else checks++;
     }
-    this.#used += starts + checks;
+    this.#takenCount += starts + checks;
     return this.#due.splice(0, starts + checks);
   }
 

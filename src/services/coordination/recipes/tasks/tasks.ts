@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
 import { checkHandler } from '../../../../base/core/callback-results.js';
-import { warner, type LogOptions, type Report, type WarnOnce } from '../../../../base/core/report.js';
+import { createWarnOnce, type LogOptions, type Report, type WarnOnce } from '../../../../base/core/report.js';
 import { systemRandom } from '../../../../base/core/system.js';
 import { checkSignal, deferred, holdProcessUntil } from '../../../../base/waiting/index.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
@@ -137,7 +137,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     this.#store = store;
     this.#warnings = {
       name: `the handler of the tasks ${name}`,
-      warnOnce: warner({ log: options.log ?? logOf(store) }),
+      warnOnce: createWarnOnce({ log: options.log ?? logOf(store) }),
     };
     this.#report = reporterOf(store, options, 'a task worker had an error and continues');
     this.#table = new TaskTable(store, name, this.#report, options.log);

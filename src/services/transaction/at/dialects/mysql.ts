@@ -17,12 +17,21 @@ import {
   triggerOf,
   type Column,
   type Dialect,
-  type Restore,
+  type RestoreStep,
   type Side,
   type TouchedTable,
   type TrackedTable,
 } from '../dialect.js';
-import { all, EVENTS, hasKey, imagesOf, insertable, isLockOf, list, lockColumns } from '../fragments.js';
+import {
+  joinConditions,
+  EVENTS,
+  hasKey,
+  imagesOf,
+  insertable,
+  isLockOf,
+  joinColumns,
+  lockColumns,
+} from '../fragments.js';
 import { inChunks } from '../log.js';
 import { digestOf, LOG, parseName, quoted, SHARE_LOG_ADVICE, tableName, UNRECORDED, type TableName } from '../names.js';
 
@@ -64,7 +73,7 @@ const WITHOUT_TRANSACTIONS = `
 const TABLES = `SELECT table_name AS name FROM information_schema.tables WHERE table_schema = ${SCHEMA}`;
 
 /** The tables whose inserts, updates and deletes are all recorded. */
-const RECORDED = `
+const RECORDED_TABLES = `
   SELECT event_object_table AS name FROM information_schema.triggers
   WHERE event_object_schema = ${SCHEMA} AND LEFT(trigger_name, 10) IN ('quorate_i_', 'quorate_u_', 'quorate_d_')
   GROUP BY event_object_table, CAST(event_object_table AS BINARY) HAVING COUNT(*) >= ${EVENTS.length}`;
@@ -73,7 +82,7 @@ const PREDECESSORS = `
   SELECT event_object_table AS name FROM information_schema.triggers WHERE event_object_schema = ${SCHEMA} AND trigger_name = $2`;
 
 /** Lists the users with the TRIGGER privilege. Triggers are invisible to all other users. */
-const SEES_TRIGGERS = `
+const TRIGGER_GRANTEES = `
   SELECT grantee, CURRENT_USER() AS me FROM (SELECT grantee, privilege_type FROM information_schema.user_privileges UNION ALL
     SELECT grantee, privilege_type FROM information_schema.schema_privileges WHERE ${SCHEMA} LIKE table_schema) p
   WHERE privilege_type = 'TRIGGER'`;
@@ -82,7 +91,7 @@ const SEES_TRIGGERS = `
  * An `sql_mode` that accepts any stored date, and a key of 0, unchanged. It preserves the escaping mode that the driver
  * relies on.
  */
-const EXACT_MODE = `sql_mode = CONCAT_WS(',', 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES',
+const LOSSLESS_SQL_MODE = `sql_mode = CONCAT_WS(',', 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES',
   IF(@@sql_mode LIKE '%NO_BACKSLASH_ESCAPES%', 'NO_BACKSLASH_ESCAPES', NULL))`;
 
 /**
@@ -126,7 +135,10 @@ const guard: Dialect['guard'] = async (query, { undo, columns }, seqs) => {
 };
 
 const isSame = (columns: readonly Column[]): string =>
-  all(columns, (column) => `${asBytes(column, `OLD.${column.name}`)} <=> ${asBytes(column, `NEW.${column.name}`)}`);
+  joinConditions(
+    columns,
+    (column) => `${asBytes(column, `OLD.${column.name}`)} <=> ${asBytes(column, `NEW.${column.name}`)}`,
+  );
 
 /** Runs a statement in UTC, because MySQL converts a timestamp to local time and back when copying it. */
 const inUtc = (text: string): string => `
@@ -142,21 +154,21 @@ const inUtc = (text: string): string => `
  */
 function recordTriggerBody(table: TrackedTable, database: string, sides: readonly Side[]): string {
   // In a trigger, the default database is that of its table.
-  const [log, home] =
+  const [log, logDatabase] =
     table.schema === null ? [LOG, 'DATABASE()'] : [`${quoted('mysql', database)}.${LOG}`, literal(database)];
   const { undo, lock, columns, key } = table;
   // A writer that only checks the lock also inserts a row. Searching for a missing row would take a gap lock, which
   // blocks other rows.
   const takeLock = (row: Side): string => `
     INSERT INTO ${lock} (${lockColumns(table)})
-      VALUES (${list(key, ({ name }) => `${row}.${name}`)}, IF(is_recorded, tx, ''), IF(is_recorded, @quorate_branch, ''))
+      VALUES (${joinColumns(key, ({ name }) => `${row}.${name}`)}, IF(is_recorded, tx, ''), IF(is_recorded, @quorate_branch, ''))
       ON DUPLICATE KEY UPDATE branch = branch;
     SET holder = (SELECT transaction_id FROM ${lock} WHERE ${isLockOf(table, row)} LOCK IN SHARE MODE);
     IF holder = '' THEN DELETE FROM ${lock} WHERE ${isLockOf(table, row)};
     ELSEIF holder <> tx THEN SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = '${LOCKED_BY_BRANCH}'; END IF;`;
   const isUpdate = sides.length === 2;
   const [images, values] = imagesOf(table, sides);
-  const keepImages = `INSERT INTO ${undo} (seq, ${images}) VALUES (LAST_INSERT_ID(), ${values});`;
+  const insertImages = `INSERT INTO ${undo} (seq, ${images}) VALUES (LAST_INSERT_ID(), ${values});`;
   const entry = `${encodeURIComponent(table.text).replaceAll("'", '%27')} `;
   return `
     DECLARE tx, holder ${columnTypes.mysql.name};
@@ -165,14 +177,14 @@ function recordTriggerBody(table: TrackedTable, database: string, sides: readonl
     IF tx <> '${UNRECORDED}' THEN
       IF tx <> '' THEN
         SET is_recorded = ${isUpdate ? `NOT (${isSame(columns)})` : 'TRUE'};
-        IF @quorate_home <> CAST(${home} AS BINARY) THEN SET @quorate_elsewhere = '${entry}'; END IF;
+        IF @quorate_home <> CAST(${logDatabase} AS BINARY) THEN SET @quorate_elsewhere = '${entry}'; END IF;
         IF LOCATE(' ${entry}', CAST(@quorate_tables AS BINARY)) = 0 THEN SET @quorate_tables = CONCAT(@quorate_tables, '${entry}'); END IF;
       END IF;
       ${takeLock(sides[0]!)}
       ${isUpdate ? `IF NOT (${isSame(key)}) THEN ${takeLock('new')} END IF;` : ''}
       IF is_recorded THEN
         INSERT INTO ${log} (transaction_id, branch, table_name) VALUES (tx, @quorate_branch, ${literal(table.text)});
-        ${columns.some(isTimestamp) ? inUtc(keepImages) : keepImages}
+        ${columns.some(isTimestamp) ? inUtc(insertImages) : insertImages}
       END IF;
     END IF;`;
 }
@@ -182,10 +194,10 @@ const idOf = ({ table }: TableName): number => parseInt(digestOf(table), 16);
 
 /** The body of the trigger that resets the restored row to its old image, overriding the user's triggers. */
 function restoreTriggerBody(table: TrackedTable): string {
-  const set = insertable(table).map(({ name, old, had }) => {
+  const set = insertable(table).map(({ name, old, had: markerColumn }) => {
     const image = (column: string): string => `(SELECT ${column} FROM ${table.undo} WHERE seq = @quorate_undoing)`;
     const assignment = `SET NEW.${name} = ${image(old)};`;
-    return had === null ? assignment : `IF ${image(had)} THEN ${assignment} END IF;`;
+    return markerColumn === null ? assignment : `IF ${image(markerColumn)} THEN ${assignment} END IF;`;
   });
   return `IF @quorate_restoring = ${idOf(table)} THEN ${set.join(' ')} END IF;`;
 }
@@ -214,13 +226,13 @@ async function createTriggers(query: Query, table: TrackedTable, stamp: string):
  * Copies the image into variables first, because a trigger may not write to a table that the triggering statement
  * reads.
  */
-function restore({ table, kind, at, seqs: [seq] }: Restore): readonly string[] {
+function restore({ table, kind, at, seqs: [seq] }: RestoreStep): readonly string[] {
   const { sql, undo, key } = table;
   const columns = kind === 'delete' ? [] : insertable(table);
   const images = [...columns.map((column) => column.old), ...key.map((column) => column[at])];
   const variables = images.map((_, index) => `@quorate_${index}`);
-  const isRow = all(key, ({ name }, index) => `${name} = ${variables[columns.length + index]!}`);
-  const set = list(columns, ({ name }, index) => `${name} = ${variables[index]!}`);
+  const isRow = joinConditions(key, ({ name }, index) => `${name} = ${variables[columns.length + index]!}`);
+  const set = joinColumns(columns, ({ name }, index) => `${name} = ${variables[index]!}`);
   const write = {
     insert: `INSERT INTO ${sql} SET ${set}`,
     update: `UPDATE ${sql} SET ${set} WHERE ${isRow}`,
@@ -239,7 +251,7 @@ const migrate: Dialect['migrate'] = (database, name, work) => {
     database.connection(async (query, discard) => {
       discard(); // closing the connection drops its settings and locks
       // A trigger keeps the mode in which it was created.
-      await query(`SET SESSION lock_wait_timeout = 1, autocommit = 1, ${EXACT_MODE}, ${TRANSACTIONAL_ENGINE}`);
+      await query(`SET SESSION lock_wait_timeout = 1, autocommit = 1, ${LOSSLESS_SQL_MODE}, ${TRANSACTIONAL_ENGINE}`);
       const lockName = `quorate_${digestOf(name.table)}`;
       const [row] = await read(query, `SELECT GET_LOCK('${lockName}', 60) AS is_taken`);
       if (!isTrue(row!['is_taken'])) {
@@ -298,11 +310,11 @@ const namesOf = (rows: readonly Row[], schema: string | null = null): TableName[
   rows.map((row) => tableName('mysql', schema, String(row['name'])));
 
 async function withoutTriggers(query: Query, schema: string | null): Promise<TableName[] | null> {
-  const grants = await select(query, SEES_TRIGGERS, schema);
+  const grants = await select(query, TRIGGER_GRANTEES, schema);
   if (!grants.some(({ grantee, me }) => String(grantee).replaceAll("'", '') === String(me))) return null;
   const tables = namesOf(await select(query, TABLES, schema), schema);
   const existingTables = new Set(tables.map(({ table }) => table));
-  const recorded = new Set(namesOf(await select(query, RECORDED, schema)).map(({ table }) => table));
+  const recorded = new Set(namesOf(await select(query, RECORDED_TABLES, schema)).map(({ table }) => table));
   return tables.filter(({ table, suffix }) => existingTables.has(`quorate_lock_${suffix}`) && !recorded.has(table));
 }
 
@@ -321,7 +333,7 @@ const logOf: Dialect['logOf'] = async (query, name) => {
 const restrictAdvice = (row: Readonly<Record<string, unknown>>): string =>
   `make ${String(row['name'])} of ${String(row['child'])} ON DELETE RESTRICT ON UPDATE RESTRICT`;
 
-const keyOf = ({ key }: TrackedTable): string => `PRIMARY KEY (${list(key, (column) => column.new)})`;
+const keyOf = ({ key }: TrackedTable): string => `PRIMARY KEY (${joinColumns(key, (column) => column.new)})`;
 
 /** MariaDB and MySQL. */
 export const mysql: Dialect = {
@@ -336,7 +348,7 @@ export const mysql: Dialect = {
     end: ['SET @quorate_transaction = NULL, @quorate_branch = NULL, @quorate_tables = NULL'],
   },
   undo: {
-    begin: [`SET @quorate_undoing = 0, @quorate_mode = @@sql_mode, @quorate_zone = @@time_zone, ${EXACT_MODE}`],
+    begin: [`SET @quorate_undoing = 0, @quorate_mode = @@sql_mode, @quorate_zone = @@time_zone, ${LOSSLESS_SQL_MODE}`],
     end: [
       'SET @quorate_undoing = NULL, @quorate_restoring = NULL, sql_mode = @quorate_mode, time_zone = @quorate_zone',
     ],
@@ -392,7 +404,7 @@ export const mysql: Dialect = {
     return undefined;
   },
   hidesRows: () => Promise.resolve(false),
-  installedTables: async (query) => namesOf(await select(query, RECORDED, null)),
+  installedTables: async (query) => namesOf(await select(query, RECORDED_TABLES, null)),
   touchedTables,
   withoutTriggers,
   logOf,
@@ -403,14 +415,14 @@ export const mysql: Dialect = {
 
   migrate,
   createLock: (table) => [
-    `CREATE TABLE ${table.lock} (${list(table.key, (column) => `${column.new} ${column.type} NOT NULL`)},
+    `CREATE TABLE ${table.lock} (${joinColumns(table.key, (column) => `${column.new} ${column.type} NOT NULL`)},
        transaction_id ${columnTypes.mysql.name} NOT NULL, branch ${columnTypes.mysql.name} NOT NULL,
        ${keyOf(table)}, INDEX quorate_t_${table.suffix} (transaction_id, branch))`,
   ],
   rekeyLock(table, before) {
     const index = before.some(({ isKey }) => isKey) ? 'PRIMARY KEY' : `INDEX quorate_k_${table.suffix}`;
     const dropped = before.map(({ label }) => `DROP ${quoted('mysql', label)}`).join(', ');
-    const added = list(table.key, (column) => `ADD ${column.new} ${column.type} NOT NULL`);
+    const added = joinColumns(table.key, (column) => `ADD ${column.new} ${column.type} NOT NULL`);
     return [`ALTER TABLE ${table.lock} DROP ${index}, ${dropped}, ${added}, ADD ${keyOf(table)}`];
   },
   // An insert into a unique index also locks adjacent rows; an insert into a primary key does not.
@@ -427,7 +439,7 @@ export const mysql: Dialect = {
   dropHelpers: () => [],
 
   fingerprint: (columns, valueOf) =>
-    `SHA2(CONCAT(${list(columns, (column) => `COALESCE(SHA2(${asBytes(column, valueOf(column))}, 256), '-')`)}), 256)`,
+    `SHA2(CONCAT(${joinColumns(columns, (column) => `COALESCE(SHA2(${asBytes(column, valueOf(column))}, 256), '-')`)}), 256)`,
   guard,
   suspend: () => null,
   restore,

@@ -2,7 +2,16 @@ import { LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
 import type { Query } from '../../../../io/sql/query.js';
 import { statement } from '../../../../io/sql/statement.js';
 import { columnOf, isOurs, isTrue, triggerOf, type Dialect, type TrackedTable } from '../dialect.js';
-import { all, createLock, imagesOf, insertable, isLockOf, list, lockColumns, restoreFromImages } from '../fragments.js';
+import {
+  joinConditions,
+  createLock,
+  imagesOf,
+  insertable,
+  isLockOf,
+  joinColumns,
+  lockColumns,
+  restoreFromImages,
+} from '../fragments.js';
 import { LOG, MAX_TEXT_LENGTH, parseName, quoted, UNRECORDED, type TableName } from '../names.js';
 
 const select = (query: Query, text: string, ...values: unknown[]) => statement('postgres', text)(query, ...values);
@@ -51,7 +60,7 @@ const WARNINGS = `
  * Reads the transaction's locks as well as the log. The locks also reveal tables whose triggers are dropped or
  * disabled, and partitions, which do not inherit the TRUNCATE trigger.
  */
-const TOUCHED = `
+const TOUCHED_TABLES = `
   SELECT table_name, is_truncated, current_setting('session_replication_role') = 'replica' AND NOT is_logged AS is_off, concat(
     (SELECT string_agg(xmin::text, ' ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = id AND attnum > 0), '/',
     (SELECT string_agg(xmin::text, ' ' ORDER BY tgname) FROM pg_trigger WHERE tgrelid = id), '/',
@@ -72,7 +81,7 @@ const TOUCHED = `
     GROUP BY id) l
   WHERE length(table_name) <= ${MAX_TEXT_LENGTH}`;
 
-/** Warnings, keyed by the column of {@link TOUCHED} that signals them. */
+/** Warnings, keyed by the column of {@link TOUCHED_TABLES} that signals them. */
 const TOUCHED_WARNINGS = {
   is_off: 'session_replication_role is replica, so its triggers do not run; set it to origin',
   is_truncated: 'a branch has truncated or altered one of its partitions, which is not undone; use DELETE',
@@ -91,7 +100,7 @@ const PREDECESSORS = `
   WHERE tgfoid = to_regprocedure($1) AND tgparentid = 0 AND relname <> $2`;
 
 /** Without this, nothing can be deleted from a published table that has no primary key. */
-const identifyRows = ({ lock }: TableName): string => `ALTER TABLE ${lock} REPLICA IDENTITY FULL`;
+const setReplicaIdentity = ({ lock }: TableName): string => `ALTER TABLE ${lock} REPLICA IDENTITY FULL`;
 
 /**
  * Fully qualified names, which make the triggers independent of the writer's `search_path`. `$1` is the table, `$2` its
@@ -113,15 +122,15 @@ function recordTriggerBody(table: TrackedTable, log: string): string {
   const takeLock = (row: 'OLD' | 'NEW'): string => `
     IF is_recorded THEN
       INSERT INTO ${lock} (${lockColumns(table)})
-        VALUES (${list(key, ({ name }) => `${row}.${name}`)}, tx, current_setting('quorate.branch')) ON CONFLICT DO NOTHING;
+        VALUES (${joinColumns(key, ({ name }) => `${row}.${name}`)}, tx, current_setting('quorate.branch')) ON CONFLICT DO NOTHING;
     END IF;
     SELECT transaction_id INTO holder FROM ${lock} WHERE ${isLockOf(table, row)};
     IF holder <> tx THEN RAISE lock_not_available USING MESSAGE = '${LOCKED_BY_BRANCH}', TABLE = TG_TABLE_NAME; END IF;`;
   // An older snapshot cannot see the lock on a deleted row, but an insert still conflicts with that lock.
   const probe = `
     IF NOT is_recorded AND current_setting('transaction_isolation') <> 'read committed'
-      AND (${all(key, ({ name }) => `OLD.${name} = NEW.${name}`)}) IS NOT TRUE THEN
-      INSERT INTO ${lock} (${lockColumns(table)}) VALUES (${list(key, ({ name }) => `NEW.${name}`)}, '', '')
+      AND (${joinConditions(key, ({ name }) => `OLD.${name} = NEW.${name}`)}) IS NOT TRUE THEN
+      INSERT INTO ${lock} (${lockColumns(table)}) VALUES (${joinColumns(key, ({ name }) => `NEW.${name}`)}, '', '')
         ON CONFLICT DO NOTHING RETURNING ctid INTO place;
       IF FOUND THEN DELETE FROM ${lock} WHERE ctid = place; RETURN NULL; END IF;
     END IF;`;
@@ -155,9 +164,9 @@ function recordTriggerBody(table: TrackedTable, log: string): string {
 
 /** The body of the trigger that resets the restored row to its old image, overriding the user's triggers. */
 function restoreTriggerBody(table: TrackedTable): string {
-  const set = insertable(table).map(({ name, old, had }) => {
+  const set = insertable(table).map(({ name, old, had: markerColumn }) => {
     const assignment = `NEW.${name} := image.${old};`;
-    return had === null ? assignment : `IF image.${had} IS NOT NULL THEN ${assignment} END IF;`;
+    return markerColumn === null ? assignment : `IF image.${markerColumn} IS NOT NULL THEN ${assignment} END IF;`;
   });
   return `
     DECLARE
@@ -165,7 +174,7 @@ function restoreTriggerBody(table: TrackedTable): string {
       image record;
     BEGIN
       SELECT * INTO image FROM ${table.undo} u WHERE u.seq = ANY(seqs)
-        AND (pg_trigger_depth() = 1 AND cardinality(seqs) = 1 OR ${all(table.key, ({ name, old }) => `u.${old} = NEW.${name}`)});
+        AND (pg_trigger_depth() = 1 AND cardinality(seqs) = 1 OR ${joinConditions(table.key, ({ name, old }) => `u.${old} = NEW.${name}`)});
       IF FOUND THEN ${set.join(' ')} END IF;
       RETURN NEW;
     END`;
@@ -176,21 +185,21 @@ async function createTriggers(query: Query, table: TrackedTable, stamp: string):
   const [row] = await select(query, QUALIFIED_NAMES, sql, table.undo, table.lock);
   const qualifiedName = (name: string): string => String(row![name]);
   const qualifiedTable = { ...table, undo: qualifiedName('undo'), lock: qualifiedName('lock') };
-  const [record, keep] = [`${table.undo}()`, `${prefix}quorate_keep_${suffix}()`];
+  const [recordFunction, restoreFunction] = [`${table.undo}()`, `${prefix}quorate_keep_${suffix}()`];
   const create = (name: string, attributes: string, body: string): string =>
     `CREATE OR REPLACE FUNCTION ${name} RETURNS trigger LANGUAGE plpgsql ${attributes} AS ${literal(`/* ${stamp} */${body}`)}`;
   // With SECURITY DEFINER, other writers need no permissions on the helper tables. A sequential scan of the lock table
   // would make serializable writers conflict.
   const asInstaller = `SECURITY DEFINER SET enable_seqscan = off SET jit = off SET search_path = pg_catalog, ${qualifiedName('operators')}, pg_temp`;
   return [
-    create(record, asInstaller, recordTriggerBody(qualifiedTable, qualifiedName('log'))),
-    `REVOKE ALL ON FUNCTION ${record} FROM PUBLIC`,
-    `GRANT EXECUTE ON FUNCTION ${record} TO ${qualifiedName('owner')}`, // needed to add partitions
-    create(keep, '', restoreTriggerBody(qualifiedTable)),
-    `CREATE TRIGGER quorate_${suffix} AFTER INSERT OR UPDATE OR DELETE ON ${sql} FOR EACH ROW EXECUTE FUNCTION ${record}`,
-    `CREATE TRIGGER quorate_t_${suffix} BEFORE TRUNCATE ON ${sql} FOR EACH STATEMENT EXECUTE FUNCTION ${record}`,
+    create(recordFunction, asInstaller, recordTriggerBody(qualifiedTable, qualifiedName('log'))),
+    `REVOKE ALL ON FUNCTION ${recordFunction} FROM PUBLIC`,
+    `GRANT EXECUTE ON FUNCTION ${recordFunction} TO ${qualifiedName('owner')}`, // needed to add partitions
+    create(restoreFunction, '', restoreTriggerBody(qualifiedTable)),
+    `CREATE TRIGGER quorate_${suffix} AFTER INSERT OR UPDATE OR DELETE ON ${sql} FOR EACH ROW EXECUTE FUNCTION ${recordFunction}`,
+    `CREATE TRIGGER quorate_t_${suffix} BEFORE TRUNCATE ON ${sql} FOR EACH STATEMENT EXECUTE FUNCTION ${recordFunction}`,
     // Triggers run in the order of their names, so this one comes last.
-    `CREATE TRIGGER "~quorate_${suffix}" BEFORE INSERT OR UPDATE ON ${sql} FOR EACH ROW WHEN (${UNDOING} <> '') EXECUTE FUNCTION ${keep}`,
+    `CREATE TRIGGER "~quorate_${suffix}" BEFORE INSERT OR UPDATE ON ${sql} FOR EACH ROW WHEN (${UNDOING} <> '') EXECUTE FUNCTION ${restoreFunction}`,
   ];
 }
 
@@ -240,7 +249,7 @@ export const postgres: Dialect = {
   installedTables: (query) =>
     namesOf(query, "SELECT tgrelid::regclass::text AS name FROM pg_trigger WHERE starts_with(tgname, 'quorate_t_')"),
   touchedTables: async (query, { transaction, branch }) =>
-    (await select(query, TOUCHED, transaction, branch)).map((row) => ({
+    (await select(query, TOUCHED_TABLES, transaction, branch)).map((row) => ({
       table: String(row['table_name']),
       version: String(row['version']),
       isWritten: true,
@@ -269,15 +278,15 @@ export const postgres: Dialect = {
         if (isTrue(row!['is_there'])) await query(`LOCK TABLE ${sql} IN SHARE ROW EXCLUSIVE MODE`);
       });
     }),
-  createLock: (table) => [...createLock('postgres', table), identifyRows(table)],
+  createLock: (table) => [...createLock('postgres', table), setReplicaIdentity(table)],
   rekeyLock: (table, before) => [
     // Alter the table, because recreating it would lose its grants.
     ...before.map(({ label }) => `ALTER TABLE ${table.lock} DROP ${quoted('postgres', label)}`),
     ...table.key.map((column) => `ALTER TABLE ${table.lock} ADD ${column.new} ${column.type}`),
     createLock('postgres', table)[1]!,
-    identifyRows(table),
+    setReplicaIdentity(table),
   ],
-  upgradeLock: (table) => [identifyRows(table)],
+  upgradeLock: (table) => [setReplicaIdentity(table)],
   retype(table, column, type) {
     // Casting to a type with a length would truncate values.
     const target = /^(character|bit)/.test(type) ? widest(type) : type;
@@ -292,7 +301,7 @@ export const postgres: Dialect = {
     `DROP FUNCTION IF EXISTS ${undo}(), ${prefix}quorate_keep_${suffix}() CASCADE`,
   ],
 
-  fingerprint: (columns, valueOf) => `encode(sha256(textsend(ROW(${list(columns, valueOf)})::text)), 'base64')`,
+  fingerprint: (columns, valueOf) => `encode(sha256(textsend(ROW(${joinColumns(columns, valueOf)})::text)), 'base64')`,
   guard: () => Promise.resolve({ begin: [], end: [] }),
   suspend({ sql }, { name }) {
     const toggle = (action: string): string[] => [`ALTER TABLE ${sql} ${action} TRIGGER ${quoted('postgres', name)}`];

@@ -12,7 +12,16 @@ import {
   type Side,
   type TrackedTable,
 } from '../dialect.js';
-import { all, createLock, EVENTS, imagesOf, isLockOf, list, lockColumns, restoreFromImages } from '../fragments.js';
+import {
+  joinConditions,
+  createLock,
+  EVENTS,
+  imagesOf,
+  isLockOf,
+  joinColumns,
+  lockColumns,
+  restoreFromImages,
+} from '../fragments.js';
 import { CURRENT_BRANCH, LOG, MAX_SUFFIX_LENGTH, quoted, tableName, UNRECORDED, type TableName } from '../names.js';
 
 const select = (query: Query, text: string, ...values: unknown[]) => statement('sqlite', text)(query, ...values);
@@ -93,7 +102,7 @@ async function conflictsOf(query: Query, { table, key }: TrackedTable): Promise<
       : terms.map((row) => `${name(row)} = NEW.${name(row)} COLLATE ${String(row['coll'])}`).join(' AND ');
     return `${isEqual} AND (${where}\n)`;
   });
-  return [all(key, (column) => `${column.name} = NEW.${column.name}`), ...conflicts];
+  return [joinConditions(key, (column) => `${column.name} = NEW.${column.name}`), ...conflicts];
 }
 
 /**
@@ -103,7 +112,7 @@ async function conflictsOf(query: Query, { table, key }: TrackedTable): Promise<
  */
 function recordReplaced(table: TrackedTable, isUpdate: boolean): string {
   const { sql, undo, lock, key } = table;
-  const hasKeyOf = (row: string): string => all(key, ({ name }) => `${row}.${name} IS h.${name}`);
+  const hasKeyOf = (row: string): string => joinConditions(key, ({ name }) => `${row}.${name} IS h.${name}`);
   const isOverwritten = `${hasKeyOf('NEW')}${isUpdate ? ` AND NOT (${hasKeyOf('OLD')})` : ''}`;
   const isGone = `(${isOverwritten} OR NOT EXISTS (SELECT 1 FROM ${sql} t WHERE ${hasKeyOf('t')}))`;
   const replacedRows = `${conflictTableOf(table)} h WHERE ${isGone}`;
@@ -111,7 +120,7 @@ function recordReplaced(table: TrackedTable, isUpdate: boolean): string {
   return `
     SELECT RAISE(ABORT, '${LOCKED_BY_BRANCH}') FROM ${replacedRows} AND EXISTS (SELECT 1 FROM ${lock} k
       WHERE ${isLockOf(table, 'h')} AND k.transaction_id IS NOT (SELECT transaction_id FROM ${CURRENT_BRANCH}));
-    INSERT INTO ${lock} (${lockColumns(table)}) SELECT ${list(key, ({ name }) => `h.${name}`)}, b.transaction_id, b.branch
+    INSERT INTO ${lock} (${lockColumns(table)}) SELECT ${joinColumns(key, ({ name }) => `h.${name}`)}, b.transaction_id, b.branch
       FROM ${CURRENT_BRANCH} b, ${replacedRows} AND NOT EXISTS (SELECT 1 FROM ${lock} WHERE ${isLockOf(table, 'h')});
     INSERT INTO ${LOG} (transaction_id, branch, table_name)
       SELECT b.transaction_id, b.branch, ${literal(table.text)} FROM ${CURRENT_BRANCH} b, ${replacedRows};
@@ -123,14 +132,14 @@ function recordReplaced(table: TrackedTable, isUpdate: boolean): string {
 /** The body of the trigger that locks a row and records its change. */
 function recordTriggerBody(table: TrackedTable, sides: readonly Side[]): string {
   const { undo, lock, columns, key } = table;
-  const isSame = all(columns, ({ name }) => isExactly(`OLD.${name}`, `NEW.${name}`));
+  const isSame = joinConditions(columns, ({ name }) => isExactly(`OLD.${name}`, `NEW.${name}`));
   const isChange = sides.length === 2 ? `NOT (${isSame})` : 'TRUE';
   const takeLock = (row: Side): string => `
     SELECT RAISE(ABORT, '${LOCKED_BY_BRANCH}') FROM ${lock}
       WHERE ${isLockOf(table, row)} AND transaction_id IS NOT (SELECT transaction_id FROM ${CURRENT_BRANCH});
-    INSERT INTO ${lock} (${lockColumns(table)}) SELECT ${list(key, ({ name }) => `${row}.${name}`)}, transaction_id, branch
+    INSERT INTO ${lock} (${lockColumns(table)}) SELECT ${joinColumns(key, ({ name }) => `${row}.${name}`)}, transaction_id, branch
       FROM ${CURRENT_BRANCH} WHERE ${isChange} AND NOT EXISTS (SELECT 1 FROM ${lock} WHERE ${isLockOf(table, row)});`;
-  const release = `DELETE FROM ${conflictTableOf(table)} WHERE ${all(columns, ({ name }) => isExactly(name, `OLD.${name}`))};`;
+  const release = `DELETE FROM ${conflictTableOf(table)} WHERE ${joinConditions(columns, ({ name }) => isExactly(name, `OLD.${name}`))};`;
   const [images, values] = imagesOf(table, sides);
   return `
     ${sides.includes('old') ? release : ''}
@@ -145,16 +154,16 @@ async function createTriggers(query: Query, table: TrackedTable, stamp: string):
   const { sql, suffix, columns, key } = table;
   const conflictTable = conflictTableOf(table);
   const conflicts = (await conflictsOf(query, table)).map((conflict) => `(${conflict})`).join(' OR ');
-  const copyConflicts = `INSERT INTO ${conflictTable} SELECT ${list(columns, ({ name }) => name)} FROM ${sql} WHERE (${conflicts})`;
-  const isOther = `NOT (${all(key, ({ name }) => `${name} IS OLD.${name}`)})`;
-  const isCopied = `EXISTS (SELECT 1 FROM ${conflictTable} h WHERE ${all(key, ({ name }) => `h.${name} IS ${sql}.${name}`)})`;
+  const copyConflicts = `INSERT INTO ${conflictTable} SELECT ${joinColumns(columns, ({ name }) => name)} FROM ${sql} WHERE (${conflicts})`;
+  const isOther = `NOT (${joinConditions(key, ({ name }) => `${name} IS OLD.${name}`)})`;
+  const isCopied = `EXISTS (SELECT 1 FROM ${conflictTable} h WHERE ${joinConditions(key, ({ name }) => `h.${name} IS ${sql}.${name}`)})`;
   const create = (letters: string, when: string, body: string): string =>
     `CREATE TRIGGER quorate_${letters}_${suffix} ${when} ON ${sql}
      WHEN NOT EXISTS (SELECT 1 FROM ${CURRENT_BRANCH} WHERE transaction_id = '${UNRECORDED}') BEGIN /* ${stamp} */ ${body} END`;
   return [
     CREATE_UNDOING,
     `DROP TABLE IF EXISTS ${conflictTable}`,
-    `CREATE TABLE ${conflictTable} (${list(columns, ({ name }) => name)})`,
+    `CREATE TABLE ${conflictTable} (${joinColumns(columns, ({ name }) => name)})`,
     create('bi', 'BEFORE INSERT', `DELETE FROM ${conflictTable}; ${copyConflicts};`),
     create('bu', 'BEFORE UPDATE', `${copyConflicts} AND ${isOther} AND NOT ${isCopied};`),
     ...EVENTS.map(({ event, letter, sides }) => create(letter, `AFTER ${event}`, recordTriggerBody(table, sides))),
@@ -240,7 +249,7 @@ export const sqlite: Dialect = {
   async guard(query, table) {
     if ((await sqlite.triggers(query, table)).every(isOurs)) return { begin: [], end: [] };
     const name = `quorate_keep_${table.suffix}`;
-    const isRestored = all(table.columns, (column) => isExactly(`u.${column.old}`, `OLD.${column.name}`));
+    const isRestored = joinConditions(table.columns, (column) => isExactly(`u.${column.old}`, `OLD.${column.name}`));
     const create = `CREATE TEMP TRIGGER ${name} BEFORE UPDATE ON main.${table.sql}
       WHEN EXISTS (SELECT 1 FROM ${UNDOING} JOIN ${table.undo} u USING (seq) WHERE ${isRestored}) BEGIN SELECT RAISE(IGNORE); END`;
     return { begin: [create], end: [`DROP TRIGGER temp.${name}`] };

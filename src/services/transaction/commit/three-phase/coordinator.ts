@@ -47,13 +47,16 @@ export class ThreePhaseCoordinator extends Role<
    * Handles a participant's phase report (a `standing` message): it has pre-committed, or the participants have already
    * decided.
    */
-  onPhaseReport(from: NodeId, { transaction, attempt, standing }: ThreePhaseMessage & { type: 'standing' }): void {
+  onPhaseReport(
+    from: NodeId,
+    { transaction, attempt, standing: reportedPhase }: ThreePhaseMessage & { type: 'standing' },
+  ): void {
     const entry = this.state.coordinated[transaction];
     if (entry === undefined) return;
-    if (standing === 'committed') return this.#decide(transaction, standing);
+    if (reportedPhase === 'committed') return this.#decide(transaction, reportedPhase);
     if (entry.attempt !== attempt) return;
-    if (entry.phase === 'voting' && standing === 'aborted') return this.#decide(transaction, standing);
-    if (entry.phase !== 'pre-committing' || standing !== 'pre-committed') return;
+    if (entry.phase === 'voting' && reportedPhase === 'aborted') return this.#decide(transaction, reportedPhase);
+    if (entry.phase !== 'pre-committing' || reportedPhase !== 'pre-committed') return;
     if (!entry.reached.includes(from)) entry.reached = [...entry.reached, from];
     const { commit } = this.options.quorums(entry.participants.length);
     if (entry.reached.length >= commit) this.#decide(transaction, 'committed');

@@ -80,7 +80,7 @@ export class ThreePhaseParticipant extends Role<
 
   /** Handles a poll from a participant that is in doubt, or is checking whether it can forget the transaction. */
   onPoll(from: NodeId, message: ThreePhaseMessage & { type: 'poll' }): void {
-    const { transaction, attempt, participants, standing } = message;
+    const { transaction, attempt, participants, standing: reportedPhase } = message;
     let entry = this.state.joined[transaction];
     if (entry === undefined && wasCommitted(this.state, transaction)) {
       return this.effects.send(from, { type: 'standing', transaction, attempt, standing: 'committed' });
@@ -89,7 +89,7 @@ export class ThreePhaseParticipant extends Role<
       // The local work belongs to another attempt, so the polled attempt can never get all votes.
       return this.effects.send(from, { type: 'standing', transaction, attempt, standing: 'aborted' });
     }
-    if (isDecided(standing)) this.onDecision({ transaction, attempt, decision: standing });
+    if (isDecided(reportedPhase)) this.onDecision({ transaction, attempt, decision: reportedPhase });
     else if (entry === undefined || entry.phase === 'preparing') {
       entry ??= this.state.joined[transaction] = participantEntry({ attempt, participants }, 'preparing');
       this.#enterPhase(transaction, entry, 'aborted'); // this node has not voted, so no participant can have committed
@@ -101,12 +101,15 @@ export class ThreePhaseParticipant extends Role<
   }
 
   /** Handles another participant's phase report. */
-  onPhaseReport(from: NodeId, { transaction, attempt, standing }: ThreePhaseMessage & { type: 'standing' }): void {
+  onPhaseReport(
+    from: NodeId,
+    { transaction, attempt, standing: reportedPhase }: ThreePhaseMessage & { type: 'standing' },
+  ): void {
     const entry = this.state.joined[transaction];
     if (entry?.attempt !== attempt || !entry.participants.includes(from)) return;
-    entry.standings[from] = standing;
+    entry.standings[from] = reportedPhase;
     if (isDecided(entry.phase)) return this.#forgetIfOver(transaction, entry);
-    if (isDecided(standing)) return this.#enterPhase(transaction, entry, standing);
+    if (isDecided(reportedPhase)) return this.#enterPhase(transaction, entry, reportedPhase);
     this.#decideByQuorum(transaction, entry);
   }
 
@@ -227,8 +230,8 @@ export class ThreePhaseParticipant extends Role<
    */
   #forgetIfOver(transaction: string, entry: ThreePhaseParticipantEntry): void {
     const isOver = (id: NodeId): boolean => {
-      const standing = entry.standings[id];
-      return standing === 'unknown' || (standing !== undefined && isDecided(standing));
+      const reportedPhase = entry.standings[id];
+      return reportedPhase === 'unknown' || (reportedPhase !== undefined && isDecided(reportedPhase));
     };
     if (entry.isEnding || !this.#others(entry).every(isOver)) return;
     forget(this.state, transaction);

@@ -7,8 +7,8 @@ import type { TwoPhaseRecord } from './messages.js';
  * have no mark.
  */
 
-const ATTEMPTS = 2 ** 32;
-const MARKS = 2 ** 21 - 1;
+const ATTEMPT_RANGE = 2 ** 32;
+const MARK_COUNT = 2 ** 21 - 1;
 
 /** The record that stores the identity of a journal. Version 0.2.0 ignores it. */
 export function identityRecord(journal: number): TwoPhaseRecord {
@@ -20,12 +20,12 @@ export const USED_LOG: TwoPhaseRecord = { type: 'forgotten', transactions: [], u
 
 /** Marks an attempt number with the journal's identity, if there is one. */
 export function markAttempt(attempt: number, journal: number | undefined): number {
-  return journal === undefined ? attempt : (1 + (journal % MARKS)) * ATTEMPTS + (attempt % ATTEMPTS);
+  return journal === undefined ? attempt : (1 + (journal % MARK_COUNT)) * ATTEMPT_RANGE + (attempt % ATTEMPT_RANGE);
 }
 
 /** Whether an attempt is decided in its coordinator's journal, so that no other node may decide it. */
 export function isMarked(attempt: number): boolean {
-  return attempt >= ATTEMPTS;
+  return attempt >= ATTEMPT_RANGE;
 }
 
 /** Whether an attempt has the mark of another journal. */

@@ -26,7 +26,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   /** Handles the coordinator's vote request. */
   onPrepare(coordinator: NodeId, { transaction, attempt, participants }: TwoPhaseMessage & { type: 'prepare' }): void {
     const entry = this.state.joined[transaction];
-    if (entry?.phase === 'preparing' && isAlone(entry)) return; // an earlier attempt may still commit
+    if (entry?.phase === 'preparing' && isSoleParticipant(entry)) return; // an earlier attempt may still commit
     if (entry === undefined && !this.#isFull) {
       this.#join(transaction, participantEntry({ attempt, coordinator }, 'preparing', participants));
       this.effects.outputAtOnce({ type: 'prepare', transaction });
@@ -44,7 +44,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     const entry = this.state.joined[transaction];
     if (entry?.phase !== 'preparing') return;
     const { attempt, coordinator, participants } = entry;
-    if (vote === 'yes' && isAlone(entry)) {
+    if (vote === 'yes' && isSoleParticipant(entry)) {
       this.#commit(transaction, entry); // this node decides, so it persists the decision before the resource commits
       return this.effects.send(coordinator, { type: 'committed', transaction, attempt });
     }
@@ -86,7 +86,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     if (!entry?.isEnding) return;
     entry.isEnding = false;
     if (entry.phase === 'aborted') this.#leave(transaction);
-    const isAwaited = entry.phase === 'committed' && !isAlone(entry);
+    const isAwaited = entry.phase === 'committed' && !isSoleParticipant(entry);
     if (heuristic !== null || isAwaited) this.#acknowledge(transaction, entry, heuristic);
   }
 
@@ -140,7 +140,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
       entry.rounds = Math.min(rounds + 1, this.options.maxRounds);
       if (rounds === 0 || isEnding) continue;
       if (phase === 'prepared') this.#requestDecision(transaction, entry);
-      else if (phase === 'committed' && isAlone(entry)) {
+      else if (phase === 'committed' && isSoleParticipant(entry)) {
         this.effects.send(coordinator, { type: 'committed', transaction, attempt });
       } else if (phase === 'committed' || phase === 'refused') {
         const transactions = finished.get(coordinator) ?? [];
@@ -199,7 +199,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     const { attempt, coordinator } = entry;
     entry.phase = 'committed';
     entry.rounds = 0;
-    this.effects.write({ type: 'committed', transaction, attempt, coordinator, isAlone: isAlone(entry) });
+    this.effects.write({ type: 'committed', transaction, attempt, coordinator, isAlone: isSoleParticipant(entry) });
     this.#end(transaction, entry, 'committed');
   }
 
@@ -207,7 +207,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     entry.isEnding = true;
     const output = { type: 'end', transaction, decision } as const;
     // A commit that this node decided, as the coordinator or the only participant, may not be durable yet.
-    const isLocalDecision = isAlone(entry) || entry.coordinator === this.state.id;
+    const isLocalDecision = isSoleParticipant(entry) || entry.coordinator === this.state.id;
     if (isLocalDecision && decision === 'committed') this.effects.output(output);
     else this.effects.outputAtOnce(output);
   }
@@ -241,6 +241,6 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   }
 }
 
-function isAlone({ participants }: TwoPhaseParticipantEntry): boolean {
+function isSoleParticipant({ participants }: TwoPhaseParticipantEntry): boolean {
   return participants.length === 1;
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../../base/core/clock.js';
 import { pause } from '../../../../base/waiting/index.js';
-import type * as Seam from '../../../../services/stream/engine.js';
+import type * as Engine from '../../../../services/stream/engine.js';
 import { assert, same, type ConformanceCase } from '../case.js';
 
 /**
@@ -10,15 +10,15 @@ import { assert, same, type ConformanceCase } from '../case.js';
 export type StreamTest = (
   name: string,
   run: (fixture: StreamFixture) => Promise<void>,
-  needs?: keyof Seam.StreamCapabilities,
+  needs?: keyof Engine.StreamCapabilities,
 ) => ConformanceCase;
 
 /** Records to append, each given as an id or as overrides of the default record. */
-type Drafts = readonly (string | (Partial<Seam.NewRecord> & { readonly id: string }))[];
+type Drafts = readonly (string | (Partial<Engine.NewRecord> & { readonly id: string }))[];
 
-type Accepted = Exclude<Seam.Appended, { readonly refused: unknown }>;
+type Accepted = Exclude<Engine.Appended, { readonly refused: unknown }>;
 
-export function recordsOf(drafts: Drafts): Seam.NewRecord[] {
+export function recordsOf(drafts: Drafts): Engine.NewRecord[] {
   return drafts.map((draft) => ({
     key: 'k',
     data: '1',
@@ -45,8 +45,8 @@ export class StreamFixture {
   #ids = 0;
 
   constructor(
-    readonly engine: Seam.StreamEngine,
-    readonly other: Seam.StreamEngine,
+    readonly engine: Engine.StreamEngine,
+    readonly other: Engine.StreamEngine,
     readonly name: string,
     private readonly waiting: { readonly clock: Clock; readonly timeoutMs: number; readonly partitions: number },
   ) {}
@@ -59,7 +59,7 @@ export class StreamFixture {
     return this.waiting.partitions;
   }
 
-  open(overrides: Partial<Seam.StreamDefinition> = {}, engine = this.engine): Promise<Seam.StreamInfo> {
+  open(overrides: Partial<Engine.StreamDefinition> = {}, engine = this.engine): Promise<Engine.StreamInfo> {
     const { name, partitions } = this;
     return engine.open({
       name,
@@ -72,12 +72,12 @@ export class StreamFixture {
   }
 
   /** Appends once, and returns the result even if it is a refusal. */
-  async offer(
-    stream: Seam.StreamInfo,
+  async tryAppend(
+    stream: Engine.StreamInfo,
     drafts: Drafts,
-    overrides: Partial<Seam.Append> = {},
+    overrides: Partial<Engine.Append> = {},
     engine = this.engine,
-  ): Promise<Seam.Appended> {
+  ): Promise<Engine.Appended> {
     const answers = await engine.append(stream, [
       { partition: 0, expected: null, records: recordsOf(drafts), ...overrides },
     ]);
@@ -85,25 +85,25 @@ export class StreamFixture {
     return answers[0]!;
   }
 
-  async append(...values: Parameters<StreamFixture['offer']>): Promise<Accepted> {
-    const answer = await this.offer(...values);
+  async append(...values: Parameters<StreamFixture['tryAppend']>): Promise<Accepted> {
+    const answer = await this.tryAppend(...values);
     if ('refused' in answer) assert(false, 'the append to be taken', answer.refused);
     return answer;
   }
 
-  async refuse(code: string, ...values: Parameters<StreamFixture['offer']>): Promise<void> {
-    const answer = await this.offer(...values);
+  async assertRefused(code: string, ...values: Parameters<StreamFixture['tryAppend']>): Promise<void> {
+    const answer = await this.tryAppend(...values);
     assert('refused' in answer && answer.refused.code === code, `the append to be refused with ${code}`, answer);
   }
 
-  async bounds(stream: Seam.StreamInfo, partition = 0): Promise<Seam.Bounds & { readonly bytes: number | null }> {
+  async bounds(stream: Engine.StreamInfo, partition = 0): Promise<Engine.Bounds & { readonly bytes: number | null }> {
     const all = await this.other.bounds(stream);
     same('the number of bounds', all.length, stream.partitions);
     return all[partition]!;
   }
 
   /** Reads all pages of a partition, and validates their offsets. */
-  async pages(stream: Seam.StreamInfo, partition = 0, first?: number): Promise<(readonly Seam.StoredRecord[])[]> {
+  async pages(stream: Engine.StreamInfo, partition = 0, first?: number): Promise<(readonly Engine.StoredRecord[])[]> {
     const pages = [];
     for (let from = first ?? (await this.bounds(stream, partition)).start; ;) {
       const { records, next, end } = await this.other.read(stream, partition, from);
@@ -119,12 +119,12 @@ export class StreamFixture {
     }
   }
 
-  async all(...values: Parameters<StreamFixture['pages']>): Promise<Seam.StoredRecord[]> {
+  async readAll(...values: Parameters<StreamFixture['pages']>): Promise<Engine.StoredRecord[]> {
     return (await this.pages(...values)).flat();
   }
 
-  async has(stream: Seam.StreamInfo, ids: readonly string[], partition = 0): Promise<void> {
-    same(`the records of partition ${partition}`, idsOf(await this.all(stream, partition)), ids);
+  async assertIds(stream: Engine.StreamInfo, ids: readonly string[], partition = 0): Promise<void> {
+    same(`the records of partition ${partition}`, idsOf(await this.readAll(stream, partition)), ids);
   }
 
   pause(ms: number): Promise<void> {

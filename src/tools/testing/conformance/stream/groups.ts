@@ -4,7 +4,7 @@ import { assert, rejects, same, type ConformanceCase } from '../case.js';
 import type { StreamFixture, StreamTest } from './fixture.js';
 
 /** Test members of a consumer group, each of which holds its partitions and does nothing else. */
-class Members {
+class GroupMembers {
   /** The current assignment of each partition. */
   readonly held = new Map<number, Assignment & { readonly id: string }>();
   /** Invariant violations observed so far. */
@@ -20,9 +20,9 @@ class Members {
   async join(id: string, engine: StreamEngine): Promise<void> {
     const run = async (assignment: Assignment): Promise<void> => {
       const { partition, token, releasing } = assignment;
-      const last = this.#tokens.get(partition);
+      const previousOwner = this.#tokens.get(partition);
       if (this.held.has(partition)) this.faults.push(`partition ${partition} has two owners`);
-      if (last !== undefined && last.id !== id && token <= last.token)
+      if (previousOwner !== undefined && previousOwner.id !== id && token <= previousOwner.token)
         this.faults.push(`the token ${token} is not higher`);
       this.#tokens.set(partition, { id, token });
       this.held.set(partition, Object.assign(Object.create(assignment) as Assignment, { id }));
@@ -55,7 +55,7 @@ class Members {
 
 type GroupTest = (
   name: string,
-  run: (members: Members, offsets: readonly number[]) => Promise<void>,
+  run: (members: GroupMembers, offsets: readonly number[]) => Promise<void>,
 ) => ConformanceCase;
 
 /** Cases on a stream with three records in its first partition. */
@@ -63,9 +63,9 @@ const inGroup =
   (test: StreamTest): GroupTest =>
   (name, run) =>
     test(name, async (fixture) => {
-      const members = new Members(fixture, await fixture.open());
+      const members = new GroupMembers(fixture, await fixture.open());
       await fixture.append(members.stream, ['a', 'b', 'c']);
-      const offsets = (await fixture.all(members.stream)).map(({ offset }) => offset);
+      const offsets = (await fixture.readAll(members.stream)).map(({ offset }) => offset);
       await run(members, offsets).finally(() => members.close());
       same('the faults of the group', members.faults, []);
     });

@@ -26,7 +26,7 @@ export function byteCases(test: StreamTest): ConformanceCase[] {
       stream,
       all.map((data, i) => ({ id: `r${i}`, data })),
     );
-    const read = (await fixture.all(stream)).map(({ data }) => data);
+    const read = (await fixture.readAll(stream)).map(({ data }) => data);
     same('the data', read, all);
   };
   return [test('data that is not JSON comes back as it was', run, 'bytes')];
@@ -40,7 +40,7 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
       assert(/^[\w-]{1,64}$/.test(stream.id), 'an id of up to 64 letters, digits and _-', stream.id);
       const { start, end } = await fixture.bounds(stream);
       same('its end', end, start);
-      await fixture.has(stream, []);
+      await fixture.assertIds(stream, []);
     }),
     test('records are read in the order of their appends, each in its partition', async (fixture) => {
       const stream = await fixture.open();
@@ -55,9 +55,9 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
         [2, 1, 1],
       );
       const { next, version } = await fixture.append(stream, ['e']);
-      await fixture.has(stream, ['a', 'b', 'd', 'e']);
-      await fixture.has(stream, ['c'], 1);
-      const last = (await fixture.all(stream)).at(-1)!;
+      await fixture.assertIds(stream, ['a', 'b', 'd', 'e']);
+      await fixture.assertIds(stream, ['c'], 1);
+      const last = (await fixture.readAll(stream)).at(-1)!;
       assert(
         next !== null && next > last.offset && next <= (await fixture.bounds(stream)).end,
         'next above the record',
@@ -77,7 +77,7 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
         { id: 'no key', key: null, data: 'null' },
       ]);
       await fixture.append(stream, records);
-      const read = (await fixture.all(stream)).map(({ id, key, data, headers }) => ({
+      const read = (await fixture.readAll(stream)).map(({ id, key, data, headers }) => ({
         key,
         data,
         headers: { ...headers },
@@ -88,10 +88,10 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
     test('a read begins at each record, and is empty beyond the end', async (fixture) => {
       const stream = await fixture.open();
       await fixture.append(stream, ['a', 'b', 'c']);
-      const records = await fixture.all(stream);
+      const records = await fixture.readAll(stream);
       for (const [i, { offset }] of records.entries()) {
-        same('a read from a record', idsOf(await fixture.all(stream, 0, offset)), idsOf(records.slice(i)));
-        same('a read after a record', idsOf(await fixture.all(stream, 0, offset + 1)), idsOf(records.slice(i + 1)));
+        same('a read from a record', idsOf(await fixture.readAll(stream, 0, offset)), idsOf(records.slice(i)));
+        same('a read after a record', idsOf(await fixture.readAll(stream, 0, offset + 1)), idsOf(records.slice(i + 1)));
       }
       const { end } = await fixture.bounds(stream);
       const page = await fixture.other.read(stream, 0, end + 10_000);
@@ -135,10 +135,10 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
     test('a time leads to the first record of that time', async (fixture) => {
       const stream = await fixture.open();
       for (const id of ['a', 'b', 'c']) await fixture.pause(15).then(() => fixture.append(stream, [id]));
-      const [a, b, c] = (await fixture.all(stream)).map(({ time }) => time) as [number, number, number];
+      const [a, b, c] = (await fixture.readAll(stream)).map(({ time }) => time) as [number, number, number];
       assert(Number.isSafeInteger(a) && a > 1e12 && a < b && b < c, 'times in milliseconds that grow', [a, b, c]);
       const since = async (time: number): Promise<string> =>
-        idsOf(await fixture.all(stream, 0, await fixture.other.offsetAt(stream, 0, time))).join('');
+        idsOf(await fixture.readAll(stream, 0, await fixture.other.offsetAt(stream, 0, time))).join('');
       same(
         'the records since',
         [await since(1), await since(b), await since(b + 1), await since(c + 1)],
@@ -153,10 +153,14 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
         const again = await fixture.append(stream, ['b'], {}, fixture.other);
         const mixed = await fixture.append(stream, ['a', 'c']);
         same('how many were added', [first.added, again.added, mixed.added], [2, 0, 1]);
-        await fixture.has(stream, ['a', 'b', 'c']);
-        assert(again.next! > (await fixture.all(stream))[1]!.offset, 'next above a record that was there', again.next);
+        await fixture.assertIds(stream, ['a', 'b', 'c']);
+        assert(
+          again.next! > (await fixture.readAll(stream))[1]!.offset,
+          'next above a record that was there',
+          again.next,
+        );
         await fixture.append(stream, ['a'], { partition: 1 });
-        await fixture.has(stream, ['a'], 1);
+        await fixture.assertIds(stream, ['a'], 1);
       },
       'deduplicates',
     ),
@@ -175,7 +179,7 @@ export function optionalCases(test: StreamTest): ConformanceCase[] {
       skipUnless(fixture.other.trimmedTime !== undefined, 'trimmedTime');
       const stream = await fixture.open();
       for (const id of ['a', 'b', 'c']) await fixture.pause(15).then(() => fixture.append(stream, [id]));
-      for (const { offset, time } of (await fixture.all(stream)).slice(1)) {
+      for (const { offset, time } of (await fixture.readAll(stream)).slice(1)) {
         await fixture.engine.trim(stream, 0, offset + 1);
         same('the time', await fixture.other.trimmedTime(stream, 0), time);
       }
@@ -201,7 +205,7 @@ export function raceCases(test: StreamTest): ConformanceCase[] {
         return seen.push(...idsOf(page.records)) >= 60;
       });
       await writers;
-      await fixture.has(stream, seen);
+      await fixture.assertIds(stream, seen);
       for (const key of 'abcd')
         same(
           `the records of ${key}`,
@@ -235,7 +239,7 @@ export function raceCases(test: StreamTest): ConformanceCase[] {
       const stream = await fixture.open();
       await fixture.engine.close();
       await fixture.engine.close();
-      await rejects('an append', 'closed', () => fixture.offer(stream, ['a']));
+      await rejects('an append', 'closed', () => fixture.tryAppend(stream, ['a']));
     }),
   ];
 }
@@ -256,23 +260,23 @@ export function retentionCases(baseTest: StreamTest): ConformanceCase[] {
       const stream = await fixture.open();
       await fixture.append(stream, ['a', 'b', 'c']);
       await fixture.append(stream, ['d'], { partition: 1 });
-      const [, b, c] = await fixture.all(stream);
+      const [, b, c] = await fixture.readAll(stream);
       await fixture.engine.trim(stream, 0, c!.offset);
       await fixture.engine.trim(stream, 0, b!.offset);
       await rejects('a read of a trimmed record', 'trimmed', () => fixture.other.read(stream, 0, b!.offset));
-      same('the records from the trim', idsOf(await fixture.all(stream, 0, c!.offset)), ['c']);
-      await fixture.has(stream, ['c']);
-      await fixture.has(stream, ['d'], 1);
+      same('the records from the trim', idsOf(await fixture.readAll(stream, 0, c!.offset)), ['c']);
+      await fixture.assertIds(stream, ['c']);
+      await fixture.assertIds(stream, ['d'], 1);
     }),
     test('offsets go on after all records were trimmed', async (fixture) => {
       const stream = await fixture.open();
       await fixture.append(stream, ['a', 'b']);
       const { start, end } = await fixture.bounds(stream);
       await fixture.engine.trim(stream, 0, end + 1e6);
-      await fixture.has(stream, []);
+      await fixture.assertIds(stream, []);
       await rejects('a read from the old start', 'trimmed', () => fixture.other.read(stream, 0, start));
       await fixture.append(stream, ['c']);
-      same('the records from the old end', idsOf(await fixture.all(stream, 0, end)), ['c']);
+      same('the records from the old end', idsOf(await fixture.readAll(stream, 0, end)), ['c']);
     }),
     test('maxBytes drops the oldest records, and keeps as much as it says', async (fixture) => {
       const stream = await fixture.open({ maxBytes: fixture.partitions * 100_000 });
@@ -284,7 +288,7 @@ export function retentionCases(baseTest: StreamTest): ConformanceCase[] {
           ids.slice(i, i + 20).map((id) => ({ id, data: dataOf(10_000) })),
         );
       await untilSwept(fixture, stream, start);
-      const kept = idsOf(await fixture.all(stream));
+      const kept = idsOf(await fixture.readAll(stream));
       assert(kept.length >= 9, 'at least 100,000 bytes, less one record, to be kept', kept.length);
       same('the records that are kept', kept, ids.slice(-kept.length));
     }),
@@ -299,7 +303,7 @@ export function retentionCases(baseTest: StreamTest): ConformanceCase[] {
       const stream = await fixture.open({ maxAgeMs: 3_600_000, maxBytes: 1e9 });
       await fixture.append(stream, ['a', 'b']);
       while (await fixture.engine.sweep(stream));
-      await fixture.has(stream, ['a', 'b']);
+      await fixture.assertIds(stream, ['a', 'b']);
     }),
   ];
 }
@@ -326,7 +330,7 @@ export function streamCases(baseTest: StreamTest): ConformanceCase[] {
       const streams = [];
       for (const name of names) streams.push(await fixture.open({ name, partitions: 1 }));
       for (const [i, stream] of streams.entries()) await fixture.append(stream, ['same', `own${i}`]);
-      for (const [i, stream] of streams.entries()) await fixture.has(stream, ['same', `own${i}`]);
+      for (const [i, stream] of streams.entries()) await fixture.assertIds(stream, ['same', `own${i}`]);
       const listed = (await fixture.other.list())
         .map(({ name }) => name)
         .filter((name) => name.startsWith(fixture.name));
@@ -336,15 +340,15 @@ export function streamCases(baseTest: StreamTest): ConformanceCase[] {
       const old = await fixture.open();
       await fixture.append(old, ['a', 'b']);
       await fixture.other.delete(old);
-      await rejects('an append to a deleted stream', 'stream-deleted', () => fixture.offer(old, ['c']));
+      await rejects('an append to a deleted stream', 'stream-deleted', () => fixture.tryAppend(old, ['c']));
       const stream = await fixture.open();
       assert(stream.id !== old.id, 'another id', stream.id);
       await fixture.other.delete(old);
       await fixture.append(stream, ['b']);
-      await rejects('an append to the old stream', 'stream-deleted', () => fixture.offer(old, ['c']));
+      await rejects('an append to the old stream', 'stream-deleted', () => fixture.tryAppend(old, ['c']));
       await rejects('a read of the old stream', 'stream-deleted', () => fixture.other.read(old, 0, 0));
       await rejects('the bounds of the old stream', 'stream-deleted', () => fixture.other.bounds(old));
-      await fixture.has(stream, ['b']);
+      await fixture.assertIds(stream, ['b']);
     }),
   ];
 }

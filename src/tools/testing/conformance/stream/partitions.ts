@@ -10,9 +10,9 @@ export function partitionCases(test: StreamTest): ConformanceCase[] {
       await fixture.append(stream, ['early'], { partition: 1 });
       await fixture.pause(15);
       await fixture.append(stream, ['late'], { partition: 1 });
-      const { time } = (await fixture.all(stream, 1))[1]!;
+      const { time } = (await fixture.readAll(stream, 1))[1]!;
       const from = await fixture.other.offsetAt(stream, 1, time);
-      same('the records since', idsOf(await fixture.all(stream, 1, from)), ['late']);
+      same('the records since', idsOf(await fixture.readAll(stream, 1, from)), ['late']);
     }),
     test(
       'keys are counted, read and erased in each partition',
@@ -21,13 +21,13 @@ export function partitionCases(test: StreamTest): ConformanceCase[] {
         await fixture.append(stream, [{ id: 'first', key: 'j' }]);
         await fixture.append(stream, ['a', 'b'], { partition: 1, expected: 0 });
         await fixture.append(stream, [{ id: 'longer', key: 'kk' }], { partition: 1, expected: 0 });
-        await fixture.refuse('conflict', stream, ['c'], { partition: 1, expected: 0 });
+        await fixture.assertRefused('conflict', stream, ['c'], { partition: 1, expected: 0 });
         const { records, version } = await fixture.other.readKey(stream, { partition: 1, key: 'k', afterVersion: 1 });
         same('the rest of the key, and its version', [idsOf(records), version], [['b'], 2]);
         await fixture.engine.erase(stream, 1, 'k');
-        await fixture.refuse('erased', stream, ['c'], { partition: 1 });
-        await fixture.has(stream, ['longer'], 1);
-        await fixture.has(stream, ['first']);
+        await fixture.assertRefused('erased', stream, ['c'], { partition: 1 });
+        await fixture.assertIds(stream, ['longer'], 1);
+        await fixture.assertIds(stream, ['first']);
       },
       'versions',
     ),
@@ -44,11 +44,11 @@ export function removalCases(baseTest: StreamTest): ConformanceCase[] {
       const other = await fixture.open({ partitions: 3, name: `${fixture.name}0` });
       for (const partition of partitions)
         for (const target of [stream, other]) await fixture.append(target, ['a', 'b', 'c'], { partition });
-      await fixture.engine.trim(stream, 1, (await fixture.all(stream, 1))[2]!.offset);
+      await fixture.engine.trim(stream, 1, (await fixture.readAll(stream, 1))[2]!.offset);
       for (const partition of partitions)
-        await fixture.has(stream, partition === 1 ? ['c'] : ['a', 'b', 'c'], partition);
+        await fixture.assertIds(stream, partition === 1 ? ['c'] : ['a', 'b', 'c'], partition);
       await fixture.engine.delete(stream);
-      for (const partition of partitions) await fixture.has(other, ['a', 'b', 'c'], partition);
+      for (const partition of partitions) await fixture.assertIds(other, ['a', 'b', 'c'], partition);
     }),
     test('maxAgeMs drops the old records of each partition', async (fixture) => {
       const stream = await fixture.open({ partitions: 3, maxAgeMs: 200 });

@@ -35,7 +35,7 @@ export function versionCases(baseTest: StreamTest): ConformanceCase[] {
         keys.slice(0, 5).map((key, i) => ({ id: `r${i}`, key })),
       );
       await fixture.append(stream, [{ id: 'r5', key: keys[5]! }]);
-      const records = await fixture.all(stream);
+      const records = await fixture.readAll(stream);
       same('the versions', [version, ...records.map((record) => record.version)], [3, 1, 1, 2, 1, 3, 1]);
       same(
         'the records of a key',
@@ -47,11 +47,11 @@ export function versionCases(baseTest: StreamTest): ConformanceCase[] {
       same('a new key', [none.records.length, none.version], [0, 0]);
     }),
     test('an append with another version than the key has writes nothing', async (fixture, stream) => {
-      await fixture.refuse('conflict', stream, ['early'], { expected: 1 });
+      await fixture.assertRefused('conflict', stream, ['early'], { expected: 1 });
       same('the version', (await fixture.append(stream, ['a', 'b'], { expected: 0 })).version, 2);
-      for (const expected of [0, 1, 3]) await fixture.refuse('conflict', stream, ['c', 'd'], { expected });
+      for (const expected of [0, 1, 3]) await fixture.assertRefused('conflict', stream, ['c', 'd'], { expected });
       same('the version', (await fixture.append(stream, ['c', 'd'], { expected: 2 })).version, 4);
-      await fixture.has(stream, ['a', 'b', 'c', 'd']);
+      await fixture.assertIds(stream, ['a', 'b', 'c', 'd']);
       same('the records after a version within an append', idsOf(await readKey(fixture, stream, 'k', 1)), [
         'b',
         'c',
@@ -66,20 +66,20 @@ export function versionCases(baseTest: StreamTest): ConformanceCase[] {
         answers.map((result) => ('refused' in result ? result.refused.code : result.version)),
         [1, 'conflict', 2],
       );
-      await fixture.has(stream, ['r0', 'r2']);
+      await fixture.assertIds(stream, ['r0', 'r2']);
     }),
     test('a repeated append succeeds with its old version', async (fixture, stream) => {
       await fixture.append(stream, ['a', 'b'], { expected: 0 });
       await fixture.append(stream, ['c'], { expected: 2 });
       const { added, version } = await fixture.append(stream, ['a', 'b'], { expected: 0 }, fixture.other);
       same('added and version', [added, version], [0, 2]);
-      await fixture.has(stream, ['a', 'b', 'c']);
+      await fixture.assertIds(stream, ['a', 'b', 'c']);
     }),
     test('of appends that race for one version, one wins', async (fixture, stream) => {
       const engineOf = (i: number): typeof fixture.engine => (i % 2 ? fixture.other : fixture.engine);
       for (const expected of [0, 2, 4]) {
         const offers = numbered(6).map((id, i) =>
-          fixture.offer(stream, [`${id}a${expected}`, `${id}b${expected}`], { expected }, engineOf(i)),
+          fixture.tryAppend(stream, [`${id}a${expected}`, `${id}b${expected}`], { expected }, engineOf(i)),
         );
         const codes = (await Promise.all(offers)).map((result) => ('refused' in result ? result.refused.code : 'won'));
         same('the answers', codes.sort(), [...Array<string>(5).fill('conflict'), 'won']);
@@ -87,7 +87,7 @@ export function versionCases(baseTest: StreamTest): ConformanceCase[] {
       await Promise.all(numbered(6).map((id, i) => fixture.append(stream, [id], {}, engineOf(i))));
       same(
         'the versions',
-        (await fixture.all(stream)).map(({ version }) => version),
+        (await fixture.readAll(stream)).map(({ version }) => version),
         numbered(12).map((_, i) => i + 1),
       );
     }),
@@ -102,17 +102,17 @@ export function keyCases(baseTest: StreamTest): ConformanceCase[] {
       await fixture.append(stream, ids.slice(0, 1000), { expected: 0 });
       await fixture.append(stream, ids.slice(1000), { expected: 1000 });
       same('the records of the key', idsOf(await readKey(fixture, stream, 'k')), ids);
-      await fixture.has(stream, ids);
+      await fixture.assertIds(stream, ids);
     }),
     test('an erased key is gone and refused, and other records keep their offsets', async (fixture, stream) => {
       await fixture.append(stream, ['a', { id: 'b', key: 'other' }, 'c']);
       await fixture.append(stream, ['d', 'e'], { expected: 2 });
-      const [kept, { start }] = [(await fixture.all(stream))[1], await fixture.bounds(stream)];
+      const [kept, { start }] = [(await fixture.readAll(stream))[1], await fixture.bounds(stream)];
       await fixture.engine.erase(stream, 0, 'k');
       await fixture.engine.erase(stream, 0, 'k');
-      same('the records', await fixture.all(stream, 0, start), [kept]);
+      same('the records', await fixture.readAll(stream, 0, start), [kept]);
       await rejects('a read of the key', 'erased', () => readKey(fixture, stream, 'k', 4));
-      for (const expected of [null, 0, 4]) await fixture.refuse('erased', stream, ['f'], { expected });
+      for (const expected of [null, 0, 4]) await fixture.assertRefused('erased', stream, ['f'], { expected });
       same('the version of another key', (await fixture.append(stream, [{ id: 'g', key: 'other' }])).version, 2);
     }),
     baseTest(
@@ -121,7 +121,7 @@ export function keyCases(baseTest: StreamTest): ConformanceCase[] {
         const stream = await fixture.open({ versioned: true, maxBytes: fixture.partitions * 100_000 });
         const accepted: string[] = [];
         for (const id of numbered(100)) {
-          const answer = await fixture.offer(stream, [{ id, data: dataOf(30_000) }]);
+          const answer = await fixture.tryAppend(stream, [{ id, data: dataOf(30_000) }]);
           if (!('refused' in answer)) accepted.push(id);
           else if (answer.refused.code === 'stream-full') break;
         }
@@ -131,7 +131,7 @@ export function keyCases(baseTest: StreamTest): ConformanceCase[] {
           accepted.length,
         );
         while (await fixture.engine.sweep(stream));
-        await fixture.has(stream, accepted);
+        await fixture.assertIds(stream, accepted);
         await fixture.append(await fixture.open({ maxBytes: null }), [{ id: 'more', data: dataOf(30_000) }]);
       },
       'versions',

@@ -162,16 +162,16 @@ export class CookieSessions<Context = void> {
     return { field, pairs, found: this.#findSession(pairs) };
   }
 
-  #toCookiePick({ field, pairs, found }: RequestCookies, lease: Lease): CookiePick {
-    if (found === undefined) this.#counters.started++;
-    else this.#counters[found.node === lease.node ? 'kept' : 'moved']++;
+  #toCookiePick({ field, pairs, found: session }: RequestCookies, lease: Lease): CookiePick {
+    if (session === undefined) this.#counters.started++;
+    else this.#counters[session.node === lease.node ? 'kept' : 'moved']++;
     return {
       node: lease.node,
       done: lease.done,
       lease,
       forward: this.#forward(field, pairs),
       respond: (setCookies = [], node = lease.node) => [
-        ...this.#respond(checkList('setCookies', setCookies, 'fields'), node, found),
+        ...this.#respond(checkList('setCookies', setCookies, 'fields'), node, session),
       ],
     };
   }
@@ -188,13 +188,13 @@ export class CookieSessions<Context = void> {
       if (name !== this.#name) continue;
       if (checked++ === MAX_COOKIES) return undefined;
       const text = this.#mode === 'prefix' ? splitPrefix(value)?.token : value;
-      const found = text === undefined ? undefined : this.#read(text);
-      if (found !== undefined) return found;
+      const session = text === undefined ? undefined : this.#resolveToken(text);
+      if (session !== undefined) return session;
     }
     return undefined;
   }
 
-  #read(text: string): ResolvedSession | undefined {
+  #resolveToken(text: string): ResolvedSession | undefined {
     const token = this.#tokens.parse(text);
     if (token === undefined) return this.#countRejected('invalid');
     if (this.#isExpired(token)) return this.#countRejected('expired');
@@ -213,11 +213,11 @@ export class CookieSessions<Context = void> {
   }
 
   /** A lease on the session's server, if that is available. */
-  #pickSticky(found: ResolvedSession | undefined): Lease | undefined {
-    if (found === undefined) return undefined;
-    const lease = this.#balancer.pickNode(found.node);
-    if (lease === undefined && this.#throwsIfUnavailable && hasNode(this.#balancer, found.node))
-      throw new SessionUnavailableError(found.node);
+  #pickSticky(session: ResolvedSession | undefined): Lease | undefined {
+    if (session === undefined) return undefined;
+    const lease = this.#balancer.pickNode(session.node);
+    if (lease === undefined && this.#throwsIfUnavailable && hasNode(this.#balancer, session.node))
+      throw new SessionUnavailableError(session.node);
     return lease;
   }
 
@@ -239,23 +239,23 @@ export class CookieSessions<Context = void> {
     return text.slice(0, text.indexOf('=') + 1) + split.rest;
   }
 
-  #respond(setCookies: readonly string[], node: string, found: ResolvedSession | undefined): readonly string[] {
-    if (this.#mode === 'insert') return this.#insertCookie(setCookies, node, found);
+  #respond(setCookies: readonly string[], node: string, session: ResolvedSession | undefined): readonly string[] {
+    if (this.#mode === 'insert') return this.#insertCookie(setCookies, node, session);
     const token = this.#tokens.format({ id: this.#ids.idOf(node), lastUsed: 0, began: 0 });
     return setCookies.map((field) => {
-      const { name, before, value, behind } = parseSetCookie(field);
+      const { name, before, value, behind: after } = parseSetCookie(field);
       if (name !== this.#name) return field;
-      return before + (this.#mode === 'prefix' ? withPrefix(token, value) : token) + behind;
+      return before + (this.#mode === 'prefix' ? withPrefix(token, value) : token) + after;
     });
   }
 
-  #insertCookie(setCookies: readonly string[], node: string, found: ResolvedSession | undefined): readonly string[] {
+  #insertCookie(setCookies: readonly string[], node: string, session: ResolvedSession | undefined): readonly string[] {
     const others = setCookies.filter((field) => parseSetCookie(field).name !== this.#name);
     if (this.#preserve && others.length < setCookies.length) return setCookies;
     const lastUsed = Math.max(0, Math.floor(this.#wall() / 1000));
-    const stale = this.#maxIdleMs < Infinity && found?.lastUsed !== lastUsed;
-    if (found?.node === node && !stale) return others;
-    const token = this.#tokens.format({ id: this.#ids.idOf(node), lastUsed, began: found?.began ?? lastUsed });
+    const stale = this.#maxIdleMs < Infinity && session?.lastUsed !== lastUsed;
+    if (session?.node === node && !stale) return others;
+    const token = this.#tokens.format({ id: this.#ids.idOf(node), lastUsed, began: session?.began ?? lastUsed });
     return [...others, `${this.#name}=${token}${this.#attributes}`];
   }
 }

@@ -63,7 +63,7 @@ export interface SessionTableStatus {
 }
 
 /** A session key, and the server that it is bound to. */
-interface Session {
+interface StickySession {
   readonly key: string;
   node: string;
   /** When the session was last used. */
@@ -110,9 +110,9 @@ export class SessionTable<Context> extends Layer<Context> {
   readonly #throwsIfUnavailable: boolean;
   readonly #now: () => number;
   /** The sessions that can expire, least recently used first. */
-  readonly #sessions = new LinkedMap<string, Session>();
+  readonly #sessions = new LinkedMap<string, StickySession>();
   /** The sessions that an open request keeps alive, least recently used first. */
-  readonly #pinned = new LinkedMap<string, Session>();
+  readonly #pinned = new LinkedMap<string, StickySession>();
   /** The session count of each server. Servers without sessions are omitted. */
   readonly #counts = new Map<string, number>();
   readonly #counters = { started: 0, moved: 0, expired: 0, evicted: 0 };
@@ -180,11 +180,11 @@ export class SessionTable<Context> extends Layer<Context> {
     return this.#sessions.size + this.#pinned.size;
   }
 
-  #find(key: string): Session | undefined {
+  #find(key: string): StickySession | undefined {
     return this.#sessions.get(key) ?? this.#pinned.get(key);
   }
 
-  #findLive(key: string, now: number): Session | undefined {
+  #findLive(key: string, now: number): StickySession | undefined {
     const session = this.#find(key);
     if (session === undefined || !this.#isExpired(session, now)) return session;
     this.#delete(session);
@@ -192,17 +192,17 @@ export class SessionTable<Context> extends Layer<Context> {
     return undefined;
   }
 
-  #isExpired({ usedAt, open }: Session, now: number): boolean {
+  #isExpired({ usedAt, open }: StickySession, now: number): boolean {
     return open === 0 && now - usedAt >= this.#idleMs;
   }
 
-  #touch(session: Session, now: number): void {
+  #touch(session: StickySession, now: number): void {
     session.usedAt = now;
     (session.open > 0 ? this.#pinned : this.#sessions).set(session.key, session);
   }
 
   /** With `keepWhileOpen`, keeps the session until the lease is done. */
-  #pinUntilDone(session: Session, lease: Lease): Lease {
+  #pinUntilDone(session: StickySession, lease: Lease): Lease {
     if (!this.#keepWhileOpen) return lease;
     if (session.open++ === 0) {
       this.#sessions.delete(session.key);
@@ -226,7 +226,7 @@ export class SessionTable<Context> extends Layer<Context> {
   }
 
   /** A lease on the session's server, if that is available. */
-  #pickSticky(session: Session): Lease | undefined {
+  #pickSticky(session: StickySession): Lease | undefined {
     const { node } = session;
     const lease = super.pickNode(node);
     if (lease !== undefined) session.mover = undefined;
@@ -235,7 +235,7 @@ export class SessionTable<Context> extends Layer<Context> {
   }
 
   /** Moves a session whose request went to a different server. The move is kept only if that request succeeds. */
-  #failOver(session: Session, lease: Lease): Lease {
+  #failOver(session: StickySession, lease: Lease): Lease {
     const { node: previousNode } = session;
     const mover = {};
     const defersMove = this.isFurtherAttempt;
@@ -247,32 +247,32 @@ export class SessionTable<Context> extends Layer<Context> {
     });
   }
 
-  #start(key: string, node: string, now: number): Session {
+  #start(key: string, node: string, now: number): StickySession {
     if (this.#size === this.#maxSessions) {
       this.#delete(this.#sessions.first ?? this.#pinned.first!);
       this.#counters.evicted++;
     }
-    const session: Session = { key: copyString(key), node, usedAt: now, mover: undefined, open: 0 };
+    const session: StickySession = { key: copyString(key), node, usedAt: now, mover: undefined, open: 0 };
     this.#sessions.set(session.key, session);
-    this.#count(node, 1);
+    this.#adjustCount(node, 1);
     this.#counters.started++;
     return session;
   }
 
-  #move(session: Session, node: string, mover?: object): void {
-    this.#count(session.node, -1);
+  #move(session: StickySession, node: string, mover?: object): void {
+    this.#adjustCount(session.node, -1);
     session.node = node;
     session.mover = mover;
-    this.#count(node, 1);
+    this.#adjustCount(node, 1);
     this.#counters.moved++;
   }
 
-  #delete(session: Session): void {
+  #delete(session: StickySession): void {
     (session.open > 0 ? this.#pinned : this.#sessions).delete(session.key);
-    this.#count(session.node, -1);
+    this.#adjustCount(session.node, -1);
   }
 
-  #count(node: string, delta: 1 | -1): void {
+  #adjustCount(node: string, delta: 1 | -1): void {
     const count = (this.#counts.get(node) ?? 0) + delta;
     if (count === 0) this.#counts.delete(node);
     else this.#counts.set(node, count);

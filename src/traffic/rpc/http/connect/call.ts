@@ -8,24 +8,24 @@ import { streamsInput } from '../../contract.js';
 import { COMPRESSED, envelope, EnvelopeReader } from '../../envelopes.js';
 import { cancelled, toPublicError } from '../../errors.js';
 import { checkedFields, metadataOf, validOrEmpty, type HeaderList } from '../../header-metadata.js';
-import { ENDED } from '../../incoming-call.js';
+import { CALL_ENDED_ERROR } from '../../incoming-call.js';
 import { json } from '../../json.js';
 import { checkEncoding, readSingleMessage } from '../../message-reader.js';
 import type { Metadata } from '../../metadata.js';
 import { standardCodecsOf, type Route } from '../../routes.js';
 import { BodyMessages, bodyOf, streamOf, wholeBody } from '../bodies.js';
 import { FetchCall, pathOf } from '../serving.js';
-import { parseTimeout, typeOf } from '../wire.js';
+import { parseTimeout, contentTypeOf } from '../wire.js';
 import {
   allowsGet,
   codecNameOf,
   codecTypeOf,
-  CONNECT_TIMEOUT,
+  CONNECT_TIMEOUT_HEADER,
   connectErrorOf,
   httpStatusOfConnect,
   STREAM_TYPES,
   UNARY_TYPES,
-  VERSION,
+  VERSION_HEADER,
   type ConnectError,
 } from './wire.js';
 
@@ -54,7 +54,9 @@ export class ConnectCall extends FetchCall {
     if (!this.allowed.includes(request.method)) throw notAllowed(request.method, route);
     this.#chooseCodecs(route);
     this.admit();
-    this.watch(parseTimeout(request.headers.get(CONNECT_TIMEOUT), CONNECT_TIMEOUT), () => this.end(cancelled()));
+    this.watch(parseTimeout(request.headers.get(CONNECT_TIMEOUT_HEADER), CONNECT_TIMEOUT_HEADER), () =>
+      this.end(cancelled()),
+    );
     if (this.kind === 'none') return this.#readBody(route);
     const encoding = checkEncoding(request.headers.get('connect-content-encoding'));
     const envelopes = new EnvelopeReader(limits.maxBytes, limits.remedy);
@@ -66,11 +68,11 @@ export class ConnectCall extends FetchCall {
   #chooseCodecs(route: Route): void {
     const { request } = this;
     const query = this.#query;
-    if ((request.headers.get(VERSION) ?? '1') !== '1' || (query?.get('connect') ?? 'v1') !== 'v1') {
-      throw new MalformedError(`this server speaks version 1 of Connect; send ${VERSION}: 1`);
+    if ((request.headers.get(VERSION_HEADER) ?? '1') !== '1' || (query?.get('connect') ?? 'v1') !== 'v1') {
+      throw new MalformedError(`this server speaks version 1 of Connect; send ${VERSION_HEADER}: 1`);
     }
     const typePrefix = route.stream === 'none' ? UNARY_TYPES : STREAM_TYPES;
-    const type = query ? typePrefix + (query.get('encoding') ?? '') : (typeOf(request) ?? 'none');
+    const type = query ? typePrefix + (query.get('encoding') ?? '') : (contentTypeOf(request) ?? 'none');
     const codecs = type.startsWith(typePrefix)
       ? standardCodecsOf(route, codecTypeOf(type.slice(typePrefix.length)))
       : undefined;
@@ -104,10 +106,10 @@ export class ConnectCall extends FetchCall {
   protected succeed(output: Uint8Array | undefined): void {
     const { headers, trailers } = this.answerMetadata;
     if (this.kind === 'none') return this.respond(200, output!, this.type, unaryFields(headers, trailers));
-    const last = endMessage(trailers);
+    const finalMessage = endMessage(trailers);
     this.sendHeaders();
     if (output !== undefined) void (output.length > SMALL_BYTES ? this.writeLarge(output) : this.writeSmall(output));
-    this.#endStreams(last);
+    this.#endStreams(finalMessage);
   }
 
   protected sendError(error: unknown): void {
@@ -137,9 +139,9 @@ export class ConnectCall extends FetchCall {
     }
   }
 
-  #endStreams(last: Uint8Array): void {
-    this.finish(last);
-    this.input?.fail(ENDED);
+  #endStreams(finalMessage: Uint8Array): void {
+    this.finish(finalMessage);
+    this.input?.fail(CALL_ENDED_ERROR);
   }
 }
 

@@ -5,7 +5,7 @@ import type { StreamKind } from '../../contract.js';
 import { STATUSES, statusOf } from '../../status.js';
 
 /** The headers for the protocol version and the caller's timeout. */
-export const [VERSION, CONNECT_TIMEOUT] = ['connect-protocol-version', 'connect-timeout-ms'];
+export const [VERSION_HEADER, CONNECT_TIMEOUT_HEADER] = ['connect-protocol-version', 'connect-timeout-ms'];
 
 /** The content type prefixes for unary and streaming methods. The codec's name follows the prefix. */
 export const [UNARY_TYPES, STREAM_TYPES] = ['application/', 'application/connect+'];

@@ -2,9 +2,9 @@ import { ERROR_FIELD } from '../../../http/failed-calls.js';
 import { COMMON_CODECS, JSON_TYPE } from '../../codecs.js';
 import { streamsInput, streamsOutput, type Method } from '../../contract.js';
 import { STATUSES } from '../../status.js';
-import { CONNECT_TIMEOUT, STREAM_TYPES, UNARY_TYPES, VERSION } from '../connect/wire.js';
+import { CONNECT_TIMEOUT_HEADER, STREAM_TYPES, UNARY_TYPES, VERSION_HEADER } from '../connect/wire.js';
 import { LINES_TYPE } from '../lines.js';
-import { MAX_TIMEOUT, TIMEOUT } from '../wire.js';
+import { MAX_TIMEOUT, TIMEOUT_HEADER } from '../wire.js';
 import { schemaRef, type OpenApiObject } from './components.js';
 
 /** A method, with the schemas of its values. */
@@ -68,7 +68,7 @@ export function nativeOperations(described: MethodDescription): OpenApiObject {
       }
     : { description: 'The output.', content: inCommonTypes(output) };
   const operation = {
-    parameters: [timeoutHeader(TIMEOUT)],
+    parameters: [timeoutHeader(TIMEOUT_HEADER)],
     requestBody: request,
     responses: { 200: answer, default: errorResponse(inCommonTypes(schemaRef(ERROR))) },
   };
@@ -97,8 +97,8 @@ export function connectOperations(described: MethodDescription, allowsGet: boole
   const post = {
     ...operationInfo(described),
     parameters: [
-      { name: VERSION, in: 'header', required: true, schema: constantSchema('1') },
-      timeoutHeader(CONNECT_TIMEOUT),
+      { name: VERSION_HEADER, in: 'header', required: true, schema: constantSchema('1') },
+      timeoutHeader(CONNECT_TIMEOUT_HEADER),
     ],
     requestBody: { required: true, description: isUnary ? undefined : framingDescription, content: contentOf(input) },
     responses,
@@ -110,7 +110,7 @@ export function connectOperations(described: MethodDescription, allowsGet: boole
   ];
   const parameters = [
     ...query.map((parameter) => ({ ...parameter, in: 'query', required: true })),
-    timeoutHeader(CONNECT_TIMEOUT),
+    timeoutHeader(CONNECT_TIMEOUT_HEADER),
   ];
   return { post, get: allowsGet ? { ...operationInfo(described, '-get'), parameters, responses } : undefined };
 }

@@ -16,7 +16,7 @@ import { symbolsOf, type Descriptor } from './format.js';
 const EDITION_2023 = 1000;
 
 /** A top-level declaration in the dependency graph. */
-interface Node {
+interface DeclarationNode {
   readonly declared: ProtoDeclaration;
   /** The full names of the declarations that this one references. */
   readonly uses: readonly string[];
@@ -58,7 +58,7 @@ export function describeFiles(methods: readonly ServiceMethod[], fixed: readonly
  * package becomes one file, such as `shop.proto`. Imports must be acyclic, so mutually dependent packages get one file
  * per declaration.
  */
-function assignFiles(nodes: ReadonlyMap<string, Node>): Map<string, string> {
+function assignFiles(nodes: ReadonlyMap<string, DeclarationNode>): Map<string, string> {
   const fileByName = new Map(
     [...nodes].map(([name, { declared }]) => [name, wellKnownFile(declared) ?? packageFile(declared)]),
   );
@@ -72,7 +72,7 @@ function assignFiles(nodes: ReadonlyMap<string, Node>): Map<string, string> {
 }
 
 /** Maps each file to the files that it imports. */
-function importsOf(nodes: ReadonlyMap<string, Node>, fileOf: (name: string) => string | undefined): Graph {
+function importsOf(nodes: ReadonlyMap<string, DeclarationNode>, fileOf: (name: string) => string | undefined): Graph {
   const imports = new Map<string, Set<string>>();
   for (const [name, { uses }] of nodes) {
     const fileName = fileOf(name)!;
@@ -84,8 +84,11 @@ function importsOf(nodes: ReadonlyMap<string, Node>, fileOf: (name: string) => s
 }
 
 /** Collects the declarations that the methods depend on. If two roots declare the same name, the first wins. */
-function nodesOf(methods: readonly ServiceMethod[], predefined: ReadonlyMap<string, unknown>): Map<string, Node> {
-  const nodes = new Map<string, Node>();
+function nodesOf(
+  methods: readonly ServiceMethod[],
+  predefined: ReadonlyMap<string, unknown>,
+): Map<string, DeclarationNode> {
+  const nodes = new Map<string, DeclarationNode>();
   const reachable = new Set(methods.map(({ parent }) => parent!));
   for (const declared of reachable) {
     if (nodes.has(nameOf(declared)) || predefined.has(nameOf(declared))) continue;

@@ -4,7 +4,7 @@ import { MalformedError } from '../../../../base/core/errors.js';
 import { reasonOf } from '../../../../base/core/reason.js';
 import { encoder } from '../../../../base/core/utf8.js';
 import { json, type JsonMapping } from '../../json.js';
-import { EXACT, readMessage } from '../read.js';
+import { LOSSLESS_DECODING, readMessage } from '../read.js';
 import type { MessageType } from '../reflected.js';
 import { writeMessage } from '../write.js';
 import { toJson } from './to-json.js';
@@ -15,7 +15,7 @@ export function protoJsonCodec(type: MessageType, binary: Codec): Codec & JsonMa
     toJson(value) {
       const bytes = binary.encode(value ?? {});
       try {
-        return toJson(type, readMessage(type, bytes, EXACT));
+        return toJson(type, readMessage(type, bytes, LOSSLESS_DECODING));
       } catch (cause) {
         if (cause instanceof NotEncodableError) throw cause;
         throw new NotEncodableError('', `cannot be written as JSON: ${reasonOf(cause)}`, cause);

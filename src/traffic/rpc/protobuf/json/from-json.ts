@@ -12,13 +12,14 @@ import { parseDuration, parseInteger, parseMask, parseTimestamp, type Time } fro
 
 /** Maps a ProtoJSON message to its fields by name, leaving the values as JSON. Unknown keys are skipped. */
 export function fieldsFromJson(layout: Layout, json: unknown): MessageValues {
-  const { special, byId, byJsonKey } = layout;
+  const { special: wellKnownType, byId, byJsonKey } = layout;
   const text = typeof json === 'string' ? json : '_';
-  if (special === 'Timestamp')
+  if (wellKnownType === 'Timestamp')
     return timeOf(parseTimestamp(text) ?? refuse('must be a time such as "2030-01-31T12:00:00Z"'));
-  if (special === 'Duration') return timeOf(parseDuration(text) ?? refuse('must be a duration such as "1.5s"'));
-  if (special === 'FieldMask') return parseMask(text) ?? refuse('must be paths in camel case, such as "userId,name"');
-  if (special !== undefined) return { [byId[special === 'Value' ? kindOf(json) : 1]!.name]: json };
+  if (wellKnownType === 'Duration') return timeOf(parseDuration(text) ?? refuse('must be a duration such as "1.5s"'));
+  if (wellKnownType === 'FieldMask')
+    return parseMask(text) ?? refuse('must be paths in camel case, such as "userId,name"');
+  if (wellKnownType !== undefined) return { [byId[wellKnownType === 'Value' ? kindOf(json) : 1]!.name]: json };
   const values = Object.create(null) as MessageValues;
   for (const key of Object.keys(objectOf(json))) {
     const field = byJsonKey.get(key)?.field;

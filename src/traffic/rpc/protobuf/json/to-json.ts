@@ -1,15 +1,15 @@
 import { NotEncodableError, pathTo } from '../../../../base/codec/encode-error.js';
 import { toBase64 } from '../../../../base/core/binary-text.js';
 import { isBytes } from '../../../../base/core/bytes.js';
-import { layoutOf, type Slot } from '../layout.js';
-import { EXACT, readMessage, setOwn, type MessageValues } from '../read.js';
+import { layoutOf, type FieldInfo } from '../layout.js';
+import { LOSSLESS_DECODING, readMessage, setOwn, type MessageValues } from '../read.js';
 import { isMessage, packedType, wellKnownName, type Field, type MessageType } from '../reflected.js';
 import { formatDuration, formatMask, formatTimestamp, type Time } from './string-formats.js';
 
-/** Converts a message that was decoded with {@link EXACT} to ProtoJSON. @throws NotEncodableError */
+/** Converts a message that was decoded with {@link LOSSLESS_DECODING} to ProtoJSON. @throws NotEncodableError */
 export function toJson(type: MessageType, values: MessageValues, path = ''): unknown {
-  const { special, slots } = layoutOf(type);
-  switch (special) {
+  const { special: wellKnownType, slots } = layoutOf(type);
+  switch (wellKnownType) {
     case undefined:
       return fieldsToJson(slots, values, path);
     case 'Any':
@@ -30,7 +30,7 @@ export function toJson(type: MessageType, values: MessageValues, path = ''): unk
   }
 }
 
-function fieldsToJson(slots: readonly Slot[], values: MessageValues, path: string): MessageValues {
+function fieldsToJson(slots: readonly FieldInfo[], values: MessageValues, path: string): MessageValues {
   const json: MessageValues = {};
   for (const slot of slots)
     if (isSet(slot, values))
@@ -38,12 +38,12 @@ function fieldsToJson(slots: readonly Slot[], values: MessageValues, path: strin
   return json;
 }
 
-function isSet({ field, hasPresence, initial }: Slot, values: MessageValues): boolean {
+function isSet({ field, hasPresence, initial: defaultValue }: FieldInfo, values: MessageValues): boolean {
   if (hasPresence) return Object.hasOwn(values, field.name);
   const value = values[field.name];
   if (field.repeated || isBytes(value)) return (value as ArrayLike<unknown>).length > 0;
   if (field.keyType !== undefined) return Object.keys(value as MessageValues).length > 0;
-  if (field.resolvedType !== null) return value !== initial;
+  if (field.resolvedType !== null) return value !== defaultValue;
   return !Object.is(value, 0) && value !== 0n && value !== '' && value !== false;
 }
 
@@ -73,7 +73,7 @@ function anyToJson(any: MessageType, values: MessageValues, path: string): unkno
   const [url, bytes] = [values[any.fieldsById[1]!.name] as string, values['value'] as Uint8Array];
   if (url === '' && bytes.length === 0) return {};
   const type = packedType(any, url) ?? refuse(path, 'has a type that is not in the .proto file');
-  const packed = toJson(type, readMessage(type, bytes, EXACT), path);
+  const packed = toJson(type, readMessage(type, bytes, LOSSLESS_DECODING), path);
   return Object.assign({ '@type': url }, layoutOf(type).special === undefined ? packed : { value: packed });
 }
 

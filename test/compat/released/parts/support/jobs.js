@@ -51,7 +51,9 @@ export async function checkJobs(jobs, expected) {
   holds(await mails.result('parent'), [{ value: 4 }, { value: 9 }], 'the results of the children');
 }
 
-/** Since 0.3.0: jobs cancelled while waiting and while running, a debounced job, and a schedule that any worker runs. */
+/**
+ * Since 0.3.0: jobs cancelled while waiting and while running, a debounced job, and a schedule that any worker runs.
+ */
 export async function makeJobControls(jobs, name) {
   const queue = jobs.queue(name, { keep });
   await queue.add('running', { id: 'running', key: 'ann' });

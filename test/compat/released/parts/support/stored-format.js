@@ -1,5 +1,5 @@
-// Looks for names in the raw files of a part. When a release writes its data, this proves that the data covers them. When
-// `back/PART` writes with the new version, it catches a renamed property that no reader would miss at once.
+// Looks for names in the raw files of a part. When a release writes its data, this proves that the data covers them.
+// When `back/PART` writes with the new version, it catches a renamed property that no reader would miss at once.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
-// A trimmed stream, a versioned one with an erased key, and groups with positions, a dead letter, a pause and a seek, on any engine.
+// A trimmed stream, a versioned one with an erased key, and groups with positions, a dead letter, a pause and a seek,
+// on any engine.
 import { FinalError } from 'quorate/stream';
 import { holds, plain, same } from './tools.js';
 

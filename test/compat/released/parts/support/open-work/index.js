@@ -1,5 +1,5 @@
-// An app that was killed with unfinished work, which uses the stored fields that 0.4.0 added. Each subject in this folder
-// has `make`, `check`, and in `stored` the names that its raw data must contain.
+// An app that was killed with unfinished work, which uses the stored fields that 0.4.0 added. Each subject in this
+// folder has `make`, `check`, and in `stored` the names that its raw data must contain.
 import { openApp } from 'quorate/app';
 import { assertStored } from '../stored-format.js';
 import { KEEP_MS } from '../tools.js';
@@ -15,9 +15,10 @@ const SUBJECTS = { jobs, sagas, schedule, sql, store, streams };
 /**
  * Defines the part for one engine.
  *
- * @param start - starts an empty engine, which has `url`, `dump(folder)` and `load(folder)`, and may have its own `open(options)`
- * @param options - `without`: subjects that the engine lacks. `stored`: further names that its data must contain.
- *   The subjects get the rest.
+ * @param start - starts an empty engine, which has `url`, `dump(folder)` and `load(folder)`, and may have its own
+ *   `open(options)`
+ * @param options - `without`: subjects that the engine lacks. `stored`: further names that its data must contain. The
+ *   subjects get the rest.
  */
 export function openWorkIn(start, { without = [], stored = [], ...options } = {}) {
   const subjects = Object.entries(SUBJECTS).filter(([name]) => !without.includes(name));
