@@ -46,7 +46,7 @@ export function reporter<Details extends readonly unknown[] = []>(
   fieldsOf?: (...details: Details) => Readonly<Record<string, unknown>>,
 ): Report<Details> {
   const { clock = systemClock } = options;
-  const onError = resolveOnErrorOption(options);
+  const onError = resolveOnError(options);
   const log = resolveLogOption(options);
   if (onError) return (error, ...details) => tell(() => onError(error as never, ...details));
   if (log !== undefined)
@@ -163,7 +163,7 @@ export function resolveLogOption({ log }: LogOptions): Log | undefined {
 /**
  * The option `onError`, if it is a function. An invalid value only causes a warning, as in {@link resolveLogOption}.
  */
-export function resolveOnErrorOption<Listener>({
+export function resolveOnError<Listener>({
   onError,
   log,
 }: LogOptions & { readonly onError?: Listener | undefined }): Listener | undefined {

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import type { Journal } from '../../base/core/journal.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkOptions } from '../../base/core/options.js';
-import { resolveLogOption, resolveOnErrorOption, type ReportOptions } from '../../base/core/report.js';
+import { resolveLogOption, resolveOnError, type ReportOptions } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
 import { checkMethods } from './check-methods.js';
@@ -51,5 +51,5 @@ export function resolveNodeOptions(
 
 /** Returns the options `onError` and `log`, if set. An invalid value is left out, with a warning. */
 export function checkReporting({ onError, log }: ReportOptions): ReportOptions {
-  return { ...(resolveOnErrorOption({ onError }) && { onError }), ...(resolveLogOption({ log }) && { log }) };
+  return { ...(resolveOnError({ onError }) && { onError }), ...(resolveLogOption({ log }) && { log }) };
 }

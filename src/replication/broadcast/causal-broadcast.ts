@@ -3,7 +3,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkList, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { resolveOnErrorOption, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { resolveOnError, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import { checkClock, systemClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
 import { ChannelDriver } from '../../io/driver/channel-driver.js';
@@ -87,7 +87,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
           this.#reportTooLarge(to, message.number);
       },
       ended: () => {},
-      failed: () => this.#fail(resolveOnErrorOption(options)),
+      failed: () => this.#fail(resolveOnError(options)),
     });
     this.#driver.command({ type: 'members', members: ids });
   }

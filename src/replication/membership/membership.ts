@@ -4,14 +4,8 @@ import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
-import {
-  resolveOnErrorOption,
-  reporter,
-  createWarnOnce,
-  type Report,
-  type ReportOptions,
-  type WarnOnce,
-} from '../../base/core/report.js';
+import { createWarnOnce, reporter, resolveOnError } from '../../base/core/report.js';
+import type { Report, ReportOptions, WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemSeed } from '../../base/core/system.js';
 import type { Channel, Transport } from '../../base/core/transport.js';
 import type { WithGpidOrText } from '../../base/id/gpid.js';
@@ -165,7 +159,7 @@ export class Membership extends Emitter<MembershipEvents> {
     checkOptionKeys('Membership', options, `transport gpid ${MEMBERSHIP_KEYS}`);
     this.#warnOnce = createWarnOnce(options);
     this.#report = reporter(options, 'membership has a problem');
-    this.#hasOnError = Boolean(resolveOnErrorOption(options));
+    this.#hasOnError = Boolean(resolveOnError(options));
     if (typeof (transport as Partial<Transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     this.#clock = checkClock(options.clock);

@@ -1,13 +1,7 @@
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { checkFunction } from '../../base/core/options.js';
-import {
-  resolveOnErrorOption,
-  reporter,
-  type LogOptions,
-  type Report,
-  type ReportOptions,
-} from '../../base/core/report.js';
+import { resolveOnError, reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.js';
 import type { CoordinationStore } from './store.js';
 
 /** Options of {@link createStore}, shared by all stores. They set where background failures are reported. */
@@ -80,7 +74,7 @@ export function reporterOf<Details extends readonly unknown[] = []>(
 ): Report<Details> {
   const create = (target: ReportOptions): Report<Details> =>
     reporter<Details>({ onError: target.onError as never, log: target.log, clock: store.clock }, event, fieldsOf);
-  if (resolveOnErrorOption({ onError }) || log !== undefined) return create({ onError, log });
+  if (resolveOnError({ onError }) || log !== undefined) return create({ onError, log });
   const background: BackgroundSettings = settingsByStore.get(store) ?? { reporters: new Map<string, Report<never>>() };
   const { reporters } = background;
   if (!reporters.has(event)) {

@@ -3,7 +3,7 @@ import { isTemporary, meaningOf, withUnknownOutcome } from '../../base/core/erro
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, pickOptions } from '../../base/core/options.js';
 import {
-  resolveOnErrorOption,
+  resolveOnError,
   reporter,
   createWarnOnce,
   type Report,
@@ -129,7 +129,7 @@ export class Link<Engine extends LinkedEngine> {
    */
   reportingOf(own: ReportOptions): ReportOptions & { readonly clock: Clock } {
     const inherited = own.log === undefined ? this.reporting : own;
-    return { clock: this.clock, log: inherited.log, onError: resolveOnErrorOption(own) ?? inherited.onError };
+    return { clock: this.clock, log: inherited.log, onError: resolveOnError(own) ?? inherited.onError };
   }
 
   /**

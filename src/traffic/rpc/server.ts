@@ -4,7 +4,7 @@ import { ClosedError, isQuorateError, MalformedError, type QuorateError } from '
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import {
-  resolveOnErrorOption,
+  resolveOnError,
   reporter,
   createWarnOnce,
   redirectWarnings,
@@ -138,7 +138,7 @@ export class RpcServer implements AsyncDisposable {
     this.clock = checkClock(options.clock);
     const logFieldsOf = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
     this.#report = reporter<[CallContext]>(options, 'a call failed on the server', logFieldsOf);
-    this.#warns = !resolveOnErrorOption(options) && options.log === undefined;
+    this.#warns = !resolveOnError(options) && options.log === undefined;
     this.warnOnce = createWarnOnce(options);
     this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
     this.routes = redirectWarnings(this.warnOnce, () =>

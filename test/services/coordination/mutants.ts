@@ -186,7 +186,7 @@ export const coordinationMutants: readonly Mutant[] = [
     file: 'services/coordination/embedded/read.ts',
     find: 'for (let at = lastRevision; at > revision; at--) {\n    for (const [key, before] of reversedChanges(state.history.get(at)!)) {\n      if (isInRange(range, key)) oldRows',
     replace:
-      'for (let at = revision + 1; at <= lastRevision; at++) {\n    for (const [key, before] of reversedChanges(state.history.get(at)!)) {\n      if (isInRange(range, key)) former',
+      'for (let at = revision + 1; at <= lastRevision; at++) {\n    for (const [key, before] of reversedChanges(state.history.get(at)!)) {\n      if (isInRange(range, key)) oldRows',
   },
   {
     name: 'answers watches on a member that is cut off',

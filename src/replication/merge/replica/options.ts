@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { Journal } from '../../../base/core/journal.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
-import { resolveLogOption, resolveOnErrorOption, type ReportOptions } from '../../../base/core/report.js';
+import { resolveLogOption, resolveOnError, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
 import { checkMethods } from '../../../io/driver/check-methods.js';
@@ -90,7 +90,7 @@ export function resolveMergeOptions<Shape extends MergeShape>(
     maxMessageBytes: Math.min(maxPayloadBytes(channel), MAX_MESSAGE_BYTES),
     maxIncomingBytes: checkNumber('maxIncomingBytes', options.maxIncomingBytes ?? 1024 ** 3, { min: 1 }),
     log: resolveLogOption(options),
-    onError: resolveOnErrorOption(options),
+    onError: resolveOnError(options),
   };
 }
 

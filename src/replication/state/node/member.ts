@@ -237,13 +237,10 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
       opened.push(vote);
       replica.ready = readyAsVoter(replica, { ...reporting, clock, isNew, regained: vote.ended });
     }
-    if (options.moved === true)
-      opened.push(
-        storeNewAddress(pendingAddresses, replica, {
-          clock,
-          report: reporter(options, `${id} cannot store its new address yet`),
-        }),
-      );
+    if (options.moved === true) {
+      const report = reporter(options, `${id} cannot store its new address yet`);
+      opened.push(storeNewAddress(pendingAddresses, replica, { clock, report }));
+    }
     if (options.stopOnSignals === true) {
       const release = stopOnSignals(() => replica.stop(), reporting);
       opened.push({ close: async () => release() });

@@ -91,18 +91,6 @@ function offsetOf(progress: Progress | undefined, seek: Assignment['seek'] = nul
  * yourself.
  */
 export function storeGroups(store: CoordinationStore): GroupEngine {
-  const updateControl = async (
-    key: string,
-    update: (control: GroupControl) => GroupControl,
-    options?: CallOptions,
-  ): Promise<void> => {
-    for (let isDone = false; !isDone;) {
-      const entry = await store.get(key, options);
-      const text = JSON.stringify(update(parse<GroupControl>(entry) ?? DEFAULT_CONTROL));
-      const conditions = { ...options, ifRevision: entry?.revision ?? 0n };
-      isDone = text === entry?.text || (await unlessRefused('conflict', store.put(key, text, conditions))) !== null;
-    }
-  };
   /**
    * The first group joined through this engine is assigned with as few partition moves as possible. Later groups set
    * `spreads`, so that they do not all stay on the same process.
@@ -113,7 +101,12 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       const keys = keysOf(stream, group);
       const spreads = (firstGroup ??= keys.shards) !== keys.shards;
       const starts = member.starts && Object.fromEntries(member.starts);
-      await updateControl(keys.control, (control) => ({ ...control, starts: control.starts ?? starts }), options);
+      await updateControl(
+        store,
+        keys.control,
+        (control) => ({ ...control, starts: control.starts ?? starts }),
+        options,
+      );
       return GroupMembership.open(store, { ...keys, count: stream.partitions, spreads }, member, options);
     },
     async list(stream, options) {
@@ -147,11 +140,11 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       return { isPaused, members: Array.from(view.members.values(), ({ id }) => id), partitions, copies };
     },
     setPaused: (stream, group, isPaused, options) =>
-      updateControl(keysOf(stream, group).control, (control) => ({ ...control, isPaused }), options),
+      updateControl(store, keysOf(stream, group).control, (control) => ({ ...control, isPaused }), options),
     seek(stream, group, offsets, { id = randomLabel(store), ...options } = {}) {
       const seeks = Object.fromEntries(Array.from(offsets, ([partition, offset]) => [partition, { id, offset }]));
       const update = (control: GroupControl): GroupControl => ({ ...control, seeks: { ...control.seeks, ...seeks } });
-      return updateControl(keysOf(stream, group).control, update, options);
+      return updateControl(store, keysOf(stream, group).control, update, options);
     },
     async remove(stream, group, options = {}) {
       const keys = keysOf(stream, group);
@@ -162,6 +155,21 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       await store.delete(keys.control, options);
     },
   };
+}
+
+/** Changes a group's control record by compare-and-swap. */
+async function updateControl(
+  store: CoordinationStore,
+  key: string,
+  update: (control: GroupControl) => GroupControl,
+  options?: CallOptions,
+): Promise<void> {
+  for (let isDone = false; !isDone;) {
+    const entry = await store.get(key, options);
+    const text = JSON.stringify(update(parse<GroupControl>(entry) ?? DEFAULT_CONTROL));
+    const conditions = { ...options, ifRevision: entry?.revision ?? 0n };
+    isDone = text === entry?.text || (await unlessRefused('conflict', store.put(key, text, conditions))) !== null;
+  }
 }
 
 /**

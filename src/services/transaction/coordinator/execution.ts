@@ -62,7 +62,7 @@ export class Execution {
   /** Steps whose outcome has not been delivered to the saga function, with their pending calls. */
   readonly #awaited = new Map<ExecutedStep, StepCall>();
   readonly #codeChanges: CodeChangeDetector;
-  readonly #uncalledLabels: Set<string>;
+  readonly #uncalled: Set<string>;
   #running = 0;
   #idleWaiters: (() => void)[] = [];
   #order: number;
@@ -93,7 +93,7 @@ export class Execution {
     this.#ledger = ledger;
     this.#settings = settings;
     this.#order = ledger.history.lastOrder;
-    this.#uncalledLabels = new Set(ledger.history.labels);
+    this.#uncalled = new Set(ledger.history.labels);
     this.#codeChanges = new CodeChangeDetector(ledger);
     this.#outcomeQueue = new OutcomeQueue(settings.nextTurn, () => this.#isParallel, this.#checkEnded);
     const outcomes = { done: this.#done.bind(this), failed: this.#failed.bind(this) };
@@ -183,7 +183,7 @@ export class Execution {
 
   /** Steps that have a record, and that the function has not called. */
   get unseen(): readonly string[] {
-    return [...this.#uncalledLabels];
+    return [...this.#uncalled];
   }
 
   /** A step that keeps failing must not hold up the steps that follow a parallel wait or timeout. */
@@ -256,10 +256,7 @@ export class Execution {
     if (this.#isRewinding) return;
     const mayBeEarly = this.#settings.isStarting === true && storedError(error).step === undefined;
     // An earlier run got further if there are unseen steps, so then the kind of error does not matter.
-    if (
-      mayBeEarly &&
-      (isUninitialized(error) || (this.#uncalledLabels.size > 0 && this.#replayProblem === undefined))
-    ) {
+    if (mayBeEarly && (isUninitialized(error) || (this.#uncalled.size > 0 && this.#replayProblem === undefined))) {
       this.#runner.postpone(error);
       this.#checkEnded();
     } else if (this.#checkSamePath()) this.interrupt({ type: 'threw', error });
@@ -295,7 +292,7 @@ export class Execution {
   };
 
   #call(step: ExecutedStep, call: StepCall, replaces?: string): void {
-    this.#uncalledLabels.delete(step.label);
+    this.#uncalled.delete(step.label);
     this.#awaited.set(step, call);
     this.#lastCalled = step;
     this.#mayBeComputing = false;
@@ -354,7 +351,7 @@ export class Execution {
     const isReversible = !isDeciding && next.branch.cancel !== undefined;
     const skipped = isReversible ? undefined : this.#codeChanges.skippedWait(this.unseen, isDeciding);
     const problem =
-      this.#replayProblem !== undefined && this.#uncalledLabels.size > 0
+      this.#replayProblem !== undefined && this.#uncalled.size > 0
         ? this.#replayProblem
         : (skipped ?? this.waits.problem);
     if (problem !== undefined) this.#needsAttention(problem);

@@ -1,6 +1,6 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { resolveOnErrorOption, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import type { Query } from '../../../io/sql/query.js';
 import { BranchFence } from '../fence.js';
 import { tryEnterFence } from '../finish.js';
@@ -170,7 +170,7 @@ export class HalfMessages {
    */
   check(options: CheckOptions = {}): Relay {
     checkOptionKeys('check', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS}`, this.#reporting);
-    const settings = (resolveOnErrorOption(options) ?? options.log) ? options : { ...options, ...this.#reporting };
+    const settings = (resolveOnError(options) ?? options.log) ? options : { ...options, ...this.#reporting };
     const work = {
       send: (message: StoredMessage) => this.#check(message),
       finish: async () => {},

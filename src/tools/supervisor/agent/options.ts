@@ -9,7 +9,7 @@ import {
   checkOptions,
   checkRecord,
 } from '../../../base/core/options.js';
-import { resolveOnErrorOption, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { createRestartBackoff, type GrowingWaitsOptions } from '../restarts/restart-backoff.js';
 import { checkIntensity, type IntensityOptions } from '../restarts/intensity.js';
 import type { RestartKind, RestartStrategy, SupervisionRules } from '../restarts/supervision.js';
@@ -156,7 +156,7 @@ export function checkAgent(options: AgentOptions, assigned: Readonly<Record<stri
     gateMs: checkNumber('gateMs', gateMs, { min: 1 }),
     outputBytes: checkNumber('outputBytes', outputBytes, { min: 1 }),
     keepRuns: checkNumber('keepRuns', keepRuns, { min: 1, max: 1000 }),
-    ...((resolveOnErrorOption(options) ?? options.log) !== undefined && { report: reporter(options, AGENT_PROBLEM) }),
+    ...((resolveOnError(options) ?? options.log) !== undefined && { report: reporter(options, AGENT_PROBLEM) }),
   };
 }
 

@@ -2,7 +2,7 @@ import { describeValue, InvalidOptionError, isQuorateError, QuorateError } from 
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import {
-  resolveOnErrorOption,
+  resolveOnError,
   reporter,
   type LogOptions,
   type Report,
@@ -74,7 +74,7 @@ export async function followEndpoints(
   if (!(Symbol.asyncIterator in Object(source)))
     throw new InvalidOptionError('source', source, 'an async iterable of lists; for one list, use replaceNodes');
   const { signal, onEndpoints, allowEmpty = false } = options;
-  const onError = resolveOnErrorOption(options) ?? sourceReporter(options, source);
+  const onError = resolveOnError(options) ?? sourceReporter(options, source);
   const maxNodes = checkNumber('maxNodes', options.maxNodes ?? 65_536, { min: 1 });
   for await (const list of untilAborted(source, signal)) {
     const errors: unknown[] = [];
@@ -102,7 +102,7 @@ export async function followEndpoints(
  */
 export function sourceReporter(options: ReportOptions, source: object): Report {
   const report = reporter(options, 'the list of servers was not updated');
-  if (resolveOnErrorOption(options)) return report;
+  if (resolveOnError(options)) return report;
   return (error) => {
     const isClosed = isQuorateError(error, 'closed') || (Object(error) as Partial<Error>).name === 'AbortError';
     if (!isClosed && !(skipsInvalid(source) && noServersReason(error) === undefined)) report(error);

@@ -10,7 +10,7 @@ import {
   checkOptions,
   pickOptions,
 } from '../../../base/core/options.js';
-import { resolveOnErrorOption, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { HashRing } from '../../../base/hashing/ring.js';
@@ -144,7 +144,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     this.#id = transport.id;
     this.#onError = onError;
     this.#clock = clock;
-    this.#warnsOnly = !resolveOnErrorOption(options) && options.log === undefined;
+    this.#warnsOnly = !resolveOnError(options) && options.log === undefined;
     this.#options = { ...pickOptions(options, CACHE_KEYS), onError };
     this.#main = new Cache(this.#options);
     const fetchFromOwner = this.#fetchFromOwner.bind(this);

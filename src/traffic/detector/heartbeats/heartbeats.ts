@@ -6,7 +6,7 @@ import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import {
   resolveLogOption,
-  resolveOnErrorOption,
+  resolveOnError,
   reporter,
   type Report,
   type ReportOptions,
@@ -165,7 +165,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
       },
       store: async () => {}, // the machine has no durable state
       deliver: (output) => this.#deliver(output),
-      failed: (error) => this.#fail(error, resolveOnErrorOption(options)),
+      failed: (error) => this.#fail(error, resolveOnError(options)),
     });
     this.#stopListening = this.#channel.listen({
       message: (from, message) => this.#receive(from, message),

@@ -14,7 +14,7 @@ import {
   checkTlsKeys,
   pickOptions,
 } from '../../../base/core/options.js';
-import { resolveOnErrorOption, reporter } from '../../../base/core/report.js';
+import { resolveOnError, reporter } from '../../../base/core/report.js';
 import { canonicalIp } from '../../../base/id/ip.js';
 import { Deadlines, deferred, onAbort, waitAtMost } from '../../../base/waiting/index.js';
 import { trustedProxies } from '../../balancer/keys/client-address.js';
@@ -83,7 +83,7 @@ export class ProxyHost {
     this.#trusted = trustedProxies(trusted);
     this.#page = checkFunction('errorPage', page);
     this.report = reporter(options, 'the reverse proxy could not answer a request');
-    this.#hasOnError = Boolean(resolveOnErrorOption(options));
+    this.#hasOnError = Boolean(resolveOnError(options));
     this.pool = new ServerPool(poolOptions, {
       name: NAME,
       checks: pathChecks(options.checks, (path) => createHealthCheck(path, tls)),
