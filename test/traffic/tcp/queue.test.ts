@@ -56,7 +56,7 @@ it('keeps a client queued after a failed connect, even if the dead server is dra
   await sendByte(waiting, await back.next());
 });
 
-it('resets waiting clients when it closes', async () => {
+it('closing the proxy resets the connections of queued clients', async () => {
   const { proxy, port, clock, queued, open } = await full();
   const waiting = dial(port);
   await queued(1);

@@ -52,7 +52,7 @@ it('rejects a step with an invalid name', async () => {
 
 const claim = (name: string) => store.claim({ owner: 'me', names: [name], leaseMs: 60_000, limit: 9 });
 
-it('claim and clean send only read queries when there is nothing to do', async () => {
+it('`claim` and `clean` send only read queries when there is nothing to do', async () => {
   await store.create({ id: 'later', name: 'idle', input: '', dueInMs: 60_000 });
   await store.create({ id: 'over', name: 'idle', input: '', dueInMs: 0, state: 'committed' });
   answers = [];
