@@ -7,7 +7,7 @@ import { formatAs } from './format.js';
 /** The path of the generated page. */
 export const PAGE = new URL('../docs/guide/errors.md', import.meta.url);
 
-const KIND = /\/\*\* (.+) \*\/\n.*kindOf\('(.+)', '.+', '(.+)', '(.+)', \d+\)/g;
+const KIND = /\/\*\* (.+) \*\/\n.*defineKind\('(.+)', '.+', '(.+)', '(.+)', \d+\)/g;
 const HEADING = /^ {2}\/\/ ## (.+)$/m;
 const ROW = /^ {2}'?([a-z-]+)'?: .*, \/\/ (.+)$/gm;
 

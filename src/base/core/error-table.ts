@@ -81,19 +81,16 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   // ## General
   closed: STOPPED, // The handle was closed before or during the call. Open a new one.
   conflict: OUTDATED, // Another writer changed the value first. Read it again before you retry.
-  // An option or argument is wrong. The message names it.
-  'invalid-option': { ...WRONG_CALL, inspection: 400, exit: 2 },
+  'invalid-option': { ...WRONG_CALL, inspection: 400, exit: 2 }, // An option or argument is wrong. The message names it.
   malformed: { ...WRONG_CALL, http: 400, inspection: 400 }, // Received data has the wrong format. Check its sender.
   'missing-package': WRONG_CALL, // An optional package did not load. Install the one that the message names.
   'not-encodable': WRONG_CALL, // The codec cannot encode the value. Pass plain data.
-  // The requested item does not exist. Check the name.
-  'not-found': { ...REFUSED, grpc: 5, http: 404, inspection: 404 },
+  'not-found': { ...REFUSED, grpc: 5, http: 404, inspection: 404 }, // The requested item does not exist. Check the name.
   'not-supported': { ...REFUSED, grpc: 12, http: 501 }, // The server or engine does not support this operation.
   overloaded: { ...BUSY, grpc: 8, http: 503, inspection: 503 }, // A queue or table is full. Try again later.
   timeout: { ...NO_ANSWER, grpc: 4, http: 504, inspection: 504 }, // No response arrived in time. Check `cause`.
   'too-large': { ...WRONG_CALL, http: 413 }, // A value or message exceeds a limit. Split it, or raise the limit.
-  // The server rejected the credentials. Check them and their permissions.
-  unauthorized: { ...NO_ACCESS, inspection: 401 },
+  unauthorized: { ...NO_ACCESS, inspection: 401 }, // The server rejected the credentials. Check them and their permissions.
   unavailable: { ...NO_ANSWER, http: 503 }, // The server is unreachable or cannot respond. Try again later.
   'unknown-format': BROKEN, // A newer version wrote this data. Upgrade.
   'unknown-option': { ...WRONG_CALL, exit: 2 }, // An option name is not recognized. Check its spelling.
@@ -116,14 +113,12 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'address-unavailable': OTHER, // This process cannot listen on this address. Choose an address of this machine.
   'address-unresolved': NOT_TAKEN, // A peer's host name did not resolve to a usable address. Check the name and DNS.
   'channel-in-use': WRONG_CALL, // The channel already has a listener. Close it, or use another `group`.
-  // The connection closed before the response arrived. Retry only if the call is idempotent.
-  'connection-lost': NO_ANSWER,
+  'connection-lost': NO_ANSWER, // The connection closed before the response arrived. Retry only if the call is idempotent.
   'connection-refused': NOT_TAKEN, // One side refused the connection. `reason` says why.
   'dial-failed': NOT_TAKEN, // A connection to a peer failed. Check that the peer runs at that address.
   internal: { ...withUnknownOutcome(BROKEN), http: 500 }, // The handler threw. The server's `onError` gets the reason.
   'not-served': NOT_TAKEN, // The peer has no handler for this yet. Try another peer, or retry later.
-  // The handler ran, but its response could not be sent. See `details.reason`.
-  'reply-dropped': withUnknownOutcome(BROKEN),
+  'reply-dropped': withUnknownOutcome(BROKEN), // The handler ran, but its response could not be sent. See `details.reason`.
   'same-id': BROKEN, // Two processes have the same id. Give each a unique id.
   'server-not-owned': WRONG_CALL, // The transport did not create this HTTP server. Change the server directly.
   'too-many-channels': WRONG_CALL, // The transport has too many channels. Close those that are not needed.
@@ -136,24 +131,19 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'journal-corrupt': BROKEN, // Stored bytes are damaged. Replace the member, or restore a backup.
   'journal-damaged': BROKEN, // An encrypted record failed its integrity check. Replace the member, or restore a backup.
   'journal-directory': { ...BROKEN, exit: 2 }, // The directory cannot be used. Check the path.
-  // The leader lacks entries that this member committed. Keep a copy of the member's directory, and let it rejoin.
-  'journal-diverged': BROKEN,
+  'journal-diverged': BROKEN, // The leader lacks entries that this member committed. Keep a copy of the member's directory, and let it rejoin.
   'journal-failed': withUnknownOutcome(BROKEN), // A write or sync failed. Check the disk, then open the journal again.
   'journal-full': withUnknownOutcome(BROKEN), // The disk is full. Free some space, then reopen the journal.
   'journal-inconsistent': BROKEN, // The records contradict each other. Replace the member.
   'journal-key': BROKEN, // The key of an encrypted journal is missing or wrong. Pass it in `keys`.
   'journal-locked': OTHER, // Another open journal holds the directory. Close it, or use another directory.
-  // This member no longer has the journal that it joined with. Let it rejoin with an empty journal.
-  'journal-lost': BROKEN,
-  // The journal belongs to another member, cluster or version. Check the directory.
-  'journal-mismatch': { ...BROKEN, exit: 2 },
+  'journal-lost': BROKEN, // This member no longer has the journal that it joined with. Let it rejoin with an empty journal.
+  'journal-mismatch': { ...BROKEN, exit: 2 }, // The journal belongs to another member, cluster or version. Check the directory.
   'journal-missing-file': BROKEN, // A journal file is missing. Replace the member, or restore a backup.
-  // The operating system denied access. Check the owner, the mode and the mount.
-  'journal-permission': { ...BROKEN, exit: 2 },
+  'journal-permission': { ...BROKEN, exit: 2 }, // The operating system denied access. Check the owner, the mode and the mount.
   'journal-plain': BROKEN, // An encrypted journal has a record that is not encrypted. See the storage guide.
   'journal-read': BROKEN, // A read failed. Check the disk, then read again.
-  // A member restarted without entries that it had acknowledged. Let it rejoin with an empty journal.
-  'journal-reverted': BROKEN,
+  'journal-reverted': BROKEN, // A member restarted without entries that it had acknowledged. Let it rejoin with an empty journal.
   'journal-stalled': withUnknownOutcome(BROKEN), // A disk operation timed out. Check the disk.
 
   // ## Health, balancing and HTTP
@@ -171,8 +161,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
 
   // ## Limits and caches
   'circuit-open': { ...LIMITED, grpc: 14 }, // The circuit breaker is open. Wait for `retryAfterMs`.
-  // The store behind a shared rate limit is not responding. Check the store.
-  'limit-unavailable': { ...LIMITED, grpc: 14 },
+  'limit-unavailable': { ...LIMITED, grpc: 14 }, // The store behind a shared rate limit is not responding. Check the store.
   'load-failed': OTHER, // The owner of a cached key could not load it. Its `onError` gets the reason.
   'policy-order': WRONG_CALL, // The policies are wrapped in the wrong order. The message has the right one.
   'rate-limited': { ...LIMITED, http: 429 }, // The rate limit was exceeded. Wait for `retryAfterMs`.
@@ -184,83 +173,64 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'already-served': WRONG_CALL, // The transport already has an RPC server. Pass all services to that server.
   cancelled: withUnknownOutcome(STOPPED), // The caller cancelled the call. Stop the work.
   'data-loss': { ...withUnknownOutcome(BROKEN), grpc: 15 }, // A gRPC server has lost or damaged data. Repair it.
-  // A call that the handler made failed. See `details.code`.
-  'dependency-failed': { ...withUnknownOutcome(OTHER), http: 502 },
+  'dependency-failed': { ...withUnknownOutcome(OTHER), http: 502 }, // A call that the handler made failed. See `details.code`.
   draining: { ...NOT_TAKEN, http: 503 }, // The server is shutting down. Call another one.
   'failed-precondition': REFUSED, // For your handlers: the state does not allow the call. Change it first.
   'invalid-input': { ...WRONG_CALL, http: 400 }, // The input does not match the schema. Correct it.
   'invalid-middleware': WRONG_CALL, // A middleware passed on a different context. Pass on the one that it received.
-  // The output does not match the schema. Compare the contracts of both sides.
-  'invalid-output': withUnknownOutcome(OTHER),
+  'invalid-output': withUnknownOutcome(OTHER), // The output does not match the schema. Compare the contracts of both sides.
   'key-reused': WRONG_CALL, // The idempotency key was already used with a different input. Use a new key.
   'method-not-allowed': { ...WRONG_CALL, http: 405 }, // The HTTP method is wrong. Use POST.
   'not-rpc': withUnknownOutcome(OTHER), // The response did not come from an RPC server. Check the URL and any proxies.
   'out-of-range': { ...REFUSED, grpc: 11 }, // For your handlers: the call asks for something outside the valid range.
   'permission-denied': { ...REFUSED, grpc: 7, http: 403 }, // For your handlers: the caller may not do this.
   unauthenticated: { ...NO_ACCESS, http: 401 }, // The server cannot identify the caller. Send valid credentials.
-  // This server does not have the method. Check the name, or upgrade the server.
-  'unknown-method': { ...BUSY, grpc: 12, http: 404 },
-  // The server does not support this content type. Use one of its codecs.
-  'unsupported-type': { ...WRONG_CALL, http: 415 },
+  'unknown-method': { ...BUSY, grpc: 12, http: 404 }, // This server does not have the method. Check the name, or upgrade the server.
+  'unsupported-type': { ...WRONG_CALL, http: 415 }, // The server does not support this content type. Use one of its codecs.
 
   // ## Replicated logs and registers
   'ballots-exhausted': withUnknownOutcome(BROKEN), // A member sent the highest possible ballot. Check who can connect.
   'change-in-progress': NOT_YET, // Another membership change is in progress. Wait until it finishes.
   'change-rejected': REFUSED, // The register's update function rejected the change. The message says why.
   empty: REFUSED, // The journal is empty, so it cannot bootstrap a cluster. Check the directory.
-  // The new member list is invalid. List each member once, and include at least one voter.
-  'invalid-change': WRONG_CALL,
-  // This node is no longer the primary. Discard unconfirmed results, and call `lead` again.
-  'leadership-ended': OUTDATED,
-  // The leader accepts no other commands while `lead()` is open. Use its `send`, or close it.
-  'leadership-open': REFUSED,
-  // A member with this name is still running. Stop it before another process rejoins under its name.
-  'member-running': OTHER,
-  // The change would leave too few live voters. Start or remove the dead ones first, or pass `force`.
-  'no-live-majority': OTHER,
+  'invalid-change': WRONG_CALL, // The new member list is invalid. List each member once, and include at least one voter.
+  'leadership-ended': OUTDATED, // This node is no longer the primary. Discard unconfirmed results, and call `lead` again.
+  'leadership-open': REFUSED, // The leader accepts no other commands while `lead()` is open. Use its `send`, or close it.
+  'member-running': OTHER, // A member with this name is still running. Stop it before another process rejoins under its name.
+  'no-live-majority': OTHER, // The change would leave too few live voters. Start or remove the dead ones first, or pass `force`.
   'no-successor': OTHER, // No voter can take over leadership. Choose one that is running, or start one.
   'node-failed': NO_ANSWER, // The node stopped after an error. Try another member, and check `cause`.
   'not-leader': NOT_YET, // This node is not the leader. Send the call to `leader`, or retry after the election.
   'not-promoted': OTHER, // This backup cannot become the primary now. The message says why, and what to do.
   'not-raft': REFUSED, // The journal was not written by Raft, Zab or primary-backup. Check the directory and the group.
   'not-ready': BUSY, // The node did not become ready in time. `problems` says why.
-  // The proposal may or may not have been committed. Use a session to retry it safely.
-  'proposal-lost': withUnknownOutcome(NOT_YET),
+  'proposal-lost': withUnknownOutcome(NOT_YET), // The proposal may or may not have been committed. Use a session to retry it safely.
   replaced: NOT_YET, // A new leader dropped the proposal. Propose it again.
   'snapshot-abandoned': OUTDATED, // The snapshot became obsolete before it was finished. A later one replaces it.
   'state-machine': BROKEN, // Your state machine threw or returned a wrong value. Fix it, then restart.
   superseded: withUnknownOutcome(OUTDATED), // The result of this change is no longer kept. Read the register.
   'too-many-registers': withUnknownOutcome(REFUSED), // The maximum number of registers has been reached. Delete some.
-  // No new leader appeared in time. Check which node is the leader now.
-  'transfer-timeout': withUnknownOutcome(NOT_YET),
+  'transfer-timeout': withUnknownOutcome(NOT_YET), // No new leader appeared in time. Check which node is the leader now.
   transferring: NOT_YET, // A leadership transfer is in progress. Try again in a moment.
-  // A failover lost commands that an asynchronous primary had acknowledged. Resend them, or make writes wait for
-  // backups.
-  'writes-lost': BROKEN,
+  'writes-lost': BROKEN, // A failover lost commands that an asynchronous primary had acknowledged. Resend them, or make writes wait for backups.
 
   // ## Sessions and replicated state
   'already-answered': withUnknownOutcome(REFUSED), // Another client uses the same session. Give each its own.
   'async-function': WRONG_CALL, // A state's function is async. Make it synchronous.
-  // Some member runs a version without this command. Upgrade that member, then call again.
-  'command-unavailable': REFUSED,
+  'command-unavailable': REFUSED, // Some member runs a version without this command. Upgrade that member, then call again.
   'function-failed': OTHER, // A state's function threw. Check `cause`.
   'no-batches': REFUSED, // The member accepts only one command per request. Clients adapt automatically.
   'migration-failed': REFUSED, // A state's `migrate` or `revert` threw, so nothing changed. Fix it, then restart.
-  // The same step had different results. Do not use clocks, random numbers or outside data in it.
-  'not-deterministic': BROKEN,
-  // A read-only call tried to write. Use a command (state), a write (database), or `token` (inspection).
-  'read-only': { ...WRONG_CALL, inspection: 403 },
-  // The command was applied, but its result was not kept. Read the state.
-  'result-not-kept': withUnknownOutcome(REFUSED),
-  // The session is no longer open. Read the state, then open a new one.
-  'session-expired': withUnknownOutcome(OUTDATED),
+  'not-deterministic': BROKEN, // The same step had different results. Do not use clocks, random numbers or outside data in it.
+  'read-only': { ...WRONG_CALL, inspection: 403 }, // A read-only call tried to write. Use a command (state), a write (database), or `token` (inspection).
+  'result-not-kept': withUnknownOutcome(REFUSED), // The command was applied, but its result was not kept. Read the state.
+  'session-expired': withUnknownOutcome(OUTDATED), // The session is no longer open. Read the state, then open a new one.
   'session-in-use': WRONG_CALL, // The session id was already used. Give each session a unique id.
   'too-many-sessions': OTHER, // All sessions are in use. Close some, or raise `maxSessions`.
   'too-many-watches': REFUSED, // The `maxWatches` limit has been reached. Close some watches, or raise the limit.
   'too-slow': BROKEN, // A command ran for too long to be committed. Split it, or raise the timeouts.
   'unknown-collection': BROKEN, // The stored state has a collection that this program lacks. Declare it.
-  // The data and this program have different versions. Run the version that the message names.
-  'version-differs': REFUSED,
+  'version-differs': REFUSED, // The data and this program have different versions. Run the version that the message names.
   'unknown-command': { ...REFUSED, inspection: 404 }, // There is no such command here. Check the name, or upgrade.
   'unknown-function': REFUSED, // This member has no such function. Check the name, or upgrade.
   'unknown-rules': BROKEN, // The log uses session rules of a newer version. Upgrade.
@@ -286,11 +256,9 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'invalid-key': { ...WRONG_CALL, exit: 2 }, // The store cannot hold this key. The message says what is allowed.
   'lease-exists': REFUSED, // A lease with this id already exists. Choose another id.
   'no-fencing': REFUSED, // The engine does not issue fencing tokens. Use another engine, or do without them.
-  // A write tried to keep the value or lease of a key that does not exist. Create the key first.
-  'no-such-key': WRONG_CALL,
+  'no-such-key': WRONG_CALL, // A write tried to keep the value or lease of a key that does not exist. Create the key first.
   'not-held': OUTDATED, // The lock is no longer held, and nothing was written. Acquire it again.
-  // The session has ended, and everything that it held was released. Open a new one.
-  'session-lost': { ...OUTDATED, grpc: 5 },
+  'session-lost': { ...OUTDATED, grpc: 5 }, // The session has ended, and everything that it held was released. Open a new one.
   'stale-token': OUTDATED, // The fencing token is stale: a later lock holder has written. Acquire the lock again.
   'store-full': { ...BROKEN, grpc: 8 }, // The store reached its size limit. Delete keys.
   'task-failed': REFUSED, // The task failed permanently. The message includes its last error.
@@ -303,18 +271,13 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'branch-committed': REFUSED, // The branch has committed, and cannot be cancelled. Compensate for it manually.
   'branch-ended': REFUSED, // The branch was cancelled or has ended. Begin another transaction.
   'branch-lost': REFUSED, // The database no longer has the branch. Compare the data of all branches.
-  // The branch is already prepared, and cannot run again. Begin another transaction.
-  'branch-prepared': withUnknownOutcome(REFUSED),
-  // A check discarded the half message before its transaction began. Send it with a new id, or raise `checkAfterMs`.
-  'checked-too-early': REFUSED,
+  'branch-prepared': withUnknownOutcome(REFUSED), // The branch is already prepared, and cannot run again. Begin another transaction.
+  'checked-too-early': REFUSED, // A check discarded the half message before its transaction began. Send it with a new id, or raise `checkAfterMs`.
   'commit-pending': OTHER, // This node is already committing that transaction. Wait for the first call.
-  // The connection was lost during COMMIT. Check whether the data was written before you retry.
-  'commit-unknown': withUnknownOutcome(OTHER),
+  'commit-unknown': withUnknownOutcome(OTHER), // The connection was lost during COMMIT. Check whether the data was written before you retry.
   'database-unavailable': OTHER, // There is no connection to the database. `cause` says why.
-  // The decision to commit or abort has already been made. Retry the transaction, or settle it manually.
-  decided: REFUSED,
-  // An open transaction needs its decision log. Restore the `decisions` option.
-  'decision-log-missing': withUnknownOutcome(BROKEN),
+  decided: REFUSED, // The decision to commit or abort has already been made. Retry the transaction, or settle it manually.
+  'decision-log-missing': withUnknownOutcome(BROKEN), // An open transaction needs its decision log. Restore the `decisions` option.
   ended: REFUSED, // The transaction has ended, so there is nothing to retry.
   failed: withUnknownOutcome(OTHER), // A step threw an error without a code before a restart. The message is kept.
   final: REFUSED, // A step or job threw `FinalError`. The transaction aborts, or the job is dead.
@@ -328,8 +291,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'not-prepared': REFUSED, // The database has no such prepared branch. `prepared()` lists them.
   'not-received': withUnknownOutcome(BUSY), // The receiver responded with an error status. The request is retried.
   'prepare-disabled': REFUSED, // Prepared transactions are disabled in PostgreSQL. Raise `max_prepared_transactions`.
-  // Two relays of the same outbox have different destinations. Keep one, and fan out through a stream.
-  'relay-conflict': WRONG_CALL,
+  'relay-conflict': WRONG_CALL, // Two relays of the same outbox have different destinations. Keep one, and fan out through a stream.
   'row-changed': REFUSED, // Another writer changed a row that must be rolled back. Repair it manually.
   settled: REFUSED, // The transaction was already settled manually. The message says how.
   'table-in-use': OTHER, // Open transactions have changed the table. Try again when they have ended.
@@ -342,28 +304,21 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
 
   // ## Database replicas
   'no-primary': NOT_TAKEN, // No server accepts writes, or several do. The message says which.
-  // A session token or a member belongs to another cluster. Begin a new session, or check the member.
-  'wrong-cluster': REFUSED,
+  'wrong-cluster': REFUSED, // A session token or a member belongs to another cluster. Begin a new session, or check the member.
 
   // ## Jobs
   'job-failed': withUnknownOutcome(REFUSED), // The job is dead, or its result was not kept. `cause` has the error.
-  // The job's lease was lost, so another worker may be running it. Stop the work; the message says why.
-  'lease-lost': withUnknownOutcome(OUTDATED),
+  'lease-lost': withUnknownOutcome(OUTDATED), // The job's lease was lost, so another worker may be running it. Stop the work; the message says why.
   'queue-full': { ...OTHER, grpc: 8 }, // The queue has `maxJobs` unfinished jobs. Add workers, or try later.
-  // Scheduled runs were missed because no replica could start them. See the schedule's `missed` option.
-  'slot-missed': OTHER,
-  // A scheduled run was skipped because earlier runs had not finished. Check the workers, or change `overlap`.
-  'slot-skipped': OTHER,
+  'slot-missed': OTHER, // Scheduled runs were missed because no replica could start them. See the schedule's `missed` option.
+  'slot-skipped': OTHER, // A scheduled run was skipped because earlier runs had not finished. Check the workers, or change `overlap`.
 
   // ## Streams and shards
   erased: REFUSED, // The records of this key were erased, and no more can be added. Use another key.
-  // The position belongs to another stream, or to a deleted one. Read from the start.
-  'foreign-position': { ...WRONG_CALL, exit: 2 },
-  // Partitions, shards or `versioned` differ from what is stored. Use the stored values, or another name.
-  'layout-differs': WRONG_CALL,
+  'foreign-position': { ...WRONG_CALL, exit: 2 }, // The position belongs to another stream, or to a deleted one. Read from the start.
+  'layout-differs': WRONG_CALL, // Partitions, shards or `versioned` differ from what is stored. Use the stored values, or another name.
   'not-owner': NOT_TAKEN, // This process does not own the key's shard. Look up its owner again.
-  // The owner lost the shard during the call. Retry only if the call is idempotent.
-  'shard-moved': withUnknownOutcome(OUTDATED),
+  'shard-moved': withUnknownOutcome(OUTDATED), // The owner lost the shard during the call. Retry only if the call is idempotent.
   'stream-deleted': OUTDATED, // The stream was deleted, and its positions with it. The next call creates a new one.
   'stream-full': { ...OTHER, grpc: 8 }, // The stream or its engine is full. Raise the limit, or remove records.
   trimmed: { ...REFUSED, grpc: 11 }, // Retention removed records that were not read. Read from the start, or seek.
@@ -372,8 +327,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'agent-running': OTHER, // Another agent uses the directory. Stop it, or use another directory.
   'cannot-start': BROKEN, // The program cannot be started. Check its command and folder.
   'change-undone': BROKEN, // A change to program options was rolled back. Correct the options, and reload.
-  // A cross-site request tried to run a command. Use the server's own page.
-  'cross-site': { ...WRONG_CALL, inspection: 403 },
+  'cross-site': { ...WRONG_CALL, inspection: 403 }, // A cross-site request tried to run a command. Use the server's own page.
   'in-fleet': REFUSED, // The agent is managed by a fleet. Deploy through the fleet.
   learner: OTHER, // The member is a learner, so it is not ready. Promote it.
   'no-agent': OTHER, // No agent uses the directory. Start one.
@@ -386,8 +340,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'gate-failed': BROKEN, // The upgrade's gate gave no verdict. Check `cause`.
   'program-failed': BROKEN, // The program is in a crash loop. Check its output.
   'rollout-running': OTHER, // Another upgrade is in progress. Wait for it, or roll it back.
-  // A file of the agent or a key of its fleet is damaged. Remove the one that the message names.
-  'state-damaged': BROKEN,
+  'state-damaged': BROKEN, // A file of the agent or a key of its fleet is damaged. Remove the one that the message names.
   'unknown-request': REFUSED, // The agent is older than this command. Upgrade it.
   'unsupported-platform': REFUSED, // The agent needs Linux.
   'wrong-host': { ...WRONG_CALL, inspection: 403 }, // The server does not accept this host name. Add it to `hosts`.
