@@ -10,7 +10,7 @@ export function payloadBytes(data: Uint8Array): number {
  * The longest prefix of `entries` that fits into a message of `maxBytes`; empty if the first entry is too large.
  *
  * @param bytesOf - the size of an entry, including {@link ENTRY_OVERHEAD_BYTES}
- * @param batchBytes - a lower limit, which the first entry alone may exceed
+ * @param batchBytes - the preferred batch size, at most `maxBytes`. A first entry that exceeds it is returned alone.
  */
 export function entriesThatFit<Entry>(
   entries: readonly Entry[],

@@ -15,7 +15,7 @@ export interface Position {
   readonly index: number;
 }
 
-/** The leader's term and commit index at the time when the leader began to fill this member's journal. */
+/** This member's join position: the leader's term and commit index when it first replicated to this member. */
 function joinedAt(state: MarkerState, id: NodeId): Position {
   return joinMarker(id).read(state) ?? { term: 0, index: 0 };
 }

@@ -29,7 +29,10 @@ export function leaseHolds({ state, now }: ReadContext): boolean {
   return now < state.leaseUntil;
 }
 
-/** A restarted node may have granted a lease, so it behaves as if it had just heard from a leader. */
+/**
+ * Called at startup. A read lease that this node granted before a restart may still be valid, so the node withholds its
+ * vote for an election timeout, as if it had just heard from a leader.
+ */
 export function honourOldLease({ state, options, now }: ReadContext): void {
   if (options.leaseReads) state.leaderContact = now;
 }

@@ -20,7 +20,10 @@ const NO_BYTES = /* @__PURE__ */ new Uint8Array(0);
  * maps, whose first byte is 0x80 or higher.
  */
 export class LogCodec<Message> implements Codec {
-  /** Any general codec can encode these messages too, so a transport that ignores this codec need not warn. */
+  /**
+   * Marks this codec as only an optimization. A general codec can encode the same messages, so a transport that ignores
+   * this codec need not warn.
+   */
   readonly onlySavesTime = true;
   readonly #writer = new ByteWriter();
   readonly #write: (writer: ByteWriter, message: Message) => boolean;
@@ -51,8 +54,8 @@ export class LogCodec<Message> implements Codec {
   }
 
   /**
-   * Returns false if the message must be sent as MessagePack, the only format in which all versions accept a cluster
-   * id.
+   * Writes a message in the binary format, or returns false to fall back to MessagePack. Older versions can read a
+   * cluster id only from MessagePack, so a message with a cluster id is binary only if `$compact` is set.
    */
   #writeBinary(message: Stamped): boolean {
     const { $clusterId, $compact } = message;

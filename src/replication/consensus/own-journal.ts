@@ -50,8 +50,8 @@ async function rejectOtherProtocols(journal: Journal, expected: LogProtocol): Pr
 }
 
 /**
- * For backward compatibility, Raft and Multi-Paxos can share a journal under their default groups, and each reports the
- * other's records as `malformed`.
+ * Whether the two protocols are Raft and Multi-Paxos. For backward compatibility, this pair may share a journal under
+ * their default groups, and each reports the other's records as `malformed`.
  */
 function areRaftAndPaxos(...protocols: readonly LogProtocol[]): boolean {
   return protocols.includes('Raft') && protocols.includes('Multi-Paxos');

@@ -17,7 +17,7 @@ export interface ReadProtocol<Node> {
   readonly startRound: (node: Node) => void;
   /** Whether the leader's lease is valid, so that no heartbeat round is needed. */
   readonly leaseHolds: (node: Node) => boolean;
-  /** Marks the pending reads for processing at the end of the turn. */
+  /** Flags the pending reads to be processed after the current batch of inputs. */
   readonly changed: (node: Node) => void;
   readonly refuse: (node: Node, id: number, reason?: 'overloaded') => void;
   readonly output: (node: Node, value: { type: 'readable'; id: number; index: number }) => void;
@@ -63,8 +63,9 @@ export class ReadRules<Node extends ReadContext> {
   }
 
   /**
-   * Leaders: confirms pending reads. A read is linearizable at the commit index at its arrival, if this node was still
-   * the leader afterwards. A quorum's replies to a later heartbeat prove that, and a valid lease proves it at once.
+   * Leaders: confirms pending reads. A read may be served at the commit index seen when it arrived, provided that this
+   * node was still the leader at that time. A quorum's replies to a later heartbeat prove that, and a valid lease
+   * proves it at once.
    */
   confirm(node: Node): void {
     const { state, options } = node;

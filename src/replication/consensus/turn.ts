@@ -1,7 +1,10 @@
 import { NOTHING, type Decision, type Effects, type Input, type Outgoing } from '../../base/core/machine.js';
 import type { NodeId } from '../../base/core/node-id.js';
 
-/** A protocol's handler for each kind of input. A turn is all the inputs between two calls of `take`. */
+/**
+ * A protocol's handler for each kind of machine input: messages, commands, completed writes, connection changes and
+ * timers.
+ */
 export interface TurnRules<Node, Message, Command> {
   readonly receive: (node: Node, from: NodeId, message: Message) => void;
   readonly runCommand: (node: Node, command: Command) => void;
@@ -33,14 +36,17 @@ export function dispatchInput<Node extends { now: number }, Message, Command>(
   }
 }
 
-/** The effects collected so far in a turn. The lists start as the empty lists of `NOTHING`, and grow by `addEffect`. */
+/**
+ * The writes, messages and outputs that a machine has produced since its last `take`. Each list starts as a shared
+ * empty array (from `NOTHING`), so append to it only with `addEffect`.
+ */
 export interface PendingEffects<Message, Output, Write> {
   writes: readonly Write[];
   messages: readonly Outgoing<Message>[];
   outputs: readonly Decision<Output>[];
 }
 
-/** Returns the effects of a turn, and resets the lists for the next turn. */
+/** Returns the accumulated effects, and resets the lists to empty. */
 export function takeEffects<Message, Output, Write>(
   turn: PendingEffects<Message, Output, Write>,
 ): Effects<Message, Output, Write> {

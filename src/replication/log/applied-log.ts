@@ -16,13 +16,15 @@ import { applyTo, runCheckCommand, requireResults, type CommittedCommand, type S
 /** The maximum number of entries per `apply` call. A committed batch of small entries may have ten thousand. */
 const MAX_BATCH_ENTRIES = 1000;
 
-/** A batch also ends at this size, since one entry may hold many commands. */
+/**
+ * The maximum bytes per `apply` call. Limiting the entry count is not enough, since one entry may hold many commands.
+ */
 const MAX_BATCH_BYTES = 128 * 1024;
 
 /** Applying yields to the event loop after this time. */
 const YIELD_AFTER_MS = 10;
 
-/** Commands up to this size fit every member's limit, so the limits are not looked up. */
+/** Commands up to this size fit into any member's messages, so they skip the lookup of the members' size limits. */
 const SMALL_BYTES = 1024;
 
 /** The commands that an {@link AppliedLog} submits to the machine of any protocol. @group Inner */

@@ -22,8 +22,8 @@ export interface SenderChecks<Message> {
   /** Whether the message is a follower's reply to this member as the current leader. */
   readonly isFollower: (message: Message) => boolean;
   /**
-   * Whether the message proves that this member, which bootstrapped alone, has lost its journal. The machine then
-   * stops.
+   * Whether the message proves that this member lost its journal: it bootstrapped a single-node cluster, yet another
+   * leader replicates to it. The gate lets such a message through, so that the machine can stop the node.
    */
   readonly provesLoss: (message: Message) => boolean;
   /** Checks that the sender has the same value for a protocol option. */
@@ -42,8 +42,9 @@ interface GatedNode<Message> extends MemberListCheckOptions {
 }
 
 /**
- * The most entries per message to a peer of unknown version. Such a peer gets MessagePack, which takes more bytes per
- * entry than the leader has allowed for. With this few entries, the message still fits the size limit.
+ * The most entries per message to a peer whose library version is unknown. Messages to such a peer use MessagePack,
+ * which is larger than the binary format that the leader assumed when it sized the batch. With this few entries, the
+ * extra bytes cannot push the message over the size limit.
  */
 const MAX_ENTRIES_TO_UNKNOWN = 16;
 
@@ -55,7 +56,7 @@ const MAX_SENDERS = 256;
 
 interface LastContact {
   readonly at: number;
-  /** Absent if the sender runs a version without cluster ids. */
+  /** The cluster id on the sender's last message; `undefined` if the sender's library version has no cluster ids. */
   readonly stamp: ClusterStamp | undefined;
 }
 
@@ -88,7 +89,7 @@ export class ClusterGate<Message> {
     const { type, entries = [] } = message as { readonly type: string; readonly entries?: readonly unknown[] };
     const isAppend = (type === 'appendEntries' || type === 'accept') && entries.length > 0;
     if (!isAppend) return { $clusterId, ...message };
-    if (contact !== undefined) return message; // an older version gets its entries in the binary format
+    if (contact !== undefined) return message; // The peer is too old to use cluster ids, so omit the id and keep the binary format.
     return { $clusterId, ...message, entries: entries.slice(0, MAX_ENTRIES_TO_UNKNOWN) };
   }
 
@@ -103,10 +104,10 @@ export class ClusterGate<Message> {
       return false;
     }
     senders.optionCheck?.compare(received, from);
-    // Only during bootstrap: members may change later.
+    // Compare the initial member lists only during bootstrap. Later they may legitimately differ.
     if (this.id.final === undefined) this.#memberListCheck.compare(received, from);
-    // The message that announces a journal identity may lack the stamp in any version, so only an unstamped replication
-    // message shows that the sender runs an older version.
+    // Record whether the sender supports cluster ids. A missing id proves an older version only on a replication
+    // message, since even current versions may omit it from an `introduction`.
     if (stamp !== undefined || senders.isFollower(message) || senders.isLeader(message))
       this.#recordContact(from, stamp);
     if (!stamp || this.id.final !== undefined) return true;

@@ -16,7 +16,7 @@ export type ClusterStamp = number;
 /** The key under which a machine stores the encoded stamp. */
 export const CLUSTER_ID_KEY = clusterIdMarker.key;
 
-/** The stamp in a machine's state. Its write may be pending. */
+/** Reads the cluster stamp from a machine's state. The value may not have been written to the journal yet. */
 export function stampOf(state: MarkerState): ClusterStamp {
   return clusterIdMarker.read(state)?.stamp ?? 0;
 }
@@ -64,8 +64,8 @@ export class ClusterId {
   }
 
   /**
-   * The id to advertise to clients; `undefined` without a leader, because this member may itself be in the wrong
-   * cluster.
+   * The cluster id to report to clients. `undefined` while no leader is known: an isolated member may be running on
+   * another cluster's data, and clients must not pin that id.
    */
   get advertised(): number | undefined {
     return this.#options.state.leader === null ? undefined : this.final;

@@ -9,8 +9,8 @@ import { seePage } from './log-errors.js';
 import { internalsOf } from './node-internals.js';
 
 /**
- * Makes a member include its cluster id in responses (`told` returns that id), and refuse requests that are meant for
- * another cluster.
+ * Makes a request server include its cluster id in each response, and reject requests that expect a different cluster
+ * id.
  */
 export function serveOwnCluster(requests: Requests, node: object): void {
   const id = internalsOf(node).clusterId;
@@ -31,7 +31,8 @@ export function keepInCluster(requests: Requests, node: object): void {
 
 /**
  * How long a client that knows only one member waits before accepting that member's new cluster id, in milliseconds.
- * The old cluster may have grown without the client's knowledge, in which case its next leader will stop that member.
+ * The member may have lost its data and bootstrapped again, while the old cluster lives on in members unknown to the
+ * client. The delay gives the old cluster's next leader time to stop that member.
  */
 const SINGLE_MEMBER_DELAY_MS = 3000;
 

@@ -2,10 +2,13 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { soon } from '../../base/waiting/index.js';
 
-/** The maximum delay of a commit notice, in milliseconds. */
+/** How long a commit notice, a message that only announces a new commit index, may be delayed, in milliseconds. */
 const MAX_DELAY_MS = 2;
 
-/** Notices are delayed once this many in a row were followed by an append within `MAX_DELAY_MS`. */
+/**
+ * The leader counts as busy, and starts to delay notices, once this many consecutive notices were made redundant by an
+ * append within `MAX_DELAY_MS`.
+ */
 const BUSY_AFTER = 16;
 
 /**
@@ -32,8 +35,8 @@ export interface CommitNoticesOptions<Message> {
  * append supersedes it. Otherwise notices are a third of the messages to each follower, and are sent before the
  * responses to clients. This is safe, because the protocols tolerate delayed and lost messages.
  *
- * If the clock does not advance, as with a virtual clock, notices are delayed for one turn only, because the program
- * may be waiting for a follower.
+ * If the clock does not advance, as with a virtual clock, notices are delayed for only one turn of the event loop,
+ * because the timer would never fire.
  */
 export class CommitNotices<Message> {
   readonly #options: CommitNoticesOptions<Message>;
@@ -106,7 +109,10 @@ export class CommitNotices<Message> {
     if (this.#options.clock.now() === this.#delayedSince) this.flush();
   };
 
-  /** The timer may belong to notices that an append has replaced. Later notices get their full delay. */
+  /**
+   * Sends the delayed notices if their delay is over, and otherwise restarts the timer. The timer may fire early,
+   * because it may have been set for earlier notices that were since dropped.
+   */
   readonly #onTimer = (): void => {
     const { clock } = this.#options;
     const leftMs = this.#delayedSince + MAX_DELAY_MS - clock.now();

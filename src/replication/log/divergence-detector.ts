@@ -14,8 +14,8 @@ export interface AckedPosition {
   /** The highest acknowledged index. */
   index: number;
   /**
-   * The latest heartbeat round when the acknowledgement arrived. A reply to a later round cannot predate the
-   * acknowledgement.
+   * The leader's heartbeat round when the acknowledgement arrived. A reply to a later round was sent after the
+   * acknowledgement, so a shorter log in that reply means data loss and not reordering.
    */
   round: number;
 }
@@ -79,8 +79,8 @@ export class DivergenceDetector<Message> {
   }
 
   /**
-   * One problem for each member that has lost acknowledged entries. It remains after catch-up, since votes may be lost
-   * too.
+   * One problem for each member that has lost acknowledged entries. The problem stays listed after the member catches
+   * up, because the member may also have forgotten its votes.
    */
   get problems(): MemberProblem[] {
     return [...this.#problems.values()];

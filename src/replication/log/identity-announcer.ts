@@ -18,8 +18,9 @@ export interface IdentityAnnouncerOptions {
 }
 
 /**
- * Announces this member's journal identity to each new voter. Otherwise, once all other initial members have been
- * replaced, no voter would refuse this member if it bootstrapped again with an empty journal.
+ * Announces this member's journal identity to each new voter. Voters use the stored identity to reject a member that
+ * has lost its journal and bootstraps again. Without these announcements, that protection would end once all other
+ * initial members had been replaced.
  */
 export class IdentityAnnouncer {
   readonly #options: IdentityAnnouncerOptions;

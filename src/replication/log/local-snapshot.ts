@@ -91,8 +91,8 @@ export class LocalSnapshot {
   }
 
   /**
-   * Records that another member's snapshot cannot be stored until this snapshot is finished, which also blocks
-   * commands.
+   * Records that this local snapshot delays the installation of a snapshot from another member. No commands are applied
+   * until that installation, so the stall timeout starts to run.
    */
   markInstallBlocked(): void {
     this.#blocksInstall = true;

@@ -113,7 +113,7 @@ export function invalidChangeError(): QuorateError {
   );
 }
 
-/** The error for a refusal of the machine, other than overload. */
+/** Converts the reason for which the machine rejected a request into an error. `overloaded` is handled separately. */
 export function refusedError(reason: Exclude<Refusal, 'overloaded'>, leader: NodeId | null): QuorateError {
   switch (reason) {
     case 'notLeader':

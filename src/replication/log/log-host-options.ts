@@ -40,7 +40,10 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
   readonly decodeEntry: (record: JournalRecord) => Entry;
   /** Extracts the round number from heartbeats and their replies. */
   readonly roundsOf: RoundExtractors<Message>;
-  /** Identifies commit notices, and the appends that supersede them. */
+  /**
+   * Classifies a message as a `notice`, which carries only the commit index and may be delayed, or an `append`, which
+   * makes a delayed notice unnecessary.
+   */
   readonly commitRoleOf: (message: Message) => CommitRole;
   /** The checks that detect from messages that a journal has lost entries. */
   readonly evidence: DivergenceChecks<Message>;

@@ -151,9 +151,9 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     try {
       this.addresses.add(options.currentMembers());
       this.#offerFirstCommand();
-      this.driver.command({ type: 'leadIfAlone' }); // before any call, so that none is refused
+      this.driver.command({ type: 'leadIfAlone' }); // Elect a sole voter now, so that the first call does not fail with `not-leader`.
     } catch (error) {
-      this.driver.close(); // the caller gets no node that it could close
+      this.driver.close(); // The constructor throws, so the caller cannot close the node itself.
       throw error;
     }
   }
@@ -219,8 +219,9 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   }
 
   /**
-   * Gives the machine the first command of a new log, at the start and when peers change. Gives `null` while a
-   * member is connected whose version does not know such commands.
+   * Passes the state machine's `firstCommand` to the protocol, which proposes it as the first command of a new log.
+   * Called at startup and when peers change. Passes `null` instead while a connected member lacks the `first-command`
+   * feature.
    */
   #offerFirstCommand(): void {
     const { isNew, currentMembers, transport } = this.#options;
@@ -314,8 +315,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     journal
       .read(group, from, to, { maxBytes })
       .then(async (records) => {
-        // A checkpoint has just dropped these entries. Pause, or the machine would retry in a busy loop until it learns
-        // that.
+        // The entries are missing because the log was just compacted. Wait before replying, or the machine would retry
+        // the read in a busy loop until it is notified of the compaction.
         if (records[0]?.index !== from) await this.heartbeat();
         this.driver.command({ type: 'logRead', reader, entries: records.map(decodeEntry) });
       })
@@ -342,7 +343,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   /** Restores the state machine from another member's snapshot, which is now durable, and then calls `installed`. */
   install(index: number, installed: () => void): void {
     this.snapshots.install(index, () => {
-      this.witness.keep([]); // the snapshot may hide that a member was removed and added again
+      this.witness.keep([]); // Reset the divergence detector: the snapshot may cover a member's removal and re-addition.
       this.log.installed(index);
       tell(() => this.#options.events.emit('installed', index));
       installed();
@@ -367,7 +368,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const unwatch = watchLimit({ clock, timeoutMs, signal }, giveUp, giveUp);
     try {
       while (!controller.signal.aborted) {
-        const isOpen = this.driver.over === null; // otherwise a read would wait until its timeout
+        const isOpen = this.driver.over === null; // A read on a closed node would hang until its timeout.
         if (isOpen && (await this.log.reads.read({ signal: controller.signal }).then(isMember, () => false))) return;
         const cause = this.driver.failed;
         if (cause !== null) throw new NotReadyError(`${transport.id} has failed`, this.#problems(), { cause });

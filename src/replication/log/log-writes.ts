@@ -10,7 +10,9 @@ export interface LogWrites<Write> {
   readonly takeCommitNote?: () => Write | null;
 }
 
-/** Appends the machine's writes. The commit index shares their append, and so their fsync. */
+/**
+ * Appends the machine's writes to the journal. A record of the commit index is piggybacked, so it needs no extra fsync.
+ */
 export function storeWrites<Write>(
   { journal, group, encode, takeCommitNote: takeCommitMarker }: LogWrites<Write>,
   writes: readonly Write[],

@@ -1,9 +1,10 @@
 import type { NodeId } from '../../base/core/node-id.js';
 
 /*
- * Markers are small items of a member's durable metadata. They are stored as strings among the journal identities
- * (`acquaintances`), because every released version replays those and carries them through checkpoints, even under keys
- * that it does not know. The keys and strings here are a stored format.
+ * Markers are small items of a member's durable metadata. They are stored as strings under special keys of
+ * `acquaintances`, the map of the other members' journal identities. That keeps them backward compatible: every
+ * released version preserves unknown keys of that map across restarts and checkpoints. The keys and encodings are on
+ * disk, so they must not change.
  */
 
 /** The part of a protocol's state that holds the markers. */
@@ -25,7 +26,10 @@ class Marker<Field extends string> {
     this.#numberPattern = isSigned ? /^-?\d+$/ : /^\d+$/;
   }
 
-  /** A key cannot be deleted, so `null` is encoded as a tombstone string. */
+  /**
+   * Encodes a value as a string. Keys cannot be deleted from the journal, so `null` is stored as the tombstone
+   * `settled`.
+   */
   encode(value: Readonly<Record<Field, number>> | null): string {
     return value === null ? 'settled' : this.#prefix + this.#fields.map((field) => value[field]).join(' ');
   }

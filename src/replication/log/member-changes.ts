@@ -11,7 +11,7 @@ import { checkChange, isReachable, targetOf, type Membership } from './membershi
 import type { MemberProblem, ProtocolDiagnostics } from './problems.js';
 import type { ChangeMembersOptions, MembershipChange, MembershipRequest } from './replicated-log.js';
 
-/** How many times a new voter is checked for silence within its timeout. */
+/** How many times per `callTimeoutMs` a pending change checks whether a new voter has stopped responding. */
 const CHECKS_PER_TIMEOUT = 10;
 
 /** The protocol's view of the cluster membership. */
@@ -102,7 +102,8 @@ export class MemberChanges {
     const { transport, leader, probeLiveness, membership, standing: diagnostics } = this.#options;
     const probe = (): Promise<NodeId[]> => probeLiveness((answered) => this.#isCertainlySafe(change, answered), signal);
     let alive = await probe();
-    // A learner missed the probe, but was active too recently to count as silent. A second probe settles its status.
+    // The outcome depends on a learner that missed the probe but was active recently. Probe again: by then the learner
+    // has either replied or timed out.
     if (this.#isSafe(change, alive) && !this.#isCertainlySafe(change, alive)) alive = await probe();
     if (this.#isSafe(change, alive)) return;
     if (leader() !== transport.id) throw new NotLeaderError(leader());
@@ -112,8 +113,8 @@ export class MemberChanges {
   }
 
   /**
-   * Whether the change is safe even without the learners that may have just crashed. The machine treats such learners
-   * as caught up until they have been silent for an election timeout.
+   * Whether the change keeps a live majority even if the learners that missed the probe have just crashed. The machine
+   * would still promote such a learner, until it has been silent for an election timeout.
    */
   #isCertainlySafe(change: MembershipChange, alive: readonly NodeId[]): boolean {
     const { membership, standing: diagnostics, electionTimeoutMs } = this.#options;
@@ -136,7 +137,10 @@ export class MemberChanges {
     return canReach(target, [...alive.filter((id) => !moved.includes(id) && !added.includes(id)), ...added]);
   }
 
-  /** Other voters whose new address is untested. An answer at the old address proves nothing about it. */
+  /**
+   * The other voters that `target` moves to an address that is not in use yet. They cannot be counted as alive, because
+   * their replies came from the old address.
+   */
   #movedVoters(target: Membership): NodeId[] {
     const { transport, membership } = this.#options;
     const { address: ownAddress, peers } = transport.status();

@@ -9,12 +9,15 @@ import { oversizedError, replacedError } from './log-errors.js';
 import type { LogMachineCommand } from './log-machine.js';
 import type { ProtocolDiagnostics } from './problems.js';
 
-/** After this time a refused size is tried again, in case the limit was raised. */
+/**
+ * How long to remember that a message was rejected as too large. Then that size is tried again, in case the limit was
+ * raised.
+ */
 const REFUSAL_TTL_MS = 60_000;
 
 /**
- * If a new leader replaces a command of at least this size, the error names the size as a possible cause. Almost no
- * transport has a lower message size limit.
+ * An oversized command can stall replication until a new leader overwrites it. If an overwritten command has at least
+ * this many bytes, its error names the size as a possible cause. Almost every transport can carry smaller messages.
  */
 const SUSPECT_BYTES = 7000;
 
@@ -30,8 +33,8 @@ interface LimitedNode {
 
 /**
  * Tracks the message size limit of each member. Most limits are declared, but a custom transport may discover a limit
- * only when a message is refused. The transport's estimate of that limit only shrinks batches: a command counts as too
- * large only if a command of that size was refused.
+ * only when a message is refused. Such a transport's estimate of the limit is used only to size batches. A command is
+ * rejected as too large only after a message with a single command of that size has actually been dropped.
  */
 export class MessageLimits {
   readonly #node: LimitedNode;
@@ -67,7 +70,10 @@ export class MessageLimits {
     }
   }
 
-  /** The largest command that is within all declared limits, and that no quorum has refused. */
+  /**
+   * The size of the largest command that can be replicated: within every member's declared limit, and below any size
+   * that a quorum of members has rejected as too large.
+   */
   largestCommand(): number {
     const members = idsOf(this.#node.currentMembers());
     const declared = maxPayloadBytes(this.#node.channel, members);

@@ -13,9 +13,15 @@ interface NodeInternals {
   clusterId?: ClusterId;
   /** Returns additional problems for the node's status, which status pages and metrics read. */
   findProblems?: () => readonly MemberProblem[];
-  /** Set if the node has a directory. Returns `null` if the file system gives no figures. */
+  /**
+   * Measures the volume of the node's data directory, if it has one. Returns `null` if the file system reports no
+   * usage.
+   */
   measureDisk?: () => DiskUsage | null;
-  /** Set if the node keeps streams. While space is low, a snapshot keeps no log entries for lagging members. */
+  /**
+   * The free-space monitor of a node that stores streams. While space is low, compaction keeps no extra log entries for
+   * lagging members.
+   */
   diskGuard?: { reserveOf(disk: DiskUsage): number; isLow(): boolean };
   readonly failureListeners: (() => void)[];
 }

@@ -13,9 +13,9 @@ export function isOnlyVoter(id: NodeId, { voters }: ProtocolDiagnostics): boolea
 }
 
 /**
- * Waits until `open` has returned to the caller. A single voter becomes leader in its first turn, and listeners added
- * right after `open` must receive that event. `Clock.soon` fires too early where it is a microtask, as in browsers and
- * on a `VirtualClock`, and a timer would never fire on a paused clock.
+ * Waits until `open` has returned to the caller. A sole voter becomes leader as soon as it starts, so its start is
+ * delayed until the caller has had a chance to add listeners. This counts microtasks, because `Clock.soon` is a single
+ * microtask in browsers and on a `VirtualClock`, and a timer would never fire on a paused clock.
  */
 export async function waitForOpenToReturn(): Promise<void> {
   for (let turn = 0; turn < OPENING_MICROTASKS; turn++) await Promise.resolve();

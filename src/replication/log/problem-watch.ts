@@ -17,8 +17,8 @@ import {
 const STUCK_CHECKS = 5;
 
 /**
- * The minimum interval between checks, which is otherwise an election timeout. A short timeout does not make disks
- * faster.
+ * The lower bound of the check interval, which is normally one election timeout. Without it, a short election timeout
+ * would make a follower with a slow disk look stuck.
  */
 const MIN_INTERVAL_MS = 1000;
 

@@ -163,7 +163,7 @@ function notAMember(id: NodeId, members: readonly Member[]): MemberProblem {
 
 function clusterProblem(diagnostics: NodeDiagnostics, reachable: readonly NodeId[]): MemberProblem | null {
   const { id, state, members, isQuorum } = diagnostics;
-  if (!state.admitted) return null; // the member problems name the members that it waits for
+  if (!state.admitted) return null; // Still bootstrapping: the missing members are reported individually.
   if (isFollowing(diagnostics)) return null;
   if (!isQuorum(reachable)) {
     const message = `${id} reaches ${reachable.length} of ${members.length} members, too few to decide anything`;
@@ -176,8 +176,8 @@ function clusterProblem(diagnostics: NodeDiagnostics, reachable: readonly NodeId
 }
 
 /**
- * Whether another member is the known leader. A follower needs only the leader, and some transports list only peers
- * that send to it.
+ * Whether this node follows a known leader. If so, missing connections to other members are not reported: a follower
+ * needs only the leader, and some transports list only the peers that they receive messages from.
  */
 function isFollowing({ id, state }: NodeDiagnostics): boolean {
   return state.leader !== null && state.leader !== id;

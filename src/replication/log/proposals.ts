@@ -113,8 +113,8 @@ export class Proposals<Result> {
     const batch = this.#batches.get(id);
     this.#batches.delete(id);
     batch?.forEach((proposal, i) => {
-      // An earlier proposal may be waiting at this index. Its outcome is unknown: another server may still commit its
-      // entry.
+      // An earlier proposal may still wait at this index, although its entry was overwritten here. Reject it with an
+      // unknown outcome, because another server may have a copy and still commit it.
       this.#waiting.take(index + i)?.reject(lostError());
       proposal.term = term;
       this.#waiting.add(index + i, proposal);

@@ -2,10 +2,7 @@ import { QuorateError, type QuorateErrorOptions } from '../../base/core/errors.j
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { MemberProblem } from './problems.js';
 
-/**
- * The default timeout of `ready`. Members that are started together are up within seconds, and an election takes two
- * more seconds.
- */
+/** The default timeout of `ready`: long enough to start all members by hand and elect a leader. */
 export const READY_TIMEOUT_MS = 30_000;
 
 /** Options of `ready`, which waits until a node is part of a working cluster. */

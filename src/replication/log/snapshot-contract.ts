@@ -20,7 +20,10 @@ interface WrapperInfo {
 
 const wrappers = /* @__PURE__ */ new WeakMap<AnyStateMachine, WrapperInfo>();
 
-/** Registers a wrapper, so that the checks here look at the methods of the state machine inside it. */
+/**
+ * Registers a state machine that wraps the user's state machine, so that the checks in this file inspect the user's
+ * methods and not the wrapper's.
+ */
 export function registerWrapper(wrapper: AnyStateMachine, info: WrapperInfo): void {
   wrappers.set(wrapper, info);
 }
@@ -44,7 +47,8 @@ const STUB_REMEDY =
   'write both snapshot and restore; or, if no member has stored a snapshot yet, remove both to keep the whole log';
 
 /**
- * Takes a snapshot. Unless it is frozen, the state must not change until its last chunk is read.
+ * Takes a snapshot. Unless the state machine sets `snapshotIsFrozen`, the state must not change until its last chunk is
+ * read.
  *
  * @throws QuorateError with code `state-machine`, and any error of `snapshot`
  */
@@ -91,7 +95,10 @@ function toChunks(returned: unknown, warnOnce: WarnOnce): Chunks {
 
 const MUST_YIELD = 'snapshot is a generator, so it must yield all its data: what it returns is not stored';
 
-/** Fails if a generator returns its data and yields none. An empty snapshot would replace the log. */
+/**
+ * Wraps a `snapshot` generator to catch the mistake of using `return` instead of `yield`. Throws if the generator
+ * yielded nothing, since the log would be replaced by an empty snapshot. Otherwise only warns.
+ */
 function requireYielded(generator: Chunks, warnOnce: WarnOnce): Chunks {
   const source = iteratorOf(generator);
   let hasYielded = false;
@@ -130,7 +137,10 @@ function markHandled<Value>(value: Value | PromiseLike<Value>): Promise<Value> {
   return promise;
 }
 
-/** Asks for the first chunk now. Otherwise a generator would make its frozen copy only when the journal reads it. */
+/**
+ * Requests the first chunk immediately. Generators are lazy, so a `snapshot` generator would otherwise copy the state
+ * only when the journal starts to read, after more commands may have been applied.
+ */
 function prefetchFirst(chunks: Chunks): Chunks {
   const iterator = iteratorOf(chunks);
   const first = [markHandled(iterator.next())];
@@ -147,7 +157,10 @@ export function iteratorOf(chunks: Chunks): Iterator<Uint8Array> | AsyncIterator
   return Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
 }
 
-/** @throws QuorateError with code `state-machine` if a chunk is not bytes */
+/**
+ * Returns a snapshot chunk after checking its type.
+ * @throws QuorateError with code `state-machine` if the chunk is not a Uint8Array
+ */
 export function checkChunk(chunk: unknown): Uint8Array {
   if (isBytes(chunk)) return chunk;
   throw invalidReturnError('each chunk of snapshot must be a Uint8Array', describeValue(chunk));
@@ -206,7 +219,7 @@ export async function restoreWhole(
       pendingRead ??= source.next();
       const next = await pendingRead;
       if (next.done === true) return;
-      if (hasReturned) await new Promise(() => {}); // an error here would be an unhandled rejection in the user's code
+      if (hasReturned) await new Promise(() => {}); // Suspend a late reader forever. Throwing would cause an unhandled rejection in user code.
       pendingRead = undefined;
       isWaiting = false;
       yield next.value;
@@ -214,7 +227,7 @@ export async function restoreWhole(
   }
   const watched = read();
   watched[Symbol.asyncIterator] = () => {
-    isWaiting = true; // a stream takes the iterator at once, and reads later
+    isWaiting = true; // Counts as a pending read, because a stream obtains the iterator now and reads later.
     return watched;
   };
   const stop = watched.return.bind(watched);

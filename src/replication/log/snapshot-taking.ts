@@ -8,7 +8,9 @@ import { hasSnapshots, restoreFrom, snapshotToStore } from './snapshot-contract.
 import { openSnapshot } from './snapshot-header.js';
 import type { StateMachine } from './state-machine.js';
 
-/** The minimum time for which a stalled snapshot may block commands. The limit is otherwise half of `callTimeoutMs`. */
+/**
+ * A stalled snapshot is aborted after it has blocked commands for half of `callTimeoutMs`, but never sooner than this.
+ */
 const MIN_STALLED_MS = 5000;
 
 /** Options of {@link SnapshotTaking}. @group Inner */
@@ -95,11 +97,14 @@ export class SnapshotTaking {
   #bytesSince = 0;
   /** The index of the last snapshot stored since the node started. The machine's `snapshotIndex` lags behind it. */
   #durableIndex = 0;
-  /** The index of the last attempt. A failed attempt does not make the next one due sooner. */
+  /**
+   * The applied index at the last snapshot attempt. The next snapshot is scheduled from here even if the attempt
+   * failed, so that failures are not retried at once.
+   */
   #lastAttemptIndex = 0;
   /** The average size of the entries before the last snapshot, in bytes. */
   #avgEntryBytes = 0;
-  /** The `keepFrom` that the journal had requested when the last snapshot began; 0 for none. */
+  /** The index below which the journal had asked for compaction when the last snapshot began; 0 if it had not asked. */
   #keepFrom = 0;
 
   constructor(options: SnapshotTakingOptions) {
@@ -258,7 +263,8 @@ export class SnapshotTaking {
   install(index: number, restored: () => void): void {
     const { journal, group, stateMachine } = this.#options;
     this.#isInstalling = true;
-    // Avoids a deadlock: the local copy may wait for the journal, which would read it only after this install.
+    // Abandon any local snapshot first, to avoid a deadlock. Its copy job may be blocked on a full buffer, which the
+    // journal would drain only after this install, and the install is queued behind that job.
     this.#drop();
     this.#run(async () => {
       const { rest } = await openSnapshot(checkpointChunks(journal, group));

@@ -1,7 +1,8 @@
 /*
- * Compatibility: an existing program may have a real `snapshot` and a stub such as `restore() {}`. Its state survives a
- * restart only because its log is never compacted. Calling `restore` to detect the stub would replace the live state,
- * so this file inspects the source text. The only effect of a match is that the log is kept. Do not add more patterns.
+ * Compatibility: this file detects a state machine whose log must not be compacted. An existing program may have a real
+ * `snapshot` and a stub such as `restore() {}`. Its state survives a restart only because its log is never compacted.
+ * Calling `restore` to detect the stub would replace the live state, so this file inspects the source text. The only
+ * effect of a match is that the log is kept. Do not add more patterns.
  */
 
 type Method = (...parameters: never[]) => unknown;

@@ -41,7 +41,8 @@ function receive(raft: Raft, from: NodeId, message: VoteMessage): void {
   if (term < currentTerm && type === 'requestVoteReply') return;
   if (term > currentTerm) {
     if (type === 'requestVote' && !message.transfer && leaderIsAlive(raft)) return; // thesis, section 4.2.3
-    // Only a candidate may be a new member that this server does not know yet.
+    // Ignore replies from non-members. A vote request is accepted from any server, because the candidate may have been
+    // added by a configuration that this server has not received yet.
     if (type !== 'requestVote' && !memberIds(raft).includes(from)) return;
     becomeFollower(raft, term, null);
   }

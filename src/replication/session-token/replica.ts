@@ -78,8 +78,9 @@ export interface SessionReplicaOptions {
 }
 
 /**
- * The extended `positions` of a `MergeReplica`. `isCovered`: the other positions imply this shard's position. `isLost`:
- * no replica has the changes that the session has seen in this shard.
+ * The `positions` callback as a CRDT replica (`MergeReplica`) implements it, with two extra flags per shard.
+ * `isCovered`: the other shards' positions imply this position, so the token can omit it. `isLost`: no replica still
+ * has the changes that the session has seen in this shard.
  */
 type CausalPositions = (
   shards: readonly string[],
@@ -263,8 +264,8 @@ export class SessionReplica {
   }
 
   /**
-   * Schedules one check for all changes of this tick. The check is deferred because a log notifies before it advances
-   * its index.
+   * Rechecks the waiting calls in a microtask, once for all changes of this tick. An immediate check would see the old
+   * position, because a log calls its listeners before it advances its applied index.
    */
   #scheduleCheck(): void {
     if (this.#scheduled || this.#waiting.size === 0) return;

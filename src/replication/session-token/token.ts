@@ -30,8 +30,9 @@ const VERSION = '1';
 const RETIRED = '=00.0';
 
 /**
- * Prefixes the index of a shard whose position is implied by the rest of the token. A session drops the shard, unless a
- * concurrent answer has advanced it further. Earlier versions parse an ordinary position in epoch 0.
+ * The marker, in a token string, for a covered shard: one whose position is implied by the rest of the token. The
+ * shard's index follows the marker. A session drops such a shard, unless it has since seen a higher index. Earlier
+ * versions read the marker as an ordinary position in epoch 0.
  */
 const COVERED = '=00.';
 

@@ -73,13 +73,13 @@ export class SessionExpiredError extends QuorateError {
 }
 
 /**
- * The error for a refusal.
- *
+ * Converts the code with which the state machine rejected a command into an error.
  * @param outcome - the outcome of earlier attempts at the same command
  */
 export function refusalError(code: SessionRefusal, outcome: Outcome): QuorateError {
   if (code === 'session-expired') return new SessionExpiredError(outcome);
-  // If an earlier attempt had opened the session, this attempt would have succeeded.
+  // This is a definite failure even after retries: opening is idempotent, so had an earlier attempt opened the session,
+  // this attempt would have succeeded too.
   if (code === 'too-many-sessions') return new QuorateError(code, reasons[code]);
   const applied = ERRORS[code].outcome === 'unknown';
   return new QuorateError(code, reasons[code], { outcome: applied ? 'unknown' : outcome });

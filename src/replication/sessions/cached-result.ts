@@ -8,7 +8,7 @@ const codec = /* @__PURE__ */ messagePackCodec();
 /** The cached result of a session's command that was applied or is being applied. */
 export class CachedResult {
   readonly sequence: number;
-  /** Increases with the log index. Snapshots store results in this order. */
+  /** A counter that orders cached results by their commands' log positions. Snapshots store results in this order. */
   readonly order: number;
   /** The size limit for the result, as of the command's log index. */
   readonly maxResultBytes: number;
@@ -32,7 +32,10 @@ export class CachedResult {
     return cached;
   }
 
-  /** The bytes of the result, or {@link NO_RESULT}; `null` when it cannot be kept. */
+  /**
+   * The encoded result, or {@link NO_RESULT} if the command returned nothing. `null` if the result was too large or
+   * could not be encoded.
+   */
   get bytes(): Uint8Array | null {
     if (this.#bytes === undefined) this.#bytes = codec.encode(this.#value);
     return this.#bytes;

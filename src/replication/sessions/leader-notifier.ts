@@ -42,7 +42,10 @@ export class LeaderNotifier {
   #cancelTimer: Cancel = () => {};
   #read: Promise<void> | null = null;
 
-  /** @param maxWaiting - the maximum number of waiting polls; must leave capacity for other requests */
+  /**
+   * Creates the notifier of one member.
+   * @param maxWaiting - the maximum number of waiting polls; must leave capacity for other requests
+   */
   constructor(log: Pick<ReplicatedLog, 'read' | 'status'>, clock: Clock, maxWaiting: number) {
     this.#log = log;
     this.#clock = clock;

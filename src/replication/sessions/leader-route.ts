@@ -135,7 +135,10 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   /** @internal */
   readonly cluster: ClientCluster;
   readonly #options: LeaderRouteOptions;
-  /** All known members. Former members are kept, because a partitioned member may report only itself. */
+  /**
+   * The ids of all members that this route has learned of. An id is not dropped when a member list omits it, because a
+   * partitioned member may list only itself.
+   */
   readonly #members: Set<NodeId>;
   /** The routes that share one view of the cluster, including this one. */
   readonly #siblings: Set<LeaderRoute>;
@@ -153,7 +156,10 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   /** For each member, a controller that aborts its idempotent requests when another member turns out to lead. */
   readonly #requestControllers = new Map<NodeId, AbortController>();
   readonly #addresses: RouteAddresses;
-  /** `null` if the local member reports the leader, or with a custom `Requests` implementation. */
+  /**
+   * Polls the members for a new leader. `null` if a member in this process reports the leader instead, or with a custom
+   * `Requests` implementation.
+   */
   readonly #search: LeaderSearch | null = null;
   #retryController: AbortController | null = null;
 
@@ -198,7 +204,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
         supportsPolls: (id) => featuresOf(id)?.includes(LEADER_POLL_FEATURE) !== false,
         retrySignal: this.news,
         learn: (addresses) => this.#learn(addresses),
-        // Switch only to a leader that has responded itself, because this process may be able to reach only a follower.
+        // Switch only if the leader itself answered the poll, or is in this process. A leader that a follower names may
+        // be unreachable from here.
         onLeader: (by, leader) =>
           by === leader || leader === transport.id ? this.follow(leader) : this.#signalRetry(),
         onFailure: (id) => this.#addresses.markUnreachable(id),
@@ -285,7 +292,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     const tick = search?.requestStarted() ?? 0;
     const onAnswer = (value: unknown): unknown => {
       search?.requestEnded(tick, 'answered');
-      if (target === this.#leader && isBytes(body)) this.#confirm(); // followers answer other requests, too
+      if (target === this.#leader && isBytes(body)) this.#confirm(); // Only a successful proposal proves leadership: followers answer other requests too.
       return value;
     };
     return answer.then(onAnswer, async (error: unknown) => {
@@ -367,7 +374,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   follow(leader: NodeId): void {
     if (!this.#members.has(leader)) return;
     if (leader !== this.#leader) this.#switchTo(leader);
-    this.#isConfirmed = false; // notify again, even if the leader is unchanged
+    this.#isConfirmed = false; // Makes `#confirm` wake the waiting retries, even if the leader is unchanged.
     this.#confirm();
   }
 

@@ -33,7 +33,8 @@ export interface SearchingRoute {
 export const MEMBERS_TIMEOUT_MS = 1000;
 
 /**
- * A response counts as late after one to two times this interval, in milliseconds. That is shorter than any election.
+ * The interval between checks for late requests, in milliseconds. A request is late at its second check, so the search
+ * starts well before any election can finish.
  */
 const LATE_MS = 40;
 
@@ -66,18 +67,22 @@ export class LeaderSearch {
   readonly #closeController = new AbortController();
   /** The members that are being polled. */
   readonly #polling = new Set<NodeId>();
-  /** Counts the checks for late requests. A request is late at the second check after its start. */
+  /**
+   * The number of timer checks so far. Each request is tagged with the value at its start, and counts as late if it is
+   * still pending two checks later.
+   */
   #tick = 0;
   #recentCount = 0;
   #lateCount = 0;
   #cancelCheck: Cancel | null = null;
   /** When a request last failed. Reset by the next successful request. */
   #failedAt = -Infinity;
-  /**
-   * The last leader found, and how often it was found again since the last success. Used to back off from a leader that
-   * refuses every request.
-   */
+  /** The leader that the search found last. */
   #lastLeader: NodeId | null = null;
+  /**
+   * How often the search found `#lastLeader` again without a successful request in between. Slows the search down if a
+   * leader rejects every request.
+   */
   #repeatCount = 0;
   #isPinging = false;
   #hasResponse = false;
@@ -159,7 +164,7 @@ export class LeaderSearch {
       } catch (error) {
         known = null;
         route.onFailure(id);
-        if (isQuorateError(error, 'unreachable')) break; // until the member connects, or the next request is late
+        if (isQuorateError(error, 'unreachable')) break; // Polling resumes when the member connects, or when another request is late.
         if (isTemporary(error)) failures = await backOffUntilWoken(backoff, failures + 1, retrySignal);
         else
           await backOffUntilWoken(

@@ -1,4 +1,7 @@
-/** One timestamp may advance the log time by at most the session timeout divided by this. */
+/**
+ * Sessions expire by log time, a clock derived from the timestamps that clients put on commands. One timestamp advances
+ * that clock by at most `sessionTimeoutMs / STEPS_PER_TIMEOUT`, so a single wrong timestamp cannot expire a session.
+ */
 const STEPS_PER_TIMEOUT = 16;
 
 /** Timestamps are capped at this value, so that no client can make the log time overflow. */
@@ -15,7 +18,7 @@ export interface ClientClock {
   furthestMs: number;
 }
 
-/** A clock without a timestamp so far. It is assumed to be right. */
+/** The clock estimate for a client that has sent no timestamp yet. It is assumed to equal the log time. */
 export function unknownClock(usedAtMs: number): ClientClock {
   return { usedAtMs, aheadMs: 0, furthestMs: 0 };
 }
@@ -30,12 +33,15 @@ export class LogTime {
   nowMs = 0;
   /** The log time at which an advance was last capped at the maximum step. */
   cappedAtMs = 0;
-  /** One shared clock for all clients that are refused because the table is full. */
+  /**
+   * A clock estimate shared by all clients that find the session table full. Their timestamps keep the log time
+   * advancing, so that abandoned sessions can still expire.
+   */
   refusedClock = unknownClock(0);
 
   /**
-   * Rules version 1: advances toward the highest timestamp. If `isCapped`, advances by at most one step, and later
-   * timestamps make up the rest.
+   * Advances the log time under version 1 of the session rules: moves it forward to `stampMs`. If `isCapped`, moves it
+   * by at most `maxStepMs`, and later commands close the remaining gap.
    */
   advanceTo(stampMs: number, timeoutMs: number, isCapped: boolean): void {
     const latest = isCapped ? this.nowMs + maxStepMs(timeoutMs) : stampMs;
@@ -56,15 +62,17 @@ export class LogTime {
   }
 
   /**
-   * Rules version 2: advances by the time that has elapsed on a client's clock, whatever its offset. Time beyond the
-   * maximum step is discarded for all clocks: each must send another timestamp before it can cause a full step again.
+   * Advances the log time under version 2 of the session rules: by the time that has elapsed on the client's clock, so
+   * a constant clock skew has no effect. A long gap counts as only `maxStepMs`, and only once: a client whose previous
+   * command predates the last capped advance reports the same gap, which is then ignored.
    */
   observe(clock: ClientClock, stampMs: number, timeoutMs: number): void {
     const maxStep = maxStepMs(timeoutMs);
     const aheadMs = Math.min(stampMs, MAX_TIMESTAMP) - this.nowMs;
     let elapsed = aheadMs - clock.aheadMs;
     const hasJumped = Math.abs(elapsed) > maxStep; // the log was idle, or the clock was reset
-    // Ignore a clock that was set back and then forward again.
+    // Measure a forward jump from the clock's highest known offset, so that a clock that was set back and then
+    // corrected does not count as elapsed time.
     if (elapsed > maxStep) elapsed = aheadMs - clock.furthestMs;
     const isCapped = elapsed > maxStep && clock.usedAtMs >= this.cappedAtMs;
     if (elapsed > maxStep) elapsed = isCapped ? maxStep : 0;

@@ -163,7 +163,7 @@ export class RetryingCall<Call, Result> {
     this.#cancelBackoff?.();
   }
 
-  /** Not an async function, to save a stack frame and a promise per command. */
+  /** Proposes the command once. Uses callbacks instead of `async`, to save a stack frame and a promise per command. */
   #attempt(): void {
     this.#attempts++;
     this.#isInFlight = true;
@@ -194,7 +194,9 @@ export class RetryingCall<Call, Result> {
     if (!this.#isSettled) this.#retryOrFail(error);
   }
 
-  /** Handles the log's answer. Of its refusals, only `overloaded` is retried. */
+  /**
+   * Settles the call with the state machine's answer. A rejected command is retried only if the code is `overloaded`.
+   */
   #handleAnswer(answer: SessionAnswer<Result>): void {
     if (answer.type !== 'refused') {
       this.#isSettled = true;

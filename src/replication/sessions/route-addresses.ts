@@ -2,6 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { PeerProblem, PeerStatus, Transport } from '../../base/core/transport.js';
 
+/** The two addresses at which a member may be reachable, and which of them the transport is using. */
 interface Addresses {
   /** The address that the user gave; `null` for none. */
   configured: string | null;
@@ -89,7 +90,7 @@ export class RouteAddresses {
       this.#transport.setAddress(id, usesConfigured ? entry.configured : entry.learned);
     } catch (error) {
       if (entry.configured === null) throw error;
-      return; // the log has the addresses of another kind of transport
+      return; // The reported address is for another kind of transport, so keep the configured one.
     }
     entry.usesConfigured = usesConfigured;
     entry.inUse = this.#peer(id)?.address;

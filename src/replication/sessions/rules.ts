@@ -1,10 +1,10 @@
 import { QuorateError } from '../../base/core/errors.js';
 
 /*
- * The version of the session rules is part of the replicated state, so that members of all releases agree. A log starts
- * at version 1, and a command upgrades it by one version; a command that skips a version has no effect on any member. A
- * new log may only start with rules that all its members support, so each new version needs its own feature in
- * `FEATURES` of `core`.
+ * The session rules decide when sessions expire or are evicted. Their version is part of the replicated state, so that
+ * members of all releases agree. A log starts at version 1, and a command upgrades it by one version; a command that
+ * skips a version has no effect on any member. A new log may only start with rules that all its members support, so
+ * each new version needs its own feature in `FEATURES` of `core`.
  *
  * 1. The log time follows the highest timestamp, in bounded steps. A session beyond `maxSessions` evicts the least
  *    recently used session.

@@ -16,7 +16,10 @@ export type SessionCommand =
   | { readonly type: 'keepAlive'; readonly stampMs: number; readonly session: number; readonly lowest: number }
   | { readonly type: 'close'; readonly stampMs: number; readonly session: number }
   | { readonly type: 'limits'; readonly limits: SessionLimits }
-  /** Switches to newer rules. `payload` is the first command of the wrapped state machine, if any. */
+  /**
+   * Upgrades the session expiry rules to version `rules`. `payload` is the wrapped state machine's `firstCommand`, if
+   * any.
+   */
   | { readonly type: 'rules'; readonly rules: number; readonly payload: Uint8Array | null };
 
 /** A command of a session. */
@@ -34,8 +37,8 @@ export interface OrderedCommand {
 
 /*
  * The first byte is the command's kind. No UTF-8 string starts with these bytes, so a command that was proposed without
- * an envelope is detected at once. Under the current rules, all releases ignore unknown kinds. A new kind therefore
- * needs new rules, which older members refuse to follow.
+ * an envelope is detected at once. Members skip unknown kinds, so adding a kind would make old and new members diverge.
+ * A new kind therefore needs a new version of the session rules (see rules.ts), at which older members stop.
  */
 const PLAIN = 0xf8;
 const OPEN = 0xf9;
@@ -45,7 +48,10 @@ const CLOSE = 0xfc;
 const LIMITS = 0xfd;
 const RULES = 0xfe;
 
-/** Marks a `rules` command. Unknown rules stop a member, so other bytes must not match by chance. */
+/**
+ * Magic bytes that identify a `rules` command. A member stops when it applies an unsupported rules version, so
+ * arbitrary bytes must not be mistaken for this command.
+ */
 const RULES_MAGIC = Uint8Array.of(0x51, 0x53, 0x45, 0x53);
 
 const SESSION_ID = /^[\x21-\x7e]{1,128}$/;
@@ -137,7 +143,7 @@ function parseOrdered(bytes: Uint8Array, cursor: Cursor): OrderedCommand | null 
   const session = readCount(bytes, cursor);
   const sequence = readCount(bytes, cursor);
   const ahead = readCount(bytes, cursor);
-  if (stampMs < 0 || session < 0 || ahead < 0 || ahead >= sequence) return null; // an invalid sequence is -1
+  if (stampMs < 0 || session < 0 || ahead < 0 || ahead >= sequence) return null; // The last test also catches an unreadable `sequence`, which is -1.
   const payload = bytes.subarray(cursor.at);
   return { type: 'command', stampMs, session, sequence, lowest: sequence - ahead, payload };
 }

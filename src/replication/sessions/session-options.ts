@@ -54,7 +54,10 @@ export interface ResolvedOptions {
 const KEYS =
   'clock random minPauseMs maxPauseMs callTimeoutMs repeat signal id maxOutstanding maxWaiting keepAlive onError log';
 
-/** @throws InvalidOptionError */
+/**
+ * Validates the options of `openSession` and fills in the defaults.
+ * @throws InvalidOptionError
+ */
 export function resolveOptions(options: SessionOptions): ResolvedOptions {
   checkOptionKeys('openSession', options, KEYS);
   const { random = systemRandom, repeat = isWorthRepeating, keepAlive = false, signal } = options;

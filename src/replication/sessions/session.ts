@@ -67,14 +67,14 @@ export interface Session<Result = unknown> extends AsyncDisposable {
 }
 
 /**
- * The number of keep-alives per session timeout, so that many may be lost. They also advance the time of an idle log,
- * which counts at most a sixteenth of the timeout per command.
+ * How many keep-alives an idle session sends per session timeout. The number is high so that many may be lost. It also
+ * exceeds 16, because each command advances the log's clock by at most a sixteenth of the timeout.
  */
 const KEEP_ALIVES_PER_TIMEOUT = 20;
 
 /**
- * The range of a session's first sequence number. Sequence numbers still fit into four bytes after a hundred million
- * commands.
+ * Each session starts its sequence numbers at an offset below this value, derived from its id. The range is small
+ * enough that the numbers still fit into four bytes after a hundred million commands.
  */
 const SEQUENCE_OFFSET_RANGE = 2 ** 27;
 
@@ -229,9 +229,9 @@ class ClientSession<Result> implements Session<Result> {
   readonly #waiting = new LinkedMap<PendingCommand<Result>, PendingCommand<Result>>();
   readonly #owner: CallOwner<PendingCommand<Result>, Result>;
   /**
-   * Added to all sequence numbers in the log. If the log is replaced, the new log may assign this session's number to
-   * another session. Their sequence numbers are then far apart, so one session is refused, and neither receives the
-   * other's results.
+   * A hash of the session id, added to every sequence number sent. It guards against a collision: if the cluster's log
+   * is replaced, the new log may give this session's number to another client. Their sequence numbers are then far
+   * apart, so one session is refused, and neither receives the other's results.
    */
   readonly #offset: number;
   #opened!: OpenedAnswer;
@@ -311,8 +311,8 @@ class ClientSession<Result> implements Session<Result> {
   }
 
   /**
-   * Whether an expired session is reopened. That is needed under rules version 1, which can evict a session that is in
-   * use.
+   * Whether an expired session is reopened transparently. Only on logs with version 1 of the session rules, whose LRU
+   * eviction can remove a session that is still in use.
    */
   get #canReopen(): boolean {
     return this.#opened.rules === undefined;
@@ -363,7 +363,7 @@ class ClientSession<Result> implements Session<Result> {
 
   #handleFailure(call: PendingCommand<Result>, error: unknown): void {
     const isExpired = error instanceof SessionExpiredError;
-    // `already-answered`: another session has the same number.
+    // `already-answered` means that another client now has this session's number, so treat this session as expired too.
     if (isExpired || isQuorateError(error, 'already-answered')) this.#expire();
     if (!isExpired || error.outcome === 'unknown' || !this.#canReopen) return this.#reject(call, error);
     this.#removeOutstanding(call);
@@ -467,13 +467,13 @@ class ClientSession<Result> implements Session<Result> {
   /** Sends a keep-alive if the session is idle. A failure is not retried: the next keep-alive serves as the retry. */
   async #keepAlive(): Promise<void> {
     const { clock } = this.#options.rules;
-    // Use the same sum as the timer. A subtraction could round differently, and a virtual clock would then never
-    // advance.
+    // Compute the due time exactly as `#armKeepAlive` does. With different floating-point rounding, the timer could
+    // re-arm with zero delay forever on a virtual clock.
     if (clock.now() < this.#idleSince + this.#keepAliveMs) return this.#armKeepAlive();
     this.#idleSince = clock.now();
     this.#armKeepAlive();
     const session = this.number;
-    const lowest = this.#lowest === 1 ? 1 : this.#offset + this.#lowest; // more than 1 marks the id as used
+    const lowest = this.#lowest === 1 ? 1 : this.#offset + this.#lowest; // No offset before the first command: a value above 1 would mark the session id as used.
     const command = { type: 'keepAlive', stampMs: stampMs(clock), session, lowest } as const;
     const answer = await proposeOnce(this.#proposer, command).catch((error: unknown) => {
       if (!isRoutine(error)) this.#options.report(error);

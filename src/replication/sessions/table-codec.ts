@@ -15,7 +15,7 @@ import { newSession, SessionTable, type SessionState } from './table.js';
  * - Each session, least recently used first: number, time of last use, lowest sequence, number of results, id length,
  *   id.
  * - Each result: sequence minus the lowest sequence, length plus 2, bytes. In the length field, 0 means that the result
- *   could not be kept, and 1 that the command returned nothing.
+ *   was too large or could not be encoded, and 1 that the command returned nothing.
  *
  * From version 2 on, the header ends with `cappedAtMs` and the shared clock of refused clients, and each id is followed
  * by the client's clock and `isEvictable`. A clock is stored as its reading at the time of last use, then its highest

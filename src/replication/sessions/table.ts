@@ -159,8 +159,9 @@ export class SessionTable {
   }
 
   /**
-   * Takes the time from a new client if the table is empty or full. All other clients may be gone, and their sessions
-   * would otherwise never expire.
+   * Lets the timestamp of a client without a session drive the log time, in two cases. If the table is empty, the log
+   * time restarts from that timestamp. If the table is full, the log time advances: the sessions' owners may all be
+   * gone, and nothing else would expire their sessions.
    */
   #observeNewClient(stampMs: number): void {
     const { time, limits } = this;

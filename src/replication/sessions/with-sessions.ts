@@ -112,7 +112,10 @@ export interface SessionTraits<Result> {
 /** The maximum encoded size of a result that counts as small: the size of `{ value: number }`. */
 const SMALL_BYTES = 16;
 
-/** Whether a value is a {@link SessionTraits.isSmall} result. */
+/**
+ * Whether a result is a small, immutable primitive that can be cached without encoding. See
+ * {@link SessionTraits.isSmall}.
+ */
 export function isSmall(value: unknown): boolean {
   return Number.isFinite(value) || typeof value === 'boolean' || value === null;
 }
@@ -166,7 +169,10 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     });
   }
 
-  /** The table of sessions is copied on write, so this depends on the inner state machine alone. */
+  /**
+   * Whether commands may be applied while a snapshot is read. The session table is copy-on-write, so this depends only
+   * on the inner state machine.
+   */
   get snapshotIsFrozen(): boolean {
     return this.#machine.snapshotIsFrozen === true;
   }
@@ -326,7 +332,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     try {
       return { type: 'result', result: this.#codec.decode(bytes.slice()) as Result };
     } catch {
-      return refused('result-not-kept'); // another codec wrote it
+      return refused('result-not-kept'); // The bytes were encoded with a different `resultCodec`.
     }
   }
 }
@@ -337,7 +343,8 @@ function addToBatch<Result>(batch: Batch<Result>, command: CommittedCommand, cac
 }
 
 function openedAnswer({ rules, limits }: SessionTable, session: SessionState | null): SessionAnswer<never> {
-  // Clients of the first release know only `overloaded`, and retry until a slot is free.
+  // The session table is full. The code is `overloaded` because clients of the first release do not know
+  // `too-many-sessions`; they retry until a slot is free.
   if (session === null) return { type: 'refused', code: 'overloaded', reason: 'too-many-sessions' };
   const { number, lowest, results } = session;
   const answer = { type: 'opened', session: number, used: lowest > 1 || results.size > 0, limits } as const;
@@ -354,7 +361,7 @@ async function* chain(first: Iterable<Uint8Array>, rest: Chunks): AsyncGenerator
     yield* first;
     isAbandoned = false;
   } finally {
-    if (isAbandoned) await iteratorOf(rest).return?.(); // a frozen snapshot has started, and may hold resources
+    if (isAbandoned) await iteratorOf(rest).return?.(); // Close the inner snapshot, which may already have started and hold resources.
   }
   yield* rest;
 }

@@ -10,8 +10,9 @@ import type { Notification, Vote } from './messages.js';
 import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.js';
 
 /*
- * Fast leader election. It stores nothing and guarantees nothing. It only makes it likely that a single server starts
- * discovery, and that this server succeeds. `state.votes` is true for the servers that vote as this server does.
+ * Fast leader election. Safety does not depend on it, and it persists nothing. It only makes it likely that a single,
+ * up-to-date server starts the next phase (discovery), and succeeds there. `state.votes` is true for the servers that
+ * vote as this server does.
  */
 
 /** Whether this server takes part in elections. A server that was notified of its removal has no election timer. */
@@ -22,8 +23,8 @@ export function mayLookForLeader(zab: Zab): boolean {
 /** Starts an election round, by default the next: this server votes for itself and notifies all voters. */
 export function lookForLeader(zab: Zab, round = Math.min(zab.state.election.round + 1, Number.MAX_SAFE_INTEGER)): void {
   const { state } = zab;
-  // Pass over a winner that failed to lead. The server with the best history may be able to send but not receive, or
-  // may reach no majority.
+  // If the last round's winner never became leader, do not vote for it in this round. The server with the best history
+  // may be able to send but not receive, or may reach no majority.
   const passedOver = state.role === 'joining' ? state.election.vote!.leader : null;
   const hasFailedTwice = passedOver !== null && state.election.passedOver !== null;
   state.election = { ...newElection(round), passedOver };
@@ -83,8 +84,9 @@ function hasGivenUp({ state }: Zab, from: NodeId, { round, leader }: Notificatio
 }
 
 /**
- * A server that may not lead proposes no candidate. It supports any candidate whose history is at least as recent as
- * its own, because it may have become a voter without knowing.
+ * Answers a vote on a server that cannot be elected itself, such as a learner. It supports any candidate whose history
+ * is at least as recent as its own. Its vote may be needed, because a configuration that it has not received yet may
+ * have made it a voter.
  */
 function endorseVote(zab: Zab, from: NodeId, message: Notification): void {
   if (isAhead(lastZxid(zab), message)) return;

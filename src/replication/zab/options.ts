@@ -17,7 +17,10 @@ export interface ZabOptions extends Omit<LeaderLogOptions, 'electionPriority'> {
 /** {@link ZabOptions} with all defaults filled in. */
 export type ResolvedZabOptions = Required<ZabOptions & LeaderLogOptions>;
 
-/** @throws InvalidOptionError */
+/**
+ * Validates a machine's options and fills in the defaults.
+ * @throws InvalidOptionError
+ */
 export function resolveOptions(options: ZabOptions): ResolvedZabOptions {
   const { electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
   return resolveLeaderLogOptions<ZabOptions & LeaderLogOptions>(

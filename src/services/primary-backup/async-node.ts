@@ -122,8 +122,8 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   }
 
   /**
-   * Rolls back lost entries by restarting the inner node. The journal no longer has those entries, and no snapshot ever
-   * had them.
+   * Rolls back applied entries that a failover lost, by restarting the inner node. The restart rebuilds the state
+   * machine from the snapshot and the journal, and neither contains the lost entries.
    */
   async #rewind({ journal, group, stateMachine, onError }: Settings<Result>): Promise<void> {
     try {

@@ -24,9 +24,10 @@ export function appliableIndex({ state }: PrimaryBackupServer): number {
 }
 
 /**
- * Restores the last acknowledged position after a replay. Without a marker, a server that stopped as the primary may
- * have acknowledged its whole log. The same holds if the marker was written in an earlier epoch (`notedIn`): version
- * 0.2.0, which ignores markers, has run since.
+ * After a restart, recovers the last entry that this server acknowledged to clients as the primary. It normally comes
+ * from a marker in the journal. If the server stopped while it was the primary and has no marker from that epoch, it
+ * may have acknowledged its whole log. A marker from an earlier epoch (`notedIn`) is then stale: version 0.2.0, which
+ * ignores markers, has run since.
  */
 export function restoreAcknowledged(state: PrimaryBackupState, id: NodeId): void {
   const { log, votedFor, currentTerm } = state;
@@ -36,7 +37,10 @@ export function restoreAcknowledged(state: PrimaryBackupState, id: NodeId): void
   } else if (marker !== null) state.acknowledged = { term: marker.term, index: marker.index };
 }
 
-/** Writes the marker. Called each time just before a later epoch is written to the journal. */
+/**
+ * Persists the last entry that this server acknowledged as the primary. Called just before a later epoch is written to
+ * the journal, because that epoch may overwrite the acknowledged entries.
+ */
 export function saveAcknowledged(member: PrimaryBackupServer): void {
   const { acknowledged, currentTerm } = member.state;
   if (acknowledged === null || acknowledged.term === currentTerm) return;
@@ -53,8 +57,8 @@ function writeMarker(member: PrimaryBackupServer, marker: ReturnType<typeof ackn
 }
 
 /**
- * Clears the marker one turn after the loss is reported, so that a crash in between repeats the report instead of
- * losing it.
+ * Clears the persisted acknowledgement marker, and then requests a rollback if one is needed. Runs only after the loss
+ * has been reported, so that a crash in between repeats the report instead of dropping it.
  */
 function clearMarker(member: PrimaryBackupServer): void {
   writeMarker(member, null);
@@ -62,7 +66,7 @@ function clearMarker(member: PrimaryBackupServer): void {
 }
 
 /**
- * Updates the last acknowledged position and detects lost entries. Runs at the end of each turn, before entries are
+ * Updates the last acknowledged position and detects lost entries. Runs after each batch of inputs, before entries are
  * applied.
  */
 export function trackAcknowledged(member: PrimaryBackupServer): void {
@@ -73,7 +77,8 @@ export function trackAcknowledged(member: PrimaryBackupServer): void {
   if (state.mustRewind) return void (state.snapshotTaken = 0);
   if (options.acks !== 0 || state.role !== 'leader' || state.commitIndex < state.termStartIndex) return;
   if (state.acknowledged?.term === state.currentTerm) state.acknowledged.index = state.storedIndex;
-  // Wait until the old marker is durably cleared. After a crash, it would hide this epoch's acknowledgements.
+  // Start acknowledging in this epoch only once the previous epoch's marker is durably cleared. Otherwise a restart
+  // would read the old marker, and overlook the entries acknowledged in this epoch.
   else if (!hasMarker(state) && state.hardStateWrite === 0)
     state.acknowledged = { term: state.currentTerm, index: state.storedIndex };
 }
@@ -89,7 +94,7 @@ function reportLoss(
   const { state } = member;
   const end = endOfEpoch(state, term);
   if (end === undefined && !knowsEpochEnds(state)) return;
-  saveAcknowledged(member); // rewrite the marker: the write's completion starts the turn that clears it
+  saveAcknowledged(member); // A redundant write. Its completion runs `trackAcknowledged` again, which clears the marker.
   state.acknowledged = null;
   if (end === undefined || end >= index) return;
   output<FailoverOutput>(member, { type: 'lostRange', range: { epoch: term, from: end + 1, to: index } });
@@ -111,8 +116,8 @@ export function knowsEpochEnds({ log, store }: PrimaryBackupState): boolean {
 }
 
 /**
- * Allows compacting the end of an epoch only once the epoch record lists it. Otherwise the lost entries of that epoch
- * could no longer be determined.
+ * Whether the log may be compacted up to an entry of epoch `term`. The record in the store must first list where the
+ * earlier epochs ended, because those indexes are needed to work out which entries a failover lost.
  */
 export function mayCompact({ state: { log, store } }: PrimaryBackupServer, term: number): boolean {
   return term <= Math.max(log.snapshotTerm, store.record?.start.term ?? 0);

@@ -9,8 +9,8 @@ import { MAX_ENDS, type EpochRecord } from './record.js';
 import type { PrimaryBackupState } from './state.js';
 
 /**
- * How many election timeouts to wait, after marking the epoch record, for a running primary to remove the mark. A
- * primary reads the record once per timeout.
+ * A member that may be a clone marks the cluster's record in the store, and waits this many election timeouts to see
+ * whether a running primary removes the mark. A primary reads the record once per timeout.
  */
 const WAIT_TIMEOUTS = 3;
 
@@ -31,7 +31,8 @@ interface RecordCalls {
  */
 export class CloneCheck {
   /**
-   * Set once the original primary has been detected. The clone then stays blocked, even while the original restarts.
+   * The error for all further writes, set once the original cluster's primary was found running. It is remembered so
+   * that the clone cannot take over while that primary restarts.
    */
   refusal: QuorateError | null = null;
   readonly #settings: Settings<unknown>;
@@ -60,7 +61,8 @@ export class CloneCheck {
     const move = skipsCheck ? null : this.#describeMove();
     if (skipsCheck || move === null) return calls.write(record, ifRevision);
     if (this.refusal !== null) throw this.refusal;
-    // Members that moved together share one mark. A second write would look like the primary's answer.
+    // Do not mark a record twice. Another member that moved may be waiting on its own mark, and would mistake a new
+    // revision for a running primary's write.
     const revision = isMarked(before) ? ifRevision : await calls.write(withMark(before), ifRevision);
     await calls.pause(WAIT_TIMEOUTS * this.#settings.tuning.electionTimeoutMs);
     try {
@@ -80,7 +82,8 @@ export class CloneCheck {
     const addressIn = (list: readonly Member[]) => list.find(({ id }) => id === transport.id)?.address ?? null;
     const stored = membersIn(currentConfiguration(this.#state));
     const logged = addressIn(stored);
-    // With `join` or `rejoin` the node gets no members, so only the redirect has the new address.
+    // A node opened with `join` or `rejoin` has no `members` option, so also look for its new address among the
+    // transport's address overrides.
     const configured = [members, applyRedirect(transport, stored)]
       .map(addressIn)
       .find((at) => at !== null && at !== logged);
@@ -89,14 +92,17 @@ export class CloneCheck {
 }
 
 /**
- * Marks a record by duplicating the last item of `ends`. That keeps the meaning, and version 0.2.0 detects the change,
- * whereas it would ignore a new field.
+ * Marks a record by duplicating the last item of `ends`, which does not change its meaning. A new field would not work
+ * as the mark, because a primary on version 0.2.0 would not notice it.
  */
 function withMark(record: EpochRecord): EpochRecord {
   return { ...record, ends: [...record.ends, ...record.ends.slice(-1)].slice(-MAX_ENDS) };
 }
 
-/** A record with empty `ends` counts as marked, because a running primary is about to rewrite it anyway. */
+/**
+ * Whether the last item of `ends` is duplicated, as `withMark` leaves it. Empty `ends` also count as marked, because a
+ * running primary is about to rewrite such a record anyway.
+ */
 function isMarked({ ends }: EpochRecord): boolean {
   return ends.at(-1)?.term === ends.at(-2)?.term;
 }

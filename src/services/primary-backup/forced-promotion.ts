@@ -19,8 +19,9 @@ export function applyForcedPromotion(state: PrimaryBackupState): void {
 }
 
 /**
- * Whether to ignore a message that could stop this member, until the member has read the record of the sender's epoch.
- * The primary sends the message again.
+ * Whether to drop a new primary's message until this member has read that epoch's record from the store. A message that
+ * conflicts with entries committed here would stop this member as diverged, but the record may show a forced promotion
+ * that permits the overwrite. The primary resends dropped messages.
  */
 export function awaitsRecord(state: PrimaryBackupState, message: LeaderLogMessage, from: NodeId): boolean {
   const { record, hasFailed } = state.store;

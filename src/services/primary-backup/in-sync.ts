@@ -14,10 +14,11 @@ import type { Lag, PrimaryBackupServer, Office } from './state.js';
 import { writeRecord } from './store-requests.js';
 
 /*
- * The primary changes the in-sync set in three steps. First, commits wait for both the old and the new set. Second,
- * once the new set has all committed entries, the primary writes the record. Third, once the store confirms the write,
- * commits stop waiting for the old set. So whichever record a successor reads, that record's set has every committed
- * entry, and no entry can be committed without that set.
+ * The in-sync set lists the members whose copies count towards a commit. It is kept in a record in the coordination
+ * store, and the primary changes it in three steps, as in joint consensus. First, commits wait for both the old and the
+ * new set. Second, once the new set has all committed entries, the primary writes the record. Third, once the store
+ * confirms the write, commits stop waiting for the old set. So whichever record a successor reads, that record's set
+ * has every committed entry, and no entry can be committed without that set.
  */
 
 const quorums = new WeakMap<EpochRecord, QuorumSystem>();
@@ -67,9 +68,9 @@ export function pauseSince({ now, options }: PrimaryBackupServer, dueAt: number)
 }
 
 /**
- * Runs once per heartbeat interval: measures the backups' lag, and chooses the next record unless a write may be in
- * flight. `isUnsure` means that the last write had an unknown outcome, and `isClose` that a backup's lag is at most
- * half of `maxLagMs`.
+ * Runs once per heartbeat interval: measures the backups' lag, and recomputes the in-sync set, unless an earlier write
+ * to the store may still be in flight. `isUnsure` means that the last write had an unknown outcome, and `isClose` that
+ * a backup's lag is at most half of `maxLagMs`.
  */
 export function updateInSync(member: PrimaryBackupServer, primary: Office): void {
   const { state, options, now } = member;
@@ -94,6 +95,7 @@ function setNext({ turn }: PrimaryBackupServer, primary: Office, next: EpochReco
   turn.matchChanged = true; // a smaller quorum may allow a commit
 }
 
+/** The record that the primary wants in the store. The in-sync set is updated only if enough copies would remain. */
 function desiredRecord(member: PrimaryBackupServer, primary: Office): EpochRecord {
   const { options } = member;
   const { record } = primary;
@@ -115,8 +117,9 @@ function remainingVoters(member: PrimaryBackupServer): NodeId[] {
 }
 
 /**
- * A backup must leave the in-sync set before it is removed as a voter, and a primary may leave only if a backup is in
- * sync. Otherwise the record could list only former members, and no member could take over.
+ * Whether a membership change may proceed to this configuration. A backup must leave the in-sync set before it is
+ * removed as a voter, and a primary may leave only if a backup is in sync. Otherwise the record could list only former
+ * members, and no member could take over.
  */
 export function mayChangeTo(member: PrimaryBackupServer, configuration: Configuration): boolean {
   const { record, next } = member.state.office!;
@@ -140,8 +143,8 @@ function belongsInSync(member: PrimaryBackupServer, primary: Office, id: NodeId)
 }
 
 /**
- * Computes the record's `start` and `ends`. The ends of earlier epochs are final once this epoch's first entry is
- * committed.
+ * Computes the record's `start` (the first entry of this epoch) and `ends` (the last entry of each earlier epoch). They
+ * are updated only once this epoch's first entry is committed, because earlier entries may be overwritten until then.
  */
 function epochBoundaries(
   { state }: PrimaryBackupServer,
@@ -190,8 +193,9 @@ export function handleRecordChange(member: PrimaryBackupServer, primary: Office,
     primary.repairRound = 0;
     return setNext(member, primary, null);
   }
-  // The store has lost data, possibly including a successor's claim. A successor would have fenced part of this
-  // server's quorum, so confirm leadership with a heartbeat round before rewriting the record.
+  // The store has lost writes, so the record must be written again. The lost writes may include another member's
+  // takeover. In that case part of this server's quorum now rejects it, so confirm leadership with a heartbeat round
+  // first.
   primary.next ??= { ...primary.record };
   primary.repairRound = state.round + 1;
 }

@@ -55,7 +55,10 @@ export interface Settings<Result> extends ResolvedNodeOptions<Result, ResolvedPr
   readonly storeTimeoutMs: number;
 }
 
-/** @throws InvalidOptionError; QuorateError with code `no-fencing` */
+/**
+ * Validates a node's options, including the store's guarantees, and fills in the defaults.
+ * @throws InvalidOptionError; QuorateError with code `no-fencing`
+ */
 export function resolveNodeOptions<Result>(
   options: PrimaryBackupNodeOptions<Result, AnyStateMachine<Result>>,
 ): Settings<Result> {

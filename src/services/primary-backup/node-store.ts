@@ -18,7 +18,10 @@ interface StoredRecord {
 
 /** Reads and writes the record for a machine, with a timeout. Reports the first failure of each outage. */
 export class RecordAccess {
-  /** Why the last request failed, or why this member must leave the record alone; otherwise `null`. */
+  /**
+   * The error of the last store request, or the error that blocks this member as a clone of a running cluster;
+   * otherwise `null`.
+   */
   failure: Error | null = null;
   readonly #settings: Settings<unknown>;
   readonly #state: PrimaryBackupState;
@@ -38,7 +41,10 @@ export class RecordAccess {
     });
   }
 
-  /** Resolves with the answer for the machine. Never rejects. */
+  /**
+   * Performs a read or write of the record, and resolves with the command that reports the outcome to the machine.
+   * Never rejects.
+   */
   async run(request: RecordRequest): Promise<FailoverCommand> {
     const { id } = request;
     this.#cloneCheck.disableIfJoined();

@@ -40,7 +40,10 @@ export interface PrimaryBackupOptions extends Omit<LeaderLogOptions, 'checkQuoru
 /** {@link PrimaryBackupOptions} with all defaults filled in. */
 export type ResolvedPrimaryBackupOptions = Required<PrimaryBackupOptions & LeaderLogOptions>;
 
-/** @throws InvalidOptionError */
+/**
+ * Validates a machine's options and fills in the defaults.
+ * @throws InvalidOptionError
+ */
 export function resolveOptions(options: PrimaryBackupOptions): ResolvedPrimaryBackupOptions {
   const { electionTimeoutMs = ELECTION_TIMEOUT_MS, heartbeatIntervalMs = electionTimeoutMs / 10 } = options;
   const minLagMs = 4 * heartbeatIntervalMs;
@@ -60,7 +63,10 @@ export function resolveOptions(options: PrimaryBackupOptions): ResolvedPrimaryBa
   return resolved;
 }
 
-/** Whether a commit needs any `acks` backups. Otherwise it needs the whole in-sync set, even in asynchronous mode. */
+/**
+ * Whether `acks` is a positive number, so that a commit needs that many backups. Otherwise a commit needs the whole
+ * in-sync set, even in asynchronous mode (`acks: 0`).
+ */
 export function usesAckCount({ acks }: ResolvedPrimaryBackupOptions): boolean {
   return acks !== 'all' && acks > 0;
 }

@@ -32,7 +32,7 @@ import { readRecord, writeRecord } from './store-requests.js';
 /*
  * How a backup becomes the primary:
  *
- * 1. It reads the record.
+ * 1. It reads the cluster's record, with the epoch and the in-sync set, from the coordination store.
  * 2. It polls the other members. That avoids needless failovers, and shows if its journal or the record is stale.
  * 3. It claims the next epoch with a compare-and-swap on the record. So each epoch has one primary, and the in-sync set
  *    cannot have changed since step 1.
@@ -125,8 +125,8 @@ function startStep(member: PrimaryBackupServer, promotion: Promotion, step: 'pol
 }
 
 /**
- * Sends the poll or fence request to the members that have not replied. A poll uses the id of the preceding store read,
- * which identifies stale replies.
+ * Sends the poll or fence request to the members that have not replied. A poll carries the id of this attempt's store
+ * read, so that replies to earlier attempts can be recognized.
  */
 function sendRequests(member: PrimaryBackupServer, promotion: Promotion): void {
   const { state, options, now } = member;
@@ -171,8 +171,8 @@ export function handlePoll(member: PrimaryBackupServer, from: NodeId, message: M
   const primary = { hearsPrimary: leaderIsAlive(member), isPrimary: state.role === 'leader' };
   const reply = { type: 'pollReply', id: message.id, granted, ...primary } as const;
   send<FailoverMessage>(member, from, granted ? reply : { ...reply, committed: lastCommitted(state) });
-  // The sender defers to this server's more recent log only once, so start a promotion without waiting for the election
-  // timeout.
+  // This server's log is more recent than the sender's, so it should take over instead. The sender backs off only once,
+  // so start now and do not wait for the election timeout.
   if (!granted && state.leader === null && state.admitted) promote(member, 'timeout');
 }
 
@@ -206,8 +206,8 @@ function countAnswers(member: PrimaryBackupServer, promotion: Promotion, hasWait
   if (lacksReportedCommit(state)) return endPromotion(member, 'behind');
   // An outdated record does not show which members have the committed entries, so every voter must agree.
   if (isRecordOutdated(state) && voterIds(member).some((id) => id !== options.id && answers[id] !== true)) return;
-  // Another member's extra entries may have been acknowledged: in asynchronous mode, or if this journal is a stale
-  // copy.
+  // Give way to a member with a more recent log. Its extra entries may have been acknowledged to clients, either in
+  // asynchronous mode or because this server runs on a stale copy of its journal.
   if (isBehind && promotion.cause === 'call' && options.acks === 'all') return endPromotion(member, 'behind');
   if (isBehind && promotion.cause === 'timeout' && !state.hasDeferred) {
     state.hasDeferred = true; // only once, since the other member may be unable to take over

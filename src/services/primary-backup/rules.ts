@@ -32,7 +32,8 @@ export const PRIMARY_BACKUP: Protocol<PrimaryBackupServer, FailoverMessage, Fail
   campaign: (member, isHandover) => promote(member, isHandover ? 'handover' : 'timeout'),
   quorum,
   mayChangeTo,
-  // Allows enough time to detect a silent backup, and to remove it from the in-sync set in the store.
+  // How long the primary may go without a quorum before it steps down. Includes the time to detect a silent backup and
+  // remove it from the in-sync set, which restores the quorum.
   maxSilenceMs: ({ options }) =>
     options.electionTimeoutMs + (usesAckCount(options) ? 0 : options.maxLagMs + options.electionTimeoutMs),
   appliableIndex,
@@ -118,8 +119,8 @@ function handleStoreResponse(
   }
   if (primary !== null && request!.isWrite && answer.outcome !== 'failed') primary.isUnsure = true;
   if (promotion === null) return;
-  // After a conflict, a requested promotion retries: the conflicting write may be the primary's last update rather than
-  // a rival's claim.
+  // If the compare-and-swap conflicted, an explicitly requested promotion starts over. The conflicting write may just
+  // be the old primary's last update, and not another member's takeover.
   if (answer.outcome !== 'conflict' || promotion.cause === 'timeout') return endPromotion(member, 'store');
   promotion.step = 'read';
   readRecord(member);

@@ -45,7 +45,7 @@ export function introduceTo(server: Server, id: NodeId): void {
 
 /** Stores the first journal identity that a member announces, and replies with that identity once it is durable. */
 export function handleIntroduction(server: Server, from: NodeId, { identity }: Introduction): void {
-  if (!memberIds(server).includes(from)) return; // an initial member may be a learner by now
+  if (!memberIds(server).includes(from)) return; // Learners are accepted too, because an initial member may have been demoted.
   const hasNewJournal = (server.state.acquaintances[from] ?? identity) !== identity;
   if (hasNewJournal && mayRejoin(server, from)) return allowRejoin(server, from, identity);
   const persist = (): number => write(server, { type: 'introduced', member: from, identity });
@@ -54,9 +54,10 @@ export function handleIntroduction(server: Server, from: NodeId, { identity }: I
 }
 
 /**
- * Whether a member may rejoin with a new journal, as far as this server knows. Nothing depends on the former journal of
- * a learner that has acknowledged nothing. A follower leaves the reply to the leader, unless the leader is not an
- * initial member and so receives no introduction.
+ * Whether a member that lost its journal may rejoin with a new one, as far as this server knows. That is safe only for
+ * a learner that has acknowledged no entries, since no decision depends on its lost journal. Only the leader can check
+ * this, so a follower returns true and stays silent. The exception is a leader that joined the cluster later: it
+ * receives no introductions, so the follower must reply.
  */
 function mayRejoin(server: Server, id: NodeId): boolean {
   const { state } = server;
@@ -66,9 +67,9 @@ function mayRejoin(server: Server, id: NodeId): boolean {
 }
 
 /**
- * Leaders: lets a learner rejoin with a new journal, and sends it the log position at which it joins. As for a read, a
- * quorum must first answer a heartbeat that was sent after the introduction arrived: a deposed leader cannot know
- * whether the member has been a voter since.
+ * Leaders: lets a learner rejoin with a new journal, and sends it the log position at which it joins. The leader first
+ * confirms its leadership, as for a linearizable read: a quorum must answer a heartbeat sent after the introduction
+ * arrived. A deposed leader would not know if its successor had made the learner a voter.
  */
 function allowRejoin(server: Server, id: NodeId, identity: string): void {
   const { currentTerm: term, commitIndex: index, termStartIndex, round } = server.state;
@@ -84,7 +85,7 @@ function allowRejoin(server: Server, id: NodeId, identity: string): void {
 function rejoin(server: Server, identity: string, position: Position): void {
   const { state, options } = server;
   if (position.term > state.currentTerm) becomeFollower(server, position.term, null);
-  saveHardState(server); // first, so that a torn append cannot store the admission without the term
+  saveHardState(server); // Written first, so that a crash mid-write cannot store the admission without the term.
   recordJoinPosition(state, options.id, position, (encoded) =>
     write(server, { type: 'introduced', member: options.id, identity: encoded }),
   );
@@ -109,9 +110,10 @@ export function handleIntroductionReply(server: Server, from: NodeId, reply: Int
 }
 
 /**
- * Whether this server leads a cluster that it bootstrapped alone, and has never added a member. Another leader can then
- * know this server only if it added members earlier and lost that journal. The new entries look like the lost entries
- * by index and term, so the logs would diverge unnoticed.
+ * Whether this server leads a cluster that it bootstrapped alone, and has never added a member. If another leader
+ * contacts such a server, the server must have belonged to that leader's cluster, lost its journal, and bootstrapped
+ * again. Its new entries reuse the indexes and terms of the lost entries, so log matching would not detect that the
+ * logs differ.
  */
 export function hasAlwaysLedAlone({ state }: { readonly state: LeaderLogState }): boolean {
   return (

@@ -1,6 +1,7 @@
 /**
- * `state.snapshotTaken` is the index of a snapshot that is not stored yet, or 0. A stored snapshot is a checkpoint of
- * the journal, and `carry` lists the records that are rewritten with it so that they survive compaction.
+ * Applies committed entries, and compacts the log after a snapshot. `state.snapshotTaken` is the index of a snapshot
+ * that is not stored yet, or 0. A stored snapshot is a checkpoint of the journal, and `carry` lists the records that
+ * are rewritten with it so that they survive compaction.
  */
 import { ApplyRules } from '../applying.js';
 import { firstToKeep } from '../retention.js';
@@ -73,6 +74,7 @@ export function storeSnapshot(server: Server): void {
   });
 }
 
+/** The first log index to keep after a snapshot at `index`, given the entries that active followers still need. */
 function firstIndexToKeep(server: Server, index: number): number {
   const { peers, log } = server.state;
   const activePeers = peers.filter((peer) => isRecentlyActive(server, peer));
@@ -88,8 +90,8 @@ export function handleCompacted(
   state.snapshotAsked = false;
   if (index < state.log.snapshotIndex || termAt(state.log, index) === undefined) return;
   const configuration = configurationAt(state, index);
-  // Entries that an earlier checkpoint dropped are gone, even if this checkpoint, requested in the meantime, would have
-  // kept them.
+  // Never move `firstIndex` back: an overlapping earlier checkpoint may already have deleted entries that this
+  // checkpoint meant to keep.
   compact(state.log, index, Math.max(firstIndex, state.log.firstIndex));
   const later = state.configurations.filter((item) => item.index > index);
   state.configurations = [{ index, configuration }, ...later];

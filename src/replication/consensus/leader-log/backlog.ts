@@ -30,9 +30,9 @@ export function settleBacklog(state: LeaderLogState): void {
 }
 
 /**
- * Reports that proposals are accepted again. Waits until half of the limit is free, to avoid a report for each small
- * gain. Also waits until the largest refused proposal fits, or its caller would alternate between `drained` and another
- * refusal.
+ * Emits `drained`, which tells callers that were refused as `overloaded` to retry. Waits until the backlog is down to
+ * half of its limit, so that the event does not fire after every settled entry. Also waits until the largest refused
+ * proposal fits, since its retry would otherwise be refused again.
  */
 export function emitDrained(server: Server): void {
   const { state, options } = server;

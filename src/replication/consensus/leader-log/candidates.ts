@@ -14,7 +14,10 @@ export function isEligible(server: Server): boolean {
   return mayCampaign(server) && !endsBeforeJoin(server, lastEntry(server.state));
 }
 
-/** Whether an ineligible server without a leader should still contact the voters, to learn if it was removed. */
+/**
+ * Whether this server may have been removed without knowing it: its log still lists it as a member, or its latest
+ * configuration is uncommitted. If so, it keeps contacting the voters to find out, even if it cannot be elected.
+ */
 export function mayBeRemoved(server: Server): boolean {
   const { state, options } = server;
   return memberIds(server).includes(options.id) || configurationIndex(state) > state.commitIndex;
@@ -51,7 +54,10 @@ export function lastEntry({ log }: LeaderLogState): LastEntry {
   return { lastLogIndex: log.lastIndex, lastLogTerm: lastTerm(log) };
 }
 
-/** Whether a log ends before this server joined. In such a log, a voter with this server's id is a former member. */
+/**
+ * Whether a candidate's log ends before the position at which this server joined. If such a log lists this server's id
+ * as a voter, it means a former member with the same id, so this server must not vote for that candidate.
+ */
 export function endsBeforeJoin(
   { state, options }: Server,
   { lastLogTerm: term, lastLogIndex: index }: LastEntry,

@@ -50,7 +50,7 @@ export class CheckpointReader {
         return;
       }
       if (chunk === null || chunk.data.length >= chunk.size) return;
-      bytes *= 2; // a header with many long addresses
+      bytes *= 2; // The header is incomplete (it may list many long addresses), so read more.
     }
   }
 }
@@ -77,7 +77,7 @@ export class IncomingSnapshot {
     // The local log does not contain the snapshot's last entry, so the whole log is discarded (figure 13, rule 7).
     const options = { keepFrom: Infinity, carry: encodeRecords(group, retainedRecords, protocol) };
     this.stored = checkpoint(journal, group, this.#validatedChunks(check), options);
-    this.stored.catch(() => {}); // the node handles a rejection once it has added the first chunk
+    this.stored.catch(() => {}); // Avoids an unhandled rejection. The node attaches its handler after adding the first chunk.
   }
 
   /** Adds the next chunk. Calls `onConsumed` once the journal has consumed the chunk. */

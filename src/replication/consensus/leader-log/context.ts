@@ -20,13 +20,16 @@ export interface Server<State extends LeaderLogState = LeaderLogState, Options =
   now: number;
 }
 
-/** The effects and pending work of a turn, which is all the inputs between two calls of `take`. `take` resets them. */
+/**
+ * The effects and deferred work that accumulate during a turn. A turn is the batch of inputs that the machine processes
+ * between two calls of its `take` method. `take` resets them.
+ */
 export interface TurnState extends PendingEffects<unknown, unknown, LeaderLogRecord> {
   /** The term or the vote changed and is not in `writes` yet. */
   hardStateChanged: boolean;
-  /** Something changed that may let the leader commit. */
+  /** Whether replication or a local write progressed, so that the leader must recompute its commit index. */
   matchChanged: boolean;
-  /** A heartbeat was answered or a read came in. */
+  /** Whether pending reads must be rechecked, because a heartbeat was answered or a new read arrived. */
   readsChanged: boolean;
   /** On followers: the pending acknowledgement. One reply covers all appends of the turn. */
   ack: Acknowledgement | null;
@@ -47,7 +50,7 @@ export interface Acknowledgement {
   readonly matchIndex: number;
 }
 
-/** An empty turn. */
+/** Creates the initial {@link TurnState}, with no effects and no pending work. */
 export function newTurn(): TurnState {
   return {
     ...NOTHING,
@@ -93,7 +96,7 @@ export function saveHardState(server: Server): void {
   state.hardStateWrite = write(server, hardState(server));
 }
 
-/** Issues the write of a record and returns its number. */
+/** Queues a record for the journal. Returns the write's sequence number, which messages and outputs can wait for. */
 export function write({ state, turn }: Server, record: LeaderLogRecord): number {
   turn.writes = addEffect(turn.writes, record);
   return ++state.writeCount;

@@ -109,8 +109,8 @@ export function entryBytes({ type, data }: Entry): number {
 }
 
 /**
- * The size of a configuration beyond the 1 KiB reserved in every message. Above 0 only with many members or long
- * addresses.
+ * The bytes of a configuration that count towards size limits. Every message already reserves 1 KiB, so only the excess
+ * counts, which takes many members or long addresses.
  */
 export function configurationBytes(configuration: Configuration): number {
   return Math.max(0, JSON.stringify(configuration).length - 1024);

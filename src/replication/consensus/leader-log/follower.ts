@@ -75,12 +75,12 @@ function acknowledge(server: Server, to: NodeId, message: AppendEntries, lastNew
   if (message.round > 0) {
     accept(server, to, Math.min(lastNew, state.storedIndex), message.round);
   } else if (message.entries.length > 0) {
-    const before = turn.ack?.term === state.currentTerm ? turn.ack.matchIndex : 0; // a term has one leader
+    const before = turn.ack?.term === state.currentTerm ? turn.ack.matchIndex : 0; // The same term implies the same leader, so the two acknowledgements can be merged.
     turn.ack = { to, term: state.currentTerm, matchIndex: Math.max(lastNew, before) };
   }
 }
 
-/** Sends the acknowledgement of the turn, once the acknowledged entries are durable. */
+/** Sends the single acknowledgement for a batch of appends, once their entries are durable. */
 export function sendAcknowledgement(server: Server, { to, term, matchIndex }: Acknowledgement): void {
   if (term === server.state.currentTerm) accept(server, to, matchIndex, 0);
 }

@@ -17,7 +17,10 @@ export interface ForwardingHost {
   drained(options: CallOptions): Promise<void>;
 }
 
-/** The request that the leader answers once it accepts proposals again. Every other request is a command's bytes. */
+/**
+ * The body of a long-poll request that an overloaded leader answers once it accepts proposals again. The body of every
+ * other request is an encoded command.
+ */
 const WAIT_FOR_CAPACITY = null;
 
 /**
@@ -36,7 +39,7 @@ export class Forwarding {
   readonly #blocked: BlockedCallers;
   /** The leader that refused a proposal as `overloaded`, until it accepts proposals again. */
   #overloadedLeader: NodeId | null = null;
-  /** The keys of recently received proposals, in two generations. */
+  /** The keys of recently received proposals, to detect duplicates. When full, this set replaces `#older`. */
   #recent = new Set<string>();
   #older = new Set<string>();
 

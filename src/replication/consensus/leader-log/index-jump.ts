@@ -19,10 +19,10 @@ import {
 
 /*
  * Skips log indexes after a restore from a backup. The old cluster kept running after the backup, and used indexes that
- * the backup does not contain. So before the first member of the new cluster takes part, it applies the log and stores
- * a snapshot at a much higher index. The other members cannot be elected without the first member (see
- * `seedNewCluster`), and receive that snapshot. So a single clock determines the new index, and every version can read
- * the result, which is an ordinary snapshot.
+ * the backup does not contain. To avoid reusing those indexes, the first member of the new cluster applies its log and
+ * stores a snapshot at a much higher index, derived from the wall clock, before it takes part. The other members cannot
+ * be elected without the first member (see `seedNewCluster`), and receive that snapshot. So only one member's clock
+ * matters, and older library versions can read the result, which is an ordinary snapshot.
  */
 
 /** Options of {@link jumpAfterRestore}. */
@@ -65,8 +65,9 @@ export async function jumpAfterRestore(state: LeaderLogState, options: JumpOptio
 }
 
 /**
- * Whether this member has never started an election. An older version without the jump may have run on this journal and
- * started one, in which case other members may have entries at the old indexes.
+ * Whether this member has never started an election. An older library version that does not skip indexes may already
+ * have run on this journal and held an election. It is then too late to skip, because other members may have entries at
+ * the old indexes.
  */
 function hasNeverCampaigned(state: LeaderLogState): boolean {
   const { currentTerm, votedFor, log } = state;

@@ -27,7 +27,10 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
   State
 > {
   readonly #server: Server<State>;
-  /** Whether `step` was called since the last `take`. If not, there are no effects: `take` leaves no work undone. */
+  /**
+   * Whether `step` was called since the last `take`. If not, `take` can return at once, because the previous call
+   * flushed all effects.
+   */
   #stepped = false;
   /** The role, term and leader that were last reported to the host. */
   #lastRole: LeaderLogOutput & { readonly type: 'role' };
@@ -49,7 +52,7 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
   /** Processes one input. */
   step(input: Input<Message, Command>, now: number): void {
     this.#stepped = true;
-    // The cast is safe: the rules pass all other messages and commands to the protocol.
+    // The cast is safe: `RULES` delegates protocol-specific messages and commands to the protocol.
     dispatchInput(this.#server, RULES, input as Input<LeaderLogMessage, LeaderLogCommand>, now);
   }
 

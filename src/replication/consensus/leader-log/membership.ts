@@ -105,8 +105,9 @@ function appendConfiguration(server: Server, data: Configuration): void {
 }
 
 /**
- * Tracks whether each future voter has caught up, which it has once a round of replication takes at most an election
- * timeout. That voter will then not delay commits for longer than an election timeout.
+ * Tracks whether each learner that is to become a voter has caught up. Progress is measured in rounds, each of which
+ * replicates the entries that existed at its start. A learner has caught up once a round takes at most an election
+ * timeout, so promoting it will not delay commits for longer than that.
  */
 function measureCatchUp(server: Server, change: PendingChange): void {
   const { state, now, options } = server;

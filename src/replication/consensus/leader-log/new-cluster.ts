@@ -96,6 +96,7 @@ const nullJournal: Journal = {
   [Symbol.asyncDispose]: async () => {},
 };
 
+/** Copies a backup's checkpoints and log entries into an empty journal, replacing the old members with the new ones. */
 class ClusterSeeder {
   readonly #target: Journal;
   readonly #node: NodeId;
@@ -152,8 +153,8 @@ class ClusterSeeder {
   }
 
   /**
-   * The records that initialize the cluster, as in `bootstrap`, but after an existing log. The term is written before
-   * the entry of that term.
+   * Returns the records that start the new cluster: a journal identity, a new term and a configuration entry, to be
+   * appended after the copied log. The term record must precede any entry of that term.
    *
    * The first member must lead first, because it alone decides at which index the log continues. So the other members
    * get a configuration entry of an older term, which requires the first member's vote. The first member refuses to

@@ -92,6 +92,7 @@ export function majorityOf({ state }: Server): QuorumSystem {
   return quorumIn(currentConfiguration(state));
 }
 
+/** A buffer that `reachedByQuorum` reuses, to avoid an allocation per call. */
 const scratchValues: number[] = [];
 
 /**
@@ -101,7 +102,7 @@ const scratchValues: number[] = [];
 export function reachedByQuorum(server: Server, ownValue: number, peerValue: (peer: PeerState) => number): number {
   const { peers } = server.state;
   const quorum = server.protocol.quorum(server);
-  let next = 0; // peers and quorum members line up by id, except with learners or a joint configuration
+  let next = 0; // Cursor into `peers`. Both lists are sorted by id, so a search is rarely needed.
   for (let i = 0; i < quorum.members.length; i++) {
     const id = quorum.members[i]!;
     if (id === server.options.id) {
@@ -109,7 +110,8 @@ export function reachedByQuorum(server: Server, ownValue: number, peerValue: (pe
       continue;
     }
     if (peers[next]?.id !== id) next = peers.findIndex((peer) => peer.id === id);
-    // A quorum that is kept outside the log may name a former member.
+    // A member without a peer counts as 0. That happens if the protocol stores its quorum outside the log, and the
+    // quorum still lists a removed member.
     scratchValues[i] = next < 0 ? 0 : peerValue(peers[next++]!);
   }
   return reached(quorum, scratchValues);

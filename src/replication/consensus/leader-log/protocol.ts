@@ -11,7 +11,7 @@ import type { Configuration } from './entry.js';
  * The protocols differ in how a server becomes the leader, and in which servers must store an entry to commit it.
  */
 
-/** The protocols, in the order of their numbers in journals. */
+/** The protocol names. Journal records store the array index, so the order must not change. */
 export const PROTOCOLS = ['Raft', 'Zab', 'primary-backup'] as const;
 
 /** One of {@link PROTOCOLS}. */
@@ -27,7 +27,7 @@ export interface Protocol<ProtocolServer extends Server = Server, Message = unkn
   campaign(server: ProtocolServer, isHandover: boolean): void;
   /** On leaders: the members that must have an entry before it is committed, and must confirm a read. */
   quorum(server: ProtocolServer): QuorumSystem;
-  /** On leaders: how long the quorum may be silent. Default: an election timeout. */
+  /** How long a leader may go without replies from a quorum before it steps down. Default: an election timeout. */
   maxSilenceMs?(server: ProtocolServer): number;
   /** On leaders: whether a membership change may proceed to this configuration now. Default: yes. */
   mayChangeTo?(server: ProtocolServer, next: Configuration): boolean;
@@ -43,6 +43,6 @@ export interface Protocol<ProtocolServer extends Server = Server, Message = unkn
   wakeAt?(server: ProtocolServer): number;
   /** Called when a deadline may have been reached. */
   wake?(server: ProtocolServer): void;
-  /** Called after all inputs of a turn, before the entries that they committed are applied. */
+  /** Called after each batch of inputs, before newly committed entries are applied. */
   finishTurn?(server: ProtocolServer): void;
 }

@@ -75,8 +75,9 @@ export async function bootstrap(
   if (!isBlank(state)) return;
   const { members, identity, newCluster, protocol } = options;
   const introduced = introductionsNeeded(members.length) === 0;
-  // The identity comes first, because a torn append may store only the first record. A server with members but no
-  // identity would take part without first announcing ("introducing") its journal to the other members.
+  // The identity is written first, because a crash may leave only the first record. With a configuration but no
+  // identity, the server would skip the admission check, in which the other members verify that it has not lost an
+  // earlier journal.
   const records: readonly LeaderLogRecord[] = [
     { type: 'identity', identity, admitted: introduced || newCluster, introduced },
     { type: 'configuration', index: 1, term: 1, data: configurationOf(members) },

@@ -153,7 +153,8 @@ function sendAppend(server: Server, peer: PeerState, entries: readonly Entry[], 
   let prevLogIndex = peer.nextIndex - 1;
   let prevLogTerm = termAt(state.log, prevLogIndex);
   if (prevLogTerm === undefined) {
-    // Only an empty append to a follower that needs a snapshot gets here. The index that it rejects does not matter.
+    // The previous entry was compacted, so this is a heartbeat to a follower that needs a snapshot. The follower will
+    // reject any position, so use the snapshot's.
     prevLogIndex = state.log.snapshotIndex;
     prevLogTerm = state.log.snapshotTerm;
   }
@@ -203,7 +204,7 @@ function handleAccepted(server: Server, peer: PeerState, message: AppendAccepted
   if (peer.flow === 'snapshot' && matchIndex + 1 >= server.state.log.firstIndex) startProbing(peer);
   if (peer.flow === 'probe' && matchIndex >= peer.nextIndex - 1) {
     peer.flow = 'replicate';
-    clearInflight(peer); // resend an unanswered probe: its reply would not free its in-flight slot
+    clearInflight(peer); // Forget any unanswered probe, whose in-flight slot would leak. Its entries are resent.
     peer.nextIndex = matchIndex + 1;
   }
   if (peer.nextIndex <= matchIndex) peer.nextIndex = matchIndex + 1;
@@ -211,8 +212,8 @@ function handleAccepted(server: Server, peer: PeerState, message: AppendAccepted
 
 function handleRejected(server: Server, peer: PeerState, message: AppendRejected): void {
   const { prevLogIndex, conflictTerm, conflictIndex, round } = message;
-  // A follower that now has fewer entries than it acknowledged has lost its journal. If the reply is merely late,
-  // lowering matchIndex costs one probe.
+  // Lower `matchIndex` if a rejected heartbeat shows fewer entries than the follower acknowledged, as after a lost
+  // journal. If the reply was merely delayed, the only cost is one extra probe.
   if (round > 0) peer.matchIndex = Math.min(peer.matchIndex, conflictIndex - 1);
   // Ignore stale rejections: only the reply to an outstanding append may move nextIndex.
   const isOutstanding = peer.flow === 'probe' ? prevLogIndex === peer.nextIndex - 1 : prevLogIndex > peer.matchIndex;
@@ -220,7 +221,8 @@ function handleRejected(server: Server, peer: PeerState, message: AppendRejected
   const sameTerm = lastIndexOfTerm(server.state.log, conflictTerm);
   const hint = sameTerm === undefined ? conflictIndex : sameTerm + 1;
   const nextIndex = Math.max(peer.matchIndex + 1, Math.min(hint, prevLogIndex));
-  // The follower rejects an entry that it acknowledged: retry only with the next heartbeat.
+  // The follower rejected an entry that it had acknowledged, so `nextIndex` cannot move back. An immediate retry would
+  // loop, so wait for the next heartbeat.
   if (nextIndex > prevLogIndex) return;
   startProbing(peer);
   peer.nextIndex = nextIndex;

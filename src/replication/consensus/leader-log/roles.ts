@@ -21,9 +21,9 @@ export function isVoter(server: Server): boolean {
 }
 
 /**
- * Whether this server may start an election: it is a voter, or a voter whose removal is not committed yet. Such a
- * server may have the only copy of the new configuration. It then votes for no other server, and an election may be
- * impossible without its vote (thesis, section 4.2.2).
+ * Whether this server may start an election: it is a voter, or a voter whose removal is not committed yet. The latter
+ * may have the only copy of the new configuration. Its longer log then stops it from voting for other servers, so it
+ * may be the only server that can win (thesis, section 4.2.2).
  */
 export function mayCampaign(server: Server): boolean {
   return isVoter(server) || voterIdsIn(configurationBefore(server.state)).includes(server.options.id);
@@ -72,7 +72,10 @@ function clearLeaderState(server: Server): void {
   randomizeElectionTimeout(server);
 }
 
-/** Ends a membership change that is not known to be complete. If it has begun, the next leader may complete it. */
+/**
+ * Fails the pending membership change when the leader steps down. If a configuration was already appended, the outcome
+ * is unknown (`lost`), because the next leader may complete the change.
+ */
 function endChange(server: Server): void {
   const { change } = server.state;
   if (change === null) return;

@@ -115,7 +115,10 @@ function receiveInTerm(server: Server, from: NodeId, message: TermMessage): void
   }
 }
 
-/** Whether an unknown server may send this message with a higher term: a newly added member may be the leader. */
+/**
+ * Whether this is a leader's replication request. These are accepted even from an unknown sender, because the leader
+ * may have been added by a configuration that this server has not received yet.
+ */
 function isLeaderRequest(type: TermMessage['type']): boolean {
   return type === 'appendEntries' || type === 'installSnapshot';
 }
@@ -125,8 +128,8 @@ function isLeaderRequest(type: TermMessage['type']): boolean {
  * down. Other stale messages are dropped, since no server waits for an answer to them.
  */
 function refuseStale(server: Server, from: NodeId, message: TermMessage): void {
-  // Do not echo the round: the sender may lead again in the current term, and must not count this reply as proof of
-  // that leadership.
+  // Reply with round 0 instead of the request's heartbeat round. The sender may have been re-elected in the current
+  // term, and would mistake the old round number for an acknowledgement of a new heartbeat.
   if (message.type === 'appendEntries') {
     const noHint = { prevLogIndex: message.prevLogIndex, conflictTerm: 0, conflictIndex: 0, round: 0 };
     send(server, from, { type: 'appendEntriesReply', success: false, term: server.state.currentTerm, ...noHint });
@@ -261,7 +264,11 @@ export function wake(server: Server): void {
   server.protocol.wake?.(server);
 }
 
-/** The leader's work at the end of a turn that began with `commitIndex`. The leader may step down here. */
+/**
+ * The leader's work after a batch of inputs: confirms reads, replicates entries, and advances membership changes and
+ * transfers. The leader may step down here.
+ * @param commitIndex - the commit index before this batch
+ */
 function finishLeaderTurn(server: Server, commitIndex: number): void {
   const { state, turn } = server;
   if (turn.readsChanged || turn.matchChanged) reads.confirm(server);
@@ -273,7 +280,7 @@ function finishLeaderTurn(server: Server, commitIndex: number): void {
   if (turn.blockedBySize && state.role === 'leader') stepDownIfBlocked(server);
 }
 
-/** Ends a turn: does the work that is batched over all of the turn's inputs. */
+/** Runs once after each batch of inputs: commits, replicates, acknowledges and applies entries for the whole batch. */
 export function finishTurn(server: Server): void {
   const { state, turn } = server;
   const { commitIndex } = state;

@@ -42,8 +42,8 @@ function currentInstall(server: Server, from: NodeId, message: InstallSnapshot):
 }
 
 /**
- * Passes the turn's snapshot chunk to the host. This must come last in the turn: the checkpoint replaces all earlier
- * records other than entries, including this turn's records, so it must carry their contents.
+ * Passes the received snapshot chunk to the host. Must run last in a batch of inputs: storing the snapshot discards all
+ * earlier metadata records (term, vote, identities), so `carry` must hold their latest values.
  */
 export function emitSnapshotChunk(server: Server, { offset, data, done }: InstallSnapshot): void {
   server.turn.snapshotChunk = null;

@@ -36,7 +36,10 @@ export function continueSnapshot(server: Server, peer: PeerState): void {
   readChunk(server, peer);
 }
 
-/** Resets the chunk timeout after many missed heartbeats: the follower was unreachable, not slow. */
+/**
+ * Resets the backoff of the snapshot chunk timeout if the follower missed more than an election timeout's worth of
+ * heartbeats. The earlier timeouts then came from an outage, not from a slow link.
+ */
 export function handleMissedHeartbeats({ options }: Server, { snapshot }: PeerState, count: number): void {
   if (snapshot !== null && count * options.heartbeatIntervalMs > options.electionTimeoutMs)
     snapshot.patienceMs = options.electionTimeoutMs;
@@ -56,7 +59,7 @@ function readChunk(server: Server, peer: PeerState): void {
   const { index, offset, configuration } = peer.snapshot!;
   peer.snapshot!.step = 'reading';
   const limit = Math.min(server.options.snapshotChunkBytes, Math.max(peer.batchBytes ?? peer.maxBytes ?? Infinity, 1));
-  // The chunk and the configuration share one message.
+  // Leave space for the configuration, which is sent in the same message as the chunk.
   const maxBytes = Math.max(Math.ceil(limit / 2), limit - configurationBytes(configuration));
   output(server, { type: 'readSnapshot', to: peer.id, index, offset, maxBytes });
 }
@@ -100,8 +103,8 @@ export function handleInstallSnapshotReply(server: Server, peer: PeerState, mess
     server.turn.matchChanged = true;
     startProbing(peer);
   } else if (snapshot.step === 'sent' && snapshot.offset !== message.offset) {
-    // A reply with an unchanged offset answers a duplicate chunk, and is ignored.
-    // A quick reply shows that an earlier timeout came from a lost chunk, not from a slow link.
+    // A reply with an unchanged offset answers a duplicate chunk, and is ignored. A quick reply halves the chunk
+    // timeout, because it shows that an earlier timeout came from a lost chunk, not from a slow link.
     const isQuick = server.now - snapshot.sentAt < snapshot.patienceMs / 2;
     if (isQuick) snapshot.patienceMs = Math.max(server.options.electionTimeoutMs, snapshot.patienceMs / 2);
     snapshot.offset = message.offset;

@@ -14,9 +14,9 @@ import { currentConfiguration, type PeerState } from './state.js';
  */
 
 /**
- * Sets the maximum bytes of entries in one message to a peer. An unchanged limit causes no resend. A higher limit
- * clears the indexes of the oversized entry that was skipped (`skipped`) and of the oversized entry that the peer is
- * missing (`lacks`).
+ * Sets the maximum bytes of entries in one message to a peer. If the limit changed, the appends in flight are treated
+ * as lost. If it rose, entries that were too large may now fit, so their recorded indexes (`skipped` and `lacks`) are
+ * cleared.
  */
 export function limitMessages(peer: PeerState, maxBytes: number, batchBytes?: number): void {
   if (maxBytes === peer.maxBytes && batchBytes === peer.batchBytes) return;

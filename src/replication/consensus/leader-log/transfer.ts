@@ -36,7 +36,10 @@ function canTakeOver(server: Server, id: NodeId): boolean {
   return id !== options.id && currentConfiguration(state).voters.some((voter) => voter.id === id);
 }
 
-/** Sends TimeoutNow once the successor's log is complete. Repeats it in each turn, since messages can be lost. */
+/**
+ * Sends TimeoutNow once the successor's log is complete. Repeats it after each batch of inputs, since messages can be
+ * lost.
+ */
 export function advanceTransfer(server: Server, { to }: PendingTransfer): void {
   const { state } = server;
   const peer = peerOf(server, to);
@@ -54,7 +57,10 @@ export function settleTransfer(server: Server, { id, to }: PendingTransfer): voi
   else refuse(server, id);
 }
 
-/** Ends a transfer that has timed out. The successor may lead anyway, if this server is partitioned or was removed. */
+/**
+ * Fails a transfer that has timed out. The successor may still have been elected without this server learning of it, if
+ * this server is partitioned or was removed.
+ */
 export function transferTimeout(server: Server): void {
   const { transfer } = server.state;
   endTransfer(server);

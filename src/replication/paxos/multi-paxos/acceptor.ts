@@ -11,15 +11,18 @@ import { ballotAt, entryAt, lastIndex } from './vote-log.js';
 
 const NO_ENTRIES: readonly LogEntry[] = [];
 
-/** The `reader` of journal reads made for a candidate. No node has an empty id. */
+/**
+ * Journal reads are tagged with the id of the node that they are for. This sentinel tags a read that answers a
+ * candidate's `prepare`. It cannot collide, since no node has an empty id.
+ */
 export const CANDIDATE_READER = '';
 
 /** How far past the end of its log an acceptor accepts entries. A leader is not expected to leave a larger gap. */
 const MAX_GAP = 65_536;
 
 /**
- * Whether this node leads, or has heard from a leader within the election timeout. Replacing a live leader would only
- * force that leader to repeat phase 1. Leases also rely on this check.
+ * Whether this node leads, or has heard from a leader within the election timeout. If so, other candidates are ignored
+ * (leader stickiness). That avoids needless repeats of phase 1, and read leases depend on it.
  */
 function leaderIsAlive({ state, options, now }: Node): boolean {
   return state.leader === options.id || now - state.leaderContact < options.electionTimeoutMs;
@@ -74,9 +77,9 @@ function wasRemoved(node: Node, candidate: NodeId, { from }: Prepare): boolean {
 }
 
 /**
- * Whether the candidate is a non-voter, while this node is a voter with at least as many chosen entries and can
- * campaign itself. Non-voters get no messages from each other, so during a long phase 1 they could outbid each other
- * forever.
+ * Whether to ignore a candidate that is not a voter, because this node is a voter, is at least as up to date, and can
+ * campaign itself. Non-voters do not see each other's campaigns, so they could preempt each other's ballots forever
+ * (dueling proposers).
  */
 function isRedundantCandidate(node: Node, candidate: NodeId, { from }: Prepare): boolean {
   const { state, options } = node;
@@ -116,8 +119,8 @@ function readForCandidate(node: Node, to: NodeId, { ballot, from }: Prepare): vo
 }
 
 /**
- * Sends a candidate the entries that were read from the journal. Only chosen entries leave memory, so reporting them
- * with the candidate's own ballot is safe.
+ * Sends a candidate the entries that were read from the journal. They are reported as votes in the candidate's own
+ * ballot, so they win over all other votes. That is safe, because only chosen entries are evicted from memory.
  */
 export function handleCandidateLogRead(node: Node, entries: readonly LogEntry[]): void {
   const { telling: request, promised } = node.state;
@@ -207,7 +210,10 @@ function isDiskBehind({ state, options }: Node): boolean {
   return bytes >= options.maxOpenBytes;
 }
 
-/** The entries that are neither accepted in this ballot nor known to be chosen, up to `MAX_GAP`. Usually all. */
+/**
+ * The entries of a message that still need a vote, usually all of them. Excludes entries that are chosen, already
+ * accepted in this ballot, or more than `MAX_GAP` past the end of the log.
+ */
 function missingEntries({ state }: Node, entries: readonly LogEntry[]): readonly LogEntry[] {
   const { log, ballot, chosenIndex } = state;
   const last = lastIndex(log);
@@ -219,7 +225,7 @@ function missingEntries({ state }: Node, entries: readonly LogEntry[]): readonly
   });
 }
 
-/** Sends the leader one reply for all votes of this turn, once they are durable. */
+/** Sends the leader one reply for all votes cast in this batch of inputs, once they are durable. */
 export function sendAccepted(node: Node): void {
   const { state, turn } = node;
   if (!turn.accepted || state.leader === null) return;

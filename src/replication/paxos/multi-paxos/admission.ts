@@ -34,7 +34,10 @@ export function handleIntroduction(node: Node, from: NodeId, { identity }: Intro
   send(node, from, { type: 'introductionReply', identity, known }, state.writeCount);
 }
 
-/** Admits this node once all other voters have confirmed its journal. All must, since quorums can have any size. */
+/**
+ * Admits this node once all other voters have confirmed its journal. A majority is not enough, because flexible quorums
+ * can have any size.
+ */
 export function handleIntroductionReply(node: Node, from: NodeId, reply: IntroductionReply): void {
   const { state } = node;
   const others = otherVoters(node);

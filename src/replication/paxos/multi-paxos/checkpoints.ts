@@ -83,9 +83,8 @@ export class CheckpointTransfers {
 
   /**
    * Fetches another member's checkpoint and stores it as this node's. Resolves with the header once the checkpoint is
-   * durable. The journal's checkpoint starts at once, before any chunk arrives: promises made during the transfer are
-   * newer than the records that are rewritten with the checkpoint (`output.carry`), so the checkpoint must not replace
-   * them. If `check` throws, nothing changes.
+   * durable. A checkpoint replaces all earlier metadata records with `output.carry`. So it is started before any chunk
+   * arrives, and promises written during the transfer come after it and survive. If `check` throws, nothing changes.
    */
   async fetch(
     output: MultiPaxosOutput & { type: 'fetchCheckpoint' },

@@ -32,7 +32,10 @@ export interface Node {
   now: number;
 }
 
-/** The effects and pending work of a turn, which is all the inputs between two calls of `take`. */
+/**
+ * The effects and deferred work that accumulate during a turn. A turn is the batch of inputs that the machine processes
+ * between two calls of its `take` method.
+ */
 export interface TurnState extends PendingEffects<MultiPaxosMessage, MultiPaxosOutput, MultiPaxosRecord> {
   /**
    * The promised ballot, the last ballot that this node started (`begun`) or the membership has changed, and the change
@@ -43,7 +46,9 @@ export interface TurnState extends PendingEffects<MultiPaxosMessage, MultiPaxosO
   answered: boolean;
   /** The leader sent entries in this turn, and is owed one reply for all of them. */
   accepted: boolean;
-  /** This turn's entry in `state.unstored`; `null` until the turn casts a vote. */
+  /**
+   * The record in `state.unstored` that tracks this turn's votes until they are durable; `null` until a vote is cast.
+   */
   unstored: UnstoredVotes | null;
   /** The checkpoint to fetch from another member. */
   fetch: CheckpointSource | null;
@@ -55,7 +60,7 @@ export interface CheckpointSource {
   readonly index: number;
 }
 
-/** Returns an empty turn. */
+/** Creates the initial {@link TurnState}, with no effects and no pending work. */
 export function newTurn(): TurnState {
   return { ...NOTHING, ballotsChanged: false, answered: false, accepted: false, unstored: null, fetch: null };
 }

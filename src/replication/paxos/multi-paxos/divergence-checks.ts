@@ -30,7 +30,7 @@ export function senderChecksOf<Result>(
     provesLoss: ({ type }) => type === 'accept' && hasAlwaysLedAlone({ state }),
     optionCheck: quorumsCheck(options, (message) => {
       const { type } = message as MultiPaxosMessage;
-      // Checking in phase 1 is enough: it precedes any use of quorums.
+      // Compare the members' `quorums` options only on phase 1 messages, since those precede any use of a quorum.
       if (type !== 'prepare' && type !== 'promised') return undefined;
       const voters = idsOf(currentMembership(state).data.voters);
       return voters.length === 0 ? undefined : checksumsOf(voters, options.paxos.quorums(voters));
@@ -49,8 +49,8 @@ export function divergenceChecksOf(state: MultiPaxosState): DivergenceChecks<Mul
     committed: () => state.chosenIndex,
     confirms: (message) => {
       if (!isCurrentReply(state, message)) return 0;
-      // Up to `startIndex`, a member may only have learned that entries are chosen, which a restart can forget. After
-      // that index, the member has cast durable votes.
+      // Only an index above `startIndex` proves a durable vote. A lower index may just mean that the member learned
+      // that the entries are chosen, which it may legitimately forget in a restart.
       const index = Math.min(message.acceptedIndex, state.acceptedIndex);
       return index > state.startIndex ? index : 0;
     },
@@ -103,7 +103,10 @@ function chosenTermAt(state: MultiPaxosState, index: number): string | undefined
   return index <= state.lastApplied ? termIn(state.history ?? [], index) : undefined;
 }
 
-/** Adds applied entries to the history. */
+/**
+ * Records in `state.history` each index at which the ballot of the applied entries changes, for later divergence
+ * checks.
+ */
 export function recordApplied(state: MultiPaxosState, entries: readonly LogEntry[]): void {
   entries.forEach((entry, i) => {
     if (i > 0 && compareBallots(entry.ballot, entries[i - 1]!.ballot) === 0) return;
@@ -125,7 +128,7 @@ export interface LogSamplerOptions {
   readonly read: (number: number, onEntry: (entry: LogEntry) => void) => void;
 }
 
-/** The leader's record of the samples for one member. */
+/** Tracks the sample entries that the leader has sent to one member, so that the member can check for diverged logs. */
 interface SampleProgress {
   /** The `acceptedIndex` of the member's first reply in this ballot. */
   readonly initialIndex: number;

@@ -136,9 +136,9 @@ function becomeLeader(node: Node): void {
 }
 
 /**
- * The entries that a new leader proposes first: the reported entries, with no-ops in the gaps. In a new log,
- * `firstCommand` takes the first free index, unless a command precedes that index: a former leader may have proposed
- * `firstCommand` there, followed by other commands.
+ * The entries that a new leader proposes first: the reported entries, with no-ops in the gaps. In a new log, the first
+ * gap gets the state machine's `firstCommand` instead of a no-op, because a former leader may have proposed it there,
+ * ahead of other commands. If a reported command comes before any gap, `firstCommand` is not added.
  *
  * The list ends at the first membership change. Later indexes need the promises of the new members, which are requested
  * once the change is chosen.

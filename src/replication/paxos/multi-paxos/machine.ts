@@ -34,7 +34,10 @@ export class MultiPaxosMachine implements Machine<
   MultiPaxosState
 > {
   readonly #node: Node;
-  /** Whether `step` was called since the last `take`. If not, there is no work: each `take` finishes its turn. */
+  /**
+   * Whether `step` was called since the last `take`. If not, `take` can return at once, because the previous call
+   * flushed all effects.
+   */
   #stepped = false;
   #lastRole: MultiPaxosRole;
   #lastLeader: string | null;

@@ -53,7 +53,7 @@ export function canReach(
     const needed = [before.phase2, after.phase1, after.phase2];
     return needed.every((system) => isQuorum(system, alive)) && canReach(options, next, target, alive);
   } catch {
-    return true; // these voters have no intersecting quorums, which `changeMembers` refuses
+    return true; // No valid quorums exist for these voters. Let `changeMembers` reject the change as invalid.
   }
 }
 

@@ -91,7 +91,7 @@ export function machineStatus(id: NodeId, state: MultiPaxosState, now: number): 
   };
 }
 
-/** The status field `quorums`. */
+/** Returns the `quorums` field of the status, or an empty object if the default majorities are used. */
 export function quorumsStatus(
   options: ResolvedMultiPaxosOptions,
   state: MultiPaxosState,

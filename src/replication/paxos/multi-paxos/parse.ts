@@ -25,8 +25,8 @@ const PARSERS: ParsersByType<Exclude<MultiPaxosMessage, Accept | Accepted>> = {
   },
   refused: { ballot: parseBallot, promised: parseBallot },
   truncated: { ballot: parseBallot, snapshotIndex: logIndex },
-  // `ask` is the request's sequence number, from 1. A reply with number 0 would match the reads that have not been
-  // requested yet.
+  // `ask` is the read request's sequence number, and must be at least 1. Queued reads use 0 for "no request sent yet",
+  // so a reply must never carry 0.
   readIndex: { ask: logIndex, incarnation: count },
   readIndexReply: { ask: logIndex, incarnation: count, index: count },
 };

@@ -8,7 +8,8 @@ import { reachedByQuorum, startRound } from './proposer.js';
  * completed phase 1 before that heartbeat, because the quorums of the two phases intersect.
  */
 export const reads: ReadRules<Node> = /* @__PURE__ */ new ReadRules<Node>({
-  // A new leader does not know which entries from phase 1 were chosen, so it must first get them all chosen.
+  // Reads wait until the entries recovered in phase 1 (up to `startIndex`) are chosen again. Before that, the new
+  // leader's chosen index may miss entries that a former leader acknowledged.
   committedIndex: ({ state }) => (state.chosenIndex < state.startIndex ? null : state.chosenIndex),
   confirmedRound: (node) => reachedByQuorum(node, node.state.round, (peer) => peer.round),
   startRound,

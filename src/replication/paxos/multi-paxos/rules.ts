@@ -181,7 +181,7 @@ function start(node: Node): void {
   honourOldLease(node);
 }
 
-/** Ends a turn: produces the batched effects of all its inputs. */
+/** Runs once after each batch of inputs: replicates, acknowledges and applies entries for the whole batch. */
 export function finishTurn(node: Node): void {
   const { state, turn } = node;
   if (state.role === 'leader') finishLeaderTurn(node);
@@ -198,7 +198,10 @@ export function finishTurn(node: Node): void {
   if (turn.fetch !== null) fetchCheckpoint(node, turn.fetch);
 }
 
-/** Ends a leader's turn. Announces the chosen index before acting on a chosen membership, which ends the ballot. */
+/**
+ * The leader's work after a batch of inputs. `replicate` must announce the chosen index before `followMembership` runs,
+ * because a chosen membership change restarts phase 1.
+ */
 function finishLeaderTurn(node: Node): void {
   const { answered } = node.turn;
   if (answered) advanceChosen(node);

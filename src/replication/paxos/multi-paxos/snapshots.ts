@@ -33,7 +33,8 @@ export function storeSnapshot(node: Node): void {
 function firstNeeded(node: Node, index: number): number {
   const { log, peers } = node.state;
   const activePeers = peers.filter((peer) => isRecentlyActive(node, peer));
-  // A peer that is behind the log may be restoring any earlier snapshot, so it needs all entries that remain.
+  // This includes peers whose next entry is already compacted. Such a peer may be restoring an older snapshot, and will
+  // then need all entries that remain.
   const needed = activePeers.map(({ acceptedIndex }) => acceptedIndex + 1);
   return firstToKeep(index, node.options, log.firstIndex, needed);
 }
@@ -50,7 +51,8 @@ function recordsToKeep(node: Node, firstIndex: number): Kept {
 export function handleCompacted({ state }: Node, index: number, firstIndex: number): void {
   state.snapshotAsked = false;
   if (index < state.log.snapshotIndex) return;
-  // Votes that an earlier checkpoint dropped are gone, even if this checkpoint, requested meanwhile, would keep them.
+  // Never move `firstIndex` back: an overlapping earlier checkpoint may already have deleted votes that this checkpoint
+  // meant to keep.
   compact(state.log, index, Math.max(firstIndex, state.log.firstIndex));
   const last = state.memberships.findLastIndex((membership) => membership.index <= index);
   state.memberships.splice(0, last);
@@ -66,8 +68,8 @@ export function handleTruncated(node: Node, from: NodeId, { ballot, snapshotInde
 }
 
 /**
- * Asks the host to fetch another member's checkpoint. Must run last in a turn: the checkpoint replaces all earlier
- * records other than votes, including those of this turn, so it must carry their contents.
+ * Asks the host to fetch another member's checkpoint. Must run last in a batch of inputs: storing the checkpoint
+ * discards all earlier metadata records (ballots, identities), so the request must carry their latest values.
  */
 export function fetchCheckpoint(node: Node, { from, index }: CheckpointSource): void {
   node.turn.fetch = null;

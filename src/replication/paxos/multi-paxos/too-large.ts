@@ -23,7 +23,10 @@ export function awaitsCheckpoint({ tooLarge, nextIndex }: PeerState): boolean {
   return tooLarge === nextIndex;
 }
 
-/** On leaders: requests a snapshot that covers the oversized entries, or steps down as described above. */
+/**
+ * On leaders: handles members whose next entry is too large to send. Requests a snapshot that covers the entry. Steps
+ * down if a phase 1 quorum cannot receive an entry that is not chosen yet.
+ */
 export function handleOversizedEntries(node: Node): void {
   const { state } = node;
   const waiting = state.peers.filter((peer) => awaitsCheckpoint(peer) && state.log.snapshotIndex < peer.nextIndex);

@@ -111,7 +111,10 @@ function runAt(runs: readonly VoteRun[], index: number): number {
   return position;
 }
 
-/** Updates the runs for a vote at one index. Votes at later indexes keep their numbers and ballots. */
+/**
+ * Records the ballot and journal position of a vote in `log.runs`, which is run-length encoded. A vote in the middle of
+ * a run splits that run, so that later indexes keep their numbers and ballots.
+ */
 function updateRuns(log: VoteLog, index: number, number: number, ballot: Ballot): void {
   const { runs } = log;
   const position = runAt(runs, index);

@@ -41,8 +41,8 @@ export function handleAccept(context: Context, from: NodeId, proposal: Proposal)
     if (!hasCapacity(context, key) || sizeOf(value) > options.maxValueBytes || isDiskBehind(context)) return;
     write(context, { type: 'accepted', key, accepted: ballot, ...contentOf(proposal), next });
   } else if (next !== null && compareBallots(next, promisedFor(state, key)) > 0) {
-    // Recovery copied the accepted value but not the promise for `next`. The proposer treats the reply as that promise,
-    // so make it now.
+    // This node already has the value, copied from another member during recovery, but has not promised the `next`
+    // ballot. The proposer counts the reply as that promise, so store it now.
     if (isDiskBehind(context)) return;
     write(context, { type: 'promised', key, ballot: next });
   }

@@ -23,18 +23,24 @@ export interface LoopbackItem {
   readonly item: RegisterItems[ItemType];
 }
 
-/** The effects and pending work of a turn, which is all the inputs since the last `take`. */
+/**
+ * The effects and deferred work that accumulate during a turn. A turn is the batch of inputs that the machine processes
+ * between two calls of its `take` method.
+ */
 export interface TurnState {
   writes: RegisterRecord[];
   outputs: Decision<RegisterOutput>[];
   messages: Outgoing<RegisterMessage>[];
-  /** A new item goes into the last bundle with the same receiver and type. */
+  /** The outgoing items, batched into messages by receiver and type. */
   bundles: Bundle[];
   /** Requests to this node's own acceptor. */
   loopbackRequests: LoopbackItem[];
   /** The keys of registers whose next round may begin. */
   ready: string[];
-  /** This turn's entry in `state.unstored`; `null` until the turn calls `write`. */
+  /**
+   * The record in `state.unstored` that tracks this turn's writes until they are durable; `null` before the first
+   * write.
+   */
   unstored: UnstoredTurn | null;
 }
 
@@ -48,7 +54,7 @@ export interface Context {
   order: KeyOrder | null;
 }
 
-/** Returns an empty turn. */
+/** Creates the initial {@link TurnState}, with no effects and no pending work. */
 export function newTurn(): TurnState {
   return { writes: [], outputs: [], messages: [], bundles: [], loopbackRequests: [], ready: [], unstored: null };
 }
@@ -169,7 +175,10 @@ export function takeMessages({ state, turn }: Context): Outgoing<RegisterMessage
   return messages;
 }
 
-/** How many rounds are reserved at once. This costs one write per million ballots, and allows a billion restarts. */
+/**
+ * A ballot must never be reused after a restart, so round numbers are reserved in the journal in blocks of this size.
+ * That costs one write per million ballots, and leaves enough numbers for a billion restarts.
+ */
 const RESERVED_ROUNDS = 1_000_000;
 
 /**

@@ -17,8 +17,8 @@ import { initialRegisterState, recordsOf, replayRegister, type RegisterRecord, t
 const codec = messagePackCodec();
 
 /**
- * Encodes a record. Only ballot reservations also store the data that detects a changed member list: they are rare, but
- * every journal and checkpoint contains one.
+ * Encodes a journal record. `reserved` records are also marked with the member list, so that a changed list is detected
+ * at a restart. They suit this because they are rare, yet every journal and checkpoint contains one.
  */
 function encode(record: RegisterRecord, memberCheck?: MemberListCheck): Uint8Array {
   return codec.encode(memberCheck !== undefined && record.type === 'reserved' ? memberCheck.mark(record) : record);

@@ -4,10 +4,16 @@ import type { Content } from './messages.js';
 import type { ResolvedRegisterOptions } from './options.js';
 import { sizeOf } from './value.js';
 
-/** The prefix of client names in `applied`. Node ids have no spaces, so a client cannot collide with a proposer. */
+/**
+ * A register's `applied` map holds the last change of each proposer and each client. Client keys get this prefix. Node
+ * ids have no spaces, so the two kinds of key cannot collide.
+ */
 export const CLIENT_PREFIX = 'client ';
 
-/** The most bytes of earlier results that a register keeps. Each change sends and stores them. */
+/**
+ * The maximum bytes of results that a register caches to answer retries. Kept small, because the cache is sent and
+ * stored with every change.
+ */
 const MAX_REPLY_BYTES = 64 * 1024;
 
 /** The size of a client's entry in `applied`, without the client's name. */
@@ -35,13 +41,16 @@ export class ClientTable {
       if (name.startsWith(CLIENT_PREFIX)) this.#sequences.set(name.slice(CLIENT_PREFIX.length), number);
       else this.#proposers[name] = number;
     }
-    // Nodes before 0.4 store no replies, and answer a retry with the current value. That value can only be the latest
-    // client's result.
+    // Content written before version 0.4 has no cached `replies`. In that case, treat the current value as the most
+    // recent client's result. The other clients' results are unknown.
     for (const reply of replies ?? this.#newest(1).map((client) => ({ client })))
       this.#replies.set(reply.client, 'value' in reply ? reply.value : value);
   }
 
-  /** The size of the entries that are kept however large the value is. */
+  /**
+   * The bytes that the value must leave free for deduplication records. The records of all proposers and of the
+   * `minClients` most recent clients are never evicted to make space for a large value.
+   */
   get reservedBytes(): number {
     const clients = this.#newest(this.#limits.minClients);
     return clients.reduce((bytes, client) => bytes + ENTRY_BYTES + client.length, sizeOf(this.#proposers));
@@ -89,7 +98,7 @@ export class ClientTable {
       const value = this.#replies.get(client);
       valueBytes += value === current ? 0 : sizeOf(value);
       otherBytes += REPLY_BYTES + client.length;
-      const isLatest = replies.length === 0 && value === current; // always kept: it costs only the client's name
+      const isLatest = replies.length === 0 && value === current; // Always kept: a reply equal to the register's value stores only the client's name.
       if (!isLatest && (valueBytes > MAX_REPLY_BYTES || valueBytes + otherBytes > maxBytes)) break;
       replies.push(value === current ? { client } : { client, value });
     }

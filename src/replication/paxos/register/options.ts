@@ -85,7 +85,10 @@ export interface RegisterOptions {
 
 /** {@link RegisterOptions} after validation, with the defaults filled in. */
 export type ResolvedRegisterOptions = Required<Omit<RegisterOptions, 'backOffMs'>> & {
-  /** How many clients a register remembers however large its value is. */
+  /**
+   * The minimum number of clients whose last change a register remembers for deduplication, even if the value leaves
+   * little space in a message.
+   */
   readonly minClients: number;
 };
 
@@ -95,7 +98,10 @@ const MAX_MEMBERS = 64;
 /** The maximum value of a duration option: one day. */
 export const MAX_MS = 86_400_000;
 
-/** @throws InvalidOptionError, or DisjointQuorumsError if the quorums of the two phases do not intersect */
+/**
+ * Validates a machine's options and fills in the defaults.
+ * @throws InvalidOptionError, or DisjointQuorumsError if the quorums of the two phases do not intersect
+ */
 export function resolveRegisterOptions(
   options: RegisterOptions & { readonly minClients?: number },
 ): ResolvedRegisterOptions {

@@ -71,7 +71,8 @@ export function handleRecover(context: Context, from: NodeId, { ballot, after }:
   const { admitted, highest } = state;
   const isFenced = after !== '' || compareBallots(state.floor, ballot) === 0;
   const isHighest = compareBallots(ballot, highest) > 0;
-  // A node that is not admitted never refuses: it has used ballots only for its own recovery.
+  // Reject the recovery ballot if this node has seen a higher one. A node that is itself still recovering never
+  // rejects, because it has not used its ballots for proposals.
   const refusedBy = isFenced || isHighest || !admitted ? null : highest;
   if (refusedBy === null && !isFenced) write(context, { type: 'fence', ballot });
   observe(state, ballot);
@@ -112,7 +113,8 @@ export function handleRegisters(context: Context, from: NodeId, message: Registe
     state.recovery = { ...recovery, blank: [...recovery.blank, from] };
     return recover(context);
   }
-  // All members together cannot hold more registers. The limit stops a faulty member from filling this node.
+  // Ignore a page that exceeds what all members together could hold, so that a faulty member cannot exhaust this node's
+  // memory.
   if (state.registerCount + message.registers.length > options.members.length * options.maxRegisters) return;
   if (isDiskBehind(context)) return; // the timer requests this page again
   for (const register of message.registers) {

@@ -31,8 +31,9 @@ export function handleRefused(context: Context, _from: NodeId, refusal: Refusal)
 }
 
 /**
- * Whether the acceptor refused a late prepare because it has already accepted this round's proposal. Any other ballot
- * of this node does block the round: removing another register can raise the acceptor's `floor` to such a ballot.
+ * Whether a rejection can be ignored, because it answers a delayed `prepare` that arrived after this round's `accept`.
+ * The acceptor has then promised exactly the proposal's `next` ballot. Other ballots of this node are real conflicts:
+ * garbage-collecting another register can raise the acceptor's default promise (`floor`) to one of them.
  */
 function isLatePrepare({ question: request }: Round, { promised }: Refusal): boolean {
   return request?.type === 'accept' && compareBallots(promised, request.item.next) === 0;

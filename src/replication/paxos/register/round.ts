@@ -55,7 +55,10 @@ export interface FastPath {
   mustStay: boolean;
 }
 
-/** Queues a change for the register's next round. Rounds start at the end of a turn, so that changes are batched. */
+/**
+ * Queues a change for the register's next round. Rounds start after the current batch of inputs, so that concurrent
+ * changes share a round.
+ */
 export function submit({ state, options, turn, now }: Context, key: string, change: Change): void {
   let round = getOwn(state.rounds, key);
   if (round === undefined) state.rounds[key] = round = newRound();

@@ -74,7 +74,10 @@ export function wake(context: Context): void {
   retry(context);
 }
 
-/** Ends a turn: starts the ready rounds and delivers this node's items to itself, until no work is left. */
+/**
+ * Runs after each batch of inputs: starts the ready rounds and delivers this node's items to itself, until no work is
+ * left.
+ */
 export function finishTurn(context: Context): void {
   const { options, turn } = context;
   let items: readonly LoopbackItem[];
@@ -88,7 +91,7 @@ export function finishTurn(context: Context): void {
   } while (items.length + turn.ready.length + turn.loopbackRequests.length > 0);
 }
 
-/** Takes the local acceptor's replies to the local proposer. Like all replies, they wait for their writes. */
+/** Dequeues the local acceptor's replies to the local proposer, once the writes that they depend on are durable. */
 function takeLoopbackReplies({ state }: Context): OwnAnswer[] {
   const { ownAnswers, stored } = state;
   if (ownAnswers.length === 0 || ownAnswers[0]!.after > stored) return [];

@@ -11,7 +11,7 @@ import type { PaxosState } from './state.js';
 
 /** The rules in which Fast Paxos differs. */
 export interface PaxosRules {
-  /** Phase 2 (b). */
+  /** Phase 2 (b): returns the acceptor's state after it accepts the proposal, or `null` if it rejects the proposal. */
   readonly accept: (acceptor: Acceptor, proposal: Proposal) => Acceptor | null;
   /** Phase 2 (a): the value that must be proposed after these promises; `null` if any value may be proposed. */
   readonly valueToKeep: (promises: Promises) => Uint8Array | null;

@@ -70,7 +70,10 @@ interface ResolvedNodeOptions extends Required<NodeOptions>, ReportOptions {
   readonly maxPendingCalls: number;
 }
 
-/** @throws InvalidOptionError, or DisjointQuorumsError if the quorums of the two phases do not intersect */
+/**
+ * Validates a node's options and fills in the defaults.
+ * @throws InvalidOptionError, or DisjointQuorumsError if the quorums of the two phases do not intersect
+ */
 function resolveNodeOptions(options: PaxosNodeOptions): ResolvedNodeOptions {
   checkOptionKeys('PaxosNode.open', options, KEYS);
   const node = resolveCommon(options, 'paxos');

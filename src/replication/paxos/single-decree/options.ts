@@ -39,7 +39,10 @@ export type ResolvedPaxosOptions = Required<PaxosOptions>;
 /** The maximum number of members. */
 const MAX_MEMBERS = 64;
 
-/** @throws InvalidOptionError, or DisjointQuorumsError if the quorums of the two phases do not intersect */
+/**
+ * Validates a machine's options and fills in the defaults.
+ * @throws InvalidOptionError, or DisjointQuorumsError if the quorums of the two phases do not intersect
+ */
 export function resolveOptions(options: PaxosOptions): ResolvedPaxosOptions {
   const { members, attemptMs = 100, inquiryMs = 1000, seed = 0 } = options;
   const id = checkNodeId('id', options.id);

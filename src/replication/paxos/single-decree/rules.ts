@@ -89,7 +89,7 @@ function reproposeAccepted({ state }: PaxosContext): void {
  */
 function startAttempt(paxos: PaxosContext): void {
   const { state, options, rules, now } = paxos;
-  const isDiskStalled = state.toSelf.length > 0; // add no writes while the disk is stalled
+  const isDiskStalled = state.toSelf.length > 0; // Messages to self still wait for earlier writes, so do not queue more.
   if (!isDiskStalled) state.attempts++;
   state.timers.attempt = now + attemptTimeoutMs(paxos);
   if (isDiskStalled) return;
@@ -118,7 +118,9 @@ function attemptTimeoutMs({ state, options }: PaxosContext): number {
   return exponentialMs(options.attemptMs, Math.min(state.attempts - 1, MAX_DOUBLINGS));
 }
 
-/** Phase 1 (b). */
+/**
+ * Phase 1 (b): promises the ballot unless a higher ballot was promised, and replies with the last accepted proposal.
+ */
 function handlePrepare(paxos: PaxosContext, from: NodeId, { ballot }: Prepare): void {
   const { state } = paxos;
   if (!state.admitted) return;
@@ -146,7 +148,7 @@ function handlePromise(paxos: PaxosContext, from: NodeId, promised: PromiseReply
   handleAccept(paxos, options.id, proposal);
 }
 
-/** Phase 2 (b). */
+/** Phase 2 (b): accepts the proposal if the acceptor's rules allow it, and replies once the vote is durable. */
 function handleAccept(paxos: PaxosContext, from: NodeId, { ballot, value }: Accept): void {
   const { state, options, rules, now } = paxos;
   if (!state.admitted) return;

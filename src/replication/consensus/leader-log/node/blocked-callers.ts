@@ -6,9 +6,11 @@ import { openCall, type OpenCall } from '../../../../io/requests/open-calls.js';
 /** Options of {@link BlockedCallers}. */
 export interface BlockedCallersOptions {
   readonly clock: Clock;
-  /** Whether retries will be refused until {@link BlockedCallers.drained} is called. */
+  /**
+   * Whether the node is still overloaded. If so, callers stay blocked until {@link BlockedCallers.drained} is called.
+   */
   readonly isFull: () => boolean;
-  /** Called once after a refusal, as soon as a retry may succeed. */
+  /** Called once when the node has capacity again after it rejected a call as `overloaded`. */
   readonly drained: () => void;
 }
 
@@ -24,10 +26,7 @@ export class BlockedCallers {
   #isRefusing = false;
   /** How many callers to release when the timer fires. */
   #batchSize = 1;
-  /**
-   * The timer runs from a refusal or {@link BlockedCallers.drained} until all callers are released or `isFull` returns
-   * true.
-   */
+  /** Cancels the timer that releases the next batch of callers; `null` while no release is scheduled. */
   #cancelTimer: Cancel | null = null;
   #closed = false;
 

@@ -1,7 +1,8 @@
 /**
- * In these checks, `reign` is the term in which this server leads, or 0. `confirms` returns the index that a follower's
- * reply acknowledges, `lacks` detects that a follower has lost acknowledged entries, and `contradicts` finds an index
- * at which a leader's log conflicts with this log.
+ * Detects members whose logs have diverged, for example after a restore from a stale journal. In the checks below,
+ * `reign` is the term in which this server leads, or 0. `confirms` returns the index that a follower's reply
+ * acknowledges, `lacks` detects that a follower has lost acknowledged entries, and `contradicts` finds an index at
+ * which a leader's log conflicts with this log.
  */
 import { equalBytes } from '../../../../base/core/bytes.js';
 import type { AckedPosition, DivergenceChecks } from '../../../log/divergence-detector.js';
@@ -49,7 +50,8 @@ function lostAckedEntries(
 function findConflict(state: LeaderLogState, message: LeaderLogMessage): number {
   if (!isReplication(message)) return 0;
   if (message.term < state.currentTerm) return 0;
-  // If an initial member leads alone and hears from another leader, it has lost its journal. The machine reports that.
+  // A sole member that hears from another leader must have lost its journal and bootstrapped again. The machine's
+  // admission check reports that case, so it is skipped here.
   if (state.role === 'leader' && memberIdsIn(currentConfiguration(state)).length === 1) return 0;
   if (message.type === 'installSnapshot') return differsAt(state, message.lastIncludedIndex, message.lastIncludedTerm);
   const { prevLogIndex, prevLogTerm, entries } = message;
@@ -61,8 +63,8 @@ function findConflict(state: LeaderLogState, message: LeaderLogMessage): number 
 }
 
 /**
- * Returns `index` if the entry there is committed and does not have `term`, else 0. For a compacted entry, only an
- * upper bound on the term is known.
+ * Returns `index` if the entry there is committed and does not have `term`, else 0. The term of a compacted entry is
+ * unknown, but cannot exceed the snapshot's term, so only a higher `term` is a conflict.
  */
 function differsAt(state: LeaderLogState, index: number, term: number): number {
   if (index > highestKnownCommit(state)) return 0;

@@ -6,7 +6,10 @@ import type { LeaderLogMessage } from '../messages.js';
 
 type DropReport = 'unreachable' | 'snapshotFailed';
 
-/** The report for a dropped message. Heartbeats and replies need no report: later messages repeat their content. */
+/**
+ * The command that tells the machine that this message was dropped. Returns `null` for heartbeats and replies, because
+ * later messages repeat their content.
+ */
 function reportOf(message: LeaderLogMessage): DropReport | null {
   if (message.type === 'installSnapshot') return 'snapshotFailed';
   return message.type === 'appendEntries' && message.entries.length > 0 ? 'unreachable' : null;
@@ -14,7 +17,7 @@ function reportOf(message: LeaderLogMessage): DropReport | null {
 
 /**
  * Notifies the leader's machine of messages that the transport dropped, so that the machine resends them without
- * waiting for replies. Sends one report per member and turn, however many messages were dropped.
+ * waiting for replies. Reports are coalesced in a microtask, to at most one per member.
  */
 export class DroppedMessages {
   readonly #limits: () => MessageLimits;

@@ -46,7 +46,7 @@ interface FailbackNode {
 }
 
 interface FailbackHost {
-  /** `over` is the reason why the node closed, or `null` while it is open. */
+  /** The node's driver. Its `over` field is the reason why the node closed, or `null` while the node is open. */
   readonly driver: { readonly over: unknown };
   heartbeat(): Promise<void>;
 }
@@ -93,8 +93,8 @@ class FollowerHealth {
   readonly #timeoutMs: number;
   #since = Infinity;
   /**
-   * A recent commit index that the follower must reach. Under load, even a healthy follower may always trail the latest
-   * index.
+   * A sampled commit index that the follower must reach within the timeout. The live commit index is not used, because
+   * under load even a healthy follower may always trail it.
    */
   #target = { term: 0, index: 0, at: -Infinity };
 

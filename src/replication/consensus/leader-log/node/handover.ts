@@ -33,13 +33,14 @@ export async function handOver<Result>(
   while (state.role === 'leader' && host.driver.over === null && !signal.aborted) {
     const error = await node.transferLeadership(null, { signal }).then(() => null, rethrowUnexpected);
     if (isQuorateError(error, 'no-successor')) {
-      if (!commitsAlone()) return; // no successor answers, so nothing more will be applied
+      if (!commitsAlone()) return; // Without a responsive follower nothing more can commit, so do not wait.
       break;
     }
     if (isQuorateError(error, 'transferring')) await host.heartbeat(); // another transfer is in progress
   }
   if (host.driver.over !== null) return; // a closed node applies nothing
-  // Only now are all earlier proposals sure to be in the log: the machine handled them before the transfer.
+  // Wait until the whole log is applied. `lastIndex` is read only after the transfer request, because by then the
+  // machine has appended all proposals that were queued before it.
   await host.log.reached(state.log.lastIndex, { signal }).catch(rethrowUnexpected);
 }
 

@@ -42,8 +42,8 @@ export type HostOptions<Result> = LogHostOptions<
 
 /**
  * Derives the host's options from the node's options and state. Most are callbacks through which the
- * protocol-independent host inspects messages: `roundsOf` matches heartbeats with their replies, and `evidence` detects
- * diverged logs. The node adds the omitted options, such as `standing` (its diagnostics).
+ * protocol-independent host inspects messages: for example, `roundsOf` matches heartbeats with their replies, and
+ * `evidence` holds the checks for diverged logs. The node itself supplies the options that the return type omits.
  */
 export function hostOptionsOf<Result>(
   options: ResolvedNodeOptions<Result>,

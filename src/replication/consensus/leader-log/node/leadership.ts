@@ -121,7 +121,8 @@ export class LeadershipManager<Result> {
       this.#host.requireAccepting();
       const overloads = this.#overloads;
       const answer = this.#host.propose(update);
-      // Detect an overload synchronously. The promise rejects too late: the next update may be sent in the same tick.
+      // If `propose` was rejected as overloaded, end the tenure synchronously. By the time the promise rejects, the
+      // caller may have sent the next update, which would enter the log without this one.
       if (this.#overloads > overloads) this.#end(tenure, endedError(tenure, 'too many updates are pending'));
       else this.#batching = tenure;
       return await answer;
@@ -143,7 +144,8 @@ export class LeadershipManager<Result> {
   }
 
   /**
-   * Refuses an ordinary command while a tenure is open: it would come between updates that were computed without it.
+   * Throws while a handle from `lead()` is open. The handle's owner computes each update from the previous ones, so an
+   * ordinary command in between would invalidate the later updates.
    *
    * @throws QuorateError with code `leadership-open`
    */

@@ -54,7 +54,7 @@ export interface LeaderLogEvents<Role extends string = string> extends LogNodeEv
 export interface NodeProtocol {
   readonly machine: Pick<LeaderLogMachine<unknown, unknown, unknown, LeaderLogState>, 'state' | 'take' | 'wakeAt'>;
   readonly parse: (value: unknown) => unknown;
-  /** For a protocol without majority quorums: overrides the facts from which the node diagnoses problems. */
+  /** Overrides the data that explains why the node makes no progress. For protocols without majority quorums. */
   readonly standing?: () => Partial<ProtocolDiagnostics>;
   readonly canReach?: ProtocolMembers['canReach'];
   /** Overrides the divergence checks, for a protocol that can detect more cases of diverged logs. */
@@ -69,7 +69,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   extends Emitter<Events>
   implements ReplicatedLog<Result>
 {
-  /** This node, as the emitter of the events that all protocols have. */
+  /** `this`, cast so that the events common to all protocols can be emitted despite the generic `Events` type. */
   readonly #events = this as unknown as InstanceType<typeof Emitter<LeaderLogEvents>>;
   readonly #options: ResolvedNodeOptions<Result>;
   readonly #state: LeaderLogState;
@@ -308,8 +308,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     const { clock, tuning } = this.#options;
     const isOtherVoter = to !== tuning.id && currentConfiguration(this.#state).voters.some(({ id }) => id === to);
     if (to !== null && isOtherVoter && role === 'leader' && transfer === null) {
-      // First check that the successor answers. Proposals continue during the check, and a frozen member is not sent a
-      // TimeoutNow that would start an election whenever the member resumes.
+      // Probe the successor before starting the transfer. A transfer blocks proposals, but the probe does not. It also
+      // avoids sending TimeoutNow to a paused process, which would start a disruptive election when it resumes.
       const call = this.#host.rollCall((alive) => alive.includes(to), checkSignal(options?.signal));
       const alive = await holdProcessUntil(clock, call);
       if (!alive.includes(to) && this.#state.role === 'leader') throw silentSuccessorError(to);
@@ -409,7 +409,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       case 'configuration':
         this.#host.addresses.add(membersIn(output.configuration));
         this.#host.witness.keep(memberIdsIn(output.configuration));
-        return this.#pruneAddresses(this.#state.configurations); // drops the members of a truncated configuration
+        return this.#pruneAddresses(this.#state.configurations); // Log truncation may have rolled back a configuration, so forget its members.
       case 'drained':
         return this.#blocked.drained();
       case 'transferred':

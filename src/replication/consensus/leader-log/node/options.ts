@@ -71,8 +71,8 @@ export function resolveLeaderLogNodeOptions<
     seed: options.seed ?? systemSeed(),
     incarnation: options.incarnation ?? systemSeed(),
   } as LeaderLogOptions as Options);
-  // Each protocol has its own channel. Otherwise a member that runs another protocol would follow the leader, but could
-  // never replace it.
+  // The channel name includes the protocol, to keep out a member that is misconfigured with another protocol. Such a
+  // member would understand the shared replication messages, but could not take part in elections.
   const name = protocol === 'Raft' ? node.group : `${node.group}/${protocol.toLowerCase()}`;
   const channel = options.transport.channel(name, { codec: leaderLogCodec() });
   const tuning = {

@@ -9,10 +9,10 @@ import type { LeaderLogState } from '../state.js';
 import type { ResolvedNodeOptions } from './options.js';
 
 /**
- * Lets a follower detect diverged logs. A member restored from a stale journal can vote twice in a term. Two logs may
- * then hold different commands at the same index and term, which the protocol treats as equal. So when a leader finds a
- * follower's last matching index, it resends the command at that index for the follower to compare. The protocol treats
- * the message as a duplicate.
+ * Resends one entry that a follower already has, as a spot check for diverged logs. A member restored from a stale
+ * journal can vote twice in a term. Two logs may then hold different commands at the same index and term, which the
+ * protocol treats as equal. So when a leader finds a follower's last matching index, it resends the command at that
+ * index for the follower to compare. The protocol treats the message as a duplicate.
  */
 export function sendSample(
   options: ResolvedNodeOptions<unknown>,

@@ -34,7 +34,10 @@ export class SnapshotTransfers {
     this.#reader = new CheckpointReader(options.journal, options.group);
   }
 
-  /** Encodes the header of this node's own snapshot, with the terms that the log is about to drop. */
+  /**
+   * Encodes the header of this node's own snapshot. The header records where each term began, because compaction is
+   * about to remove that information from the log.
+   */
   encodeHeader(header: SnapshotHeader): Uint8Array {
     const { state } = this.#host;
     const history = state.log.terms

@@ -130,8 +130,8 @@ function silentMembers({ role, votes, peers }: LeaderLogState, voters: readonly 
 }
 
 /**
- * Whether another member notified this server of a removal that is not in its own log. Nothing else stops the election
- * timer of an admitted follower.
+ * Whether another member notified this server of a removal that is not in its own log. This is inferred from a stopped
+ * election timer, since only such a notice stops the timer of an admitted follower.
  */
 function wasRemoved({ role, admitted, timers }: LeaderLogState): boolean {
   return role === 'follower' && admitted && timers.election === Infinity;
