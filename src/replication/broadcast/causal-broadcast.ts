@@ -72,8 +72,8 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
       throw new InvalidOptionError('transport', transport, 'a transport');
     const time = checkClock(clock ?? systemClock);
     const ids = checkMembers(members);
-    // The incarnation number is the time in microseconds. So it exceeds all sequence numbers used before a restart,
-    // unless the process sent a million values a second.
+    // Sequence numbers start at the current time in microseconds, which also serves as the incarnation number. So a
+    // restarted process never reuses a sequence number, unless it sent a million values a second.
     const state = initialState(transport.id, Math.max(0, Math.floor(time.wall() * 1000)));
     this.#driver = new ChannelDriver({
       machine: new CausalBroadcastMachine(options, state),

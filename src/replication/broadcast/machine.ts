@@ -129,7 +129,7 @@ export class CausalBroadcastMachine extends BaseMachine<
       this.#sendSeen(peer, true);
     }
     this.#pruneKept();
-    this.#deliver(); // values that were waiting for the removed members
+    this.#deliver(); // buffered values no longer have to wait for values from the removed members
   }
 
   #remove(peer: NodeId): void {
@@ -150,8 +150,8 @@ export class CausalBroadcastMachine extends BaseMachine<
   #onSeen(from: NodeId, { seen, run, knows: knownRun, first, asks: wantsReply }: BroadcastSeen, now: number): void {
     const state = this.state();
     const peer = state.peers[from]!;
-    // Either the message predates the peer's restart, or the peer restarted with its clock set back, which this reply
-    // reveals to it.
+    // The message has a lower incarnation number than the peer used before. Either it is stale, or the peer restarted
+    // with its clock set back. The reply carries the known number, so that the peer can move past it.
     if (run < (peer.run ?? 0)) return this.#sendSeen(from, false);
     const isRestarted = peer.run !== null && run > peer.run;
     if (isRestarted) Object.assign(peer, { known: {}, first: state.seen[state.id]! + 1 });
@@ -169,9 +169,9 @@ export class CausalBroadcastMachine extends BaseMachine<
   }
 
   /**
-   * Starts a new run above `number` if a peer knows a number that this run has not reached, and notifies all peers.
-   * That happens after a restart with the clock set back; peers would ignore lower numbers. Returns whether the run
-   * changed.
+   * Recovers from a restart with the clock set back. If a peer remembers a higher `number` for this member than its
+   * current sequence number, peers would drop its new values as duplicates. So this starts a new incarnation above
+   * `number` and notifies all peers. Returns whether it did so.
    */
   #advanceRunPast(number: number): boolean {
     const state = this.state();
@@ -222,7 +222,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     delete peer.start;
     const skipped = seen[sender] === undefined ? 0 : start.after + 1 - first;
     if (skipped > 0) this.output({ type: 'lost', sender, count: skipped });
-    if (start.after < run!) seen[sender] ??= start.after; // it has restarted since, so the skip must be reported
+    if (start.after < run!) seen[sender] ??= start.after; // the sender has restarted; this makes `#beginAt` emit `resumed`
     this.#beginAt(sender, Math.min(first, Math.max(start.after, run!) + 1));
   }
 
@@ -243,7 +243,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     const at = waiting.findLastIndex((other) => other.number <= number) + 1;
     if (waiting[at - 1]?.number === number) return;
     waiting.splice(at, 0, message);
-    if (waiting.length > this.#options.maxKept) waiting.pop(); // requested again when it is next in order
+    if (waiting.length > this.#options.maxKept) waiting.pop(); // buffer full: the dropped value is requested again later
   }
 
   /** Delivers all buffered values whose causal dependencies are met. */

@@ -52,7 +52,7 @@ export type QueryHandler = (value: unknown, from: NodeId) => unknown;
 interface PendingQuery {
   readonly answers: Map<NodeId, unknown>;
   readonly missing: Set<NodeId>;
-  /** The caller has stopped waiting for answers. */
+  /** Whether the caller has stopped waiting for answers. */
   isOver: boolean;
   readonly done: () => void;
 }
@@ -70,7 +70,10 @@ export class Broadcasts {
   readonly #gossipIntervalMs: number;
   readonly #codec = messagePackCodec();
   readonly #handlers = new Map<string, QueryHandler>();
-  /** Queries that have not been assigned a logical time yet, in order. */
+  /**
+   * Queries that were submitted to the machine but not yet processed, oldest first. Each moves to `#queriesByTime` once
+   * the machine has assigned its logical time, which serves as the query's id.
+   */
   readonly #unsentQueries: PendingQuery[] = [];
   readonly #queriesByTime = new Map<number, PendingQuery>();
   /** The number of local events that have not reached the machine's queue yet. */

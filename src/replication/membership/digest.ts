@@ -1,7 +1,10 @@
 import { hashAscii } from '../../base/hashing/ascii.js';
 import type { Member } from './member.js';
 
-/** The target bucket size. Small, so that few other members are sent along with a member that differs. */
+/**
+ * The target number of members per hash bucket. A sync sends every member of a bucket whose hash differs, so small
+ * buckets keep syncs small.
+ */
 const MEMBERS_PER_BUCKET = 2;
 const MIN_BUCKETS = 16;
 const MAX_BUCKETS = 2048;

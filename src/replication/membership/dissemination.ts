@@ -19,7 +19,10 @@ const NONE: readonly never[] = Object.freeze([]);
 /** The capacity of the event queue: about as many events as 1000 members can spread in a few seconds. */
 export const MAX_EVENTS = 1024;
 
-/** For how many rounds a leaving member relays departures, so that it ends within a shutdown's grace period. */
+/**
+ * The maximum number of gossip rounds in which a leaving member forwards the departures of other members. The limit
+ * lets it finish leaving within a shutdown's grace period.
+ */
 const MAX_RELAY_ROUNDS = 20;
 
 /**
@@ -54,8 +57,10 @@ export class Dissemination {
   }
 
   /**
-   * Whether the queue has capacity for another event after `incoming` others. A burst evicts only events that were
-   * already sent.
+   * Whether a new local event may be queued. Once the queue is full, each new event evicts an older event. So a burst
+   * may overflow the queue only as far as the evicted events have been sent at least once, or if there are no peers.
+   *
+   * @param incoming - the number of events that were accepted but have not reached the queue yet
    */
   takesEvent(incoming: number): boolean {
     const { size } = this.#events;
@@ -133,8 +138,8 @@ export class Dissemination {
   }
 
   /**
-   * Takes the updates and events to piggyback on a message. An accusation against the receiver goes first, so that it
-   * can refute it.
+   * Takes the updates and events to piggyback on a message. If the receiver is itself suspected or declared failed,
+   * that update goes first, so that the receiver can refute it.
    */
   takePiggyback(to: NodeId): Piggyback {
     const accusation = this.#group.members.accusation(to);

@@ -6,7 +6,10 @@ import { isLiving, type Member } from './member.js';
 import { MESSAGE_BYTES, updateBytes, type Sync } from './messages.js';
 import type { MembershipState } from './state.js';
 
-/** The maximum size of a sync message, so that no step takes long. */
+/**
+ * The maximum size of a sync message. Longer member lists are split, so that handling one message does not block the
+ * event loop for long.
+ */
 const SYNC_BYTES = 65_536;
 /** Above this group size, full syncs become less frequent. */
 const SYNC_THRESHOLD = 32;
@@ -47,7 +50,7 @@ export class Exchange {
   }
 
   start(now: number): void {
-    this.#syncAt = this.#earlySync(now); // members that join at the same time get incomplete lists
+    this.#syncAt = this.#earlySync(now); // sync soon: members that join together get incomplete lists
     this.#healAt = this.#joining ? now : this.#nextHeal(now);
   }
 
@@ -115,7 +118,8 @@ export class Exchange {
     this.#joining = false;
     if (digest === undefined) return false;
     const differing = this.#group.members.differing(digest, this.#digestLike(digest));
-    // If these two members differed, others probably do too.
+    // Schedule the next sync early: a difference or a large gossip backlog suggests that the group has not converged
+    // yet.
     if (differing !== null || members.length > 1 || queuedUpdates > LARGE_BACKLOG)
       this.#syncAt = Math.min(this.#syncAt, this.#earlySync(now));
     if (differing !== null && differing.length > 0) this.#send(from, false, differing);

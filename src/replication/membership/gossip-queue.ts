@@ -33,7 +33,10 @@ export class GossipQueue<Value> {
   /** The lists of entries, indexed by send count. */
   readonly #levels: Level<Value>[] = [];
   #size = 0;
-  /** An index that is built on the first lookup, and maintained from then on. Joins alone need no lookup. */
+  /**
+   * The entries by key. Built lazily on the first lookup, because a queue that only receives new members (`addNew`)
+   * never needs it.
+   */
   #byKey: Map<string, GossipNode<Value>> | null = null;
 
   constructor(items: readonly GossipItem<Value>[] = []) {

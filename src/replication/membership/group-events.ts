@@ -31,11 +31,15 @@ export class GroupEvents {
   /** Delivered events by key, in order of arrival. */
   readonly #seen = new LinkedMap<string, SeenEvent>();
   /**
-   * The time of the last evicted event of each run, least recently updated first. Tracked per run, because the logical
-   * clock of a restarted or partitioned member lags until it hears from the others.
+   * For each sending process (`run`), the highest logical time evicted from `#seen`; its events up to that time count
+   * as duplicates. Least recently updated first. A single global cutoff would drop new events of a restarted or
+   * partitioned member, whose logical clock lags behind.
    */
   readonly #forgotten = new LinkedMap<string, ForgottenEvents>();
-  /** The time of the last evicted event for runs that are not in `#forgotten`. */
+  /**
+   * The fallback cutoff for processes without an entry in `#forgotten`: their events up to this logical time count as
+   * duplicates.
+   */
   #forgottenTime: number;
 
   constructor(group: Group, gossip: Dissemination, state: MembershipState) {

@@ -71,7 +71,8 @@ export class MembershipMachine implements Machine<
   }
 
   take(): Effects<MembershipMessage, MembershipOutput, never> {
-    // Timers fire only here, after all received messages have been processed.
+    // Fire timers only after all received messages were processed, so that an answer that has already arrived does not
+    // time out.
     if (this.#isStarted && this.wakeAt <= this.#now) this.#expire(this.#now);
     const { messages, outputs } = this.#group.takeEffects();
     return messages.length + outputs.length === 0 ? NOTHING : { writes: NOTHING.writes, messages, outputs };
@@ -133,7 +134,7 @@ export class MembershipMachine implements Machine<
     return this.#gossip.waiting;
   }
 
-  /** Whether the queue has room for another event, after `coming` others. */
+  /** Whether the gossip queue can accept another event, given that `coming` events are already about to be queued. */
   takesEvent(coming: number): boolean {
     return this.#gossip.takesEvent(coming);
   }
@@ -252,7 +253,8 @@ export class MembershipMachine implements Machine<
   #applyUpdate(update: MemberUpdate, from: NodeId, now: number): void {
     const { member } = update;
     const known = this.member(member.name);
-    // Digests do not cover metadata. Show the member its old record, so that it refutes it with a higher incarnation.
+    // The sender's own record contradicts the local copy. Syncs would never repair that, because digests do not cover
+    // metadata. So send the local copy back: the sender then republishes its record with a higher incarnation.
     if (known?.name === from && contradicts(member, known))
       this.#group.send(from, { type: 'gossip', updates: [{ member: known, accuser: null }], events: [] });
     if (known !== undefined) this.#memberUpdates.applyKnown(update, known, from, now);

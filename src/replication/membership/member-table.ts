@@ -32,7 +32,10 @@ interface GoneMember {
   readonly goneAt: number;
 }
 
-/** The queue is cleaned when it has this many more outdated deadlines than valid ones. */
+/**
+ * Cancelled suspicion deadlines stay in the timer queue (lazy deletion). The queue is compacted once they outnumber the
+ * active deadlines by this much.
+ */
 const MAX_STALE = 64;
 
 /**

@@ -7,7 +7,10 @@ import { hasValidStartTime, isLiving, sameDetails, supersedes, withState, type M
 import type { MemberUpdate } from './messages.js';
 import { suspicionOf, suspicionTimes, type Suspicion } from './suspicion.js';
 
-/** About how many members notify the old address when a name moves to a new address. */
+/**
+ * When a member's name moves to a process at a new address, the old process may still run and must be notified. Each
+ * member does so with a small probability, so that about this many notifications are sent in total.
+ */
 const MOVE_NOTIFIERS = 8;
 
 /**
@@ -36,7 +39,8 @@ export class MemberUpdates {
 
   /** Applies an update about an unknown member. */
   applyNew(update: MemberUpdate, now: number): void {
-    // Ignore departed members. Otherwise peers that remember them for longer would keep adding them back.
+    // Do not add a member that has failed or left. It may have been evicted here already, and peers that still remember
+    // it would keep adding it back.
     if (isLiving(update.member)) this.#add(update, now);
   }
 

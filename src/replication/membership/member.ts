@@ -35,8 +35,8 @@ export const MAX_METADATA_ENTRIES = 32;
 /** The maximum size of a member's metadata: all names and values together, in bytes of UTF-8. */
 export const MAX_METADATA_BYTES = 512;
 /**
- * The highest valid incarnation. Without a limit, a member might have no higher number with which to refute a
- * suspicion.
+ * The highest valid incarnation (the version of a member's record). A member refutes a suspicion by incrementing it, so
+ * an unbounded value from a peer could leave no higher number to use.
  */
 export const MAX_INCARNATION = 2 ** 40;
 
@@ -58,7 +58,10 @@ export function supersedes(received: Member, known: Member): boolean {
   return RANKS[received.state] > RANKS[known.state];
 }
 
-/** Whether two records of one incarnation differ, as when a member reopens in its process with other metadata. */
+/**
+ * Whether two records have the same version but a different address or metadata. That happens when a process closes its
+ * member and reopens it with other metadata.
+ */
 export function contradicts(a: Member, b: Member): boolean {
   return a.incarnation === b.incarnation && a.run === b.run && !sameDetails(a, b);
 }
@@ -79,7 +82,10 @@ export function withState({ name, run, address, incarnation, metadata }: Member,
   return Object.freeze({ name, run, address, state, incarnation, metadata });
 }
 
-/** Whether `run` started after `other`, each by its own clock. Ties are broken by comparing the strings. */
+/**
+ * Compares two process ids by the start times that they contain: whether `run` started after `other`. Ties are broken
+ * by comparing the strings.
+ */
 export function isNewerRun(run: string, other: string): boolean {
   const startedAt = startTimeOf(run);
   const otherStartedAt = startTimeOf(other);
@@ -88,12 +94,15 @@ export function isNewerRun(run: string, other: string): boolean {
 }
 
 /**
- * The latest valid start time, around the year 2250. It leaves enough safe integers to give a later start time to the
- * successor of any run.
+ * The latest valid start time in a process id, around the year 2250. A process overrides its predecessor by taking a
+ * later start time, so safe integers must remain above this limit.
  */
 const MAX_START_US = 2 ** 53 - 2 ** 47;
 
-/** When a run began, in microseconds by its own clock; `null` when it is not a gpid, or has an impossible start. */
+/**
+ * Returns the start time in a global process id (gpid), in microseconds; `null` if the id is malformed or the time is
+ * out of range.
+ */
 export function startTimeOf(run: string): number | null {
   try {
     const { startTimeUs } = parseGpidFields(run);

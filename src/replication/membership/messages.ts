@@ -104,7 +104,7 @@ export interface Answer {
   readonly run?: string;
 }
 
-/** The maximum length of a gpid. */
+/** The maximum length of the `run` field, which holds a global process id (gpid). */
 const MAX_RUN_LENGTH = 96;
 const MAX_ADDRESS_LENGTH = 300;
 /** The maximum number of updates in a received message. This implementation always sends fewer. */
@@ -122,7 +122,7 @@ export const MAX_RELAYS = 8;
 /** How many numbers a coordinate may have. */
 const MAX_COORDINATE = 16;
 
-/** An upper bound on the size of a message without updates, including its framing and a run, in bytes. */
+/** An upper bound on the size of a message without updates, including its framing and a process id, in bytes. */
 export const MESSAGE_BYTES = 256;
 
 /** How many bytes an update takes in a message, at most. */
@@ -259,7 +259,8 @@ function parseUpdate(value: unknown): MemberUpdate | undefined {
   const member = parseMember(value[0]);
   if (member === undefined) return undefined;
   const accuser = value[1] as unknown;
-  // A suspicion needs an accuser other than the suspect, which would otherwise refute it forever.
+  // Reject a suspicion that has no accuser, or in which a member accuses itself: the member would keep refuting its own
+  // accusation forever.
   if (member.state === 'suspect') return isNodeId(accuser) && accuser !== member.name ? { member, accuser } : undefined;
   return { member, accuser: null };
 }

@@ -15,7 +15,8 @@ export class OwnMetadata {
   }
 
   /**
-   * Replaces the base. Drops values that duplicate an entry, since they would remain after its removal.
+   * Returns a copy with new base metadata. Pairs that equal an individually set entry are left out of the base;
+   * otherwise removing that entry later would have no effect.
    *
    * @throws InvalidOptionError
    */
@@ -27,7 +28,7 @@ export class OwnMetadata {
     return new OwnMetadata(base, this.#entries);
   }
 
-  /** @throws InvalidOptionError */
+  /** Returns a copy with one entry set, or removed if `value` is `null`. @throws InvalidOptionError */
   withEntry(name: string, value: string | null): OwnMetadata {
     const { [name]: _, ...entries } = this.#entries;
     if (value === null) return new OwnMetadata(this.#base, entries);

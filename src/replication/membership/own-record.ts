@@ -10,7 +10,10 @@ export interface OwnRecordHost {
   start(now: number): void;
   /** Suspends participation until the other process with this name is gone. */
   pause(now: number): void;
-  /** Called when this member refutes a suspicion, which suggests that it is slow. */
+  /**
+   * Called when this member refutes a suspicion against itself. Having been suspected is a sign that this process is
+   * slow.
+   */
   refuted(): void;
 }
 
@@ -52,7 +55,8 @@ export class OwnRecord {
     } else if (!isLiving(received) || (received.address !== null && received.address === self.address)) {
       this.#supersede(received, now); // two processes cannot have one address, so the other one is gone
     } else if (standing === 'member') {
-      // A leaving member is not displaced: it has given up its name, and must keep running until it has departed.
+      // A newer live process has this name, so suspend this member. A leaving member skips this: it no longer claims
+      // the name, and must keep running to finish its departure.
       this.#group.standing = 'displaced';
       this.#host.pause(now);
       this.#group.output({ type: 'conflict', member: received });

@@ -42,7 +42,10 @@ export interface ProbingState {
 
 /** The maximum number of relayed pings in flight. */
 const MAX_RELAYED = 1024;
-/** A helper sends its nack after this fraction of the probe timeout, so that the nack arrives in time. */
+/**
+ * A member that pings on behalf of another member reports failure (a nack) after this fraction of the probe timeout, so
+ * that the report reaches the requester in time.
+ */
 const NACK_FRACTION = 0.8;
 
 /** The SWIM failure detector: pings each member in turn, and relays indirect pings for other members. */
@@ -57,7 +60,10 @@ export class Probing {
   /** When to request indirect pings; `Infinity` if they were requested already, or no probe is in flight. */
   #indirectPingAt: number;
   #probe: Probe | null;
-  /** In deadline order, since all relayed pings have the same timeout. */
+  /**
+   * The pings sent on behalf of other members, by sequence number. All have the same timeout, so insertion order is
+   * deadline order.
+   */
   readonly #relayed = new LinkedMap<number, RelayedPing>();
 
   /** @param accuse - called when a probed member did not answer */
@@ -169,7 +175,8 @@ export class Probing {
   #finishProbe(now: number): void {
     const probe = this.#probe;
     if (probe === null) return;
-    // Missing nacks suggest that the problem is at this member, not at the target.
+    // Each helper should have answered, if only with a nack. Missing answers suggest that this member is the slow one,
+    // so raise its slowness score.
     this.adjustSlowness(probe.helpers.length === 0 ? 1 : probe.helpers.length - probe.nacks);
     this.#probe = null;
     this.#accuse(probe.target, probe.run, now);

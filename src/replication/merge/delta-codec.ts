@@ -15,8 +15,8 @@ import type { Delta, DeltaEntry } from './store.js';
 const VERSION = 1;
 
 /**
- * The maximum path length, including the field and the element. It limits how far a few bytes of shared prefixes can
- * expand.
+ * The maximum number of keys in a path, including the top-level field and any set element. Paths are prefix-compressed,
+ * so without a limit a small message could decode into a huge amount of memory.
  */
 export const MAX_DEPTH = 16;
 
@@ -138,7 +138,10 @@ function readKey(reader: ByteReader): Key {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** A copy, so that an entry does not keep the whole message in memory. */
+/**
+ * Reads a length-prefixed value and copies it. A view would keep the whole message in memory for as long as the entry
+ * lives.
+ */
 function readBytes(reader: ByteReader): Uint8Array {
   const bytes = reader.piece();
   return bytes.length === 0 ? NO_BYTES : copyBytes(bytes);

@@ -75,7 +75,7 @@ const NO_ENTRIES: readonly Entry[] = [];
 /** An upper bound on the encoded size of an event range, without its actor. */
 const RANGE_BYTES = 16;
 
-/** How many names of forgotten runs are kept: less than a megabyte. */
+/** How many ids of garbage-collected replica incarnations are remembered. They take less than a megabyte. */
 export const MAX_FORGOTTEN = 10_000;
 
 /**
@@ -93,7 +93,10 @@ export class MergeStore {
   readonly #byActor = new Map<NodeId, Map<number, Entry>>();
   /** The local changes since the last {@link MergeStore.takeDelta}. */
   #pending = { context: emptyContext(), entries: new Set<Entry>() };
-  /** Runs that were forgotten since this object was created: sessions may still name them. */
+  /**
+   * The replica incarnations that were garbage-collected since this store was created. Remembered because session
+   * tokens may still refer to them.
+   */
   readonly forgotten = new Set<NodeId>();
   /**
    * The actor that records an event for each removal, so that sessions can wait for removals; `null` to record none.
@@ -124,12 +127,12 @@ export class MergeStore {
     return newestCount(this.#context, actor) > 0 || newestCount(this.#retired, actor) > 0;
   }
 
-  /** Whether a run is forgotten, or will be. */
+  /** Whether a replica incarnation was garbage-collected, or is being collected. */
   isForgotten(actor: NodeId): boolean {
     return this.forgotten.has(actor) || actor in this.#retired.vector;
   }
 
-  /** Writes the last event of a run. */
+  /** Writes the marker that tells other replicas that this incarnation will make no further changes. */
   end(actor: NodeId): void {
     this.write(actor, ENDED_RUNS, new Uint8Array(0), []);
   }
@@ -458,8 +461,9 @@ function sortEntries(entries: DeltaEntry[]): DeltaEntry[] {
 }
 
 /**
- * Two entries with the same dot differ if two replicas used the same actor, as clones of a process do. All replicas
- * pick the same winner: the greater value, then the greater path.
+ * Whether a received entry should replace a stored entry with the same event id (dot). They differ only if two replicas
+ * used the same actor id, as clones of a process do. All replicas pick the same winner: the greater value, then the
+ * greater path.
  */
 function winsConflict(entry: DeltaEntry, known: Entry, warnOnce: WarnOnce): boolean {
   const difference = compareBytes(entry.value, known.value);

@@ -21,7 +21,10 @@ export function encodeBatch(commands: readonly Uint8Array[]): Uint8Array {
   return copyBytes(writer.written());
 }
 
-/** Turns a client's batch into an entry. Stamps each command, and copies it only once. */
+/**
+ * Converts a client's batch of commands into a log entry, by prefixing each command with the timestamp `timeMs`. Copies
+ * each command only once.
+ */
 export function stampedBatch(batch: Uint8Array, timeMs: number): Uint8Array {
   const stamp = stamped(NO_COMMAND, timeMs);
   const commands = splitBatch(batch);
@@ -52,6 +55,6 @@ export function splitBatch(entry: Uint8Array): readonly Uint8Array[] {
     for (reader.byte(); reader.left > 0;) commands.push(reader.block());
     return commands;
   } catch {
-    return [entry]; // malformed, so no member encoded it
+    return [entry]; // not a valid batch: treat it as one command
   }
 }

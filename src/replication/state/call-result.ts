@@ -48,7 +48,7 @@ function isFrozenError(thrown: unknown, message: string): boolean {
 }
 
 /**
- * Converts a refusal into an error.
+ * Rebuilds a throwable error from the plain-data form in which it was sent or stored.
  *
  * @param outcome - `failed` for a function that threw, since its changes were rolled back
  */
@@ -66,7 +66,7 @@ export function valueOf(result: CallResult | null): unknown {
 /** Throws with code `async-function` if a state function returned a promise. */
 export function requireSync(name: string, returned: unknown): void {
   if (typeof (returned as { then?: unknown } | null | undefined)?.then !== 'function') return;
-  (returned as Promise<unknown>).then(undefined, () => {}); // the error below reports the problem
+  (returned as Promise<unknown>).then(undefined, () => {}); // avoid an unhandled rejection; the error below reports the mistake
   const remedy = 'do what takes time before the call, and pass the result as an argument';
   throw new QuorateError('async-function', `${name} is async, and functions of a state must not wait; ${remedy}`);
 }
@@ -76,7 +76,10 @@ export function isRefused(result: CallResult): result is { readonly error: Refus
   return result !== undefined && 'error' in result;
 }
 
-/** The error for commands that never ran because a prerequisite failed. An `unknown` outcome becomes `failed`. */
+/**
+ * Adapts the error of a failed preparatory step for the commands that were waiting for it. They certainly did not run,
+ * so an `unknown` outcome becomes `failed`.
+ */
 export function notRunError(reason: unknown): unknown {
   const isUnsure = isQuorateError(reason) && reason.outcome === 'unknown';
   return isUnsure ? new QuorateError(reason.code, reason.message, { cause: reason }) : reason;

@@ -146,7 +146,10 @@ export class Caller {
     return this.#options.route.ask(body, options.signal, options.timeoutMs, options.idempotent);
   }
 
-  /** Not `async`, to avoid allocating an async frame per command. */
+  /**
+   * Proposes a command through the session, and resolves with its result. Not `async`, to avoid allocating an async
+   * frame per command.
+   */
   #command(call: StateCall, signal: AbortSignal | undefined): Promise<unknown> {
     try {
       const payload = encodeCall(call);
@@ -231,8 +234,8 @@ export class Caller {
   async #query(call: StateCall, local: boolean, signal: AbortSignal | undefined): Promise<unknown> {
     const { route, ask } = this.#options;
     const request = { query: encodeCall(call), local };
-    // After two leader changes, stop resending the query as soon as a new leader appears. The query itself may block
-    // its member and cause the elections.
+    // A query is normally resent at once to each new leader. Turn that off after two leader changes: a slow query may
+    // itself be blocking each leader and causing the elections.
     const attempt = (lastFailure?: QuorateError): Promise<unknown> =>
       ask?.(request, signal) ?? route.ask(request, signal, undefined, !leaderChangedTwice(lastFailure));
     let result: unknown;
@@ -322,7 +325,7 @@ export class Caller {
   }
 }
 
-/** Whether the route followed one leader change with this request, and abandoned it at a second. */
+/** Whether the previous attempt failed because the leader changed twice while the request was in flight. */
 function leaderChangedTwice(failure: QuorateError | undefined): boolean {
   return failure?.code === 'not-leader' && failure.outcome === 'unknown';
 }

@@ -48,12 +48,17 @@ export class CapacityMonitor {
     this.#logging = logging;
   }
 
-  /** @param gauge - must be cheap; returns `null` until it has a measurement */
+  /**
+   * Registers a function that measures one resource. It must be cheap, and returns `null` until it has a measurement.
+   */
   add(gauge: () => Usage | null): void {
     this.#gauges.push(gauge);
   }
 
-  /** Holds back warnings until the node has applied the journal that it started with, which shows past usage. */
+  /**
+   * Suppresses warnings while the node replays its journal at startup, because the usage seen during the replay is
+   * historical.
+   */
   skipReplay(node: { status(): Pick<ReplicatedLogStatus, 'appliedIndex' | 'lastIndex'> }): void {
     const end = node.status().lastIndex;
     this.#isReplaying = () => {
@@ -64,7 +69,7 @@ export class CapacityMonitor {
 
   read(): Capacity[] {
     return this.#gauges
-      .flatMap((gauge) => tryOrUndefined(gauge) ?? []) // a member that cannot use its data still has a status
+      .flatMap((gauge) => tryOrUndefined(gauge) ?? []) // skip a gauge that throws, so that `status()` still works
       .map(({ resource, unit = 'bytes', used, limit, isNearlyFull = used >= NEARLY_FULL * limit, remedy }) => {
         return { member: this.#member, resource, unit, used, limit, isNearlyFull, remedy };
       });
@@ -87,7 +92,7 @@ export class CapacityMonitor {
     for (const capacity of this.read()) {
       const { resource, isNearlyFull } = capacity;
       if (!isNearlyFull || now - (this.#warnedAt.get(resource) ?? -Infinity) < WARN_EVERY_MS) continue;
-      if (resource !== 'heap' && this.#isReplaying()) continue; // a replay can exhaust the heap
+      if (resource !== 'heap' && this.#isReplaying()) continue; // heap usage is real even during a replay
       this.#warnedAt.set(resource, now);
       warn(this.#logging, 'store-full', describeCapacity(capacity));
     }

@@ -32,7 +32,8 @@ export class ChangeLog {
   /** Set while the query of a watch runs. */
   reads: ReadTracker | null = null;
   /**
-   * Set while a command from a log of calls runs. Its replay must not change, and it may modify stored bytes in place.
+   * Whether byte arrays are passed to commands without copying. Set while replaying logged calls, which may modify
+   * stored bytes in place and must behave as they originally did.
    */
   sharesBytes = false;
   /** Emits the warnings about commands that stay enabled in production. A replica sends them to its `log`. */
@@ -102,7 +103,8 @@ export class ChangeLog {
         Collection,
         ...unknown[],
       ];
-      // Internal positions in maps and queues do not survive a snapshot.
+      // Identify the change by key. Internal positions in maps and queues are renumbered when a snapshot is loaded, so
+      // they can differ between members.
       const stableKey = collection.redo === undefined ? position : key;
       return [collections.indexOf(collection), stableKey ?? null, collection.current(stableKey) ?? null];
     });

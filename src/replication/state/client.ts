@@ -118,7 +118,7 @@ export function createPartClients(caller: Caller, watches: Watches): WithParts['
   };
 }
 
-/** How often a client refreshes its member list even if no request is refused, in milliseconds. */
+/** How often a client refreshes its member list in the background, in milliseconds. */
 const REFRESH_MEMBERS_MS = 60_000;
 
 /**

@@ -29,7 +29,10 @@ const POLL_EVERY_MS = 1000;
 /** The interval between clock comparisons after a jump. */
 const DISAGREEING_EVERY_MS = 5000;
 
-/** The timeout per round of requests, while commands wait for other members to report their clocks. */
+/**
+ * Commands can be held back until a majority of members has reported its clocks. This is the timeout of each round of
+ * those requests.
+ */
 const ROUND_TIMEOUT_MS = 250;
 /** After this many rounds, commands proceed without the clocks of the silent members. */
 const MAX_ROUNDS = 8;
@@ -44,7 +47,10 @@ export class ClockCheck {
   #differences: readonly MemberProblem[] = [];
   #comparedAt: number;
   #disagreed = false;
-  /** While `false`, the time depends on this member's clock alone. */
+  /**
+   * Whether a comparison with the other members' clocks has completed. Until then, the state's time relies on the local
+   * clock alone.
+   */
   #hasAgreed = false;
   #confirming: Promise<void> | null = null;
 
@@ -70,8 +76,8 @@ export class ClockCheck {
   }
 
   /**
-   * Before this member first moves the time of the log far forward, it asks the others. Returns `null` if it need not
-   * wait.
+   * Keeps a wrong local clock from moving the log's time far forward. If the clock is well ahead of the log and was
+   * never compared with other members, returns a promise for that comparison. Returns `null` if no wait is needed.
    */
   confirm(): Promise<void> | null {
     if (this.#hasAgreed || this.#options.time.aheadMs >= -JUMP_MS) return this.#confirming;
@@ -100,6 +106,8 @@ export class ClockCheck {
   }
 
   /**
+   * Measures the other members' clock offsets, and passes them to the state clock once a majority has answered.
+   *
    * @param offsets - collects how far each member's clock is ahead
    * @param agreed - called once a majority agrees with the local clock
    */
@@ -138,7 +146,7 @@ export class ClockCheck {
   }
 }
 
-/** An offset of more than a second is a problem, as in etcd. */
+/** Returns a problem if a member's clock is off by more than a second, the threshold that etcd uses. */
 function skewProblems(id: NodeId, member: NodeId, aheadMs: number): MemberProblem[] {
   if (Math.abs(aheadMs) <= JUMP_MS) return [];
   const message = `its clock is ${seconds(aheadMs)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${id}`;

@@ -38,14 +38,15 @@ export class CommandRequests implements Proposer<CallResult> {
 
   propose(command: Uint8Array, options?: CallOptions): Promise<CommandAnswer> {
     if (this.#unbatchedUntil !== null && this.#clock.now() >= this.#unbatchedUntil) this.#unbatchedUntil = null;
-    const isUnbatched = this.#unbatchedUntil !== null || tracesRequests(); // a request belongs to one trace
+    const isUnbatched = this.#unbatchedUntil !== null || tracesRequests(); // a batch could carry only one command's trace context
     return this.#batcher.propose(command, options ?? (isUnbatched ? {} : undefined));
   }
 
   #onBatchError(error: unknown): never {
     if (!isQuorateError(error, 'no-batches') && !isQuorateError(error, 'reply-dropped')) throw error;
     this.#unbatchedUntil = this.#clock.now() + UNBATCHED_MS;
-    // Drop the reason, so that the commands are retried: answers that were too large together may fit separately.
+    // Rethrow without the drop reason, so that the commands are retried: their answers may have been too large as a
+    // batch, but fit one by one.
     throw new QuorateError(error.code, error.message, { outcome: error.outcome });
   }
 }

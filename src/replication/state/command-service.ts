@@ -71,8 +71,8 @@ export class CommandService {
 
   #accept(command: Uint8Array, options: CallOptions | undefined): Promise<CommandAnswer> {
     const { kind } = this.#options;
-    // Commands wait for the changeover only in a new log. In an existing log it may have to wait for a member, so
-    // housekeeping performs it.
+    // If the log is due to switch from calls to updates, do that first, but only in a new log. In an existing log an
+    // unavailable member can delay the switch, so `Housekeeping` performs it in the background.
     if (!kind.isChangeoverDue || kind.announced.length > 0) return this.#propose(command, options);
     return this.#proposeAfter(this.changeOver(), command, options);
   }
@@ -92,7 +92,8 @@ export class CommandService {
   async #changeOver(): Promise<void> {
     const { log, kind, peers } = this.#options;
     await log.read(); // a member that has just started may be behind
-    // An unavailable member could return with another release, and run the last calls differently.
+    // Switch only once every member has applied the logged calls. An unavailable member could come back with other
+    // code, and get different results from the calls that it has yet to replay.
     const answers = await Promise.allSettled(kind.announced.map((member) => peers.ask(member, READ)));
     if (answers.some(({ status }) => status === 'rejected')) return;
     if (kind.isChangeoverDue) await log.propose(stamped(plainCommand(encodeCall({ name: UPDATES, args: [] })), 0));

@@ -19,7 +19,11 @@ const MAX_ARGUMENTS = 255;
 
 const writer = /* @__PURE__ */ new ByteWriter();
 
-/** @throws NotEncodableError when an argument is not plain data */
+/**
+ * Encodes a call as its format byte, function name and arguments.
+ *
+ * @throws NotEncodableError when an argument is not plain data
+ */
 export function encodeCall({ name, args }: StateCall): Uint8Array {
   if (args.length > MAX_ARGUMENTS) {
     throw new QuorateError('not-encodable', `${name} got ${args.length} arguments; the limit is ${MAX_ARGUMENTS}`);
@@ -60,7 +64,7 @@ export function nameOfCall(bytes: Uint8Array): string {
   return name;
 }
 
-/** Cached, since consecutive calls usually name the same function. */
+/** The last decoded function name. Consecutive calls usually name the same function, so the string is reused. */
 let lastName = '';
 
 function readName(reader: ByteReader): string {
@@ -77,8 +81,8 @@ export function unknownFunction(name: string): QuorateError {
 }
 
 /**
- * Like {@link decodeCall}, for a logged call. Returns a refusal for malformed bytes. Still throws for a newer format,
- * which other members may understand.
+ * Like {@link decodeCall}, for a logged call. Returns an error result for malformed bytes. Still throws for a newer
+ * format, which other members may understand.
  */
 export function readCall(data: Uint8Array): StateCall | { readonly error: Refusal } {
   try {

@@ -40,9 +40,12 @@ export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal
   /** Closes the resources that the replica owns, after the replica has closed. */
   readonly closeOthers: () => Promise<void>;
   readonly serveBackup?: ServeBackup;
-  /** Whether the node belongs to another replica: see `SharedMachine`. */
+  /** Whether this replica shares a consensus node that another replica owns. See `SharedMachine`. */
   readonly isGuest?: boolean;
-  /** Whether this member requires a log of calls. */
+  /**
+   * Whether this member requires the log to replicate the commands themselves (`replicate: 'calls'`), rather than their
+   * resulting changes.
+   */
   readonly wantsCalls: boolean;
   readonly revertTo: number | undefined;
 }
@@ -90,7 +93,8 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     const { id } = transport;
     ({ node: this.node, transport: this.transport, journal: this.journal, capacity: this.capacity } = parts);
     const propose = (command: Uint8Array): Promise<unknown> => route.propose(command);
-    // The member's own session advances the log's time, so that the sessions of dead clients expire.
+    // Once housekeeping is done, open this member's own session. Its entries advance the log's time, without which the
+    // sessions of dead clients would never expire.
     const maintenance = (this.#maintenance = new ReplicaMaintenance(settings, parts, {
       warn,
       propose,
@@ -133,7 +137,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       definition,
       route,
       ask: (query, signal) => service.ask(query, signal),
-      keepAlive: definition.part !== 'app', // an idle application writes nothing
+      keepAlive: definition.part !== 'app', // no keep-alives, so that an idle app writes nothing
     }));
     this.#watches = new Watches({
       ...settings,

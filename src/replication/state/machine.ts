@@ -69,7 +69,10 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
   readonly time: StateClock;
   contents: StateContents;
   observer: ChangeObserver = { isWatching: false, changed() {}, changedAll() {} };
-  /** Set when the log has switched between calls and updates; describes the follow-up work for this member. */
+  /**
+   * Set when the log has switched between calls and updates. Lists what this member must do because of the switch, such
+   * as taking a snapshot.
+   */
   changeover: Changeover | null = null;
   readonly #definition: AnyState;
   readonly #clock: Clock;
@@ -187,8 +190,8 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
   }
 
   /**
-   * A leader may propose calls before it learns that the log holds updates. They do not run, and their clients send
-   * them again.
+   * Answers calls that entered the log after it switched to updates, because their leader did not know of the switch
+   * yet. They are not run: the client gets a cached answer, or has to retry.
    */
   #answerCalls(entry: Uint8Array): CommandAnswer {
     const answers = splitBatch(entry).map(
@@ -234,11 +237,11 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
   }
 
   firstCommand(): Uint8Array {
-    return stamped(this.#sessions.firstCommand(), 0); // the same on all members
+    return stamped(this.#sessions.firstCommand(), 0); // timestamp 0, so that all members produce the same bytes
   }
 
   restoredFromBackup(index: number): void {
-    // Command numbers follow the log index automatically.
+    // `contents.number` needs no update: it catches up with the log index by itself.
     this.contents.store.restoredFromBackup(index, this.contents.time);
   }
 

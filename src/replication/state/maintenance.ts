@@ -32,7 +32,8 @@ export interface MaintenanceOptions {
 }
 
 /**
- * How often a member asks whether a rollback is in progress, and how long it waits for each answer, in milliseconds.
+ * How often a member polls the others for a downgrade of the state's version, and how long it waits for each answer, in
+ * milliseconds.
  */
 const POLL_MS = 1000;
 
@@ -57,7 +58,7 @@ export class ReplicaMaintenance {
   readonly #rollback: RollbackGuard | undefined;
   readonly #stopPolling: Cancel | undefined;
   readonly #comparison: EffectComparison | undefined;
-  /** The values from the last check for changed programs. */
+  /** The announcements, log format and data version that `applied` saw last, so that it can detect a change. */
   #seen: readonly unknown[] = [];
   /** The problems that were already reported. */
   readonly #reported = new Set<string>();
@@ -179,7 +180,7 @@ export class ReplicaMaintenance {
     if (changeover.needsSnapshot) this.#changingOver = finished;
     await finished;
     if (this.#changingOver === finished) this.#changingOver = null;
-    this.#programsChanged(); // there is a checksum to announce, and to compare
+    this.#programsChanged(); // the switch produced a checksum of the data to share with peers
   }
 
   #migrationFailed(message: string): void {

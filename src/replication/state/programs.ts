@@ -99,7 +99,7 @@ export class Programs {
     if (isFacts(facts)) this.#facts.set(member, facts);
   }
 
-  /** Why a command cannot be run yet; `null` when all members have it. */
+  /** Returns an error naming a member whose program lacks this command; `null` if all members have it. */
   refusalOf(name: string): Refusal | null {
     if (this.#available.has(name)) return null;
     for (const [member, commands] of this.#commands) {

@@ -265,7 +265,10 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
   }
 }
 
-/** A part of this package that has a quota reports it through its query `usage`. */
+/**
+ * The names of the `usage` queries through which built-in components, such as the job queues, report how full their
+ * quotas are.
+ */
 function usageQueries({ part, parts = {} }: AnyState): string[] {
   if (part === 'jobs') return ['usage'];
   return Object.entries(parts).flatMap(([name, { queries }]) =>
@@ -282,7 +285,11 @@ function checkReplicate({ replicate = 'updates', state }: LogReplicaOptions, can
   throw new InvalidOptionError('version', state.version, "1 if you use replicate: 'calls' or custom collections");
 }
 
-/** @throws InvalidOptionError */
+/**
+ * Validates `revertTo`: the state needs a `revert` function, and the target must be an older version.
+ *
+ * @throws InvalidOptionError
+ */
 function checkRevertTo({ revertTo, state }: LogReplicaOptions): number | undefined {
   if (revertTo === undefined) return undefined;
   if (state.revert === undefined)

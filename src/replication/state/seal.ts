@@ -6,7 +6,10 @@ import { wellFormed } from '../../base/core/key.js';
 /** The nesting limit of the codec. */
 const MAX_DEPTH = 64;
 
-/** The codec preserves lone surrogates in strings up to this length. */
+/**
+ * Object keys up to this length keep their lone surrogates when encoded. Longer keys do not, so they are made
+ * well-formed before they are stored.
+ */
 const MAX_LOSSLESS_KEY_LENGTH = 50;
 
 /**

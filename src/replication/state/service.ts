@@ -91,11 +91,11 @@ export class StateService {
   answer(body: unknown, isInternal: boolean, context: Pick<RequestContext, 'from' | 'signal'>): unknown {
     const { commands, machine, dispatcher, peers } = this.#options;
     if (!isInternal && machine.hasParts) this.#refuseParts(body);
-    if (isBytes(body)) return commands.propose(body); // no signal: it would cost a tenth of the leader's CPU time
+    if (isBytes(body)) return commands.propose(body); // no abort signal: passing one would cost 10 % of the leader's CPU
     if (body === 'members') return this.#members(isInternal);
     if (body === TIME_OF_DAY) return machine.time.localTime();
     if (body === EFFECTS) return machine.effects.all;
-    if (body === 'effects') return []; // asked by version 0.1, whose checksums differ
+    if (body === 'effects') return []; // version 0.1 asks this, but its checksums are not comparable
     const read = parseReadRequest(body);
     if (read !== null) return this.#answerRead(read, isInternal, context);
     if (!isInternal && isClusterRequest(body)) throw notAnOperatorError();
@@ -107,7 +107,10 @@ export class StateService {
     throw new QuorateError('not-served', `${peers.id} does not know ${context.from} as a member`);
   }
 
-  /** Clients on extra transports, such as browsers, may use only the user-defined state. */
+  /**
+   * Throws if a request calls a built-in component, such as the job queues. Clients on extra transports, such as
+   * browsers, may use only the user-defined state.
+   */
   #refuseParts(body: unknown): void {
     const read = parseReadRequest(body);
     const calls = isBytes(body) ? this.#options.machine.newCallsIn(body) : [];

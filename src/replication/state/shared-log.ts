@@ -7,7 +7,8 @@ import type { CommandAnswer } from './call-result.js';
 import type { ReplicaNode } from './replica.js';
 
 /*
- * Entries of the host (machine 0) are logged unchanged; their first byte is below TAG. An entry of guest N is prefixed
+ * Several state machines share one log, and the first byte of an entry selects its machine. Entries of the host
+ * (machine 0, which owns the log) are logged unchanged; their first byte is below TAG. An entry of guest N is prefixed
  * with the byte TAG + N. TAG itself prefixes the first command, which all machines apply.
  *
  * A snapshot holds the number of machines, then each machine's length-prefixed chunks, terminated by a 0.

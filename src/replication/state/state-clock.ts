@@ -2,7 +2,10 @@ import { JUMP_MS, SteadyWallClock } from '../../base/clock/steady.js';
 import type { Clock } from '../../base/core/clock.js';
 import { withSkippedTime } from '../../base/waiting/index.js';
 
-/** How fast the time of a log runs while it is ahead of the clocks, so that they catch up. */
+/**
+ * The rate of the log's time, relative to real time, while it is ahead of the members' clocks. It must never go back,
+ * so it is slewed until the clocks catch up.
+ */
 const SLOWED_RATE = 0.99;
 
 /**
@@ -60,7 +63,8 @@ export class StateClock {
     const majority = (members >> 1) + 1;
     const lower = times[Math.max(times.length - majority, 0)]!;
     const upper = times[times.length >> 1]!;
-    // Prefer the earlier time, since time can only be corrected forwards, unless the log is already past it.
+    // Use the earlier candidate, because a time that is too late could never be taken back. Use the later candidate
+    // only if the log is already well past the earlier.
     this.#offset = (lower < this.#logTime() - JUMP_MS ? upper : lower) - this.#clock.now();
   }
 

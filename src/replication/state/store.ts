@@ -150,8 +150,8 @@ export class Store {
   }
 
   /**
-   * The error that blocks all functions if a declared collection's data is stored under a different kind, so that it
-   * would look empty.
+   * An error if a declared collection has data stored under another kind, such as a map that is now declared as a
+   * queue; otherwise `null`. The collection would look empty, so this error blocks all commands and queries.
    */
   get clash(): QuorateError | null {
     const named = this.#foreign.find(
@@ -272,7 +272,10 @@ export function isEmpty(collection: Collection): boolean {
   return true;
 }
 
-/** Warns even in production: the command may have mistaken the stored bytes for a private copy. */
+/**
+ * Warns that a command modified stored bytes in place. Active even in production, because the command may have mistaken
+ * them for a private copy.
+ */
 function warnOfMutatedBytes(name: string, warnOnce: WarnOnce): void {
   const remedy = 'store a changed value yourself, and use slice() for a copy that is not to be stored';
   warnOnce(

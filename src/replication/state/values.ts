@@ -14,7 +14,7 @@ const MESSAGE_PACK = 3;
 
 const codec = /* @__PURE__ */ messagePackCodec();
 
-/** @throws NotEncodableError if the value is not plain data */
+/** Encodes a value as its type byte and data. @throws NotEncodableError if the value is not plain data */
 export function writeValue(writer: ByteWriter, value: unknown): void {
   if (typeof value === 'string') {
     writer.byte(TEXT);

@@ -20,7 +20,10 @@ export interface VersionsOptions {
   /** See `ReplicaOptions.revertTo`. */
   readonly revertTo: number | undefined;
   readonly peers: Pick<Peers, 'voters' | 'all' | 'anyLacks'>;
-  /** Only for a program that has `revert`, and no `revertTo`. */
+  /**
+   * Decides whether `revert` may run automatically. Present only if the state has a `revert` function and the option
+   * `revertTo` is not set.
+   */
   readonly rollback?: Pick<RollbackGuard, 'isRefused' | 'confirmed'> | undefined;
 }
 
@@ -68,7 +71,8 @@ export class Versions {
     const [announced, current] = [machine.programs.factsOf(id), this.facts];
     const isSame = (name: string): boolean =>
       announced?.[name as keyof ProgramFacts] === current[name as keyof ProgramFacts];
-    // A member of version 0.1 drops the facts from its snapshots, and a log of calls needs none.
+    // Compare the version information only in a log of updates. A log of calls does not need it, and may lose it,
+    // because members of version 0.1 omit it from snapshots.
     return (
       machine.programs.has(id, this.commands) && (machine.contents.chain === null || Object.keys(current).every(isSame))
     );
@@ -76,7 +80,7 @@ export class Versions {
 
   /** Records that this member's migration threw. It is retried after a restart. */
   recordFailure(message: string): void {
-    this.#failure = wellFormed(message.slice(0, MAX_FAILURE_LENGTH)); // must equal the logged form
+    this.#failure = wellFormed(message.slice(0, MAX_FAILURE_LENGTH)); // well-formed, so that it still compares equal after encoding
   }
 
   /** The version to which `member` should now migrate or revert the data; `null` if it should do neither. */
@@ -217,8 +221,8 @@ export class Versions {
     const voters = peers.voters.filter((member) => this.#factsOf(member, data).version !== NO_STATE);
     const versions = voters.map((member) => {
       const { wanted, failure } = this.#factsOf(member, data);
-      // After a failed migration, each upgraded member tries the migration itself. Otherwise it would become ready, and
-      // the rollout would continue.
+      // A member whose migration failed still counts towards the new version, so that the next upgraded member attempts
+      // the migration too. Otherwise that member would report ready, and the faulty rollout would continue.
       const hasVote = failure === null || (wanted > data && !peers.anyLacks('migration-turns'));
       return hasVote && counted.includes(member) ? wanted : data;
     });
@@ -227,7 +231,10 @@ export class Versions {
     return lower > data ? lower : Math.min(upper, data);
   }
 
-  /** A member that has announced nothing is assumed to have the data's version. */
+  /**
+   * A member's announced version information. A member that has announced nothing is assumed to have the data's
+   * version.
+   */
   #factsOf(member: NodeId, data: number): ProgramFacts {
     const { id, machine } = this.#options;
     if (member === id) return this.facts;
@@ -237,7 +244,10 @@ export class Versions {
   }
 }
 
-/** Whether a refusal is caused by the program itself, so that other members with the same program would refuse too. */
+/**
+ * Whether an error means that the program declares a collection with another kind than the stored data has. Forwarding
+ * the call would not help: members with the same program fail too.
+ */
 export function isClash({ code }: QuorateError): boolean {
   return code === 'unknown-collection';
 }

@@ -28,7 +28,7 @@ export class WriteGuard {
     const copy = Array.isArray(value) ? [] : {};
     for (const [name, field] of fields) {
       const set = (): never => {
-        this.#fieldsLeft = GUARDED_FIELDS; // a command with this mistake stays guarded
+        this.#fieldsLeft = GUARDED_FIELDS; // refill the budget, so that this command keeps being checked
         throw new TypeError(`Cannot assign to read only property '${name}'`);
       };
       Object.defineProperty(copy, name, { enumerable: true, get: () => this.guarded(field), set });

@@ -11,9 +11,11 @@ import { COMMON_KEYS, type App, type AppEngine, type AppSettings } from './app.j
 import { closeSagas, drainApp } from './drain.js';
 import { waitForEngine } from './ready.js';
 
-/** With the default backoff, this many attempts outlast a one-hour outage. */
+/**
+ * The default number of attempts for an app's jobs. With the default backoff, the retries outlast a one-hour outage.
+ */
 const JOB_ATTEMPTS = 25;
-/** The number of attempts with which a stream record outlasts a one-hour outage. */
+/** The default number of attempts to process a stream record. The retries outlast a one-hour outage. */
 const RECORD_ATTEMPTS = 150;
 
 /** How many limiters an app caches. An evicted limiter keeps working. */
@@ -68,7 +70,8 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
     [Symbol.asyncDispose]: () => app.close(),
   };
   partsByApp.set(app, parts);
-  // Copying an app that has no sagas must not start a coordinator.
+  // Reading `app.sagas` starts the coordinator. Make the getter non-enumerable if it has not started, so that spreading
+  // the app does not trigger it.
   return Object.defineProperty(app, 'sagas', { enumerable: parts.coordinator !== undefined });
 }
 
@@ -98,7 +101,7 @@ async function close(parts: AppParts, lockHolders: LockHolders): Promise<void> {
   const { engine, coordinator } = parts;
   await drainApp({ ...engine, sagas: coordinator, holders: lockHolders });
   parts.isDrained = true;
-  // A draining handler may have been the first to use `app.sagas`.
+  // A handler may have started the saga coordinator during the drain, by reading `app.sagas`. Close it too.
   if (parts.coordinator !== coordinator) await closeSagas(engine.store.clock, parts.coordinator);
   await engine.close();
 }

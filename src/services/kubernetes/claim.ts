@@ -6,7 +6,10 @@ import type { RemoteLease } from './remote-lease.js';
 /** A write that has acquired a Lease. */
 export interface Acquisition {
   readonly lease: Lease;
-  /** When the write was sent. Rivals start counting the lease duration later than this. */
+  /**
+   * When the write was sent. It is safe to measure the lease from here, because other candidates start their countdown
+   * only when they see the write.
+   */
   readonly sentAt: number;
 }
 
@@ -17,9 +20,9 @@ export interface Acquisition {
 export class LeaseClaim {
   readonly #remote: RemoteLease;
   readonly #identity: string;
-  /** The newest version that is known to name this identity. */
+  /** The Lease as this claim last wrote or confirmed it: the base for the next compare-and-swap. */
   #lastWritten: Lease | null = null;
-  /** Also `true` after a write whose outcome is unknown. */
+  /** Whether this claim may hold the Lease: after a successful write, or a write whose outcome is unknown. */
   #mayHold = false;
   /** The wall clock minus the monotonic clock, when the Lease was acquired. */
   #wallOffset = 0;
@@ -27,7 +30,7 @@ export class LeaseClaim {
 
   constructor(remote: RemoteLease) {
     this.#remote = remote;
-    // Not `random`: processes may share a seed.
+    // Use system randomness rather than the option `random`: processes with the same seed would get the same identity.
     this.#identity = `${remote.settings.owner}_${systemRandomId().slice(0, 16)}`;
   }
 
@@ -66,7 +69,12 @@ export class LeaseClaim {
     this.#mayHold = false;
   }
 
-  /** @throws QuorateError with code `conflict` if others keep changing the Lease */
+  /**
+   * Updates the Lease by compare-and-swap, with one retry after a fresh read. Returns `false` if this claim no longer
+   * holds it.
+   *
+   * @throws QuorateError with code `conflict` if others keep changing the Lease
+   */
   async #change(specOf: (current: Lease) => Lease['spec'], signal?: AbortSignal): Promise<boolean> {
     const write = async (current: Lease): Promise<boolean> => {
       const lease = await this.#remote.write(current, specOf(current), signal);
@@ -74,7 +82,8 @@ export class LeaseClaim {
       return lease !== null;
     };
     if (this.#lastWritten !== null && (await write(this.#lastWritten))) return true;
-    // The version is old: the answer to a write was lost, a label was changed, or the Lease is no longer ours.
+    // The cached version is missing or stale, so read the Lease. The answer to a write may have been lost, someone may
+    // have edited a label, or another candidate may have taken over.
     const { lease } = await this.#remote.read(signal);
     this.#mayHold = lease !== null && this.#isOwn(lease);
     if (lease === null || !this.#mayHold) return false;
@@ -83,13 +92,19 @@ export class LeaseClaim {
     throw new QuorateError('conflict', `the Lease ${this.#remote.key} changed between a read and a write; ${remedy}`);
   }
 
-  /** A Lease that was deleted and restored has another uid. A rival may have held it in between. */
+  /**
+   * Whether this claim still holds the Lease. The uid must match too: a Lease that was deleted and restored has a new
+   * uid, and another candidate may have held it in between.
+   */
   #isOwn({ metadata, spec }: Lease): boolean {
     const isSameObject = this.#lastWritten === null || this.#lastWritten.metadata.uid === metadata.uid;
     return isSameObject && spec.holderIdentity === this.#identity;
   }
 
-  /** Each renewal must be in a later second than the one that it replaces, or client-go does not see it. */
+  /**
+   * Builds the spec for acquiring or renewing the Lease. Go candidates (client-go) compare `renewTime` in whole
+   * seconds, so a renewal within the same second is moved to the next second.
+   */
   #nextSpec(current: Lease | null): Lease['spec'] {
     const { clock, ttlMs } = this.#remote.settings;
     let time = Math.max(clock.now() + this.#wallOffset, this.#renewTime);

@@ -100,7 +100,8 @@ export class Contender {
     const remote = this.#remote;
     const { clock, renewDeadlineMs } = remote.settings;
     const acquired = await claim.acquire(signal);
-    // A process that was paused reads the answer late, perhaps after a rival has taken over.
+    // Do not grant a Lease whose renew deadline has already passed: after a process pause, another candidate may have
+    // taken over.
     if (acquired === null || clock.now() >= acquired.sentAt + renewDeadlineMs) return null;
     const onReleased = (): void => this.#pause.wake();
     return new LeaseGrant({ ...acquired, remote, claim, abortsOnRelease: this.#abortsOnRelease, onReleased });

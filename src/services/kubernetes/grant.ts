@@ -88,7 +88,10 @@ export class LeaseGrant implements Grant {
     return this.release();
   }
 
-  /** Reads the clock, since timers fire late after a process pause. */
+  /**
+   * Whether the Lease is still held. Checks the deadline directly, because the expiry timer fires late after a process
+   * pause.
+   */
   #isHeld(): boolean {
     if (this.#options.remote.settings.clock.now() >= this.#validUntil) this.#expire();
     return !this.#renewals.signal.aborted;
@@ -118,7 +121,8 @@ export class LeaseGrant implements Grant {
         [dueAt, failures] = [sentAt + renewEveryMs, 0];
       } catch (error) {
         if (signal.aborted) return;
-        // The server altered the stored renewal, so rivals might not wait until the deadline.
+        // The API server stored other values than were sent, for example through a webhook. Other candidates act on
+        // those, and might take over early, so give up the Lease.
         if (isQuorateError(error, 'invalid-config')) return this.#lose(error.message, error);
         this.#recordFailure(error);
         dueAt = clock.now() + retryMs(remote.settings, ++failures);
@@ -126,7 +130,10 @@ export class LeaseGrant implements Grant {
     }
   }
 
-  /** A short outage is not reported. A permanent error, such as a missing permission, is reported immediately. */
+  /**
+   * Records a failed renewal. A transient error is reported only if it persists; a permanent error, such as a missing
+   * permission, is reported immediately.
+   */
   #recordFailure(error: unknown): void {
     const { clock, report } = this.#options.remote.settings;
     const reportOutage = this.#outage?.report ?? throttleReports(clock, report, isTransient(error) ? undefined : 0);

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 
-/** Kubernetes gives a pod its own name as the host name, unless it uses the network of its node. */
+/** Returns the name of this pod. Kubernetes sets the host name to it, unless the pod uses `hostNetwork`. */
 export function podName(): string {
   return hostname();
 }

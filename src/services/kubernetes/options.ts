@@ -65,16 +65,27 @@ const KEYS = 'namespace owner ttlMs renewDeadlineMs retryPeriodMs random onError
 const NAME = /^[a-z\d]([a-z\d-]*[a-z\d])?(\.[a-z\d]([a-z\d-]*[a-z\d])?)*$/;
 const MAX_NAME_LENGTH = 253;
 
-/** client-go sees only one renewal in each second. */
+/**
+ * The minimum interval between renewals. Kubernetes' Go client (client-go) compares renewal times in whole seconds, so
+ * it would not notice faster renewals.
+ */
 const MIN_RENEW_EVERY_MS = 1000;
 
-/** As in client-go, in retry periods: the maximum jitter of a poll, and the minimum renew deadline. */
+/**
+ * The jitter factor of client-go. A poll is delayed by up to this many extra retry periods, and the renew deadline must
+ * be at least this many retry periods.
+ */
 const JITTER = 1.2;
 
 /** The assumed maximum rate difference between the clocks of two machines. */
 const CLOCK_DRIFT = 0.01;
 
-/** @param call - the public class name, for error messages @throws InvalidOptionError */
+/**
+ * Validates the options and applies the defaults.
+ *
+ * @param call - the public class name, for error messages
+ * @throws InvalidOptionError
+ */
 export function checkLeaseOptions(
   call: string,
   client: KubernetesClient,

@@ -66,8 +66,8 @@ export class RemoteLease {
   /**
    * Replaces the spec of `current`, or creates the Lease. Resolves with `null` if another write came first.
    *
-   * An update sends all the metadata back. Without the `uid` it would create a Lease that was deleted, whatever its
-   * version.
+   * An update sends all the metadata back. The `uid` is essential: without it, the API server would recreate a deleted
+   * Lease without checking the version.
    *
    * @throws as {@link checkStored}
    */

@@ -20,11 +20,14 @@ export interface Observation {
   readonly isWritable: boolean;
   /** The `writer` id of this server's own writes. */
   readonly writer: string;
-  /** PostgreSQL only. A standby may be on a later timeline than it reports. */
+  /** The WAL timeline (PostgreSQL only). A standby may already be on a later timeline than it reports. */
   readonly timeline?: number;
-  /** One mark per log. A replica has at least these changes; a primary has no later changes. */
+  /**
+   * The server's position in each replication log. For a replica it is a lower bound on the visible changes; for a
+   * primary, an upper bound.
+   */
   readonly position: readonly LogMark[];
-  /** For a writable server: its last known mark from each writer. */
+  /** For a writable server: the last position that it has from each current or former primary. */
   readonly history: readonly LogMark[];
   /** The server's own clock, read before the position. */
   readonly serverTimeMs: number;
@@ -41,7 +44,7 @@ export interface Sample extends Observation {
  */
 export type Probe = (query: Query) => Promise<Observation>;
 
-/** The primary's last mark with the same log and writer as `mark`. */
+/** How far the primary has the changes of the log and writer in `mark`; `undefined` if it knows of none. */
 export function endOf(primary: Observation, mark: LogMark): LogMark | undefined {
   return primary.history.find(({ log, writer }) => log === mark.log && writer === mark.writer);
 }
@@ -66,7 +69,7 @@ export function areForeign(primary: Observation, marks: readonly LogMark[]): boo
   return marks.length > 0 && !marks.some((mark) => primary.history.some(({ log }) => log === mark.log));
 }
 
-/** The marks of a server that `writer` wrote. */
+/** The log positions of `server` whose changes originated at `writer`. */
 export function marksBy(writer: string, server: Observation): LogMark[] {
   return server.position.filter((mark) => mark.writer === writer);
 }

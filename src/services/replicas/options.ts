@@ -138,7 +138,7 @@ export type RouterSettings = Required<Omit<ReplicaRouterOptions, 'servers' | 'mo
 export const checkMs = (name: string, value: number): number =>
   checkNumber(name, value, { min: 0, max: Infinity, integer: false });
 
-/** @throws InvalidOptionError */
+/** Validates the router's options and applies the defaults. @throws InvalidOptionError */
 export function settingsOf(options: ReplicaRouterOptions): RouterSettings {
   checkOptionKeys('openReplicaRouter', checkOptions('options', options), KEYS);
   const { prefix = 'db', pollMs = 100, pollTimeoutMs = 2000, maxLagMs = 5000, waitMs = 20 } = options;

@@ -77,7 +77,7 @@ export class Poller {
       try {
         return { ...(await withLimit(this.#limit, () => probe(query))), sentAt, answeredAt: clock.now() };
       } catch (error) {
-        if (isQuorateError(error, 'timeout')) discard(); // its statement may still run
+        if (isQuorateError(error, 'timeout')) discard(); // close the connection: the query may still be running
         throw error;
       }
     });

@@ -220,7 +220,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
       result = await (route.fallback ? this.#nesting.run(route.fallback, () => work(route)) : work(route));
     } catch (error) {
       const isRepeated = attempt < MAX_ATTEMPTS && isWorthRepeating(route, error) && mayRepeat();
-      // An error can also reveal data, or occur after a commit.
+      // Advance the session even though the call failed: its work may have read data, or committed, before it threw.
       if (session !== undefined && !isRepeated) this.#recordRead(session, route, seen);
       this.#onFailure(route, error);
       if (!isRepeated) throw error;
@@ -280,7 +280,10 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
   }
 }
 
-/** Whether another attempt may succeed. A standby cancels reads that hold up its replay. */
+/**
+ * Whether another attempt may succeed: the server was unavailable, or a standby cancelled the read because of a
+ * recovery conflict.
+ */
 function isWorthRepeating({ kind }: Route, error: unknown): boolean {
   return isQuorateError(error, 'database-unavailable') || (kind === 'replica' && faultOf(error) === 'conflict');
 }

@@ -28,7 +28,7 @@ export interface Fallback {
 export interface Route extends Lease {
   /** `fallback`: the primary, for a read that a replica could have served. */
   readonly kind: 'primary' | 'replica' | 'fallback';
-  /** The newest sample of the primary that the server had reached when it was chosen. */
+  /** The latest poll result of the primary that the chosen server had caught up with. */
   readonly sample: Sample;
   readonly fallback?: Fallback;
 }
@@ -37,7 +37,9 @@ interface RoutingOptions {
   readonly balancer: Balancer;
   readonly maxFallbacks: number;
   readonly maxLagMs: number;
-  /** Up to this lag, a replica is worth a short wait. */
+  /**
+   * If a replica lags by at most this many milliseconds, a read waits briefly for it instead of going to the primary.
+   */
   readonly nearMs: number;
 }
 
@@ -59,6 +61,8 @@ export class Routing {
   }
 
   /**
+   * Chooses the server for a call: a replica that is fresh enough, or else the primary.
+   *
    * @param waitsForReplica - whether a read should wait for a nearly caught-up replica instead of using the primary
    * @returns `undefined` if the call must wait for a poll, or for a slot on the primary
    * @throws QuorateError with code `session-lost`, `wrong-cluster` or `no-primary` for a session that the primary
@@ -73,8 +77,8 @@ export class Routing {
     const route =
       isPlausible && request.maxAgeMs !== undefined ? this.#toReplica(request, request.maxAgeMs) : undefined;
     if (route !== undefined || primary === undefined) return route;
-    // Another process may know of later writes or of a failover. A primary that is too busy for polls gets the benefit
-    // of the doubt.
+    // The session may be ahead of the last poll, because another process saw later writes or a failover. Then wait for
+    // fresh polls before rejecting it. If the primary's polls time out, assume that it has its own later writes.
     if (!isPlausible || !(isSlow(primary) || marks.every((mark) => includes(latest, mark)))) {
       if (primary.failure === undefined && this.#wereAllPolledSince(request.startedAt))
         throw this.#refusal(request, primary);
@@ -105,7 +109,10 @@ export class Routing {
     return new QuorateError('no-primary', `the primary is not known: ${why}${reasons}`, { cause: failing[0]?.failure });
   }
 
-  /** A read lends its slot to its nested reads, one at a time. Otherwise reads that hold all slots could deadlock. */
+  /**
+   * Routes a read to the primary if one of the `maxFallbacks` slots is free. A nested read may borrow its outer read's
+   * slot, one at a time; otherwise outer reads that hold all slots would deadlock.
+   */
   #fallBack(primary: KnownServer, outer: Fallback | undefined): Route | undefined {
     const mayBorrow = outer?.isRunning === true && outer.nested === 0;
     if (!mayBorrow && this.#fallbacksOn(primary) >= this.#options.maxFallbacks) return undefined;
@@ -144,9 +151,11 @@ export class Routing {
   #canServe({ server, reached, lagMs }: Follower, { seen, startedAt }: RouteRequest, maxAgeMs: number): boolean {
     if (maxAgeMs === Infinity ? lagMs > this.#options.maxLagMs : reached.sentAt < startedAt - maxAgeMs) return false;
     if (!hasReached(server.sample, seen.marks)) return false;
-    // The replica has everything from before the call, whatever times the token claims.
+    // The replica has caught up with a poll of the primary made after this call began, so the session's timestamps need
+    // no check.
     if (reached.sentAt > startedAt) return true;
-    // Reads on one server are monotonic, unless it has restarted.
+    // The replica must have caught up with the time of each earlier read and write. A read on this same replica is
+    // exempt, since its data only moves forward, unless the replica has failed since and may have restarted.
     const steadyMs = this.#topology.primaryTimeAt(server.steadySince);
     return (
       seen.reads.every(
@@ -170,8 +179,8 @@ export class Routing {
     if (mark === undefined) return lost("the primary failed before it reported the position of this session's write");
     const seenText = `the session has seen ${describeMark(mark)}`;
     const down = [...this.#topology.servers.values()].filter(({ failure }) => failure !== undefined);
-    // With GTIDs a mark names its server. A server that was a replica when it last answered may have been promoted
-    // since.
+    // A GTID names the server that wrote it. If that server was last seen as a replica and is now unreachable, it may
+    // have been promoted, so the session's write is not necessarily lost.
     const author = down.find((each) => each.sample?.isWritable === false && each.sample.writer === mark.writer);
     if (author !== undefined && sample.timeline === undefined)
       return this.noPrimary(

@@ -2,7 +2,7 @@ import { MalformedError } from '../../base/core/errors.js';
 import { Session, type Position, type SessionToken } from '../../replication/session-token/token.js';
 import { includes, type LogMark, type Observation } from './observation.js';
 
-/** The size limit of a cookie. */
+/** The maximum length of a session token, which is the size limit of a cookie. */
 const MAX_TOKEN_LENGTH = 4096;
 
 /** How many entries of one router a token may have. */
@@ -21,7 +21,10 @@ export interface SessionHistory {
   readonly token: SessionToken;
   /** The replication log positions that the session has seen. */
   readonly marks: readonly LogMark[];
-  /** A read may see more than the last poll of its server did, so only its time bounds what it saw. */
+  /**
+   * The session's reads, recorded by time. A log position would not do, because a read may see changes made after its
+   * server's last poll.
+   */
   readonly reads: readonly Access[];
   /** Writes whose position could not be read. */
   readonly writes: readonly Access[];
@@ -48,7 +51,7 @@ export class SessionEntries {
     this.#prefix = `${prefix}.`;
   }
 
-  /** @throws MalformedError */
+  /** Parses this cluster's entries from a session's token. @throws MalformedError */
   seenBy(session: Session): SessionHistory {
     const token = session.seen;
     const [marks, reads, writes] = [[] as LogMark[], [] as Access[], [] as Access[]];
@@ -68,8 +71,8 @@ export class SessionEntries {
   }
 
   /**
-   * Adds marks. Each replaces earlier marks of the same log that the primary has. A mark lost in a failover stays, so
-   * that the loss is reported.
+   * Adds log positions to a session, and drops those of former primaries that they supersede. A position that the
+   * current primary lacks was lost in a failover, and is kept so that the loss is reported.
    */
   addMarks(session: Session, marks: readonly LogMark[], primary: Observation): void {
     for (const mark of marks) {

@@ -126,7 +126,7 @@ export class Topology {
   #update(): void {
     const known = [...this.servers.values()].filter(hasAnswered);
     const ours = known.filter(({ sample }) => !this.#isForeign(sample));
-    // If all servers are foreign, the whole cluster was replaced.
+    // Ignore servers of another cluster, unless all are: then the whole cluster was replaced.
     const found = findPrimary(ours.length > 0 ? ours : known);
     this.primary = typeof found === 'string' ? undefined : found;
     if (typeof found === 'string') this.whyNoPrimary = found;

@@ -46,7 +46,7 @@ export type KeyedClient<M extends Methods> = {
 /** The backoff between attempts at the same owner. A new owner is tried immediately. */
 const BACKOFF = { backoffMs: 10, maxBackoffMs: 500 };
 
-/** How often an idempotent call may reach a handler. */
+/** The maximum number of attempts of an idempotent call that may have reached a handler. */
 const MAX_ATTEMPTS = 3;
 
 /** Sends each call to the owner of its key. Made by {@link shardClient}. */

@@ -1,9 +1,9 @@
 import type { Clock } from '../../base/core/clock.js';
 import { exponentialMs } from '../../base/waiting/index.js';
 
-/** A process declines a shard, and so leaves it to others, after this many consecutive failures. */
+/** After this many consecutive failures on a shard, a process declines the shard, so that another process gets it. */
 const MIN_FAILURES = 3;
-/** The failures must also span at least this long. */
+/** The minimum time between the first and last of those failures, so that a brief burst does not move the shard. */
 const MIN_FAILING_MS = 5000;
 
 /** Failures further apart than this do not count as consecutive. */
@@ -59,7 +59,10 @@ export class ShardFailures {
     return [...this.#streaks].filter(([, { declinedUntil }]) => now < declinedUntil);
   }
 
-  /** The backoff is shared across shards, since the process may get different shards once it has ended. */
+  /**
+   * Starts counting a new series of failures. If any shard's backoff ended recently, the new backoff is twice as long.
+   * It carries over between shards, because a faulty process may get different shards each time.
+   */
   #newStreak(now: number): Streak {
     let pauseMs = INITIAL_BACKOFF_MS;
     for (const earlier of this.#streaks.values())

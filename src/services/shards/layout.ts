@@ -50,7 +50,11 @@ function textOf({ count }: Layout): string {
   return JSON.stringify({ count, hash: HASH });
 }
 
-/** @throws QuorateError with code `layout-differs` */
+/**
+ * Checks that the stored shard count and hash match this process's settings.
+ *
+ * @throws QuorateError with code `layout-differs`
+ */
 export function requireLayout(layout: Layout, stored: string | undefined): void {
   if (stored === undefined || stored === textOf(layout)) return;
   const problem = `the shards ${layout.name} are stored as ${stored}, not ${textOf(layout)}`;
@@ -73,7 +77,7 @@ export async function agreeOnLayout(store: CoordinationStore, layout: Layout, op
 
 /** A local copy of a shard set's keys in the store. */
 export class ShardView {
-  /** The members, by term. */
+  /** The live members, keyed by their per-session id (`term`). */
   readonly members = new Map<string, ShardMemberRecord & { readonly revision: bigint }>();
   /** The owner of each shard. */
   readonly owners = new Map<number, ShardMemberRecord & { readonly token: bigint }>();
@@ -120,8 +124,8 @@ function preferencesOf(stored: unknown): Preferences | undefined {
 }
 
 /**
- * Parses a stored record. A foreign value matches no term: it is not a member, and blocks its shard until it is
- * deleted.
+ * Parses a stored member record. A value that quorate did not write matches no member's session, so it blocks its shard
+ * until the key is deleted.
  */
 function parseRecord({ text }: Entry): ShardMemberRecord {
   try {

@@ -85,7 +85,8 @@ export class ShardOwnership {
         this.owned.requireValid();
         return result;
       } catch (cause) {
-        // A refusal for another key does not mean that this work had no effect.
+        // A `not-owner` error from `work` comes from a nested call for another key. Mark its outcome as unknown, so
+        // that the client does not assume that this call never ran.
         if (this.#isValid()) throw isQuorateError(cause, 'not-owner') ? withUnknownOutcome(cause) : cause;
         const message = `this process lost shard ${shard} during the call; retry the call only if it is safe to run twice`;
         throw new RequestError('shard-moved', message, { outcome: 'unknown', cause });

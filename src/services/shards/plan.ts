@@ -4,7 +4,10 @@ export interface Preferences {
   readonly declines: Readonly<Record<number, number>>;
   /** Whether the member takes no shards while all shards have an owner, during `joinDelayMs`. */
   readonly waits: boolean;
-  /** Whether the larger shares are assigned by member name alone. See {@link plan}. */
+  /**
+   * Whether the leftover shards of an uneven division go to the members that sort first by name, instead of staying
+   * with their current owners. See {@link plan}.
+   */
   readonly spreads: boolean;
 }
 
@@ -26,7 +29,8 @@ export function plan(owners: Owners, members: readonly string[], spreads = false
   for (const owner of owners) if (owner !== undefined && counts.has(owner)) counts.set(owner, counts.get(owner)! + 1);
   const [share, remainder] = [Math.floor(owners.length / members.length), owners.length % members.length];
   const byName = [...members].sort();
-  // Members that already have a larger share keep it.
+  // Rank the members for the leftover shards of an uneven division. Unless `spreads` is set, members that already have
+  // an extra shard come first, which avoids moves.
   const ranked = spreads
     ? byName
     : [...byName].sort((a, b) => Number(counts.get(b)! > share) - Number(counts.get(a)! > share));
@@ -62,7 +66,8 @@ export function planPreferred(
       .sort((a, b) => a.declines[shard]! - b.declines[shard]! || (a.term < b.term ? -1 : 1))
       .map(({ term }) => term),
   );
-  // A shard stays in the share of the member that declined it first, so no healthy shard moves there in exchange.
+  // Count a declined shard against the quota of the member that declined it first. Otherwise that possibly faulty
+  // member would be given a healthy shard in exchange.
   const charged = owners.map((owner, shard) => declining[shard]![0] ?? owner);
   const spreads = all.every((member) => member.spreads);
   return plan(charged, termsOf(active), spreads).map((planned, shard) => {

@@ -53,7 +53,7 @@ export function implementSharded<M extends Methods>(
   };
 }
 
-/** @throws RequestError with code `invalid-input` */
+/** Reads the shard key from a call's metadata. @throws RequestError with code `invalid-input` */
 function keyOf({ metadata }: CallContext): string {
   try {
     return checkLabel('key', decodeURIComponent(metadata[KEY_FIELD] ?? ''));
@@ -67,7 +67,7 @@ export function checkShards(shards: Shards): void {
   if (!(shards instanceof Shards)) throw new InvalidOptionError('shards', shards, 'the awaited result of openShards');
 }
 
-/** @throws InvalidOptionError */
+/** Checks that a service has no streaming methods. @throws InvalidOptionError */
 export function checkUnary<M extends Methods>(service: ServiceDefinition<M>): ServiceDefinition<M> {
   const { methods } = Object(service) as Partial<ServiceDefinition>;
   if (methods === undefined) throw new InvalidOptionError('service', service, 'the result of defineService');

@@ -99,7 +99,7 @@ export interface OwnerOptions extends CallOptions {
 const MAX_SHARDS = 1024;
 const OPEN_WITHIN_MS = 30_000;
 
-/** The delay between two sessions, in milliseconds. */
+/** The delay before a process rejoins after its store session has ended, in milliseconds. */
 const REJOIN_DELAY_MS = 100;
 
 /**
@@ -345,7 +345,7 @@ export class Shards implements AsyncDisposable {
     await agreeOnLayout(store, this.#settings, { signal }); // the store may have lost its data
     const session = await store.openSession({ ttlMs, signal, onError: report });
     if (signal.aborted) return session.close();
-    const term = `${randomLabel(store)}.${checkName(session.id)}`; // processes may have the same `random`
+    const term = `${randomLabel(store)}.${checkName(session.id)}`; // the session id keeps it unique even with equal seeds
     this.#term = new MemberTerm(this.#settings, session, { id: this.id, address: this.#address, term });
     await this.#term.run();
   }

@@ -17,7 +17,10 @@ export interface TermSettings extends Omit<OwnershipOptions, 'failed'>, Layout {
   readonly view: ShardView;
   /** When `joinDelayMs` ends, by the clock. */
   readonly waitsUntil?: number;
-  /** Whether the larger shares of shards are assigned by member name alone. */
+  /**
+   * Whether the leftover shards of an uneven division are assigned by member name, instead of staying with their
+   * current owners.
+   */
   readonly spreads?: boolean;
   /** Called when the view or the owned shards may have changed. */
   readonly changed: () => void;
@@ -58,7 +61,10 @@ export class MemberTerm {
   readonly #session: Session;
   readonly #prefix: string;
   readonly #pause: WakeablePause;
-  /** The last token that was used or released for each shard. Its key may be gone although the view still shows it. */
+  /**
+   * The last fencing token that this member used or gave up, by shard. The cached view may still show an ownership key
+   * that is already deleted, so work is never started twice with the same token.
+   */
   readonly #spentTokens = new Map<number, bigint>();
   readonly #failures: ShardFailures;
   #isLeaving = false;

@@ -19,7 +19,7 @@ const ERROR_WEIGHT = 0.25;
 /** The maximum weight of one measurement in the position, as in Serf and the Vivaldi paper. */
 const POSITION_WEIGHT = 0.25;
 
-/** The number of recent residuals that are averaged into the adjustment. */
+/** How many recent residuals (measured minus estimated round-trip time) are averaged to correct the estimates. */
 const ADJUSTMENT_WINDOW = 20;
 
 /** The median of this many round trips per peer is used, so that one late answer does not move the position. */

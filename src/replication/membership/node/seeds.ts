@@ -19,8 +19,8 @@ import type { Membership } from '../membership.js';
 import { isLiving } from '../member.js';
 
 /**
- * The initial backoff before a lost seed's address is probed for a new process. All backoffs are multiplied by the
- * group size.
+ * After a seed fails or leaves, its address is probed for a replacement process. This is the initial backoff between
+ * those probes. All backoffs are multiplied by the group size.
  */
 const INITIAL_BACKOFF_MS = 500;
 /** The maximum backoff while this member knows no other live member. */
@@ -46,7 +46,7 @@ interface Seed {
   readonly resolve: (() => Promise<readonly string[]>) | undefined;
 }
 
-/** A process that has answered. */
+/** The process that answered at a seed's address. */
 interface SeedProcess {
   readonly name: NodeId;
   readonly address: string;
@@ -75,7 +75,10 @@ export class Seeds {
   readonly #platform: Platform;
   readonly #statuses = new Map<string, SeedStatus>();
   readonly #waiting = new Set<Deferred<true>>();
-  /** Whether `ready` was called. If so, its caller reports seeds that do not answer. */
+  /**
+   * Whether `ready` was called. If so, the program learns of unreachable seeds from that call, and no error is reported
+   * in the background.
+   */
   #wasReadyCalled = false;
 
   constructor(
@@ -172,7 +175,10 @@ export class Seeds {
     }
   }
 
-  /** The backoff grows with the group, so that a returning seed is not probed by all members at once. */
+  /**
+   * Returns the delay before the next probe of a lost seed. It grows with the group size, so that a restarted seed is
+   * not probed by all members at once.
+   */
   #backoffMs(attempts: number): number {
     const { living } = this.#membership;
     const maxBackoffMs = living === 1 ? MAX_BACKOFF_ALONE_MS : MAX_BACKOFF_MS;
@@ -227,7 +233,10 @@ export class Seeds {
     };
   }
 
-  /** The first other process that answers at the addresses of a DNS name. After joining, only unknown ones count. */
+  /**
+   * Probes the addresses of a DNS name in parallel, and returns the first other process that answers. If `hasJoined` is
+   * set, skips known live members.
+   */
   async #search(records: readonly string[], hasJoined: boolean): Promise<SeedProcess | undefined> {
     const living = hasJoined ? this.#membership.members().filter(isLiving) : [];
     const known = new Set(living.map(({ address }) => address));
@@ -240,8 +249,8 @@ export class Seeds {
       return found;
     });
     void Promise.allSettled(answers).then(() => other.resolve(undefined));
-    // Compatibility: if no other process answers, the first record decides. A host's own name may have unused
-    // addresses.
+    // Compatibility: if no other process answers, use the result for the first address, which may be this process. A
+    // host's own name can also resolve to addresses where nothing listens.
     return (await other.promise) ?? (hasJoined ? undefined : answers[0]);
   }
 

@@ -158,7 +158,10 @@ class Comparison {
     return end;
   }
 
-  /** Finishes a range up to `end`, and requests the hashes that this side lacks. */
+  /**
+   * Appends the final answer for a range, which requests any `hashes` that this side lacks. If the key limit cut the
+   * range short (`end` is before `to`), also closes the message. Returns whether more ranges fit.
+   */
   #settle(to: string | null, end: string | null, hashes: readonly RangeHash[]): boolean {
     const isAppended = this.#append(
       hashes.length === 0 ? { type: 'settled', to: end } : { type: 'lacking', to: end, hashes },

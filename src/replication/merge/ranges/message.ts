@@ -27,7 +27,10 @@ const TYPES = ['settled', 'sum', 'list', 'lacking'] as const;
 const HASH_BYTES = 8;
 const MAX_END_BYTES = 2 * MAX_COUNT_BYTES + 2 * MAX_KEY_LENGTH;
 
-/** Bytes reserved for the end of a message: a settled range, and the sum of all remaining entries. */
+/**
+ * Bytes reserved for closing a full message: one range that needs no answer (`settled`), then one checksum of all
+ * entries that did not fit.
+ */
 const CLOSING_BYTES = 2 * (MAX_END_BYTES + 1) + MAX_COUNT_BYTES + HASH_BYTES;
 
 /** The smallest allowed size limit. It fits one range with two long keys and a list, plus `CLOSING_BYTES`. */

@@ -45,7 +45,8 @@ export class DeltaCatchUp {
       state.catchingUp = { from, until: now + this.#node.compareEveryMs };
       return this.fetch(from);
     }
-    // The transfer may be meant for an earlier incarnation of this replica, which had more events.
+    // Check the transfer's dependencies before merging it: it may have been built before this replica restarted, and
+    // rely on events that the restart lost.
     const isCaughtUp = part.isLast && isEmpty(this.#node.store.lackingOf(after));
     if (isCaughtUp) this.#mergeAndRelease(deltas.map(decodeDelta));
     this.#node.outputAtOnce({ type: 'compared', peer: from, phase: part.phase, events: after, isCaughtUp });

@@ -11,7 +11,10 @@ import type { OutgoingDeltas } from './outgoing-deltas.js';
 import type { MergeNode } from './protocol.js';
 import { YoungRuns } from './young-runs.js';
 
-/** If two replicas differ by more events than this, they catch up first, and compare ranges for removals later. */
+/**
+ * The range-hash comparison, which finds missed deletions, is skipped while two replicas differ by more events than
+ * this. They exchange the missing events first.
+ */
 const MAX_LAG_EVENTS = 1000;
 
 /**
@@ -20,9 +23,9 @@ const MAX_LAG_EVENTS = 1000;
  * its report is recent.
  */
 export class Comparisons {
-  /** Whether any peer has reported having events of this run. */
+  /** Whether any peer has reported receiving a change that this replica made since it started. */
   hasShared = false;
-  /** The runs that started too recently to have been garbage-collected. */
+  /** The replica incarnations that started too recently for a peer to have garbage-collected their events. */
   readonly young: YoungRuns;
   readonly #node: MergeNode;
   readonly #catchUp: DeltaCatchUp;

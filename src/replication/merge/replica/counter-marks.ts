@@ -14,7 +14,10 @@ export class CounterMarks {
   readonly #shape: MergeShape;
   readonly #run: NodeId;
   readonly #byRun = new Map<NodeId, Set<Entry>>();
-  /** Whether this run has written to a counter, so that other replicas need to know when it ends. */
+  /**
+   * Whether this incarnation has written to a counter. If so, it must announce its end on closing, so that other
+   * replicas can drop their tombstones for it.
+   */
   hasCounted = false;
 
   constructor(store: MergeStore, shape: MergeShape, run: NodeId) {

@@ -3,7 +3,10 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { isEmpty, eventRangesOf } from '../events.js';
 import type { Delta, MergeStore } from '../store.js';
 
-/** The maximum number of buffered deltas. Dropped deltas are recovered by a transfer. */
+/**
+ * The maximum number of deltas buffered while they wait for their causal dependencies. Beyond it the oldest is dropped,
+ * and its changes are fetched from a peer later.
+ */
 export const MAX_EARLY_DELTAS = 256;
 
 /** The maximum encoded size of a buffered delta, which caps the buffer at 8 MiB. */

@@ -1,12 +1,15 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { MergeStore } from '../store.js';
 
-/** The maximum number of unknown runs, and of missing events, that are tracked at a time. */
+/**
+ * The size limit of each of the two tables below, which track the replica incarnations and the events that sessions
+ * have named but this replica has not seen.
+ */
 const MAX_PENDING = 1000;
 
 /**
- * How many reports are required from a peer on an older version, which does not echo question numbers. Up to three
- * stale reports may be in flight when a connection opens.
+ * Peers on older versions cannot prove that a progress report is recent, and up to three stale reports may be in flight
+ * when a connection opens. So such a peer must report this many times.
  */
 const REQUIRED_REPORTS = 4;
 

@@ -46,8 +46,8 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   readonly #store: MergeStore;
   readonly #options: MergeMachineOptions;
   readonly #state: MergeMachineState;
-  // `state()` leaves out the fields below. A machine that starts without them sends more, or recovers as after lost
-  // messages.
+  // The fields below are not part of `state()`. That is safe: a machine restored without them only sends redundant
+  // data, or recovers as if messages had been lost.
   readonly #removals: Removals;
   readonly #outgoing: OutgoingTransfers;
   readonly #deltas: OutgoingDeltas;
@@ -58,7 +58,10 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
    * its last requests finish.
    */
   readonly #formerPeers = new Set<NodeId>();
-  /** The retirement count at the time when the transfers in flight began. */
+  /**
+   * The last observed count of retirements (garbage collections of past incarnations). When the count changes, all
+   * transfers in flight are dropped.
+   */
   #lastRetirements: number;
   /** Local changes made before the first peer list arrived; `null` afterwards. */
   #unsent: CausalContext | null;
@@ -155,7 +158,8 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
 
   protected override onMessage(from: NodeId, message: MergeMessage, now: number): void {
     if (!this.#state.peers.includes(from) && !this.#formerPeers.has(from)) {
-      // Reply, so that a new replica waits to be listed instead of assuming that it is alone.
+      // The sender is not in the peer list. If it is starting, send it an empty request as a sign of life, so that it
+      // waits to be listed instead of assuming that it is alone.
       if (message.type === 'compare' && message.phase === 'starting')
         this.#sendStatement(from, { type: 'ask', events: encodeContext(emptyContext()) });
       return;
@@ -168,7 +172,10 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     }
   }
 
-  /** Whether both sides are up to date with retirements. If this replica is behind, it tries to fast-forward. */
+  /**
+   * Whether a message is safe to handle: neither side may have missed a retirement (a garbage collection of past
+   * incarnations), or deleted values could come back. If this replica missed one, it tries to adopt the peer's count.
+   */
   #isCurrent(from: NodeId, message: MergeMessage): boolean {
     const known = this.#retirements;
     const theirs = this.#retirementsOf(from, message) ?? known;
@@ -245,7 +252,8 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
       const newEvents = this.#store.lackingOf(delta.context);
       if (this.#store.merge(delta)) isChanged = true;
       this.#deltas.recordMerged(newEvents);
-      // These events never had an entry here, but may still have an entry at other replicas.
+      // Some of the new events are writes that were deleted before they arrived. Record them as removals, because other
+      // replicas may still hold their entries.
       for (const range of eventRangesOf(this.#store.removedOf(newEvents))) this.#removals.add(...range);
       mergeContext(events, delta.context);
     }

@@ -14,7 +14,10 @@ export type MergeMessage = MergeStatement & {
   readonly phase?: MergePhase;
 };
 
-/** Sent by a replica that does not have the group's values yet, or is about to leave. */
+/**
+ * The sender's lifecycle phase: `starting` until it has the group's values, and `closing` while it shuts down. Absent
+ * otherwise.
+ */
 export type MergePhase = 'starting' | 'closing';
 
 export type MergeStatement =

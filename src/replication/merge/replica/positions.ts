@@ -6,8 +6,8 @@ import type { ForgottenRuns } from './forgotten-runs.js';
 type Token = Record<string, { epoch: number; index: number; isCovered?: true; isLost?: true }>;
 
 /**
- * The target size limit of a token. It is under half the limit of a cookie, since a response also names the shards that
- * the session can drop.
+ * The target size limit of a session token. It is under half the size limit of a cookie, because a response also lists
+ * the entries that the client can drop from its token.
  */
 const MAX_TOKEN_BYTES = 1500;
 
@@ -30,7 +30,11 @@ export class Positions {
     this.#writeEvent = writeEvent;
   }
 
-  /** The newest positions, and those of `shards`. @param needed - the positions that a waiting session has seen */
+  /**
+   * Returns the latest positions for a session token, plus the position of each shard in `shards`.
+   *
+   * @param needed - the positions that a waiting session requires; those that no replica has are flagged `isLost`
+   */
   positionsFor(shards: readonly string[], needed: Readonly<Token>, canWrite: boolean): Token {
     const positions = this.#newest(canWrite);
     const { vector } = this.#store.context;

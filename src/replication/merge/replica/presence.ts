@@ -13,13 +13,16 @@ import type { MergePhase } from './messages.js';
  */
 const COLD_START_MS = 5000;
 
-/** How long `close` waits for a peer to confirm. */
+/** How long `close` waits for a peer to confirm that it has this replica's changes. */
 const HAND_OVER_MS = 3000;
 
 /** How often a waiting replica asks its peers again. */
 const ASK_EVERY_MS = 250;
 
-/** A clock that does not advance for this much real time counts as stopped. */
+/**
+ * If the injected clock does not advance for this much real time, it is taken for a paused test clock, and `close`
+ * stops waiting.
+ */
 const STOPPED_MS = 50;
 
 /** Decides when a starting replica has the group's values, and when a closing one has handed over its own. */
@@ -34,7 +37,10 @@ export class JoinLeaveTracker {
   readonly #unavailablePeers = new Set<NodeId>();
   readonly #waiting = new Set<() => void>();
   #peers: readonly NodeId[] = [];
-  /** When a peer whose values are still missing last sent a message. */
+  /**
+   * The start of the cold-start timeout. Reset by each message from a peer whose values this replica has not received
+   * yet.
+   */
   #quietSince = 0;
   #askedAt = -Infinity;
   #isReady = false;
@@ -95,7 +101,10 @@ export class JoinLeaveTracker {
     this.#wake();
   }
 
-  /** Runs writes that change no value, so that their loss is not reported. */
+  /**
+   * Runs internal writes that change no visible value. They are excluded from `isShared`, so closing before a peer
+   * confirms them is not reported as data loss.
+   */
   runHousekeeping(write: () => void): void {
     const after = this.#lastChange;
     write();
@@ -109,7 +118,8 @@ export class JoinLeaveTracker {
   }
 
   ready(ask: () => void, signal: AbortSignal): Promise<void> {
-    // Silence counts only while peers are being asked.
+    // Restart the cold-start timeout if no request was sent recently: peers that were not asked had no reason to
+    // answer.
     if (this.#clock.now() - this.#askedAt > COLD_START_MS / 2) this.#quietSince = this.#clock.now();
     return this.#until(() => (this.#isReady ||= this.#checkReady() || this.#isColdStart()), ask, signal);
   }

@@ -33,7 +33,8 @@ export type MergeOutput =
   /** The transfer from a peer was dropped at `maxIncomingBytes`. */
   | { readonly type: 'dropped'; readonly peer: NodeId }
   /**
-   * This replica has all events that the peer had after it received question `answered`; `null` from older versions.
+   * This replica has caught up with a peer's progress report. `answered` is the sequence number that the peer echoed,
+   * which shows how recent the report is; `null` from older versions.
    */
   | { readonly type: 'reported'; readonly peer: NodeId; readonly answered: number | null }
   /** A peer has these events. If `isCaughtUp`, this replica has all of the peer's events. */
@@ -44,9 +45,15 @@ export type MergeOutput =
       readonly events: CausalContext;
       readonly isCaughtUp: boolean;
     }
-  /** This replica rejoined with only its own values, which the group may already have deleted and forgotten. */
+  /**
+   * This replica rejoined after missing a garbage collection. It holds only its own writes, but they may resurrect
+   * values that the group has deleted.
+   */
   | { readonly type: 'rejoined' }
-  /** This replica has events that the group has forgotten. It must restart empty. */
+  /**
+   * This replica missed a garbage collection, and may hold values that the group has deleted. It must restart with an
+   * empty state.
+   */
   | { readonly type: 'outdated' };
 
 /** The protocol state of a `MergeMachine`. Plain data. */
@@ -62,9 +69,9 @@ export interface MergeMachineState {
   isFresh?: boolean;
   /** The retirement count that each peer last reported. */
   retirements: Record<NodeId, number>;
-  /** This replica's latest question number. */
+  /** The sequence number sent with this replica's comparisons. Peers echo it to show that their reports are recent. */
   question: number;
-  /** The latest question received from each peer, to be echoed back. */
+  /** The latest such sequence number from each peer, to be echoed back to that peer. */
   questions: Record<NodeId, Question>;
   timers: { compare: number };
   random: RandomState;

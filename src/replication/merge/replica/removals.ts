@@ -7,7 +7,10 @@ import type { MergeStore } from '../store.js';
 /** How many ranges of removed writes are remembered: a few megabytes at most. */
 export const MAX_REMOVALS = 10_000;
 
-/** A change stores a number per actor, so this many actors count as one range towards the limit. */
+/**
+ * Each cached change also holds a version vector. To bound that memory too, this many vector entries count as one range
+ * towards `MAX_REMOVALS`.
+ */
 export const ACTORS_PER_RANGE = 10;
 
 interface Change {
@@ -64,8 +67,8 @@ export class Removals {
   }
 
   /**
-   * A superset of the removed writes that a peer with these events may still have. O(changes), or O(entries) if the
-   * peer is far behind.
+   * Returns the deletions to send to a peer whose causal context is `theirs`. The result may include deletions that the
+   * peer already knows. O(changes), or O(entries) if the peer is far behind.
    */
   unknownTo(theirs: CausalContext): CausalContext {
     const { vector, beyond } = without(this.#store.context, theirs);

@@ -293,7 +293,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   async #close(): Promise<void> {
     if (this.#counterTombstones.hasCounted) this.#runHousekeeping(() => this.#store.end(this.#state.run));
     this.#isClosing = true;
-    // Already closed, or the error was emitted as `failed`.
+    // Ignore a failed flush: either the replica is already closed, or the error was emitted as a `failed` event.
     const flush = (): Promise<void> => this.flush().catch(() => {});
     await flush();
     const hasPeers = this.#peers.length > 0;
@@ -336,7 +336,10 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#notifyListeners();
   }
 
-  /** Comparisons recover what an outage drops. They cannot help if the transport is closed, or a message too large. */
+  /**
+   * Handles a message that the transport dropped. Periodic anti-entropy repairs losses from an outage, so only
+   * permanent causes are reported: a closed transport, or an oversized message.
+   */
   #onDropped(to: NodeId, { type }: MergeMessage, reason: DropReason): void {
     this.#joinLeave.onPeerLost(to);
     if (type === 'delta') this.#laggingPeers.add(to);

@@ -16,7 +16,10 @@ function maxIdleRounds(compareEveryMs: number): number {
   return Math.max(10, 20_000 / compareEveryMs);
 }
 
-/** How many resume points of a transfer are kept. In-order requests need three; delayed duplicates need a few more. */
+/**
+ * For how many parts of a transfer the sender remembers where the part starts, so that it can be sent again. In-order
+ * requests need three (first, current and next); delayed duplicates need a few more.
+ */
 export const MAX_RESUME_POINTS = 8;
 
 interface OutgoingTransfer {

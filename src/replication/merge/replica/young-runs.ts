@@ -1,15 +1,19 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { replicaOf } from '../state.js';
 
-/** How long a run counts as young: half of the hour after which versions up to 0.3.0 may garbage-collect it. */
+/**
+ * How long after its start a replica incarnation is certain not to have been garbage-collected. Versions up to 0.3.0
+ * wait an hour before collecting; this is half of that.
+ */
 const YOUTH_MS = 1_800_000;
 
 /**
  * Compatibility: for groups with members of 0.3.0.
  *
- * Tracks the runs (incarnations of replicas) that started too recently for a group to have garbage-collected them. New
- * replicas may exchange values before they reach the group, which must not make them outdated. For its first half hour,
- * a run reports itself as young and accepts the same claim from peers.
+ * Tracks the runs (incarnations of replicas) that started too recently for a group to have garbage-collected them. A
+ * replica that missed a garbage collection normally fails as outdated if it holds events of other runs. But new
+ * replicas may exchange values before they reach the group, so events of young runs are exempt from that check. For its
+ * first half hour, a run reports itself as young and accepts the same claim from peers.
  */
 export class YoungRuns {
   /** The young run of each replica, by replica id. */

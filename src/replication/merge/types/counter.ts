@@ -35,8 +35,8 @@ interface CounterPart {
 type Share = CounterPart & { readonly run: number };
 
 /**
- * A share that another share absorbed, in stored form: its owner, last write and remaining sum, and the write that
- * absorbed it.
+ * Legacy format: an earlier process's subtotal that was folded into another actor's subtotal. Holds that process's id,
+ * its last write number, the amount, and the number of the write that folded it in.
  */
 type AbsorbedShare = readonly [owner: NodeId, count: number, total: number, at: number];
 
@@ -85,8 +85,8 @@ export class MergedCounter {
 }
 
 /**
- * This replica's share and the entries that arrived after it, which include any mark that removes it. All entries if it
- * has none.
+ * Skips the entries that `add` need not decode. Returns the actor's own subtotal and all later entries, which include
+ * any tombstone for it; or all entries if the actor has no subtotal.
  */
 function sinceShareOf(actor: NodeId, entries: readonly Entry[]): readonly Entry[] {
   const at = entries.findLastIndex((entry) => entry.actor === actor && markedActorOf(entry) === undefined);
@@ -174,7 +174,7 @@ function parse(entry: Entry): CounterPart | null {
   if (typeof total !== 'number' || !Number.isSafeInteger(total)) return null;
   if (isCount(run)) {
     const taken = Array.isArray(last) ? last.filter(isAbsorbedShare) : [];
-    if (run === 0 || (last !== undefined && !Array.isArray(last))) return null; // a register's timestamp and value
+    if (run === 0 || (last !== undefined && !Array.isArray(last))) return null; // not a counter entry: this is the layout of a register
     return { entry, owner: entry.actor, total, run, count: entry.count, taken };
   }
   return isNodeId(run) && isCount(last) ? { entry, owner: run, total, run: null, count: last, taken: [] } : null;

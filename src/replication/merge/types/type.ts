@@ -118,7 +118,7 @@ export function encodeWithPrefix(numbers: readonly number[], value: unknown): Ui
     return codec.encode([...numbers, value]);
   } catch (error) {
     codec.encode(value);
-    throw error; // only the array exceeds a limit
+    throw error; // the value alone is encodable, so the wrapping array exceeded a limit
   }
 }
 

@@ -18,7 +18,10 @@ import { Stamps } from './stamp.js';
  */
 export class CallLog {
   readonly effects = new CommandEffects();
-  /** Whether a command has run here, which a restart without a newer snapshot would run again. */
+  /**
+   * Whether this process has run any logged command. If so, a restart would replay that command unless a snapshot is
+   * taken first.
+   */
   hasRun = false;
   readonly #parts: MachineParts;
   readonly #version: number;
@@ -53,7 +56,10 @@ export class CallLog {
     return this.#hasSwitched;
   }
 
-  /** Until batching is enabled in the log, a batch is treated as one unreadable command. */
+  /**
+   * Applies one log entry, which is a command or a batch. Until the log has enabled batching, a batch is treated as a
+   * single malformed command.
+   */
   #applyEntry(contents: StateContents, entry: CommittedCommand): CommandAnswer {
     if (contents.programs.batches !== true) return this.#applyCommands([entry])[0]!;
     // A command's number is its log index, or the next free number if batches have used that index.

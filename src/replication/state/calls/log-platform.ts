@@ -24,7 +24,8 @@ const LogDate = /* @__PURE__ */ new Proxy(Date, {
  * Runs commands with `Date` and `Math.random` replaced by deterministic versions, since the real ones would make
  * members diverge. Commands are synchronous, so no other code sees the replacements.
  *
- * Compatibility: stored logs of calls replay correctly only with this. Replace no further global.
+ * Compatibility: existing logs were written with these replacements, and need them to replay correctly. Do not replace
+ * any other global.
  */
 export function withDeterministicGlobals<Result>(context: StateContext, run: () => Result): Result {
   const { Date: realDate } = globalThis;

@@ -24,7 +24,10 @@ interface Listing {
 
 const listings = /* @__PURE__ */ new WeakMap<Transport, Listing>();
 
-/** Adds a group to the list that a transport gives to the command line. Returns a function that removes it. */
+/**
+ * Advertises a replication group on a transport, so that the command-line tool can discover it. Returns a function that
+ * withdraws it.
+ */
 export function announceGroup(transport: Transport, group: PartGroup, clock: Clock): () => void {
   const listing = listings.get(transport) ?? openListing(transport, clock);
   listings.set(transport, listing);

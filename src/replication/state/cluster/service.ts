@@ -10,12 +10,14 @@ import { clusterStatusOf, type ClusterStatus, type LeaderStatus } from './status
 /** An administrative request, usually sent to the leader. */
 export type ClusterRequest =
   | { readonly $cluster: 'status'; readonly withCapacity?: boolean }
-  /** Sent by the leader to the other members. */
+  /** Asks for a member's resource usage. The leader sends it to the other members. */
   | { readonly $cluster: 'capacity' }
   | { readonly $cluster: 'change'; readonly change: MembershipRequest; readonly force: boolean }
-  /** Without `to`, any leader other than `from` satisfies the request, which makes it idempotent. */
+  /**
+   * Transfers leadership. Without `to`, any leader other than `from` satisfies the request, which makes it idempotent.
+   */
   | { readonly $cluster: 'transfer'; readonly from: NodeId; readonly to: NodeId | null }
-  /** Sent to the member that should become leader. */
+  /** Makes the receiving member the leader without an election (primary-backup only). */
   | { readonly $cluster: 'promote'; readonly force: boolean }
   | { readonly $cluster: 'backup'; readonly step: unknown };
 
@@ -83,7 +85,7 @@ async function statusWithCapacity(leaderStatus: LeaderStatus, peers: Peers): Pro
   return { ...status, capacity: [leaderStatus.capacity, ...others].flat() };
 }
 
-/** Only a primary-backup node can take over without an election. */
+/** Makes this member the leader without an election. Throws unless the protocol is primary-backup. */
 function promote(
   node: ReplicaNode & { promote?(options: object): unknown },
   force: boolean,

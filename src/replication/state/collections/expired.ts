@@ -14,8 +14,8 @@ interface ExpiringMap {
 }
 
 /**
- * Caches the pages whose entries all expire before a given slot. A page of a snapshot never changes, so only the first
- * iteration has to check its entries.
+ * Memoizes fully expired pages: maps a page to a cutoff before which all its entries expire. Snapshot pages are
+ * immutable, so later iterations can skip the page without checking its entries.
  */
 const expiredPages = /* @__PURE__ */ new WeakMap<object, ExpirySlot>();
 
@@ -27,8 +27,8 @@ export class ExpiredEntries {
   readonly horizon: ExpirySlot;
   readonly #map: ExpiringMap;
   /**
-   * The expired keys that the command has set again, numbered from 0. Loops that began earlier still hold the old
-   * entries.
+   * The expired keys that the running command has set again, each with its sequence number. An iteration that began
+   * before such a write still sees the old, expired entry, and uses the number to keep hiding it.
    */
   readonly #replaced = new Map<Key, number>();
 

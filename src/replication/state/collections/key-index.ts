@@ -61,5 +61,5 @@ function shardOf(key: Key): number {
     for (let i = Math.max(0, key.length - HASHED_UNITS); i < key.length; i++)
       hash = Math.imul(hash, 31) + key.charCodeAt(i);
   }
-  return shardOfHash[Math.imul(hash, 0x9e37_79b1) >>> 20]!; // the upper bits depend on all others
+  return shardOfHash[Math.imul(hash, 0x9e37_79b1) >>> 20]!; // multiplicative hashing: the top bits are the best mixed
 }

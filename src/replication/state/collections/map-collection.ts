@@ -55,7 +55,7 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     this.changes.requireOpen();
     const checked = checkStateKey(key);
     const copy = copyForStorage(value);
-    if (this.#expired?.replace(checked) === true) this.discard(checked); // the new entry is last in insertion order
+    if (this.#expired?.replace(checked) === true) this.discard(checked); // drop the expired entry, so the key moves to the end
     if (this.expiries?.set(checked, expiry) === false) this.discard(checked);
     else this.put(checked, copy);
   }
@@ -77,8 +77,9 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   /**
-   * Returns the normalized form of a key or range. If the log holds calls, which every member runs (`sharesBytes` is
-   * then set), returns the original, to behave like members with older versions.
+   * Chooses between a key or range as given and its normalized form, in which lone surrogates are replaced. When every
+   * member runs each command (`sharesBytes` is then set), it warns and uses the original: older versions do not
+   * normalize, and all members must get the same result.
    */
   #normalized<T>(original: T, stored: T): T {
     if (!this.changes.sharesBytes || Object.is(original, stored)) return stored;
@@ -94,7 +95,8 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   /**
-   * Validates a range bound. In a log of calls it only warns, since older members run the same command.
+   * Validates a range bound. When every member runs each command, it only warns: older versions do not throw here, so
+   * throwing would make members diverge.
    *
    * @throws QuorateError with code `invalid-key`
    */

@@ -67,7 +67,10 @@ class MapEntry<K, V> {
   readonly number: number;
   readonly key: K;
   value: V;
-  /** The number of snapshots taken before this entry was created. Only later snapshots share it. */
+  /**
+   * The copy-on-write generation: the number of snapshots taken before this entry was created. If more were taken
+   * since, the entry is shared and must be copied before a change.
+   */
   readonly epoch: number;
 
   constructor(number: number, key: K, value: V, epoch: number) {
@@ -146,7 +149,11 @@ export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K,
     return pairsOf(entriesOf(this.#entries.snapshot(), {}, skips));
   }
 
-  /** @param before - the entry if it was deleted, otherwise the value */
+  /**
+   * Rolls back an insertion, deletion or update.
+   *
+   * @param before - `undefined` for an insertion, the whole entry for a deletion, or the old value for an update
+   */
   undo(number: number, before: MapEntry<K, V> | V | undefined): void {
     if (before === undefined) {
       this.#index.delete(identityOf(this.#entries.delete(number)!.key));

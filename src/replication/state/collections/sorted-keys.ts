@@ -1,9 +1,12 @@
 import { isBefore, type StateKey } from './keys.js';
 
-/** Shorter lists are not abbreviated, since searching them is already cheap. */
+/**
+ * The minimum number of keys for using abbreviated keys: numbers that pack a few characters of each string, for fast
+ * comparison. Shorter lists are cheap to search anyway.
+ */
 const MIN_ABBREVIATED = 32;
 
-/** The number of code units in an abbreviation, at one byte each. A number holds 53 bits. */
+/** How many characters an abbreviated key packs, at one byte each. Six bytes fit into the 53 bits of a safe integer. */
 const UNITS = 6;
 
 /**

@@ -12,7 +12,10 @@ export interface Page<K, V> {
 
 class WritablePage<K extends StateKey, V> extends SortedKeys<K> implements Page<K, V> {
   readonly values: V[];
-  /** The number of snapshots taken before this page was created. Only later snapshots share it. */
+  /**
+   * The copy-on-write generation: the number of snapshots taken before this page was created. If more were taken since,
+   * the page is shared and must be copied before a change.
+   */
   readonly epoch: number;
 
   constructor(keys: K[], values: V[], epoch: number) {

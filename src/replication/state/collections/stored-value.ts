@@ -4,7 +4,10 @@ import { seal } from '../seal.js';
 /** Small byte values are allocated from slabs of this size. Larger slabs would keep more replaced values in memory. */
 const SLAB_BYTES = 1024;
 
-/** Engines keep arrays up to this size in their heap, where they cost next to nothing. */
+/**
+ * JavaScript engines store typed arrays up to this size inline on the heap. Those are cheap to allocate, so they do not
+ * use a slab.
+ */
 const HEAP_BYTES = 64;
 
 let slab = /* @__PURE__ */ new Uint8Array(0);

@@ -46,7 +46,10 @@ export class Timetable extends KeyOrderedMap<ExpirySlot, EntryRef> {
   }
 }
 
-/** A count for each time. It keeps the last sum, so the next sum reads only the times in between. */
+/**
+ * A histogram of expiry times with prefix sums. The last prefix sum is cached, so the next query only reads the times
+ * between the two cutoffs.
+ */
 class TimeCounts {
   readonly #counts = new SortedPages<number, number>();
   #summedTo = 0;

@@ -74,7 +74,12 @@ export async function fetchBackup(
   }
 }
 
-/** Validates only the file list. The rest is verified when the copy is read back. @throws MalformedError */
+/**
+ * Parses the leader's description of a backup. Only the file list is validated here; the rest is verified when the copy
+ * is read back.
+ *
+ * @throws MalformedError
+ */
 function parseManifest(answer: unknown): BackupManifest {
   const { files } = Object(answer) as { readonly files?: unknown };
   if (Array.isArray(files) && files.every(isFileOfJournal)) return answer as BackupManifest;

@@ -12,7 +12,7 @@ import { describeGroup, isPartGroup, type PartGroup } from '../cluster/groups.js
  */
 const LABEL_NAME = 'part.json';
 
-/** The part of each default group. */
+/** Maps each default replication group name to the component that uses it. */
 const DEFAULT_GROUPS = /* @__PURE__ */ new Map([
   ['raft', 'state'],
   ['store', 'store'],
@@ -43,15 +43,15 @@ export async function claimDirectory(journal: FileJournal, expected: PartGroup):
 }
 
 /**
- * Whether the user chose a new group name, and the directory shows no sign of another part. Two groups cannot share
- * stream files.
+ * Whether the same component is merely being reopened under a new, custom group name, which is allowed. Never true for
+ * streams and apps, because two groups cannot share stream files.
  */
 function isNewGroupName({ part, group }: PartGroup, stored: readonly string[], label: PartGroup | null): boolean {
   if (DEFAULT_GROUPS.has(group) || part === 'streams' || part === 'app') return false;
   return label === null ? stored.every((name) => (DEFAULT_GROUPS.get(name) ?? part) === part) : label.part === part;
 }
 
-/** Does not fsync: a label damaged by a power failure counts as missing. */
+/** Writes the label file. It is not fsynced: a label damaged by a power failure is simply treated as missing. */
 async function writeLabel(directory: string, label: PartGroup): Promise<void> {
   try {
     await writeFile(join(directory, LABEL_NAME), `${JSON.stringify(label)}\n`, { mode: 0o600 });

@@ -3,7 +3,10 @@ import { seePage } from '../../log/log-errors.js';
 import { internalsOf, type DiskUsage } from '../../log/node-internals.js';
 import { capacityOf, NEARLY_FULL } from '../capacity.js';
 
-/** With this much free space, a disk is not nearly full by its percentage alone. */
+/**
+ * The percentage threshold for a nearly full disk is ignored while this many bytes are free, so that large disks do not
+ * warn too early.
+ */
 const AMPLE_BYTES = 5 * 1024 ** 3;
 
 /** Adds the disk that holds a member's directory to the resources whose capacity the member monitors. */

@@ -4,7 +4,7 @@ import { pickOptions } from '../../../base/core/options.js';
 import { decodeRecord } from '../../consensus/leader-log/record-codec.js';
 import { connect, CONNECT_KEYS, type ConnectOptions } from './connect.js';
 
-/** How long a start waits for the cluster's answer: enough for an election. */
+/** How long a starting member waits for the running cluster to report its members: long enough for an election. */
 const ANSWER_TIMEOUT_MS = 5000;
 
 /**

@@ -52,7 +52,7 @@ export function watchHeap(monitor: CapacityMonitor): { close(): Promise<void> } 
   let used = usedOldBytes();
   let isCollected = false;
   monitor.add(() => ({ resource: 'heap', used, limit, remedy, ...(!isCollected && { isNearlyFull: false }) }));
-  // V8 finalizes objects only in a full collection.
+  // Detect full garbage collections with a throwaway object: V8 runs its finalizer only after a full collection.
   const collections = new FinalizationRegistry(() => {
     [used, isCollected] = [usedOldBytes(), true];
     collections.register({}, null, monitor);

@@ -27,7 +27,10 @@ interface AddressOptions extends LogOptions {
   readonly listen?: HostPort;
 }
 
-/** For a member with `moved`: the given addresses that the log does not have yet override the log's. */
+/**
+ * The address mapping for a member with the option `moved`: a configured address overrides the stored address until the
+ * log has been updated.
+ */
 export function preferConfigured(pendingAddresses: ReadonlyMap<NodeId, string>): AddressRedirect {
   return (stored) => stored.map(({ id, address }) => ({ id, address: pendingAddresses.get(id) ?? address }));
 }
@@ -36,7 +39,9 @@ export function preferConfigured(pendingAddresses: ReadonlyMap<NodeId, string>):
 type Resolve = (host: string) => Promise<readonly { readonly address: string }[]>;
 
 /**
- * For a member without `moved`: if it opens a copy of a log at other addresses, it never uses those of the original.
+ * The address mapping for a member without the option `moved`. If the configured addresses all differ from those in the
+ * log, the directory may be a copy. The mapping then hides the stored addresses, so that the copy never contacts the
+ * original cluster.
  */
 export function isolateFromOriginal(
   options: AddressOptions,
@@ -59,7 +64,7 @@ export function isolateFromOriginal(
   return (stored) => {
     if (original === undefined) {
       original = findOriginalMembers(options, stored);
-      // A name does not resolve: the member stays isolated, as its warning says.
+      // If a DNS lookup fails, the unlisted members stay undialed. A warning about the addresses was already logged.
       admitUnlisted(original).catch(() => {});
     }
     const avoided = original;
@@ -86,7 +91,8 @@ function findOriginalMembers(options: AddressOptions, stored: readonly Member[])
   const { id, members, listen } = options;
   const ownAddress = stored.find((member) => member.id === id)?.address;
   if (!ownAddress || stored.length === 1 || stored.some((member) => member.address === members[member.id])) return [];
-  // A member that listens elsewhere may have kept its initial member list while `changeMembers` changed every address.
+  // If `listen` differs from this member's entry in `members`, that list may just be stale: `changeMembers` may have
+  // changed every address since. So do not treat the directory as a copy.
   const isListCurrent = listen === undefined || formatAddress(listen.host, listen.port) === members[id];
   const isIsolated = isListCurrent && stored.some((member) => member.id !== id && Object.hasOwn(members, member.id));
   const found = `the log has ${id} at ${ownAddress}, but the option members has it at ${members[id]}`;

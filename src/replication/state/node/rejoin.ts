@@ -40,7 +40,7 @@ const NON_FATAL_PROBLEMS: readonly MemberProblemReason[] = ['clock-differs', 'st
  * @throws the errors of `clusterStatus`
  */
 export async function checkClusterName({ cluster }: RejoiningMember, directory: string): Promise<void> {
-  // Opening the journal reports any problem with the directory.
+  // Ignore a listing error here: opening the journal reports it later.
   const names = await nodeFileLayer.list(directory).catch(() => []);
   if (!names.some(isJournalFile)) await cluster.clusterStatus();
 }

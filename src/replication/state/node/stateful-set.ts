@@ -68,7 +68,7 @@ export interface PodEnvironment {
   readonly namespaceFile: string;
 }
 
-/** With more initial members, each write would wait for too many voters. */
+/** The limit of the option `founders`. With more initial members, each write would wait for too many voters. */
 export const MAX_INITIAL_MEMBERS = 9;
 const LABEL = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/;
 

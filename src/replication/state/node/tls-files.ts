@@ -22,7 +22,10 @@ type Options = LogOptions & { readonly clock?: Clock };
  */
 const POLL_MS = 1000;
 
-/** A renewal replaces one file after the other, so a few failed polls are normal. */
+/**
+ * After how many consecutive failed reloads a warning is logged. A renewal replaces the files one by one, so a few
+ * failures are normal.
+ */
 const WARN_AFTER_FAILURES = 10;
 
 /** Applies renewed certificate files. While they are incomplete or invalid, the previous certificates stay in use. */

@@ -41,7 +41,10 @@ export function planBootstrap({ set, id, volume, others }: PodView): InitialVolu
   return volumes.every((volumeId) => volumeId !== undefined) ? volumes : null;
 }
 
-/** Finds a cluster that was bootstrapped with this pod's current volume, which therefore has lost no data. */
+/**
+ * Checks whether another pod reports a cluster that has this pod's current volume among its initial volumes, and
+ * returns those volumes. If so, this pod has lost no data, and may start as an initial member.
+ */
 export function findOwnBootstrap({ volume, others }: PodView): InitialVolumes | null {
   return others.find((pod) => pod.volume.founding?.includes(volume.id) === true)?.volume.founding ?? null;
 }
@@ -100,7 +103,10 @@ export function nextSteps(view: PodView, followers: readonly Follower[]): PodSte
 
 const STEP_ORDER: readonly PodStep['type'][] = ['remove', 'welcome', 'learner', 'voter'];
 
-/** A silent initial member is never removed: its name may be missing from DNS, or its restart may be slow. */
+/**
+ * Decides whether to remove, demote or promote an existing member; `null` for no change. A silent initial member is
+ * never removed: its name may be missing from DNS, or its restart may be slow.
+ */
 function stepOfMember(set: PodSet, { id, voter, flow, lag, silentMs }: Follower): PodStep | null {
   if (silentMs >= set.removeAfterMs) return isInitialMember(set, id) ? null : { type: 'remove', id };
   if (!shouldVote(set, id)) return voter ? { type: 'learner', id } : null;
@@ -108,8 +114,9 @@ function stepOfMember(set: PodSet, { id, voter, flow, lag, silentMs }: Follower)
 }
 
 /**
- * The step that stores the new address of one pod. Returns `null` while any member is not a pod: the old addresses are
- * the only sign that the volumes may be clones, which must not dial that member.
+ * Returns the step that updates one pod's outdated address in the log. Returns `null` while the cluster has a member
+ * outside the StatefulSet: cloned volumes must not dial that member, and the outdated addresses are the only sign that
+ * they may be clones.
  */
 export function nextMove(
   set: PodSet,

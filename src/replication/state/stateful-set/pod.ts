@@ -29,7 +29,7 @@ import { clusterOf, reconcileVolume, type InitialVolumes, type Volume, type Volu
 /** Options of {@link openPod}. */
 export interface PodOptions extends ReportOptions {
   readonly set: PodSet;
-  /** Must have the addresses of the initial members. */
+  /** The pod's transport. It must know the addresses of the initial members. */
   readonly transport: Transport;
   readonly group: string;
   readonly store: VolumeStore;

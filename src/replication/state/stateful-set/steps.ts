@@ -25,9 +25,10 @@ export async function applyMembershipStep(
   const { type, id } = step;
   if (type === 'learner' || type === 'voter')
     return node.changeMembers({ type: 'add', member: { id, address: addressOf(set, id) }, role: type }, { signal });
-  // Even if the member is not listed: this waits until a configuration without it is committed.
+  // Request the removal even if the member is not listed: the call waits until a configuration without it is committed.
   await node.changeMembers({ type: 'remove', member: id }, { signal });
-  // Confirm leadership: a deposed leader may lack a member that the current leader lists.
+  // Confirm leadership with a linearizable read. A deposed leader's member list is stale, so the old member might still
+  // exist.
   if (type === 'welcome') await node.read({ signal });
 }
 

@@ -8,7 +8,7 @@ export type InitialVolumes = readonly string[];
 
 /** The metadata that a pod stores on its volume, beside the journal. */
 export interface Volume {
-  /** Random, and never used with a second journal. */
+  /** A random id. A volume gets a new id whenever its journal is lost, so each id stands for one journal. */
   readonly id: string;
   /** Identifies the pod's cluster by its initial volumes; `null` while the volume is blank and has never voted. */
   readonly founding: InitialVolumes | null;
@@ -41,9 +41,10 @@ export function clusterOf(initialVolumes: InitialVolumes): string {
  */
 export function reconcileVolume(stored: Volume | null, lastIndex: number, newId: string): Volume {
   if (stored === null) return { id: newId, founding: lastIndex > 0 ? [] : null };
-  // A blank volume has at most the bootstrap entry. A longer log was copied there, for example by a restore.
+  // The metadata says that this pod never joined a cluster, so its log should have at most the bootstrap entry. A
+  // longer log was copied there, for example by a restore.
   if (stored.founding === null) return lastIndex > 1 ? { id: stored.id, founding: [] } : stored;
-  // The journal may have been deleted while the metadata remained.
+  // If the journal was deleted but the metadata remained, start over as a new, blank volume.
   return lastIndex > 0 ? stored : { id: newId, founding: null };
 }
 

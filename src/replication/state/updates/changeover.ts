@@ -7,16 +7,16 @@ import { encodeSnapshot } from '../snapshot.js';
 import type { UpdateChain } from './update.js';
 
 /**
- * A member's follow-up work after its log has switched from calls (every member runs each command) to updates (the
- * primary replicates the changes), or back.
+ * What a member must still do (checksum its data, take a snapshot) after its log has switched from calls (every member
+ * runs each command) to updates (the primary replicates the changes), or back.
  */
 export interface Changeover {
   /**
-   * Whether a snapshot must cover the entries before the switch. On a restart, a later release would rerun the calls,
-   * and an older release cannot read updates.
+   * Whether to take a snapshot, so that a restart does not replay the entries before the switch. A newer release could
+   * get other results from the logged calls, and an older release cannot read updates.
    */
   readonly needsSnapshot: boolean;
-  /** Incremental work, in steps of about a millisecond. */
+  /** The computation of the data's checksum, in steps of about a millisecond. */
   readonly work: Iterable<void>;
 }
 
@@ -41,7 +41,11 @@ function* recordChecksum(chain: UpdateChain, index: number, blocks: Iterable<Uin
   chain.origin = `${index} ${checksum}`;
 }
 
-/** Runs the follow-up work, and takes a snapshot if needed. @throws the errors of the log's `snapshot` */
+/**
+ * Computes the data's checksum without blocking the event loop, and takes a snapshot if needed.
+ *
+ * @throws the errors of the log's `snapshot`
+ */
 export async function finishChangeover(
   { needsSnapshot, work }: Changeover,
   log: ReplicatedLog,

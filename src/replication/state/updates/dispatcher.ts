@@ -56,7 +56,10 @@ const REPORT_THRESHOLD_MS = 1000;
 /** How many times a member tries to notify a peer of a slow command, which may have broken its connections. */
 const NOTIFY_ATTEMPTS = 20;
 
-/** How long the leader keeps delegating after a slow command. */
+/**
+ * After a slow command, for how long the leader has a follower run the commands, so that they do not block its own
+ * heartbeats.
+ */
 const SLOW_FOR_MS = 60_000;
 
 /**
@@ -171,7 +174,8 @@ export class Dispatcher {
 
   async #renewDeputy(deputy: NodeId): Promise<void> {
     this.#isRenewing = true;
-    // An unresponsive deputy is skipped, and callers see their own errors.
+    // Ignore a failed renewal: `#delegate` already replaces an unresponsive deputy, and commands report their own
+    // errors.
     await this.#delegate(deputy, []).catch(() => {});
     this.#isRenewing = false;
   }
@@ -200,11 +204,12 @@ export class Dispatcher {
     const { peers, report, migrationFailed } = this.#options;
     if (this.#isClosed) return;
     this.#recordSlow(ms, run);
-    // Peers do not count the runs of a migration, or they would refuse it even in a fixed release.
+    // Notify the peers, which refuse a command after repeated slow runs. A migration is not identified to them, or they
+    // would keep refusing it even after a release has fixed it.
     for (const member of peers.others)
       this.#notify(member, { $slow: ms, run: wasMigration ? null : run }, NOTIFY_ATTEMPTS);
     const problem = `ran for ${Math.round(ms)} ms, and was not committed; ${SLOW_REMEDY}`;
-    // Another attempt would stop the cluster again.
+    // Mark a very slow migration as failed, because retrying it would stall the cluster again.
     if (wasMigration && ms >= ANSWER_TIMEOUT_MS) migrationFailed(`the migration ${problem}`);
     if (!wasMigration && ms >= REPORT_THRESHOLD_MS) report(new QuorateError('too-slow', `a command ${problem}`));
   }

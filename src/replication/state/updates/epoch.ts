@@ -14,8 +14,8 @@ import { SLOW_MS, type LostRuns, type SlowRun } from './lost-runs.js';
 import { UpdateWriter, type Update } from './update.js';
 
 /**
- * How many entries expire per step. A step may take up to four times as many, to keep the entries of one command
- * together.
+ * How many expired entries one update deletes. It may delete up to four times as many, so that entries written by the
+ * same command disappear together.
  */
 const STEP_ENTRIES = 128;
 
@@ -58,7 +58,7 @@ export class Epoch {
   readonly #maxResultBytes: number;
   #migratedFrom: number | null = null;
   #slowest: SlowRun | null = null;
-  /** When the update began, or its last run ended. */
+  /** The start time for measuring the next command: when the update began, or when its previous command ended. */
   #lastMeasuredAt = 0;
   /** The scheduler's size after the last step, if that step left a backlog of due entries. */
   #sizeWithBacklog = Infinity;
@@ -125,7 +125,8 @@ export class Epoch {
     const { scheduler } = this.contents.store;
     const until = this.#lastMeasuredAt + SLOW_MS;
     const shouldContinue = (): boolean => this.#lastMeasuredAt < until && (runsCalls ? this.hasDue : this.hasExpired);
-    // Commands do not wait for a backlog, so a step also deletes as many entries as they have added.
+    // New commands keep running while a backlog of expired entries is deleted. So that the backlog still shrinks, raise
+    // this step's quota by the number of entries added since the last step.
     const added = Math.max(scheduler.size - this.#sizeWithBacklog, 0);
     let last: number | undefined;
     for (let count = -added; shouldContinue() && count < 4 * STEP_ENTRIES; count++) {
@@ -134,7 +135,7 @@ export class Epoch {
       last = command;
       this.#runSlot(scheduler.next!);
     }
-    // Scheduled calls do not wait for the backlog either.
+    // Run the due scheduled calls now, instead of leaving them queued behind the backlog of expired entries.
     for (
       let count = 0;
       count < STEP_ENTRIES && runsCalls && shouldContinue() && this.hasExpired && this.hasDueCall;
@@ -196,7 +197,10 @@ export class Epoch {
       this.#slowest = { id: `${this.index} ${this.#number}`, call: idOf(source), ms };
   }
 
-  /** Adds the changes of a command that has no caller. Returns its refusal, or `null` on success. */
+  /**
+   * Adds the changes of a command that no client waits for, such as an expiry or a migration. Returns its error, or
+   * `null` on success.
+   */
   #addInternal(result: CallResult): Refusal | null {
     const outcome = isRefused(result) ? result : this.#add(0, undefined);
     return isRefused(outcome) ? outcome.error : null;
@@ -232,7 +236,7 @@ export class Epoch {
     if ('name' in call && call.name === ANNOUNCEMENT) return undefined; // each member applies it itself
     const command = this.#commands[position]!;
     this.#commands[position] = command.subarray(0, command.length - data.length);
-    // An internal call, which only matters in a log of calls.
+    // Skip internal format markers such as `$batches`: they have no effect once the log holds updates.
     if ('name' in call && !store.hasCommand(call.name)) return undefined;
     store.scheduler.hideExpired(this.#time);
     const result = 'error' in call ? this.#refuse(call.error) : this.#runCall(call, index, command);

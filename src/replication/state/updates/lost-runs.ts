@@ -1,6 +1,6 @@
 import type { Refusal } from '../call-result.js';
 
-/** One run of a command that blocked its member. */
+/** One execution of a command that blocked the event loop for at least `SLOW_MS`. */
 export interface SlowRun {
   /** The id of this run, unique in the cluster. */
   readonly id: string;
@@ -9,21 +9,25 @@ export interface SlowRun {
   readonly ms: number;
 }
 
-/** Runs count as slow from this many milliseconds. A shorter one cannot have cost the member its leadership. */
+/**
+ * The execution time from which a command counts as slow, in milliseconds. A faster command cannot have delayed
+ * heartbeats enough to cause an election.
+ */
 export const SLOW_MS = 100;
 
 export const SLOW_REMEDY = 'split the work into several commands, or raise electionTimeoutMs and silenceTimeoutMs';
 
 /**
- * A call is abandoned once two or more of its runs failed to commit, and took this long together, in milliseconds. That
- * leaves time to try running it on a follower.
+ * A slow call is no longer retried once two or more of its executions failed to commit, and took this many milliseconds
+ * in total. The budget is large enough to also try the call on a follower, where it does not block the leader.
  */
 const MAX_LOST_MS = 20_000;
 
 const MAX_RUNS = 1024;
 
 /**
- * Recent slow runs on any member that failed to commit. Without this record, each new primary would run the call again.
+ * Detects poison commands: tracks recent slow executions, on any member, that failed to commit. Without it, each new
+ * primary would run the same call again, and stall in turn.
  */
 export class LostRuns {
   readonly #runs = new Map<string, SlowRun>();
@@ -48,7 +52,7 @@ export class LostRuns {
     this.#refusals.set(run.call, { code: 'too-slow', message: `${problem}; ${SLOW_REMEDY}` });
   }
 
-  /** The refusal for an abandoned call; `undefined` for other calls. */
+  /** The error to return for a call that was abandoned as too slow; `undefined` for other calls. */
   refusalOf(call: string): Refusal | undefined {
     return this.#refusals.get(call);
   }

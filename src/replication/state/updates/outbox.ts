@@ -53,7 +53,7 @@ export class UpdateSender {
   /** Queues an update for {@link send}. Returns the sequence number of its last part. */
   add(update: Uint8Array): number {
     const { epoch, sizes } = this.#options;
-    sizes.windowBytes = Math.min(sizes.windowBytes + MIN_BYTES, WINDOW_BYTES); // an overload may have passed
+    sizes.windowBytes = Math.min(sizes.windowBytes + MIN_BYTES, WINDOW_BYTES); // additive increase after an overload
     for (let at = 0; at < update.length; at += sizes.partBytes) {
       const bytes = update.subarray(at, at + sizes.partBytes);
       this.#waiting.push(
@@ -77,7 +77,8 @@ export class UpdateSender {
     const { propose, drained, failed } = this.#options;
     const inFlightBytes = (this.#inFlightBytes += entry.length);
     try {
-      // If the entry was forwarded through another member, a duplicate of it may still have taken effect.
+      // The entry was not applied, but report the outcome as unknown: if it was forwarded through another member, a
+      // duplicate may have taken effect.
       if ((await propose(entry)).type !== 'done') throw lostError();
     } catch (error) {
       this.#waiting = [];

@@ -45,7 +45,7 @@ interface QueuedRequest {
 
 /** The size limit of the command queue. */
 const MAX_QUEUED_BYTES = 64 * 1024 ** 2;
-/** The bytes that each queued command counts in addition to its length. */
+/** The estimated memory overhead of a queued command, added to its length when the queue's size is computed. */
 const COMMAND_OVERHEAD_BYTES = 256;
 
 /** An update accepts no more requests once it has this size, so that the event loop is not blocked. */
@@ -132,7 +132,7 @@ export class Primary {
     const { machine, clock } = this.#options;
     const { contents } = machine;
     if (contents.chain === null) return this.#rejectWaiting(replacedError());
-    this.applied(); // a snapshot replaces the contents before listeners are notified
+    this.applied(); // check now: a snapshot may have ended the epoch without notice yet
     if (this.#current === null) return void this.#beginEpoch();
     const { epoch, outbox } = this.#current;
     if (!outbox.hasCapacity) return;
@@ -217,8 +217,8 @@ export class Primary {
   }
 
   /**
-   * Migrates once the expired entries are deleted, since a migration could not move them. Returns whether it deleted
-   * some.
+   * Migrates the data if a migration is due. Expired entries are deleted first, over several steps if needed, because
+   * the migration cannot see or convert them. Returns whether this step deleted any.
    */
   #migrate(epoch: Epoch, mayDelete: boolean): boolean {
     const { id, versions, migrationFailed } = this.#options;
@@ -248,7 +248,7 @@ export class Primary {
       if (migratedFrom !== null) queueMicrotask(() => migrated(migratedFrom, update.version));
       if (prepared !== this.#expiryUpdate) return;
       this.#expiryUpdate = null;
-      // A migration waits for the next step.
+      // A pending migration may have been waiting for these deletions, so schedule another step.
       if (this.#current !== null && epoch.version !== versions.program) this.wake();
     };
     const dropped = (reason: unknown): void => {

@@ -13,7 +13,10 @@ import { decodePart, decodeUpdate, isEpochStart, type UpdatePart, type Update } 
 
 const APPLIED: CommandAnswer = { type: 'done' };
 
-/** The answer to an entry that had no effect. It makes clients of all versions resend their command. */
+/**
+ * The answer to an entry that had no effect. It uses the code `overloaded`, because clients of all versions resend
+ * their command on that code.
+ */
 export const NOT_APPLIED: CommandAnswer = { type: 'refused', code: 'overloaded' };
 
 /** The queue that buffers the parts of an incomplete update, so that snapshots include them. */

@@ -7,7 +7,10 @@ import { SentRounds } from './rounds.js';
 
 type Ask = (request: WatchRequest | typeof READ, options: RequestOptions) => Promise<unknown>;
 
-/** A member that does not answer a probe is assumed to hold no requests. */
+/**
+ * Stands in for the answer to a failed probe. It lists no pending requests, so the open watch requests count as lost
+ * and are sent again.
+ */
 const NO_ANSWER = { rounds: {} };
 
 /** Passes watch requests on to one other member, and probes that member while they wait, as a client does. */

@@ -23,7 +23,7 @@ export interface WatchHubOptions {
 /** The watches that wait with the same call, and have the same answer. */
 interface WatchGroup {
   readonly id: string;
-  /** Decoded for each run, since a query may change its arguments. */
+  /** The encoded query call. It is decoded anew for each run, because a query may mutate its arguments. */
   readonly call: Uint8Array;
   readonly digest: string;
   readonly waiting: Set<Waiter>;
@@ -79,7 +79,11 @@ export class WatchHub implements ChangeObserver {
     return this.#count > 0;
   }
 
-  /** @throws QuorateError with code `too-many-watches`, `too-large` or `unknown-function`; the reason of the signal */
+  /**
+   * Answers a long poll as soon as the query's result differs from the client's `digest`.
+   *
+   * @throws QuorateError with code `too-many-watches`, `too-large` or `unknown-function`; the reason of the signal
+   */
   answer({ $watch: bytes, digest }: WatchRequest, signal?: AbortSignal): WatchAnswer | Promise<WatchAnswer> {
     const { id: member, maxWatches } = this.#options;
     signal?.throwIfAborted();
@@ -172,7 +176,7 @@ export class WatchHub implements ChangeObserver {
     try {
       if (this.#options.serves(group.call)) answer = this.#run(group.call, reads);
     } catch {
-      // The watches ask again, and get the error then.
+      // Ignore the error here. The waiting clients are told below to poll again, and that request throws it.
     }
     if (answer?.digest !== group.digest || reads.hasReadTime !== group.hasReadTime) {
       for (const waiting of [...group.waiting]) waiting.answer(answer ?? { digest: group.digest });

@@ -42,7 +42,7 @@ export const PROBE_MS = 1500;
 /** The size limit of a watched call, which members keep in memory. */
 const MAX_CALL_BYTES = 4096;
 
-/** @throws QuorateError with code `too-large` */
+/** Checks the size of an encoded query call. @throws QuorateError with code `too-large` */
 export function checkWatchedCall(call: Uint8Array): Uint8Array {
   if (call.length <= MAX_CALL_BYTES) return call;
   const problem = `the arguments of the watched query take ${call.length} bytes, and ${MAX_CALL_BYTES} are allowed`;

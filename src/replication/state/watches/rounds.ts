@@ -2,9 +2,10 @@ import { QuorateError } from '../../../base/core/errors.js';
 import type { ReadAnswer } from './protocol.js';
 
 /*
- * A watch whose request or answer was lost looks like one whose query has not changed. So each request names its round,
- * which is the number of probes that the client has sent. The member answers a probe with how many requests of each
- * round it holds.
+ * Detects lost long polls. To a client, a lost watch request or answer looks the same as a query that has not changed.
+ * So the client probes the member periodically, and tags each request with a round: the number of probes sent so far.
+ * The member replies to a probe with its count of pending requests per round, and the client resends a round whose
+ * count is too low.
  */
 
 /** The open watch requests of a client. */

@@ -156,7 +156,8 @@ export class Watches {
   }
 
   /**
-   * A frozen or partitioned member does not close its connections, so only a probe shows that its watches are stuck.
+   * Health-checks the member that holds the watch requests, and resends them if it does not answer. A frozen or
+   * partitioned member keeps its connections open, so the watches would otherwise hang.
    */
   async #probe(): Promise<void> {
     const { ask, currentMember } = this.#options;

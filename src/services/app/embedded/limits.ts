@@ -83,7 +83,10 @@ export function limitsState(maxBytes: number): LimitsState {
   return { ...defineState(collections, commands, { usage }), narrowQueries: new Map([['usage', ['bytes', 'byTime']]]) };
 }
 
-/** The bytes of the buckets that have not expired. It reads from both ends, since usually few or all have expired. */
+/**
+ * The bytes used by the buckets that have not expired. Scans from the oldest and the newest bucket at once, and stops
+ * when either scan reaches the expiry cutoff. That is fast, because usually very few or nearly all have expired.
+ */
 function liveBytes({ bytes, byTime, context }: QueryState<typeof collections>): number {
   const now = context.time * 1000;
   const newest = byTime.keys({ reverse: true })[Symbol.iterator]();

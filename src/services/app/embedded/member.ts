@@ -56,7 +56,10 @@ type OpenHost<State extends AnyState> = (
   openNode: (parts: NodeParts) => Promise<Node>,
 ) => Promise<Replica<State>>;
 
-/** Higher than the default for streams alone, since each snapshot also rewrites all jobs and keys. */
+/**
+ * How many log bytes trigger a snapshot. Higher than the default for streams alone, because an app's snapshot also
+ * rewrites all jobs and keys.
+ */
 const SNAPSHOT_EVERY_BYTES = 256 * 1024 ** 2;
 
 /**
@@ -118,7 +121,9 @@ class Replicas<State extends AnyState> {
   }
 
   /**
-   * Each replica creates its machine and then asks for the node. The node needs all machines, so the calls are nested.
+   * Opens both guest replicas and the shared Raft node. The node needs every replica's state machine, and a replica
+   * hands over its machine only in the callback that must return the node. So the opens are nested, with the node
+   * innermost.
    */
   #openNode(parts: NodeParts): Promise<Node> {
     const shares = sharesOf(this.#options);

@@ -1,7 +1,7 @@
 /*
- * The collections that track the size of sagas. A compacted saga stays in `rows` and `ended`, and counts towards
- * `sagaBytes`, so a version 0.3 leader still finds it and deletes it on time. Such a leader does not update the other
- * collections here, so their entries may be stale or missing.
+ * The collections that enforce the memory quota of sagas, by compacting finished sagas. A leader of version 0.3 knows
+ * only `sagaBytes` among them, so the others may have stale or missing entries after such a leader. A compacted saga
+ * stays in `rows` and `ended` and counts towards `sagaBytes`, so that such a leader still deletes it on time.
  */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Usage } from '../../../replication/state/capacity.js';
@@ -19,7 +19,10 @@ import { hasEnded, type NewTransaction, type TransactionChange } from '../../tra
 const quotaCollections = {
   sagaBytes: /* @__PURE__ */ counter(),
   bytesByName: /* @__PURE__ */ orderedMap<string, number>(),
-  /** The bytes that each compaction would free, by its stage and the saga's key in `ended`. */
+  /**
+   * An index of the finished sagas that can still be compacted: maps a compaction stage and the saga's key in `ended`
+   * to the bytes that the stage would free.
+   */
   compactable: /* @__PURE__ */ orderedMap<[stage: number, place: string], number>(),
   /** The sum of `compactable`. */
   compactableBytes: /* @__PURE__ */ counter(),
@@ -31,8 +34,8 @@ type Collections = typeof transactionState.collections & typeof quotaCollections
 type Sagas = CommandState<Collections>;
 
 /**
- * The compaction stages. Inputs and event values are dropped last, because version 0.3 needs them to recognize a
- * repeated `run` or `send`.
+ * A finished saga is compacted in two stages: first its step results are dropped, then its input and event values.
+ * Those go last, because version 0.3 needs them to deduplicate a repeated `run` or `send`.
  */
 const [STEPS, PAYLOADS] = [0, 1];
 
@@ -40,15 +43,15 @@ const [STEPS, PAYLOADS] = [0, 1];
 const SHORT_INPUT = 48;
 
 /**
- * The bytes charged for a finished saga instead of `ROW_BYTES`. Less than its real heap use, so that a week of ids
- * fits.
+ * The fixed overhead that a finished saga counts against the quota, instead of `ROW_BYTES`. It is deliberately below
+ * the real heap use, so that the ids of a week's sagas fit.
  */
 const ENDED_ROW_BYTES = 160;
 
-/** How many index entries one command adds or drops while it catches up. */
+/** The maximum number of entries that one command adds or removes when it repairs a stale `compactable` index. */
 const BATCH_SIZE = 250;
 
-/** While the index catches up, usage is estimated from this many sagas. */
+/** While the `compactable` index is stale, the freeable bytes are estimated from a sample of this many sagas. */
 const SAMPLE_SIZE = 200;
 
 const REMEDY =
@@ -130,7 +133,7 @@ function ensureCapacity(state: Sagas, { name, input }: NewTransaction, maxBytes:
   if (usedBytes(state) < maxBytes) return;
   catchUp(state);
   const bytes = ROW_BYTES + input.length;
-  // Far beyond the limit, the work is spread over several commands.
+  // If usage is far above the limit, free only a bounded amount, and leave the rest to later commands.
   const target = Math.max(maxBytes, usedBytes(state) - BATCH_SIZE * bytes);
   for (const key of state.compactable.keys()) {
     const id = state.ended.get(key[1]);
@@ -204,8 +207,8 @@ function planCompaction({ rows, steps }: QueryState<Collections>, id: string, st
 }
 
 /**
- * The compacted form of a record; `null` to delete it. `send` needs the events of all runs to recognize a redelivery,
- * and `decisionOf` the failed branches of a committed saga.
+ * Returns the compacted form of a saga's stored record, or `null` to delete it. Two things survive: received events,
+ * which `send` needs to detect a redelivery, and the failed steps of a committed saga, which `decisionOf` reads.
  */
 function compactRecord(name: string, value: string, isCommitted: boolean): string | null {
   try {

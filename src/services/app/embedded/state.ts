@@ -17,7 +17,7 @@ export const STORE_GROUP = `${GROUP}/store`;
 /** Clients reach the records, and the store of their consumer groups, under this name. */
 export const STREAMS_GROUP = `${GROUP}/streams`;
 
-/** A small budget must not stop consumers from storing their positions. */
+/** The minimum quota of consumer groups, so that consumers can store their offsets even with a small `maxBytes`. */
 const MIN_GROUPS_BYTES = 1024 ** 2;
 
 /** Divides `maxBytes` into fixed shares, so that no part can use another part's capacity. @throws InvalidOptionError */

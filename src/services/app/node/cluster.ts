@@ -64,7 +64,11 @@ export function tlsOf({ tls, tlsFiles }: ClusterLocation): AppOptions['tls'] {
   );
 }
 
-/** @throws QuorateError with code `invalid-option` if other machines could connect without authentication */
+/**
+ * Requires a secret or client certificates, unless all addresses are loopback.
+ *
+ * @throws QuorateError with code `invalid-option` if other machines could connect without authentication
+ */
 export function requireProtection(members: ClusterLocation['members'], options: AppOptions): void {
   const { secret, tls, listen, statefulSet } = options;
   if (secret || (tls && tls.clientCertificates !== false)) return;

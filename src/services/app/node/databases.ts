@@ -56,7 +56,10 @@ async function loadMysql(): Promise<typeof Mysql> {
   }
 }
 
-/** Turns Prisma's `?schema=` into a search path, unless a pooler refuses that. Our own statements name the schema. */
+/**
+ * Wraps a driver so that Prisma's `?schema=` URL parameter sets the connection's `search_path`. If a connection pooler
+ * rejects that startup option, it connects without it: quorate's own statements are schema-qualified anyway.
+ */
 function withSearchPath(open: OpenDatabase): OpenDatabase {
   return async (address, settings) => {
     const { url, schema } = readPostgresUrl(address);
@@ -64,7 +67,8 @@ function withSearchPath(open: OpenDatabase): OpenDatabase {
     const options = `${parametersOf(url).get('options') ?? ''} -c search_path="${schema}",public`.trim();
     const opened = await open(`${url}${url.includes('?') ? '&' : '?'}options=${encodeURIComponent(options)}`, settings);
     const { database } = opened;
-    // Any other error will recur on the first statement.
+    // Open a test connection, to see whether a pooler rejects the option. Other errors are ignored here, because the
+    // first statement reports them.
     const refusal = database.borrow(async () => '').catch(reasonOf);
     const reason = await waitAtMost({ clock: database.clock, timeoutMs: CONNECT_TIMEOUT_MS }, refusal);
     if (!/unsupported startup parameter|command-line options/i.test(reason ?? '')) return { ...opened, schema };

@@ -30,7 +30,10 @@ export type AppPartName = keyof ReturnType<typeof tablesOf>;
 export interface Layout {
   /** The schema that has the tables of a part, or will get them. SQLite has none. */
   readonly schemaOf: (part: AppPartName) => string | undefined;
-  /** Whether the app uses a `connectPostgres` store, in a schema named after the prefix. */
+  /**
+   * Whether the key-value store has its own schema named after the prefix, as `connectPostgres` creates it, rather than
+   * plain tables beside the app's other tables.
+   */
   readonly hasStoreSchema: boolean;
 }
 
@@ -66,7 +69,10 @@ const hasPart = (schema: Schema | undefined, part: AppPartName): boolean => sche
 const hasApp = (schema: Schema): boolean =>
   hasPart(schema, 'jobs') && hasPart(schema, 'streams') && hasPart(schema, 'transactions');
 
-/** Finds the tables of an app. On PostgreSQL it also settles the kind of store, for all later processes. */
+/**
+ * Finds the schemas of an app's tables. On PostgreSQL, the first process also decides whether the store gets its own
+ * schema or plain tables, and creates it, so that later processes follow that choice.
+ */
 export async function prepareLayout(database: Database, naming: TableNaming, logging: LogOptions): Promise<Layout> {
   if (database.dialect !== 'postgres') {
     const schema = await database.connection((query) => findSchema(database, query, naming));
@@ -75,7 +81,8 @@ export async function prepareLayout(database: Database, naming: TableNaming, log
   const scan = (): Promise<SchemaScan> => database.connection((query) => scanSchemas(database, query, naming));
   let result = await scan();
   if (result.store === undefined) {
-    // Processes with different roles may choose differently, so only the first one chooses.
+    // Decide under an advisory lock: processes with different database roles could otherwise create different kinds of
+    // store concurrently.
     const choose = async (query: Query): Promise<void> => {
       await query(`SELECT ${SET_IDLE_TIMEOUT}, pg_advisory_xact_lock(hashtext('quorate app'))`);
       const { store, home } = await scanSchemas(database, query, naming);
@@ -102,7 +109,7 @@ interface SchemaScan {
   /** The app's main schema, which holds its job tables. */
   readonly home: Schema;
   readonly schemaOf: (part: AppPartName) => Schema;
-  /** `undefined` if the app has no store yet. */
+  /** Whether the app's store is in plain tables or in its own schema; `undefined` if it does not exist yet. */
   readonly store: 'tables' | 'schema' | undefined;
   /** The other schemas that hold an app with this prefix. */
   readonly others: readonly Schema[];
@@ -145,9 +152,13 @@ async function scanSchemas(
   return { home, schemaOf, store, others, shadowed: others.find((each) => each === shadowed) };
 }
 
-/** Creates enough of a store that other processes find it. */
+/**
+ * Creates the store's schema, or else its first table. That is enough for other processes to detect which kind of store
+ * was chosen.
+ */
 async function createStore(query: Query, home: Schema, { prefix = 'quorate', isUrl }: TableNaming): Promise<void> {
-  // Compatibility: programs share the locks of an app through `connectPostgres` with the same URL.
+  // Compatibility: a default setup gets the schema of `connectPostgres`, because existing programs call it with the
+  // app's URL to share the app's locks.
   const isDefaultSetup = isUrl && (home.writable ? home.name === 'public' : hasApp(home));
   if (isDefaultSetup && (await query(IS_FREE, [prefix])).length > 0)
     return void (await query(createSchemaSql(prefix, LOCK_TIMEOUT_MS)));

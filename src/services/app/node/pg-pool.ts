@@ -5,7 +5,10 @@ import { isRefusedLogin } from '../../../io/sql/errors.js';
 import { splitHosts } from '../../../io/sql/postgres-url.js';
 import { forcesVerification, parametersOf, readUrlTls } from '../../../io/sql/url-tls.js';
 
-/** Whether `pg` finds TLS settings by itself. It verifies in more modes than libpq, and programs rely on that. */
+/**
+ * Whether the URL or environment has TLS settings that `pg` interprets itself. These are left to `pg`: it verifies
+ * certificates in more `sslmode`s than libpq does, and programs rely on that.
+ */
 function hasDriverTls(url: string): boolean {
   const { ssl, sslmode, sslrootcert, sslcert, sslkey, sslnegotiation } = Object.fromEntries(parametersOf(url));
   if ([sslmode, sslrootcert, sslcert, sslkey].some(Boolean)) return true;
@@ -33,7 +36,10 @@ export function createPgPool(
   const options = { ...config, connectionString: urls[0], ssl: isOptional ? { rejectUnauthorized: false } : ssl };
   if (urls.length === 1 && !isOptional) return new pg.Pool(options);
 
-  /** New connections, including those that listen, are made from `this.options`. */
+  /**
+   * A pool that tries the hosts in turn, and falls back to plaintext if TLS is optional. It switches by changing
+   * `this.options`, from which all new connections are made, including those for LISTEN.
+   */
   class FailoverPool extends pg.Pool {
     override async connect(): Promise<Pg.PoolClient> {
       for (let failures = 0; ;) {
@@ -60,7 +66,7 @@ const onPrimary = new WeakSet<Pg.PoolClient>();
 
 async function requirePrimary(client: Pg.PoolClient): Promise<void> {
   if (onPrimary.has(client)) return;
-  client.on('error', () => {}); // the query rejects too
+  client.on('error', () => {}); // avoid an uncaught error; the query below rejects with it
   try {
     const { rowCount } = await client.query('SELECT 1 WHERE pg_is_in_recovery()');
     if (rowCount !== 0) throw new Error('no host in the URL is a reachable primary');

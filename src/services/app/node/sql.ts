@@ -24,7 +24,7 @@ import { tablesOf, type DatabaseLocation, type ServerLocation } from './location
 import { betweenUserStatements } from './sqlite.js';
 import { URL_ARGUMENT } from './url.js';
 
-/** One connection for sagas, one for renewals, and two for all other calls. */
+/** The smallest allowed pool: one connection for sagas, one for lease renewals, and two for all other calls. */
 const MIN_CONNECTIONS = 4;
 const POOL_SIZE = 10;
 
@@ -58,8 +58,8 @@ export async function openOnDatabase(
 }
 
 /**
- * Creates the tables that are missing. Every statement names its schema, so a later change of the search path has no
- * effect.
+ * Opens the store, jobs, streams, sagas and rate limits on a pool, and creates missing tables. All statements are
+ * schema-qualified, so a later change of the search path has no effect.
  */
 function openParts(pool: Connections, naming: TableNaming, options: AppOptions): Promise<Omit<AppEngine, 'close'>> {
   const { database } = pool;
@@ -78,7 +78,8 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
     if (naming.schema !== undefined)
       namedSchemas.set(streams.engine, { database: forUser, qualifier: qualifierIn(database.dialect, naming.schema) });
     const routes = { calls: withSeparateShare(database, Math.max(1, size - shareOf(size))), renewals: database };
-    // On `app.database`, so that an `inDatabase` step there commits together with its record.
+    // The saga store uses the handle exposed as `app.database`, so that an `inDatabase` step and the record of its
+    // completion commit in one transaction.
     const transactions = new TransactionTable(forUser, { table: tableOf('transactions') }, routes);
     const tableStore = hasStoreSchema
       ? undefined

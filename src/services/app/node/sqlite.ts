@@ -1,5 +1,5 @@
 import { existsSync, statSync } from 'node:fs';
-import nodeModule from 'node:module'; // many bundles declare `createRequire` in a banner
+import nodeModule from 'node:module'; // a named import could clash with a bundler's `createRequire`
 import { dirname, sep } from 'node:path';
 import { QuorateError } from '../../../base/core/errors.js';
 import { missingPackageError } from '../../../base/core/optional-package.js';
@@ -16,7 +16,10 @@ import type { Drivers, OpenDatabase, OpenedDatabase } from './databases.js';
 /** Forces a read, since opening a handle touches neither the file nor its write-ahead log. */
 const FIRST_READ = 'SELECT count(*) FROM sqlite_master';
 
-/** SQLite blocks the event loop while it waits for a lock. So an app waits briefly, and retries the transaction. */
+/**
+ * The settings for a file that several processes share. SQLite blocks the event loop while it waits for a lock, so the
+ * busy timeout is short, and the app retries the transaction instead.
+ */
 const SHARED_SQLITE = `PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; ${FIRST_READ}; PRAGMA busy_timeout = 20`;
 
 /** How often a call checks whether the user's transaction has ended. */
@@ -81,7 +84,7 @@ function withReopening(database: Database, first: Handle, open: (file: string) =
   const reopen = (): void => {
     const remedy = 'two drivers can corrupt the file, so pass your own handle: openApp(sqliteDatabase(handle))';
     database.warnOnce(wal, 'unsafe-setting', () => `${problem}; ${remedy}`);
-    if (inodeOf(wal) === undefined) closeAll(); // otherwise closing would delete the other driver's log
+    if (inodeOf(wal) === undefined) closeAll(); // if a new WAL file exists, closing the old handles would delete it
     current.walInode = -1n; // stale until the new handle works
     handles.push(open(file));
     handles.at(-1)!.exec(`PRAGMA busy_timeout = 5000; ${SHARED_SQLITE}`);

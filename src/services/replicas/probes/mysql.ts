@@ -33,7 +33,10 @@ export function mysqlProbe(onFilter?: (rules: string) => void): Probe {
   };
 }
 
-/** The databases and tables that a filter names. Hosted servers filter their system tables, which does no harm. */
+/**
+ * Lists the databases and tables named in the server's replication filters. System schemas are left out: managed
+ * servers commonly filter them, which is harmless.
+ */
 async function filterOf(query: Query, isMariadb: boolean): Promise<string> {
   const variables = FILTERS.map((name) => `@@global.replicate_${name}`);
   const rows = await query(isMariadb ? `SELECT ${variables.join()}` : 'SHOW REPLICA STATUS');
@@ -109,7 +112,10 @@ async function probeMysql(query: Query): Promise<Observation> {
   return { isWritable, writer, position, history, serverTimeMs: Number(time) };
 }
 
-/** Folds a UUID to 32 bits. Tokens still carry the full UUID, as the log name. */
+/**
+ * Derives a short writer id from a server's UUID, by hashing it to 32 bits. Session tokens still carry the full UUID as
+ * the log name.
+ */
 function writerOf(uuid: string): string {
   const words = uuid.replaceAll('-', '').match(/.{8}/g) ?? [];
   return words.reduce((sum, word) => (sum * 31 + parseInt(word, 16)) % 2 ** 32, 0).toString(16);

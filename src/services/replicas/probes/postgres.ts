@@ -10,13 +10,13 @@ const COLUMNS = {
   standby: 'standby::text',
   cluster: '(pg_control_system()).system_identifier::text',
   time: "floor(date_part('epoch', statement_timestamp()) * 1000)::bigint::text",
-  // The control file learns of a new timeline only at a checkpoint. The WAL receiver knows it at once, but hides it
-  // from ordinary users.
+  // For a standby, take the highest timeline of several sources. The control file is updated only at a checkpoint, and
+  // `pg_stat_wal_receiver` is current but hidden from unprivileged users.
   timeline: `CASE WHEN standby
     THEN greatest((pg_control_checkpoint()).timeline_id, (pg_control_recovery()).min_recovery_end_timeline,
       (SELECT received_tli FROM pg_stat_wal_receiver))
     ELSE ('x' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8))::bit(32)::int END::text`,
-  // With synchronous_commit off, a commit is visible before it is written.
+  // A primary's position is its insert LSN: with synchronous_commit off, a commit is visible before its WAL is flushed.
   inserted: onPrimary('pg_current_wal_insert_lsn()::text'),
   flushed: onPrimary('pg_current_wal_flush_lsn()::text'),
   replayed: 'pg_last_wal_replay_lsn()::text',
@@ -112,8 +112,8 @@ async function earlierTimelines(
   let ends = timeline === 1 ? [] : timelines.get(`${log}/${timeline}`);
   if (ends !== undefined) return ends;
   ends = await readHistoryFile(query, log, timeline);
-  // The replay position stays where the server was promoted. After a restart it has received nothing, and that position
-  // means something else.
+  // Without the history file, infer where the timeline forked: a promoted server's replay LSN stays at the point of
+  // promotion. That holds only until it restarts, which an empty `received` LSN reveals.
   if (ends === undefined && received !== '' && highestSeen === timeline - 1) {
     const before = timelines.get(`${log}/${timeline - 1}`) ?? [];
     const fork = parseLsn(replayed);
