@@ -8,7 +8,10 @@ import { maxBatchOf, weightOf } from './values.js';
 
 const MAX_WAITING_MIB = 128;
 
-/** The weight of a job and its children, which counts towards the batch limit. */
+/**
+ * How much of a batch's capacity a job and its children use. A small job counts as 1, and a large one as more, in
+ * proportion to its size.
+ */
 export function weightOfJob({ input, meta, children }: NewJob): number {
   return (children?.jobs ?? []).reduce((sum, child) => sum + weightOfJob(child), weightOf(input, meta));
 }
@@ -18,15 +21,16 @@ function lengthOf(jobs: readonly NewJob[]): number {
 }
 
 /**
- * Sends the jobs of all callers in batches, in the order of their calls. The fast lane never waits for a user's open
- * transaction. A request that would have to wait moves to the slow lane, and later jobs of its keys follow it there.
+ * Batches the `add` calls of all callers, in call order. There are two send queues, or lanes, to avoid head-of-line
+ * blocking. The fast lane never waits for a row lock held by a user's open transaction. A request that hits such a lock
+ * moves to the slow lane, which does wait. Later jobs with the same key follow it there, so that they stay in order.
  */
 export class Adder {
   readonly #link: JobsLink;
   readonly #buffer = new SendBuffer('jobs', MAX_WAITING_MIB);
   readonly #fast: Batch<AddRequest>;
   readonly #slow: Batch<AddRequest>;
-  /** The last request of each key in the slow lane. */
+  /** For each job key, the most recent request with that key that is queued in the slow lane. */
   readonly #slowKeys = new Map<string, AddRequest>();
   #lastFast: Promise<void> = Promise.resolve();
   #lastSlow: Promise<void> = Promise.resolve();
@@ -47,7 +51,8 @@ export class Adder {
   /**
    * Adds the jobs atomically.
    *
-   * @param validation - their validation. Until it settles, they keep their position in the send order.
+   * @param validation - the pending schema validation of the jobs. The jobs are queued at once, to preserve call order,
+   *   but are only sent once it succeeds.
    * @throws TimeoutError, ClosedError; the reason of the signal; QuorateError with code `queue-full`
    */
   async add(

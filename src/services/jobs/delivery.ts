@@ -5,7 +5,10 @@ import { shareRequest } from '../engine-client/send-buffer.js';
 import type { NewJob, UpsertedJob } from './engine.js';
 import type { JobsLink } from './link.js';
 
-/** For each job, whether it is new. With `ifWaiting`, the id of the job that was added, kept or replaced. */
+/**
+ * The engine's result for each job: whether it was new. With the deduplication option `ifWaiting`, the result is
+ * instead the id of the job that was added, kept or replaced.
+ */
 export type AddResults = readonly (boolean | string)[];
 
 /** The jobs of one call, all for one queue. All of them are added, or none. */
@@ -55,7 +58,8 @@ export async function deliver(
       for (const request of group) request.mayHaveHappened ||= isQuorateError(error) && error.outcome === 'unknown';
       if (failsOnLock && isQuorateError(error, 'conflict')) return [group, ...groups].flat();
       if (!isQuorateError(error, 'queue-full')) failAll(group, error);
-      // Bisect, so that one caller's full queue does not refuse the others.
+      // One full queue fails the whole call. Split the group in half and retry, to isolate the request that caused the
+      // error.
       else if (group.length > 1) groups.unshift(group.splice(0, group.length >> 1), group);
       else failAll([...group, ...(await findAlsoRejected(link, group[0]!, groups.flat()))], error);
     }
@@ -102,8 +106,9 @@ async function send(link: JobsLink, group: readonly AddRequest[], failsOnLock: b
 }
 
 /**
- * The later requests that a full queue would also reject: new jobs at least as large as the rejected one. Sending each
- * of them separately would delay all queues.
+ * After a request failed with `queue-full`, finds the later requests that would fail too: new jobs for the same queue
+ * that are at least as large. They can be rejected without a round trip each, which would delay the adds of all other
+ * queues.
  */
 async function findAlsoRejected(
   link: JobsLink,

@@ -95,12 +95,16 @@ export class JobDraft {
   }
 }
 
-/** @throws QuorateError with code `invalid-input` */
+/** Validates the inputs of all drafts against their schemas. @throws QuorateError with code `invalid-input` */
 export function checkAll(drafts: readonly JobDraft[]): Promise<unknown> {
   return Promise.all(drafts.flatMap((draft) => draft.check() ?? []));
 }
 
-/** @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError */
+/**
+ * Validates a job's options and encodes its input, without adding the job yet.
+ *
+ * @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError
+ */
 export function createDraft(
   context: DraftContext,
   rules: QueueRules,
@@ -141,12 +145,18 @@ export function createDraft(
   return new JobDraft(job, id !== undefined, rules.input, children);
 }
 
-/** Compatibility: other libraries' names for a delay are refused, since the job would start at once. */
+/**
+ * Compatibility: the names that other job libraries use for the delay option. They are rejected, because ignoring them
+ * would start the job immediately.
+ */
 const FOREIGN_DELAYS = ['delay', 'delaySeconds', 'startAfter', 'run_at'];
 
 const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
 
-/** Unix times from 2001 to 2286 have ten digits in seconds. As milliseconds, they are in early 1970. */
+/**
+ * Whether a number looks like a Unix time in seconds, which has ten digits from 2001 to 2286. Read as milliseconds, it
+ * would be in early 1970.
+ */
 const isInSeconds = (time: number): boolean => time >= 1e9 && time < 1e10;
 
 /**

@@ -14,18 +14,27 @@ export function dueAtOf(job: Omit<UpsertedJob, 'ifWaiting'>, now: number, addedA
   return Math.min(Math.max(now + job.delayMs, job.runAt), addedAt + (job.maxDelayMs ?? Infinity));
 }
 
-/** How long a started job is postponed when a lowered `keyConcurrency` leaves it no slot, in milliseconds. */
+/**
+ * How long the retry of a job is postponed when its key has no free slot because `keyConcurrency` was lowered, in
+ * milliseconds.
+ */
 export const KEY_FULL_DELAY_MS = 500;
 
 /** The JSON fragment in a job's `meta` which shows that the user chose the job's id. */
 export const OWN_ID = '"hasOwnId":true';
 
-/** Whether a job has ever run or has an id from the user, so that `upsert` must not take it for a duplicate. */
+/**
+ * Whether `upsert` must not deduplicate against this job, because it has already run (its fencing token is above 0) or
+ * has a user-chosen id.
+ */
 export function isDistinct(token: number, meta = ''): boolean {
   return token > 0 || meta.includes(OWN_ID);
 }
 
-/** The outcomes that mark a running job as cancelled. The rows of version 0.2 have no field for that. */
+/**
+ * Sentinel values, stored in a running job's `outcome` field to record that its cancellation was requested. The field
+ * is reused because the row format of version 0.2 has no cancellation flag.
+ */
 export const CANCEL_MARKS = { dead: '{"cancelled":"dead"}', removed: '{"cancelled":"removed"}' } as const;
 
 export function cancelMarkOf(outcome: string | null | undefined): CancelMode | undefined {

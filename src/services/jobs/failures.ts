@@ -4,7 +4,8 @@ import { CANCELLED_OUTCOME, MAX_BATCH, type JobEngine } from './engine.js';
 const MAX_PAGES = 10;
 
 /**
- * How far each scan overlaps the previous one. In a database, a job may become visible after jobs that finished later.
+ * How far back each scan rereads the previous one, in milliseconds. Transactions can commit out of order, so a job may
+ * become visible after jobs that finished later.
  */
 const OVERLAP_MS = 5000;
 
@@ -26,7 +27,10 @@ export class FailureCounter {
     this.#queue = queue;
   }
 
-  /** Counts up to 1,000. Returns `undefined` if it has seen no cancelled job. */
+  /**
+   * Returns the number of failed jobs, capped at 1,000. Returns `undefined` if no cancelled job has been seen, so there
+   * is nothing to exclude from the dead count.
+   */
   async count(signal: AbortSignal): Promise<number | undefined> {
     const failed = this.#failed;
     const ids = [...failed].slice(0, MAX_BATCH);

@@ -59,7 +59,8 @@ export async function healthOf(
   const expiredMs = now - (firstLeaseEndsAt ?? now);
   const blockedKey = blocked && { key: blocked.key, waitMs: now - blocked.dueAt };
   let unattendedMs = isPaused || isRateLimited ? 0 : Math.max(idleMs, expiredMs);
-  // A busy worker may be between two claims.
+  // No job may be running just because a busy worker is between two claims. So treat a recently finished job as
+  // evidence of a live worker.
   for (const state of unattendedMs > 0 ? (['done', 'dead'] as const) : []) {
     const [newest] = (await engine.list(queue, { state, after: null, limit: 1 }, { signal })).jobs;
     if (newest && newest.attempts > 0) unattendedMs = Math.min(unattendedMs, Math.max(0, now - newest.finishedAt!));
@@ -69,7 +70,10 @@ export async function healthOf(
   return { oldestDueMs, unattendedMs, blockedKey, ...(starved && { starved }) };
 }
 
-/** Stores the delay of a debounce. Without it, a job that is replaced for an hour looks like one delayed by an hour. */
+/**
+ * Records the debounce delay in the job's metadata. The health check needs it to distinguish a job that has been
+ * debounced repeatedly for an hour from a job that was deliberately delayed by an hour.
+ */
 export function asDebounce(job: NewJob): NewJob {
   if (job.delayMs === 0) return job;
   return { ...job, meta: JSON.stringify({ ...(decode(job.meta) as Meta | undefined), debounceMs: job.delayMs }) };

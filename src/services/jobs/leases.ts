@@ -28,7 +28,10 @@ interface Settings {
 
 const RECLAIMED_REASON = 'the job was started again, or removed';
 
-/** A pending write. Once it is sent, `holds` says whether the run still owned its job. */
+/**
+ * A queued update of a job attempt (a run). After the engine responds, `holds` says whether the attempt still held the
+ * job's lease.
+ */
 interface PendingWrite {
   readonly run: JobRun;
   holds: boolean;
@@ -104,8 +107,8 @@ export class Leases {
   }
 
   /**
-   * Sends a claim with the next writes, once. Resolves with `null` if it got no answer. Call it only if
-   * {@link canExchange}.
+   * Piggybacks a claim for new jobs on the next batch of writes, without retrying it. Resolves with `null` if the claim
+   * got no response. Call it only if {@link canExchange}.
    */
   exchange(make: () => Claim): Promise<Claimed | null> {
     return new Promise((resolve) => (this.#pendingClaim = { make, resolve }));

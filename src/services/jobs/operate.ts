@@ -29,7 +29,7 @@ const EXPLAIN_BATCH_SIZE = 100;
 export type ExplainedJob = JobInfo & { readonly waitsFor?: WaitReason };
 
 /**
- * Looks up an existing queue. A misspelt name must not look like an empty queue.
+ * Looks up an existing queue. Throws for an unknown name, so that a typo is not mistaken for an empty queue.
  *
  * @throws QuorateError with code `not-found`
  */
@@ -47,8 +47,8 @@ export async function requireQueue(
 }
 
 /**
- * Changes jobs, unless one is missing or in the wrong state. Returns their number, as in `{ retried: 2 }`.
- *
+ * Applies an operator action to jobs, after checking that each exists and is in a suitable state. Returns the number
+ * changed, as in `{ retried: 2 }`.
  * @throws QuorateError with code `not-found`
  */
 export async function changeJobs(

@@ -23,7 +23,10 @@ interface QueueUsage {
   hasWarned?: boolean;
 }
 
-/** Warns once for each queue whose worker ignores an option that another `Queue` object of the same name was given. */
+/**
+ * Detects a queue that is defined twice with different options. A worker uses only the options of its own `Queue`
+ * object, so this warns, once per queue, that the other options are ignored.
+ */
 export class OptionConflicts {
   readonly #reporting: LogOptions;
   readonly #queues = new Map<string, QueueUsage>();

@@ -5,12 +5,15 @@ import type { Claimed, JobLimits } from './engine.js';
 import type { JobRun } from './run.js';
 
 /**
- * Prefetched jobs may start only this long after a claim's response. Then they wait for the next response, since the
- * queue may have been paused.
+ * How long after a claim response prefetched jobs may still be started. After that, the queue may have been paused
+ * without this worker knowing, so the jobs wait for the next response.
  */
 const FRESH_MS = 100;
 
-/** The event-loop turns until the next claim is sent: one each in the worker, the batch and the driver. */
+/**
+ * The number of event-loop iterations that it takes to send the next claim: the worker, the batcher and the driver each
+ * defer by one.
+ */
 const SENDING_TURNS = 3;
 
 /**
@@ -57,8 +60,8 @@ export class PrefetchBuffer {
   }
 
   /**
-   * Call it before `enter` for the claim's jobs. They start once the next claim is sent, so that the engine and the
-   * handlers work in parallel.
+   * Handles a claim response. Call it before `enter` for the claimed jobs. Their handlers start only after the next
+   * claim has been sent, so that the engine and the handlers work in parallel.
    */
   onClaimed({ jobs, nextInMs }: Claimed): void {
     // The queue must be paused: otherwise `nextInMs` would be the lease expiry of the prefetched jobs.

@@ -15,8 +15,8 @@ const currentJob = /* @__PURE__ */ createAsyncStorage<Pick<StoredJob, 'queue' | 
 let activeHandlers = 0;
 
 /**
- * Calls a handler so that `remove` can recognise it. Async context slows all promises, so it is on only for jobs with a
- * key.
+ * Runs a handler in an async context that identifies its job, so that `remove` can detect a handler removing its own
+ * job. Async context tracking slows down all promises, so it is used only for jobs with a key.
  */
 export function runInJobContext({ queue, id, key, addedAt }: StoredJob, handle: () => unknown): unknown {
   if (key === null || currentJob === undefined) return handle();
@@ -77,8 +77,8 @@ export async function retryJobs(
 }
 
 /**
- * Waits for a worker to remove a marked job, and otherwise removes it by force. The worker may be stuck, dead, or of a
- * version that ignores cancellation marks.
+ * Waits for the worker to stop and remove a running job that was flagged for removal. After a timeout, removes the job
+ * by force: the worker may be stuck, dead, or too old to know the flag.
  */
 async function awaitRemoval(
   link: JobsLink,
@@ -90,7 +90,7 @@ async function awaitRemoval(
   const marked = await read();
   if (marked === null || marked.token === 0) return; // already removed; a new job may have reused the id
   const callingJob = currentJob?.getStore();
-  // The job's own handler may be awaiting this call.
+  // A handler that removes its own job cannot stop while it awaits this call, so wait only briefly in that case.
   const isOwn = callingJob?.queue === queue && callingJob.id === id && callingJob.addedAt === marked.addedAt;
   try {
     await resultPollerOf(link, queue).waitForEnd(id, isOwn ? GRACE_MS : STOP_TIMEOUT_MS, callerSignal);

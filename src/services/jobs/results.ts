@@ -18,13 +18,19 @@ import { decode, failedError, type Outcome } from './values.js';
 
 const MAX_WAITERS = 10_000;
 
-/** How many jobs are read at once. Each may have megabytes, and renewals share the connections. */
+/**
+ * The maximum number of finished jobs to fetch concurrently. A job can be megabytes in size, and must not delay lease
+ * renewals on the same connections.
+ */
 const MAX_READS = 16;
 
 /** The minimum gap between polls: 10 ms per 100 waiters, because each poll reads the jobs of all waiters. */
 const pollGapMs = (waiters: number): number => 10 * Math.floor(waiters / 100);
 
-/** A waiting caller. Its result is kept separately, or a poll would retain all results in memory until it ends. */
+/**
+ * A caller waiting for a job's result. Its promise is stored separately: a poll holds a list of all waiters, which
+ * would otherwise keep every delivered result in memory until the poll ends.
+ */
 interface Waiter {
   readonly id: string;
   readonly signal: AbortSignal;
@@ -52,6 +58,7 @@ class ResultPoller {
   }
 
   /**
+   * Waits for a job to finish, and returns its result.
    * @throws QuorateError with code `job-failed` or `not-found`; TimeoutError, OverloadedError, ClosedError; the reason
    *   of the signal
    */

@@ -88,7 +88,7 @@ export const MAX_MS = 36_500 * DAY_MS;
 /** Stands for "no limit". */
 export const MAX_COUNT = 2 ** 31 - 1;
 
-/** @throws InvalidOptionError */
+/** Validates a queue's options and fills in the defaults. @throws InvalidOptionError */
 export function resolveQueueRules(name: string, options: QueueOptions, defaultAttempts = 5): QueueRules {
   const keys = 'input maxAttempts backoffMs maxBackoffMs timeoutMs maxStuckMs limits maxJobs keep';
   checkOptionKeys('queue', checkOptions('options', options), keys);

@@ -90,7 +90,7 @@ export class JobRun extends Attempt {
   ending: Ending | undefined;
   /** Whether the engine has accepted this run's result. */
   isStored = false;
-  /** Whether this run's last write shared a request with a successful claim. */
+  /** Whether the request that carried this attempt's last update also claimed new jobs, and got a response. */
   wasExchanged = false;
   readonly #claim: string;
   #unsent: { progress?: string; checkpoint?: string; outcome?: string } = {};
@@ -123,7 +123,7 @@ export class JobRun extends Attempt {
     );
   }
 
-  /** Sends an outcome with the next write, though the run continues. */
+  /** Buffers a value for the job's `outcome` field, to be sent with the next write. It does not end the attempt. */
   queueOutcome(outcome: Outcome): void {
     this.#unsent.outcome = JSON.stringify(outcome);
   }

@@ -11,8 +11,8 @@ const BUSY_MS = 1000;
 const IDLE_MS = 60_000;
 
 /**
- * Sweeps before an `add`, if one of its ids belongs to a done job that may have expired. Without this, a very short
- * `keep` would block the id until a worker's next sweep.
+ * Deletes expired done jobs before an `add` that reuses the id of a done job. With a very short retention (`keep`), the
+ * add would otherwise be dropped as a duplicate until a worker's next periodic cleanup.
  */
 export async function freeIds(
   link: JobsLink,

@@ -265,11 +265,15 @@ export class Worker implements AsyncDisposable {
    */
   #freeSlots(): number {
     const free = Math.min(this.#capacity - this.#counts.running, 2 * this.#capacity - this.#runs.size);
-    // With prefetch, the engine serves one half while the handlers run the other.
+    // With prefetch, claim about half the capacity at a time, so that fetching one batch overlaps with running the
+    // other.
     return Math.min(free + this.#stuck.size, Math.max(this.#concurrency, Math.ceil(this.#capacity / 2)), MAX_BATCH);
   }
 
-  /** The limits for a claim. The engine counts every job with a lease, so exempt runs that still have one are added. */
+  /**
+   * The limits to send with a claim. The engine counts every leased job towards `concurrency`, so that limit is raised
+   * by the number of long-stuck runs that should no longer count.
+   */
   #limits(): JobLimits {
     const { limits } = this.#rules;
     if (limits.concurrency === undefined) return limits;
@@ -349,7 +353,10 @@ export class Worker implements AsyncDisposable {
     if (this.#hasMore || !run.wasExchanged) this.#pause.wake();
   }
 
-  /** A handler that outlives its worker keeps its key for one more lease, as if the process had died. */
+  /**
+   * Delays the retry of a keyed job by at least one lease if its abandoned handler may still be running. The key then
+   * stays blocked as long as it would after a process crash.
+   */
   #endingOf(run: JobRun, ending: Ending): Ending {
     if (!run.isAbandoned || !run.released.aborted || run.stored.key === null || ending.type !== 'retry') return ending;
     return { ...ending, delayMs: Math.max(ending.delayMs, this.#ttlMs) };
@@ -399,8 +406,9 @@ export class Worker implements AsyncDisposable {
   }
 
   /**
-   * Runs one suspect job at a time. Jobs that crashed together restart together, so one bad job would otherwise use up
-   * the attempts of all.
+   * Runs the last attempt of a job that may have crashed its process (a poison job), allowing only one such job at a
+   * time. All jobs of a crashed process are retried together, so one poison job would otherwise exhaust the attempts of
+   * the others.
    */
   async #tryIsolated(run: JobRun, crashes?: number): Promise<AttemptResult> {
     const link = this.#link;
@@ -413,7 +421,7 @@ export class Worker implements AsyncDisposable {
       return { ending: { type: 'retry', delayMs, isUncounted: true } };
     }
     link.runsSuspect = true;
-    await this.#leases.write(run); // this write also returns the claim's other suspects before a crash
+    await this.#leases.write(run); // also requeues the other suspects, before this job can crash
     return this.#tryInSlot(run).finally(() => (link.runsSuspect = false));
   }
 
@@ -456,7 +464,8 @@ export class Worker implements AsyncDisposable {
         ? call(decode(text))
         : parseInput(schema, text).then((input) => this.#runner.schedule(() => call(input)));
     const onStuck = (): void => void this.#markStuck(run);
-    // Without a key, only the queue's limit depends on the handler's end. A long wait would stop the whole queue.
+    // How long to keep waiting for a handler that ignores its abort. A job without a key only occupies a slot of the
+    // queue's `concurrency`, and holding that for long could stall the whole queue.
     const holdMs = key !== null ? maxStuckMs : limits.concurrency === undefined ? 0 : this.#ttlMs;
     return this.#runner.run({ what: `the job ${id}`, holdMs, onStuck }, start, run);
   }
@@ -464,8 +473,8 @@ export class Worker implements AsyncDisposable {
   #failed({ stored }: JobRun, thrown: unknown): AttemptResult {
     const { isDead, pauseMs, putOffMs } = decideRetry(thrown, stored.attempts, this.#rules, this.#link.random);
     if (putOffMs !== undefined) {
-      // A job's time in a backlog before its first delay does not count, and only the engine knows when that delay
-      // ends.
+      // Record when the job's first postponement ended, so that the starvation check excludes earlier time spent in a
+      // backlog. The engine computes that time, so it is copied from `runAt` at the second postponement.
       const { error, putOffUntil: before } = outcomeOf(stored);
       const putOffUntil = before === undefined ? null : (before ?? stored.runAt);
       const outcome = JSON.stringify({ error, putOffUntil });

@@ -17,9 +17,10 @@ export interface QueuedAppend {
 export const SLOW_MS = 1000;
 
 /**
- * Batches calls into requests, and sends one request at a time. A held call is parked without blocking other calls. The
- * calls of a slow request are parked together with all later calls for their partitions. A slow call without
- * `mayBePassed` blocks all later calls.
+ * Batches `append` calls into requests, and normally sends one request at a time. To limit head-of-line blocking, calls
+ * that cannot proceed are set aside (parked).
+ * A call that waits for a transaction's lock blocks no other call. A call whose request is slow blocks later calls for
+ * the same partitions, to preserve their order, or all later calls if it lacks `mayBePassed`.
  */
 export class AppendQueue<Call extends QueuedAppend> {
   readonly #clock: Clock;

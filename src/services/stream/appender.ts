@@ -65,8 +65,8 @@ interface SplitCall {
 const LOCK_WAIT_MS = 1000;
 
 /**
- * The links on which the user has appended events with custom ids in a transaction. After a rollback, such an id may be
- * reused for a different event.
+ * The engine connections on which the user has appended events with custom ids inside a transaction. After a rollback
+ * such an id may be reused for a different event, so it cannot validate a cached snapshot.
  */
 export const mayReuseIds = /* @__PURE__ */ new WeakSet<StreamLink>();
 
@@ -95,7 +95,11 @@ export class Appender {
     this.#queue = new AppendQueue(log.link.clock, (calls) => this.#send(calls), partitionOf);
   }
 
-  /** @throws OverloadedError, TimeoutError, ClosedError; the signal's abort reason; the engine's refusal */
+  /**
+   * Queues records for the next batch, and resolves when they are stored.
+   * @throws OverloadedError, TimeoutError, ClosedError; the signal's abort reason; the error with which the engine
+   *   rejected the append
+   */
   append(request: AppendRequest): Promise<AppendResult> {
     const { records, expected, checked, signal } = request;
     const bytes = checkSize(request);
@@ -181,7 +185,11 @@ export class Appender {
     return calls.filter(({ state }) => state !== 'done');
   }
 
-  /** @param isSlow - if so, each partition gets a request of its own, since only one of them may be in trouble */
+  /**
+   * Makes one attempt to send the unanswered calls, and settles those that get a response.
+   * @param isSlow - whether earlier attempts took long. If so, each partition gets its own request, so that one failing
+   *   partition does not delay the others.
+   */
   async #attempt(
     { info, tail, sweeper }: OpenedStream,
     unanswered: Set<PendingAppend>,
@@ -298,6 +306,7 @@ function byPartition(all: readonly SplitCall[]): (readonly SplitCall[])[] {
 }
 
 /**
+ * Checks that an append is within the limits on record count and size.
  * @returns the size of the request in bytes
  * @throws QuorateError with code `too-large`
  */
@@ -312,7 +321,10 @@ function checkSize({ records, expected }: AppendRequest): number {
   );
 }
 
-/** @throws the error of the first append that was refused */
+/**
+ * Combines the engine's per-partition responses into the result of one call.
+ * @throws the error of the first append that the engine rejected
+ */
 function resultOf(info: StreamInfo, appends: readonly Append[], answers: readonly Appended[]): AppendResult {
   const offsets = new Map<number, number>();
   let added = 0;

@@ -34,7 +34,10 @@ export const BYTES_FORMAT: Format = {
   },
 };
 
-/** Never returns an empty string, because some engines treat an empty key as no key. */
+/**
+ * Converts a user's key to the form that engines store. Never returns an empty string, because some engines treat an
+ * empty key as no key.
+ */
 function keyOf(key: string): string {
   return Bytes.shortKey(Bytes.unescapeValue(checkText('key', key))) || 'base64:';
 }

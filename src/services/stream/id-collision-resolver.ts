@@ -4,7 +4,10 @@ import { hashKey128 } from '../../base/hashing/key.js';
 import { shortKey } from './bytes.js';
 import type { Append, Appended, InTransaction, NewRecord, StreamEngine, StreamInfo } from './engine.js';
 
-/** No key has this version, so an append that expects it writes nothing, and succeeds only as a duplicate. */
+/**
+ * An expected version that no key can have, used to probe for a record id. Such an append never writes anything, and
+ * succeeds only if the engine already knows the id.
+ */
 const NO_VERSION = Number.MAX_SAFE_INTEGER;
 
 /** Marks a record whose id the user chose, in an append with `expected`. No engine stores a symbol. */
@@ -52,8 +55,8 @@ export class IdCollisionResolver {
   }
 
   /**
-   * The first appends that can share a request. Ids are checked before writing where a later correction would break
-   * atomicity or order: if the key has several records to write.
+   * Returns the leading appends that can be sent in one request. If a key has several records to write, their ids are
+   * checked for collisions first, because resending one of them afterwards would break atomicity or order.
    */
   async #nextRound(appends: readonly Append[]): Promise<readonly Append[]> {
     const lastOfKey = new Map(appends.flatMap(({ records }) => records.map((record) => [record.key, record])));
@@ -77,8 +80,9 @@ export class IdCollisionResolver {
     if (!this.#mayCollide(append)) return answer;
     const { records, expected } = append;
     if ('refused' in answer) {
-      // This may be a retry of a renamed append, after the other key's id has expired. The resend can succeed only as a
-      // duplicate.
+      // The version conflict may come from our own earlier attempt, stored under derived ids while the other key's id
+      // was still remembered. Resend with those ids: this succeeds as a duplicate in that case, and otherwise writes
+      // nothing.
       if ((answer.refused.actualVersion ?? 0) <= expected!) return answer;
       return (await this.#send([withDerivedIds(append, records)]))[0]!;
     }

@@ -24,7 +24,7 @@ export interface OpenedStream {
   readonly sweeper: Sweeper;
 }
 
-/** @throws InvalidOptionError */
+/** Validates an option that says where reading starts. @throws InvalidOptionError */
 export function checkFrom(option: string, from: From): From {
   if (from === 'start' || from === 'end') return from;
   const time = (Object(from) as Partial<Date>).getTime?.();
@@ -254,7 +254,7 @@ export function beyondEndError(info: StreamInfo, partition: number, offset: numb
   );
 }
 
-/** @throws QuorateError with code `not-supported` */
+/** Checks that a stream is versioned, as `feature` requires. @throws QuorateError with code `not-supported` */
 export function requireVersioned(info: StreamInfo, feature: string): StreamInfo {
   if (info.versioned) return info;
   throw notVersioned(info.name, feature);

@@ -33,7 +33,11 @@ export function checkPosition(option: string, position: unknown, alternatives = 
   throw new InvalidOptionError(option, position, `${alternatives}the position of a record or of an append`);
 }
 
-/** @throws QuorateError with code `foreign-position` */
+/**
+ * Parses a position into offsets, and checks that it belongs to this stream.
+ *
+ * @throws QuorateError with code `foreign-position`
+ */
 export function parsePosition(stream: StreamInfo, position: Position): Offsets {
   const [, id, list] = POSITION_PATTERN.exec(position)!;
   const pairs = list!.split(',').map((pair) => pair.split('.').map(Number) as [number, number]);

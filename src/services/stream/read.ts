@@ -29,7 +29,7 @@ export interface ReadOptions extends CallOptions {
   readonly follow?: boolean;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the options of `read` and `readBatches`. @throws InvalidOptionError */
 export function checkReadOptions(call: string, options: ReadOptions, logging?: LogOptions): ReadOptions {
   const { from, follow } = checkOptionKeys(
     call,

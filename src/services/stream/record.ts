@@ -128,7 +128,10 @@ function hasLongNumber(json: string): boolean {
   return json.match(JSON_TOKENS)!.some((token) => /^-?\d{16}/.test(token) && String(Number(token)) !== token);
 }
 
-/** @throws InvalidOptionError; QuorateError with code `too-large` or `not-encodable` */
+/**
+ * Validates a user's record, and encodes it for the engine.
+ * @throws InvalidOptionError; QuorateError with code `too-large` or `not-encodable`
+ */
 export function toNewRecord(
   draft: RecordDraft,
   newId: () => string,
@@ -144,7 +147,10 @@ export function toNewRecord(
   throw new QuorateError('too-large', `${problem}; store its data elsewhere, and pass its name`);
 }
 
-/** @throws InvalidOptionError; QuorateError with code `too-large` */
+/**
+ * Validates the names, values and total size of a record's headers.
+ * @throws InvalidOptionError; QuorateError with code `too-large`
+ */
 export function checkHeaders(headers: Readonly<Record<string, string>>): NewRecord['headers'] {
   const entries = checkRecord('headers', headers, 'an object of strings');
   for (const [name, value] of entries) {
@@ -160,7 +166,10 @@ export function checkHeaders(headers: Readonly<Record<string, string>>): NewReco
   return checkHeaderSize(Object.fromEntries(entries));
 }
 
-/** @throws QuorateError with code `too-large` */
+/**
+ * Checks the limits on the number and total size of headers.
+ * @throws QuorateError with code `too-large`
+ */
 export function checkHeaderSize(headers: NewRecord['headers']): NewRecord['headers'] {
   const count = Object.keys(headers).length;
   const bytes = recordBytes({ id: '', key: null, data: '', headers });
@@ -173,6 +182,7 @@ export function checkHeaderSize(headers: NewRecord['headers']): NewRecord['heade
 }
 
 /**
+ * Decodes a stored record into the form that readers receive.
  * @param prefix - the result of `positionPrefix`
  * @throws MalformedError if another program wrote data that is not JSON
  */

@@ -151,7 +151,9 @@ export class Streams implements AsyncDisposable {
   }
 }
 
-/** Also accepts the longer names of dead-letter streams, so that operators can read them. */
+/**
+ * Validates a stream name. The longer names of dead-letter streams are accepted too, so that operators can read them.
+ */
 function checkStreamName({ maxNameLength }: StreamEngine, name: string): string {
   const isDeadLetterName = typeof name === 'string' && /^[\w.-]{1,64}\.[\w-]{1,48}\.dead$/.test(name);
   return isDeadLetterName ? name : checkName('name', name, maxNameLength);

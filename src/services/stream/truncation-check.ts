@@ -79,7 +79,10 @@ export class TruncationCheck {
     return first <= start ? start : undefined;
   }
 
-  /** @throws QuorateError with code `foreign-position` if the record before `from` is not the one that was seen */
+  /**
+   * Checks that a reread record still has the fingerprint from its first read.
+   * @throws QuorateError with code `foreign-position` if the record before `from` is not the one that was seen
+   */
   requireSame(partition: number, from: number, seen: Fingerprint, found: StoredRecord): void {
     if (fingerprintOf(found).print === seen.print) return;
     const reason = 'follows a record that no longer exists: the server has lost records in a failover or a restore';

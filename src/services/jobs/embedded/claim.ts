@@ -20,7 +20,7 @@ import type { JobWriter } from './write.js';
  */
 const GRACE_MS = 2500;
 
-/** The queue and limits that a claim applies to. */
+/** The context of a claim, which is a worker's request for jobs: the queue, and the limits to enforce. */
 export interface ClaimScope {
   readonly queue: string;
   readonly limits: JobLimits;
@@ -28,7 +28,10 @@ export interface ClaimScope {
   readonly ledSince: number;
 }
 
-/** Starts jobs, and returns them with their size. */
+/**
+ * Leases eligible jobs to a worker, and returns them with their encoded size. A retried claim gets the jobs that it has
+ * already leased.
+ */
 export function claimJobs(writer: JobWriter, scope: ClaimScope, claim: Claim): { jobs: WireJob[]; bytes: number } {
   const { state, now } = writer;
   const { queue } = scope;
@@ -175,6 +178,10 @@ export function nextInMs(state: ReadableState, scope: ClaimScope): number | null
   return soonest === Infinity ? null : Math.max(soonest, rateWaitMs(state, queue, limits.rate));
 }
 
+/**
+ * Collects what may be holding up a queue, for health checks: its earliest lease expiry, its rate limit, and its
+ * longest-blocked key.
+ */
 export function stallsOf(state: ReadableState, queue: string): JobStalls {
   const { windowMs } = statsOf(state, queue);
   return {
@@ -208,6 +215,7 @@ function bucketOf(queueOrKey: string, { windowMs }: Pick<JobRate, 'windowMs'>): 
   return indexKey(String(windowMs), queueOrKey);
 }
 
+/** The time until a token bucket is full again. */
 function refillMs({ buckets, context }: ReadableState, bucket: string): number {
   const [at, ms] = buckets.get(bucket) ?? [0, 0];
   return Math.max(0, ms - (context.time - at));

@@ -37,7 +37,10 @@ interface LocalWorker {
   wasWokenEarly: boolean;
 }
 
-/** How long to avoid `exchange` after a version 0.2 leader has rejected it. */
+/**
+ * How long to send job results and claims as separate commands after a version 0.2 leader has rejected the combined
+ * `exchange` command.
+ */
 const OLD_LEADER_MS = 1000;
 
 /** The engine whose queues are a replicated state. */
@@ -58,7 +61,10 @@ export class EmbeddedEngine implements Engine.JobEngine {
   readonly #clock: Clock;
   readonly #random: () => number;
   readonly #watches = new Set<AbortController>();
-  /** The queues whose next claim will probably get a job. Other claims first run a query, which writes nothing. */
+  /**
+   * The queues that probably have a job ready, so the claim command is sent directly. For other queues, a read-only
+   * query checks first, to avoid a useless log write.
+   */
   readonly #likelyReady = new Set<string>();
   /** The workers that use this engine. */
   readonly #workers = new Set<LocalWorker>();
@@ -78,8 +84,8 @@ export class EmbeddedEngine implements Engine.JobEngine {
   add(jobs: readonly Engine.NewJob[], options?: CallOptions): EngineResult<'add'> {
     const add = (): EngineResult<'add'> => this.#call(options, (state) => state.add(jobs));
     if (!this.#wakeFor(jobs)) return add();
-    // The add waits for the worker's claim, so that one commit stores both. Any other call also sends it, to keep the
-    // order.
+    // Delay the add until the woken worker sends its claim, so that both are replicated in one commit. Any other engine
+    // call flushes the add first, to preserve call order.
     this.#flush();
     return new Promise((resolve) => {
       this.#sendAdd = () => resolve(add());
@@ -128,7 +134,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
         if (nextInMs !== 0) return { jobs: [], nextInMs };
       }
       const result = await state.claim(queue, withKeepsDead(claim));
-      // The caller of `add` learns the job's id before its handler starts.
+      // Yield, so that `add` resolves with the job's id before the job's handler starts.
       if (followsAdd) await new Promise<void>((resolve) => soon(this.#clock, resolve));
       return this.#decodeClaim(state, queue, claim, result);
     });
@@ -301,7 +307,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
           if (!signal.aborted) wake();
         }
       } catch {
-        // Watchers also poll, and get the error there.
+        // Safe to ignore: watchers also poll the engine, and their polls report the error.
       }
       await pauseInBackground(this.#clock, backOffMs(BACK_OFF, ++failures, this.#random), signal);
     }

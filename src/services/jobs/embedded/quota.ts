@@ -20,8 +20,8 @@ import { ENTRY_BYTES, jobBytes, type JobWriter } from './write.js';
 const SMALL_OUTCOME = 1024;
 
 /**
- * Finding the oldest job requires reading every queue. To amortize that cost, each eviction removes at least
- * `queues.length / QUEUES_PER_REMOVAL` jobs.
+ * Finding the oldest job requires reading every queue. To amortize that cost, an eviction removes at least one job for
+ * every this many queues.
  */
 const QUEUES_PER_REMOVAL = 16;
 
@@ -30,7 +30,10 @@ const REMEDY = 'add workers, retry or remove dead jobs, lower keep.done, or rais
 /** The size of a queue is estimated from this many jobs. */
 const SAMPLE_SIZE = 32;
 
-/** The size of the jobs that finished under version 0.3 is estimated from this many, over all queues. */
+/**
+ * Version 0.3 did not track the size of finished jobs. Their total is estimated from a sample of this many jobs, across
+ * all queues.
+ */
 const USAGE_SAMPLE_SIZE = 256;
 
 /** How much of the quota holds jobs that cannot be evicted. */
@@ -75,8 +78,8 @@ function uncountedBytes(state: ReadableState, list: string, count: number, maxOr
 }
 
 /**
- * Evicts done and cancelled jobs until the state is within `maxBytes`, or no larger than before the command. So the
- * work stays in proportion to the command, even if results have filled the state far beyond the limit.
+ * Evicts done and cancelled jobs until the state is within `maxBytes`, or no larger than before the command. The second
+ * condition bounds the work of one command when job results have pushed the state far beyond the limit.
  *
  * @throws QuorateError with code `queue-full` if that is not possible. The removals are undone with the command.
  */
@@ -87,8 +90,9 @@ export function enforceQuota(writer: JobWriter, maxBytes: number): void {
   if (fits()) return;
   const queueBytes = (): number =>
     Math.max(growth, ...Array.from(writer.addedTo, (queue) => estimateBytes(writer, queue)));
-  // Once the reserve is in use, a large queue may evict only its own jobs. Otherwise it would take over the reserve by
-  // evicting the finished jobs of small queues.
+  // Small queues may exceed `maxBytes` by a reserve, so that one large queue cannot block them. Once that reserve is in
+  // use, a large queue may evict only its own jobs. Otherwise it would take over the reserve by evicting the finished
+  // jobs of small queues.
   const reserveThreshold = maxBytes + maxBytes / 32;
   const isConfined =
     usedBytes > reserveThreshold &&
@@ -115,6 +119,7 @@ function evictionOrder(state: ReadableState): ('done' | 'dead')[] {
   return surplus > 0 ? ['dead', 'done'] : ['done', 'dead'];
 }
 
+/** Estimates the total size of a queue's jobs from a sample. */
 function estimateBytes(writer: JobWriter, queue: string): number {
   const { state } = writer;
   const { waiting, running, done, dead } = writer.stats(queue);
@@ -126,7 +131,7 @@ function estimateBytes(writer: JobWriter, queue: string): number {
   return (bytes / count) * (waiting + running + done + dead);
 }
 
-/** Evicts jobs of these queues, oldest first, until that is enough or none may be evicted. */
+/** Evicts finished jobs of these queues, oldest first, until `isEnough` returns true or no evictable job is left. */
 function evict(
   writer: JobWriter,
   queues: readonly (readonly [string, Readonly<QueueStats>])[],
@@ -163,7 +168,8 @@ export function changesRetention({ queues }: ReadableState, queue: string, claim
   if (stats === undefined) return false;
   const [stored, requested] = [stats.keepDone, claim?.keepDone];
   if (stored?.maxAgeMs !== requested?.maxAgeMs || stored?.maxCount !== requested?.maxCount) return true;
-  // The permission to evict cancelled jobs is stored once there may be some, and withdrawn at once.
+  // `keepsDead: false` permits evicting cancelled jobs. To save a write, it is not stored until the queue has dead
+  // jobs. Revoking the permission is always stored immediately.
   return stats.keepsDead !== claim?.keepsDead && (stats.dead > 0 || stats.keepsDead === false);
 }
 

@@ -66,11 +66,14 @@ export interface QueueStats extends Record<JobState, number>, Partial<Record<Top
   delayed: number;
   schedules: number;
   isPaused: boolean;
-  /** The limit of the last claim. It decides which keys have a job in `ready`. */
+  /**
+   * The `keyConcurrency` limit sent with the most recent claim. A key's next job enters `ready` only while the key is
+   * below this limit.
+   */
   keyConcurrency: number;
-  /** The window of the last claim's `rate`, which names the queue's bucket. */
+  /** The rate-limit window sent with the most recent claim. It is part of the key of the queue's token bucket. */
   windowMs?: number | undefined;
-  /** The retention of the last claim. */
+  /** The retention limits for done jobs, as sent with the most recent claim. */
   keepDone?: Claim['keepDone'];
   /** Whether the worker of the last claim has set `keep.dead`. */
   keepsDead?: Claim['keepsDead'];
@@ -81,7 +84,7 @@ export interface QueueStats extends Record<JobState, number>, Partial<Record<Top
 
 /** The size of a queue's done and cancelled jobs. */
 export interface History {
-  /** Only jobs with a higher order are counted in the bytes. */
+  /** The sequence number at which counting began. The byte totals include only jobs whose `order` is higher. */
   readonly since: number;
   /** The number of all finished jobs at the last update. */
   jobs: number;
@@ -128,7 +131,10 @@ export interface Row {
    * waits for its key or its children.
    */
   at: number | null;
-  /** The last claim since the job was added or an operator retried it. */
+  /**
+   * The id of the claim that last started the job. `null` if the job has not started since it was added or manually
+   * retried.
+   */
   claim: string | null;
   attempts: number;
   token: number;

@@ -127,6 +127,7 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
   return { ...definition, narrowQueries } as typeof definition;
 }
 
+/** Wraps a command so that it gets a new `JobWriter`, which is committed when the command returns. */
 function withWriter<Args extends unknown[], Result>(command: (writer: JobWriter, ...args: Args) => Result) {
   return (state: WritableState, ...args: Args): Result => {
     const writer = new JobWriter(state);
@@ -142,7 +143,10 @@ function addJobs(writer: JobWriter, jobs: readonly NewJob[], maxBytes: number): 
   return added;
 }
 
-/** Adds a job, unless a waiting job of its key absorbs it. Returns that waiting job, or `null`. */
+/**
+ * Adds a job, unless it can be deduplicated against the last waiting job with the same key. Returns that waiting job,
+ * or `null`.
+ */
 function upsertJob(writer: JobWriter, job: UpsertedJob): Row | null {
   const { state } = writer;
   if (state.numbers.has(indexKey(job.queue, job.id))) return null;

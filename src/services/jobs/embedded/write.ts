@@ -36,7 +36,7 @@ export class JobWriter {
   /** The queues in which this command has added or replaced jobs. */
   readonly addedTo = new Set<string>();
   readonly #statsByQueue = new Map<string, QueueStats>();
-  /** The value of the counter `sequence`, which is stored once, at the end. */
+  /** A local copy of the `state.sequence` counter. `commit` writes it back once, instead of on every increment. */
   #sequence: number;
 
   constructor(state: WritableState) {
@@ -67,7 +67,8 @@ export class JobWriter {
       const { waiting, running, done, dead, delayed, schedules, isPaused } = stats;
       stats.history!.jobs = done + dead;
       stats.history!.finished = stats.finished;
-      // Advance `failedUntil` here, because a rejected add rolls its own progress back.
+      // Called for its side effect: it advances the `failedUntil` scan cursor. Eviction does that too, but its progress
+      // is rolled back when the add is rejected.
       oldestCancelled(this.state, queue, stats);
       // Workers may be waiting for a slot under the queue's `concurrency`.
       if (waiting > 0 && running < statsOf(this.state, queue).running) this.wake(queue, 'ready');
@@ -134,7 +135,8 @@ export class JobWriter {
     this.#setPayload('input', row.number, input);
     this.#setPayload('meta', row.number, meta);
     const replaced = { ...row, priority, runAt: dueAtOf(job, this.now, row.addedAt), at: null };
-    // Past its maximum delay, a ready job keeps its turn. Otherwise a backlog would starve it.
+    // A debounced job that is ready and has exceeded `maxDelayMs` keeps its position in the ready queue. If each
+    // replacement moved it to the back of a backlog, it would never run.
     if (row.at !== null && row.at <= this.now && replaced.runAt < this.now) this.move(replaced, 'waiting', row.at);
     else this.#enqueue(replaced);
   }
@@ -244,7 +246,10 @@ export class JobWriter {
     return Math.max(token + 1, index < MIN_RESTORED_INDEX ? 0 : index);
   }
 
-  /** Applies a settlement to a job that runs under its claim. Returns the job's mark if it was cancelled. */
+  /**
+   * Applies a worker's report (renew, retry, done or dead) to a running job. Returns the cancel mode if the job was
+   * cancelled while it ran, and otherwise `true`.
+   */
   settle(row: Row, settlement: Settlement): true | CancelMode {
     const { type, progress, checkpoint, outcome } = settlement;
     const mark = cancelMarkOf(this.state.outcome.get(row.number));
@@ -327,7 +332,8 @@ export class JobWriter {
     Object.assign(row, { claim: null, attempts: 0, runAt: row.openChildren > 0 ? null : runAt });
     this.#enqueueLast(row);
     this.#reopenParent(row);
-    // An ancestor that stayed ahead in the same key would wait for this job forever.
+    // Jobs with the same key run in order, and a parent waits for its children. An ancestor queued ahead of this job
+    // under the same key would deadlock, so move it behind the job.
     for (let ancestor = this.#parentOf(row); ancestor !== undefined; ancestor = this.#parentOf(ancestor)) {
       if (
         ancestor.state !== 'waiting' ||
@@ -346,8 +352,8 @@ export class JobWriter {
   }
 
   /**
-   * Makes a parent wait for a revived child. A parent that holds a key does not wait, since the child may need that
-   * key.
+   * Makes a parent wait again for a dead child that is being retried. A parent that has already started under a key is
+   * left alone: the child may need the same key, which would deadlock.
    */
   #reopenParent(child: Row): void {
     const parent = this.#parentOf(child);

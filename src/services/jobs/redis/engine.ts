@@ -12,7 +12,7 @@ import { KEYS } from './layout.js';
 import { SCRIPT } from './script.js';
 
 type NullableString = string | null;
-/** How Lua's `true` and `false` arrive. */
+/** A Lua boolean as Redis returns it: `1` for true, `null` for false. */
 type Flag = 1 | null;
 
 /** A job as the script's `row_of` returns it. */
@@ -300,7 +300,7 @@ function toJobsError(reply: string, keys: readonly string[]): QuorateError | und
   );
 }
 
-/** Appends each job, and then its children. */
+/** Flattens jobs into script arguments and appends them to `args`. Each job is followed by its children. */
 function appendJobs(args: ScriptArgument[], jobs: readonly Engine.NewJob[]): ScriptArgument[] {
   for (const { queue, id, key, priority, input, meta, delayMs, runAt, maxJobs, children } of jobs) {
     args.push(queue, id, key, priority, input, meta, delayMs, runAt, maxJobs);

@@ -4,17 +4,19 @@ import { checksumOf, redefine, REMEMBER_MS, type Redefinition } from './plan.js'
 import type { ScheduleRecord } from './record.js';
 
 /**
- * How long the processes that use the stored definition have to defend it. They poll at least eight times meanwhile.
+ * How long a challenger waits for another process to confirm that the stored definition is still in use. Each process
+ * polls at least eight times in this period.
  */
 const DEFENSE_TIMEOUT_MS = 120_000;
 
 /**
- * Restores a schedule to the definition in the running code, after a rollback or the end of a canary.
- *
- * A definer (a process that has defined the schedule) whose definition differs marks the record as contested. A definer
- * of the stored definition defends it by removing the mark. If the mark stays, the challenger stores its own
- * definition. Definers that agree write nothing. A change that was never defended, such as one from a one-off script,
- * is accepted by the definers that were running at the time.
+ * Reverts a stored schedule to this process's definition once no running process uses the stored one, as after a
+ * rollback or the end of a canary deployment.
+ * Each process that has defined the schedule (a definer) compares its definition with the stored one. If they differ,
+ * it challenges by setting `contestedAt`. A process that uses the stored definition defends it by clearing that field.
+ * If nobody does so in time, the challenger stores its own definition. While all processes agree, nothing is written.
+ * Exception: processes accept a change made while they were running if it has never been defended, such as one from a
+ * one-off script.
  */
 export class DefinitionContest {
   readonly #name: string;

@@ -111,7 +111,11 @@ export function checkDefinition(options: ScheduleDefinition, logging: LogOptions
   return { ...trigger, ...checkRules(options) };
 }
 
-/** @throws as {@link checkDefinition} */
+/**
+ * Validates a schedule's options other than its timing, and fills in the defaults.
+ *
+ * @throws as {@link checkDefinition}
+ */
 export function checkRules(options: ScheduleRules): Rules {
   const { input, missed = 'latest', overlap = 'wait', maxBacklog = 100, version = 0, runBy = 'definers' } = options;
   if (!['skip', 'latest', 'all'].includes(missed))

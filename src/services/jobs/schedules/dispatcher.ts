@@ -35,7 +35,8 @@ export class ScheduleDispatcher {
   /** The problem that was last reported for each schedule. */
   readonly #reported = new Map<string, string>();
   /**
-   * Whether another worker won the last race for a slot. If so, this worker polls later, and reads only one schedule.
+   * Whether another worker was first to add the last scheduled job. If so, this worker reduces contention by polling
+   * slightly later and reading only one schedule.
    */
   #isStandby = false;
   readonly #stalledClock = new StalledClockGuard();
@@ -87,7 +88,10 @@ export class ScheduleDispatcher {
     return waitMs + (this.#isStandby ? backOffMs(STANDBY_DELAY, 1, random) : 0);
   }
 
-  /** Adds the due jobs of a schedule. Returns `false` if another process changed the schedule first. */
+  /**
+   * Adds the due jobs of a schedule, and stores its next due time. Returns `false` if another process changed the
+   * schedule first.
+   */
   async #advance(stored: StoredSchedule, now: number, maxRuns = Infinity): Promise<boolean> {
     const record = readRecord(stored.name, stored.text);
     if (record instanceof QuorateError) return this.#postpone(stored, now, record);

@@ -39,7 +39,7 @@ const MAX_POLLED = 1000;
 /** The state that all `Queue` objects with the same name share. */
 interface SharedSchedules {
   readonly loops: Map<string, { readonly loop: ScheduleLoop; handles: number }>;
-  /** The checksum of the definition that this process last gave for each name. */
+  /** For each schedule name, the checksum of the definition that this process last passed to `define`. */
   readonly defined: Map<string, number>;
   /** The quota for new schedules, by `runBy`. */
   readonly rooms: Readonly<Record<'definers' | 'workers', ScheduleQuota>>;

@@ -20,7 +20,7 @@ import { keyOf, putRecord, RUN_KEYS, SlotRuns, type SlotHandler, type SlotRunOpt
 export interface StoreScheduleOptions extends SlotRunOptions, CallOptions {}
 
 /**
- * A schedule that is kept in a coordination store, and calls its handler directly, without a job queue. Made by
+ * A schedule that is kept in a coordination store, and calls its handler directly, without a job queue. Created by
  * {@link openSchedule}.
  */
 export interface StoreSchedule<Input = unknown> extends Schedule {

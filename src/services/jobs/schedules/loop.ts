@@ -17,7 +17,7 @@ export interface ScheduleSnapshot {
   readonly text: string | null;
   /** Filters the record's runs to the unfinished ones. */
   stillOpen(record: ScheduleRecord): Promise<readonly OpenRuns[]>;
-  /** Whether the due slots are missed because their queue is paused. */
+  /** Whether the runs that are due now must be counted as missed instead of started, because the queue is paused. */
   missesSlots?(record: ScheduleRecord): Promise<boolean>;
   /**
    * Atomically stores a record and creates a run for each slot. Returns false if the schedule changed since it was
@@ -46,7 +46,10 @@ export interface LoopOptions {
 /** The maximum poll interval. Timers stop while a machine is suspended, and other processes may change the schedule. */
 export const MAX_POLL_MS = 15_000;
 
-/** A standby replica waits this long, so that the replica that ran the last slot also wins the next. */
+/**
+ * An extra delay for replicas that lost the race to start the last run. The same replica then keeps winning, which
+ * avoids write conflicts.
+ */
 export const STANDBY_DELAY = { backoffMs: 250, maxBackoffMs: 250 };
 
 /**
@@ -137,7 +140,8 @@ export class ScheduleLoop {
       this.#awaitedSlot = record.next;
       return Math.max(record.next - now + (this.#isStandby ? standByMs : 0), minWaitMs);
     }
-    // Let replicas that were already running go first, since they do not count the slot as missed.
+    // This replica has just started, so it would count a run that is already due as missed. Wait briefly, so that a
+    // replica that was already up can start the run normally.
     if (isFirst) return standByMs;
     const step = await this.#advance(snapshot, record);
     this.#isStandby = step === null;

@@ -84,7 +84,7 @@ export function redefine(
   return { record: changed, warning: new QuorateError('slot-missed', message) };
 }
 
-/** How many slots of a record are due after this one, and the last of them. */
+/** Counts the scheduled times between `slot` and now, and returns the latest of them. */
 function dueAfter(slot: number, { definition, since }: ScheduleRecord, now: number): ReturnType<Timing['between']> {
   // A schedule must be replaceable even if its times cannot be computed here, for example in an unknown zone.
   return tryOrUndefined(() => timingOf(definition).between(Math.max(slot, since), now, 1)) ?? { count: 0, slots: [] };
@@ -107,7 +107,10 @@ function firstSlotOf(definition: Definition, now: number): number {
 /** The inputs of {@link advance}. */
 export interface AdvanceContext {
   readonly now: number;
-  /** When this replica began running the schedule. Earlier slots that are still due were missed. */
+  /**
+   * When this replica began running the schedule. A run that was due before then, and has not been started, counts as
+   * missed.
+   */
   readonly startedAt: number;
   /** How many runs the step may start. The others stay due. */
   readonly maxRuns: number;

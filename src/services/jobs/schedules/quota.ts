@@ -8,7 +8,10 @@ const COUNT_TTL_MS = 1000;
 export class ScheduleQuota {
   readonly #clock: Clock;
   readonly #lock = new KeyedMutex<null>('new schedules', 100_000);
-  /** The writes since the last count, which the next count must see. */
+  /**
+   * The schedule creations started since the last count. They are awaited before recounting, so that the new count
+   * includes them.
+   */
   readonly #writes: Promise<unknown>[] = [];
   #maxWrites = 0;
   #trustedUntil = 0;
@@ -31,7 +34,7 @@ export class ScheduleQuota {
       if (this.#writes.length >= this.#maxWrites || this.#clock.now() >= this.#trustedUntil) {
         this.#maxWrites = 0;
         await Promise.all(this.#writes.splice(0));
-        this.#maxWrites = (await countFree()) / 10; // other processes may be creating schedules too
+        this.#maxWrites = (await countFree()) / 10; // use only a tenth: other processes share the quota
         this.#trustedUntil = this.#clock.now() + COUNT_TTL_MS;
       }
       const pending = write();

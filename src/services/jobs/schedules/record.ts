@@ -4,7 +4,10 @@ import { checkRules, triggerOf, type Definition, type ScheduleDefinition } from 
 
 export const FORMAT = 1;
 
-/** A slot that is overdue by more than this counts as missed. It is longer than an engine failover. */
+/**
+ * A scheduled run that is overdue by more than this counts as missed. It is long enough that an engine failover does
+ * not cause missed runs.
+ */
 export const GRACE_MS = 30_000;
 
 /**
@@ -29,8 +32,8 @@ export interface ScheduleRecord {
   /** Checksums of former definitions, and when each was replaced. */
   readonly replaced: readonly (readonly [checksum: number, at: number])[];
   /**
-   * The checksum of the last replacement definition, if the quorate version that stored it responds to `contestedAt`.
-   * See `DefinitionContest`.
+   * The checksum of the definition, set when it replaces an earlier one. A match shows that the writer was new enough
+   * to answer challenges through `contestedAt`. See `DefinitionContest`.
    */
   readonly defended?: number;
   /**

@@ -160,7 +160,8 @@ export class SlotRuns {
   async #runIfOpen(slot: number, grant: Grant): Promise<void> {
     const token = String(grant.token);
     const start = (open: OpenRuns): OpenRuns => {
-      // Checked after the read, so that the revision check fences a former owner even without guards.
+      // Check the lock after the record was read. If another replica takes over later and updates the record, this
+      // conditional write fails, even in a store that cannot guard writes with a lock.
       grant.requireHeld();
       return open[3] === token ? open : [slot, 1, (open[2] ?? 0) + 1, token];
     };
@@ -174,7 +175,8 @@ export class SlotRuns {
       const message = `the slot ${isoOf(slot)} of the schedule ${this.#name} was abandoned: ${why}`;
       this.#reportRun(new QuorateError('job-failed', message, { outcome: 'unknown' }), { slot });
     } else if (!(await this.#run(record!, slot, attempt, grant))) end = [slot, 1, attempt - 1];
-    // No guard: a run that has finished counts even if the lock is lost now, unless another has begun.
+    // This write does not require the lock: a finished run should be recorded even if the lock was just lost. The token
+    // comparison skips the write if another attempt has started.
     await this.#change(slot, (open) => (open[3] === token ? end : open));
   }
 

@@ -19,8 +19,8 @@ import { isoOf } from './timing.js';
 const MAX_RECORD_BYTES = 2048;
 
 /**
- * A record is too small to list every unfinished job, so they are grouped. Jobs finish in order, so a group is finished
- * once its last job is.
+ * The maximum number of entries in a record's `open` list. The record is too small to list every unfinished job, so
+ * consecutive jobs are grouped. Jobs finish in order, so checking the last job of a group is enough.
  */
 const MAX_GROUPS = 8;
 
@@ -109,7 +109,7 @@ function groupOpenRuns({ open, definition }: ScheduleRecord, slots: readonly num
   return groups;
 }
 
-/** @throws QuorateError with code `too-large` */
+/** Checks that a definition fits in a stored schedule record. @throws QuorateError with code `too-large` */
 export function checkSize(definition: Definition): Definition {
   const bytes = byteLength(JSON.stringify(definition));
   const maxBytes = MAX_RECORD_BYTES - RESERVED_BYTES;

@@ -26,7 +26,7 @@ const EXPRESSION = 'a cron expression such as "0 3 * * *" (minute, hour, day, mo
 const cronTimings = /* @__PURE__ */ new Map<string, Timing>();
 const MAX_CACHED = 1000;
 
-/** @throws InvalidOptionError */
+/** Returns the calculator of due times for a cron expression or interval. @throws InvalidOptionError */
 export function timingOf(trigger: Trigger): Timing {
   if ('everyMs' in trigger) return intervalTiming(trigger.everyMs);
   const key = JSON.stringify([trigger.cron, trigger.zone]);
@@ -40,7 +40,10 @@ export function isoOf(time: number): string {
   return dateAt(time).toISOString();
 }
 
-/** Slots are the multiples of the interval, so all replicas agree. */
+/**
+ * The timing of a fixed interval. Runs are due at multiples of the interval since the Unix epoch, so all replicas
+ * compute the same times.
+ */
 function intervalTiming(everyMs: number): Timing {
   const indexOf = (time: number): number => Math.floor(time / everyMs);
   return {

@@ -26,19 +26,22 @@ interface Addition {
 interface AddContext {
   /** Whether the transaction is the user's. */
   readonly inUserTransaction: boolean;
-  /** The queue sizes as of the last compaction, for a serializable transaction, which must not read them. */
+  /**
+   * Cached job counts per queue, from the last compaction of the `sizes` table. Serializable transactions use these,
+   * because reading the table would cause serialization failures.
+   */
   readonly lastSizes: ReadonlyMap<string, number>;
   /** Called with each queue whose rows in `sizes` should be compacted. */
   readonly onNeedsCompaction: (queue: string) => void;
 }
 
-/** A queue is compacted once it has more than this many rows in `sizes`. */
+/** A queue's job count is the sum of its delta rows in the `sizes` table. Beyond this many rows, they are compacted. */
 const MAX_SIZE_ROWS = 50;
 
 /**
  * Adds jobs, and returns for each whether it is new. It only inserts, so it takes no lock that others need, however
- * long its transaction stays open. A keyed job is inserted in the stage `BEHIND`, with a wake-up row in the same
- * commit.
+ * long its transaction stays open. A job with a key is inserted as blocked (stage `BEHIND`), together with a wake-up
+ * row that makes the next claim check whether it can start.
  */
 export async function add(
   session: JobSession,
@@ -88,6 +91,7 @@ async function addInSteps(session: JobSession, all: readonly Addition[], context
   return inserted;
 }
 
+/** Lists a job and its descendants, with each child before its parent. */
 function flatten(job: NewJob, parent: Parent | null, root: string): Addition[] {
   const { queue, id, children } = job;
   const addition = { job, path: qualify(queue, id), parent, root };

@@ -27,7 +27,10 @@ import {
 } from './tables.js';
 import { leaveTombstones } from './tokens.js';
 
-/** The answer for each job, and the queues whose parents may be due now. */
+/**
+ * The result of changing jobs: one answer per job, and the queues with parent jobs that may now be unblocked because a
+ * child has ended.
+ */
 export interface ChangeResult<Answer = boolean> {
   readonly answers: readonly Answer[];
   readonly parentQueues: ReadonlySet<string>;
@@ -179,7 +182,8 @@ export async function retry(session: JobSession, queue: string, ids: readonly st
     const key = textOrNull(keys[at]!['job_key']);
     const line = key === null ? null : qualify(queue, key);
     requeued.set(entry.seq, { ...entry, line, standing: LATER });
-    // An ancestor that stayed ahead in the same key would wait for this job forever.
+    // Jobs with the same key run in order, and a parent waits for its children. An ancestor queued ahead of this job
+    // under the same key would deadlock, so requeue it behind the job.
     for (let ancestor = parentOf(entry); ancestor !== undefined && line !== null; ancestor = parentOf(ancestor)) {
       const current = requeued.get(ancestor.seq) ?? ancestor;
       if (current.line !== line || current.standing === STARTED) continue;
@@ -207,7 +211,10 @@ async function lockAncestors(session: JobSession, jobs: readonly JobEntry[]): Pr
   return ancestors;
 }
 
-/** Makes a parent wait for retried children. A parent that holds a key does not wait, since they may need that key. */
+/**
+ * Makes a parent wait again for dead children that are being retried. A parent that has already started under a key is
+ * left alone: the children may need the same key, which would deadlock.
+ */
 async function reopen(
   session: JobSession,
   parent: JobEntry,
@@ -299,7 +306,10 @@ export async function runNow(session: JobSession, queue: string, ids: readonly s
   return { answers: entries.map(isWaiting), parentQueues: new Set() };
 }
 
-/** Stores the `priority` and `runAt` of locked waiting jobs, and moves those that their keys do not hold back. */
+/**
+ * Stores the new `priority` and `runAt` of waiting jobs, which the caller has locked. Jobs that are not blocked by
+ * their key also move to the matching stage, such as `READY` or `DELAYED`.
+ */
 export async function reschedule(
   session: JobSession,
   queue: string,

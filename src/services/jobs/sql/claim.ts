@@ -27,7 +27,10 @@ const NONE: StartedJobs = { entries: [], lost: new Set(), drawn: new Map(), next
 /** The delay before the next claim when other transactions have locked the ready jobs. */
 export const LOCKED_RETRY_MS = 10;
 
-/** How long the receipt of a retried claim prevents its delayed first request from starting jobs. */
+/**
+ * How long a retried claim's deduplication row (its receipt) is kept. During this time, the original request cannot
+ * start jobs if it arrives late.
+ */
 const RECEIPT_MS = 86_400_000;
 
 /** How many batches a claim reads at most, when per-key limits postpone the jobs that it finds. */
@@ -105,7 +108,10 @@ export function waitOf(summary: QueueSummary, { concurrency = Infinity }: JobLim
   return Math.max(0, Math.min(waitingAt, leaseEndsAt) - now);
 }
 
-/** The name of the row in `rates` that each request of a claim writes before it starts jobs. */
+/**
+ * The key of a claim's receipt: a row in the `rates` table that deduplicates retries of the claim. Each request writes
+ * it before starting jobs.
+ */
 export const receiptOf = (queue: string, claim: Claim): string => `claim:${qualify(queue, claim.id)}`;
 
 /**

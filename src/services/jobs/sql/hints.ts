@@ -3,7 +3,7 @@ import { sql, textOrNull } from '../../../io/sql/template.js';
 import type { JobSession } from './session.js';
 import { READY } from './tables.js';
 
-/** While no old snapshot is known, the database is probed once per this many claims. */
+/** How often to check for a long-lived MVCC snapshot, in claims, while none has been detected. */
 const CLAIMS_PER_PROBE = 100;
 
 /**
@@ -12,7 +12,10 @@ const CLAIMS_PER_PROBE = 100;
  */
 export const FLOOR_MS = 250;
 
-/** How far the floor is below the oldest ready job, for adds that have not committed yet. */
+/**
+ * A safety margin by which the scan's lower bound precedes the oldest ready job, so that it also covers inserts that
+ * have not committed yet.
+ */
 const SLACK_MS = 100;
 
 /** A snapshot counts as old once this many transactions have written after it. */
@@ -43,7 +46,10 @@ export class ClaimHints {
     this.#clock = clock;
   }
 
-  /** The floor for the next claim, or `undefined` if that claim must see everything. */
+  /**
+   * Returns the earliest ready time that the next claim needs to scan from, or `undefined` if it must scan the whole
+   * index range.
+   */
   async nextFloor(probe: () => Promise<SnapshotProbe | undefined>): Promise<number | undefined> {
     if (this.#floor !== undefined && this.#clock.now() < this.#floor.until) return this.#floor.moment;
     if (this.#floor === undefined && ++this.#claims % CLAIMS_PER_PROBE !== 0) return undefined;
@@ -56,6 +62,7 @@ export class ClaimHints {
   }
 }
 
+/** Looks for a long-lived MVCC snapshot in the database, and finds when the queue's oldest ready job became ready. */
 export async function probeSnapshot(session: JobSession, queue: string): Promise<SnapshotProbe> {
   const firstOfTier = session.first(
     1,

@@ -19,7 +19,10 @@ export type SweepRule = Parameters<JobEngine['sweep']>[1];
 /** A sweep compacts a queue once it has this many size deltas, wake-up rows and full buckets in total. */
 const MAX_LEFTOVERS = 100;
 
-/** Only jobs with an explicit id need a tombstone: generated ids are never reused. */
+/**
+ * An SQL condition for jobs with a user-chosen id. Such an id may be reused, so deleting the job leaves a tombstone
+ * that keeps its fencing tokens increasing.
+ */
 const HAS_OWN_ID = raw(`meta LIKE '%${OWN_ID}%'`);
 
 const sizesOf = (session: JobSession, queue: string): Sql =>

@@ -7,8 +7,8 @@ import type { JobSession } from './session.js';
 const TABLES = ['jobs', 'notes', 'rates'] as const;
 
 /**
- * The bounds between size classes, in bytes. Above the last one the planner prefers the indexes. Each class costs new
- * plans.
+ * The table sizes, in bytes, at which statements are planned again. They divide tables into size classes. No higher
+ * bound is needed, because the planner then always prefers the indexes, and each extra class adds planning work.
  */
 const BOUNDS = raw(`'{${2 ** 17},${2 ** 20}}'::bigint[]`);
 
@@ -16,8 +16,8 @@ const BOUNDS = raw(`'{${2 ** 17},${2 ** 20}}'::bigint[]`);
 export const opaqueParam = (number: number): Sql => sql`(SELECT ${String(number)}::text::bigint)`;
 
 /**
- * Runs prepared statements of PostgreSQL, with one plan for each size class of the tables. A plan that was made for an
- * empty table scans it, and the server would keep that plan through a burst, until the next ANALYZE.
+ * Runs PostgreSQL prepared statements, with a separate cached plan for each range of table sizes. Otherwise a
+ * sequential scan planned for an empty table would stay in use after a burst of inserts, until the next ANALYZE.
  */
 export class PlanCache {
   /** The size class of each table as one digit, as of the last statement. */

@@ -25,8 +25,8 @@ import { claimedJobOf, nextToken } from './tokens.js';
 const WAKEUP_WAIT_MS = 1000;
 
 /**
- * The largest response that fits into the socket buffers. With a larger one, a frozen process could keep the statement
- * from committing, and so hold the queue lock.
+ * The largest response that fits into the socket buffers. With a larger one, the server would block on sending to a
+ * frozen client, and keep the queue lock because the statement cannot commit.
  */
 const BUFFERED_BYTES = 128 * 1024;
 /** The response overhead per job, excluding its payloads. */

@@ -26,8 +26,8 @@ import { WakeNotifier } from '../../../io/sql/wake-notifier.js';
 const BACKGROUND_MS = 1000;
 
 /**
- * An add with at least this many keys processes its wake-up rows (the table `notes`) itself, so that they do not slow
- * down the next claims.
+ * An add with at least this many distinct keys immediately unblocks the first job of each key. Claims normally do that,
+ * and so many keys would slow them down.
  */
 const MANY_KEYS = 100;
 

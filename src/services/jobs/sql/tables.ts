@@ -46,7 +46,10 @@ interface IndexPosition {
   readonly moment: number;
 }
 
-/** The index position of a job that its key has not blocked since the time `since`. */
+/**
+ * Computes the stage and sort columns of a job that is not blocked by its key. `since` is the time at which it became
+ * unblocked.
+ */
 export function positionOf(job: { priority: number; runAt: number | null }, since: number, now: number): IndexPosition {
   if (job.runAt === null) return { stage: PARENT, tier: 0, moment: since };
   if (job.runAt > now) return { stage: DELAYED, tier: 0, moment: job.runAt };
@@ -69,8 +72,8 @@ function columnsOf(dialect: SqlDialect): Readonly<Record<Table, string>> {
     // A queue's row also serves as its lock.
     queues: `${queue} PRIMARY KEY, paused smallint NOT NULL DEFAULT 0`,
     schedules: `${queue}, name ${name} NOT NULL, body ${text} NOT NULL, PRIMARY KEY (queue, name)`,
-    // Named times: when the bucket of a key or queue is full again, a claim's receipt or a tombstone expires, or a
-    // schedule is due.
+    // A general table of named timestamps. A row holds the refill time of a token bucket, the expiry of a claim's
+    // deduplication row or of a deleted job's tombstone, or the due time of a schedule.
     rates: `line ${name} NOT NULL PRIMARY KEY, ${queue}, full_at double precision NOT NULL`,
     // Size deltas, whose sum is the number of unfinished jobs. Writers only insert, so they never block each other.
     sizes: `${seq}, ${queue}, amount bigint NOT NULL`,

@@ -13,7 +13,10 @@ import type { Claimed } from '../engine.js';
 import { jobOf, type JobEntry } from './rows.js';
 import type { JobSession } from './session.js';
 
-/** Keeps tokens above those of release 0.2.0, which counts the claims of each job. */
+/**
+ * Added to serial numbers, so that new tokens exceed those issued by release 0.2.0, whose token was simply the job's
+ * claim count.
+ */
 const OFFSET = 1000;
 
 /** The column `token` has 32 bits. A larger token reaches its worker, but is not stored. */
@@ -25,7 +28,10 @@ const EPOCH_MS = 1_767_225_600_000;
 /** An expression for the time at which clock-based tokens overtake a job's token. */
 const OVERTAKEN_AT = raw(`(token + ${EPOCH_MS / 1000 + 1}.0) * 1000`);
 
-/** The name of the row that a deleted job leaves in `rates` until `OVERTAKEN_AT`, since its id may be added again. */
+/**
+ * An SQL expression for the key of a deleted job's tombstone in `rates`. If the id is reused before `OVERTAKEN_AT`, the
+ * tombstone ensures that the new job gets a higher token.
+ */
 const tombstoneOf = ({ dialect }: JobSession): Sql =>
   raw(dialect === 'mysql' ? "CONCAT('token:', path)" : "'token:' || path");
 

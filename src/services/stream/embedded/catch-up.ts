@@ -25,7 +25,7 @@ export interface FileChunkRequest {
   readonly relay: number;
 }
 
-/** @throws MalformedError */
+/** Validates another member's request for a file chunk, and caps its length. @throws MalformedError */
 export function parseChunkRequest(body: unknown): FileChunkRequest {
   const { index, name, position, length, relay } = Object(body) as FileChunkRequest;
   const isValid = [index, position, length, relay].every((number) => Number.isSafeInteger(number) && number >= 0);
@@ -80,7 +80,10 @@ export async function findGaps(
   return gaps;
 }
 
-/** One attempt to fetch ranges from the other members. All members write the same bytes. */
+/**
+ * One pass over the other members to fetch missing file ranges. Any member can serve a range, because record files are
+ * byte-identical on all members.
+ */
 export class FetchRound {
   hasFetched = false;
   readonly #sources: FileSources;

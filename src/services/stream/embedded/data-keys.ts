@@ -20,13 +20,16 @@ export interface Cipher {
 /** The platform's functions for encrypting records. */
 export interface Cryptography {
   newKey(): Uint8Array;
-  /** @param keys - the newest first */
+  /** Creates a cipher from the data keys. @param keys - ordered from newest to oldest */
   cipherOf(keys: readonly Uint8Array[]): Cipher;
   /** The id of the key that encrypts new data of a journal; `undefined` for a plain journal. */
   keyIdOf(journal: Journal): string | undefined;
 }
 
-/** A data key and its label, which combines a member's id with the id of that member's journal key. */
+/**
+ * A key that encrypts records, with its label. The label, `madeFor`, names the member and the journal key that the data
+ * key was created for.
+ */
 export type DataKey = readonly [madeFor: string, key: Uint8Array];
 
 /**
@@ -53,7 +56,7 @@ export class DataKeys {
     return this.#keys.has(label);
   }
 
-  /** @throws QuorateError with code `not-supported` */
+  /** Generates a new data key. @throws QuorateError with code `not-supported` */
   generate(): Uint8Array {
     return this.#platform().newKey();
   }

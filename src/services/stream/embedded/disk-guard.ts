@@ -9,7 +9,7 @@ import { streamFull } from '../errors.js';
 import type { StreamsMachine } from './machine.js';
 import { recordCountOf, type AppendChange } from './protocol.js';
 
-/** The margin left for other components' writes is a tenth of the disk, capped at this size. */
+/** The cap on the free space that is left for other components' writes, which is otherwise a tenth of the disk. */
 const MAX_MARGIN_BYTES = 256 * 1024 ** 2;
 
 /** Upper bounds for the overhead of a record's frame and of a command's log entry. */
@@ -32,14 +32,15 @@ interface DiskGuardDeps {
 }
 
 /**
- * Keeps enough free space on each member for the snapshot that must precede the deletion of any file. The leader
- * refuses an append before it enters the log, so members of all versions apply the same commands.
+ * Rejects appends before any member's disk fills up. A record file can only be deleted after a snapshot, so space for
+ * that snapshot must stay free. The leader checks before an append enters the log, so members of all versions still
+ * apply the same commands.
  */
 export class DiskGuard {
   /** Set once the member is open, if it has a disk. */
   peers: Pick<Peers, 'others' | 'reachable' | 'ask'> | undefined;
   readonly #deps: DiskGuardDeps;
-  /** By member: the value of `#admitted` at which its disk reaches the reserve. */
+  /** For each member, how high `#admitted` may grow before its disk has only the reserved space left. */
   #ceilings = new Map<NodeId, number>();
   /** The running total of the disk space of all admitted appends. */
   #admitted = 0;
@@ -47,7 +48,9 @@ export class DiskGuard {
   #completed = 0;
   #measuredAt = -Infinity;
   #measuring: Promise<void> | undefined;
-  /** Appends share this wait, so that they keep their order. */
+  /**
+   * The disk measurement that an append is waiting for. Later appends wait for it too, so that they do not overtake.
+   */
   #waiting: Promise<void> | undefined;
   #checkedAtBytes = 0;
 

@@ -42,7 +42,7 @@ export interface StreamsAccess extends WithPayloadLimit {
 
 const WRITE_REQUESTS: readonly StreamsRequest['$stream'][] = ['open', 'append', 'erase', 'trim', 'sweep', 'delete'];
 
-/** The same backoff as for a session's retries. */
+/** The backoff between retries of a request to the leader. It matches the backoff of client sessions. */
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
 /** The engine whose members keep the records in their own files. */

@@ -160,7 +160,10 @@ export class Frame {
     return this.#view.getFloat64(this.at + field, true);
   }
 
-  /** @param seed - the checksum seed for the frame's position, so that the frame is invalid at any other position */
+  /**
+   * Whether the frame's head is complete and has a correct checksum.
+   * @param seed - the checksum seed for the frame's position, so that the frame is invalid at any other position
+   */
   hasValidHead(seed: number): boolean {
     const end = this.at + this.headBytes;
     return end <= this.bytes.length && hasValidChecksum(this.bytes, this.at, end, seed);

@@ -46,7 +46,7 @@ export interface StreamIdentity {
 /** A segment's file name: the log index that created the stream, the partition, and the first position. */
 export const SEGMENT_NAME = /^\d+-\d+-\d+\.records$/;
 
-/** The distance between two marks, and how much is read at a time. */
+/** The spacing of the entries in the sparse index, in bytes. Also the size of one read during a scan. */
 const STRIDE_BYTES = 256 * 1024;
 
 /** Called with each frame and its position. Returns whether to continue. */
@@ -115,7 +115,10 @@ export class Partition {
     return [marks, [...this.#segments], this.erasedBytes, this.changedAt];
   }
 
-  /** @param segmentBytes - the file size at which a new segment is started */
+  /**
+   * Writes one record at the end of the partition, and updates the sparse index.
+   * @param segmentBytes - the file size at which a new segment is started
+   */
   append(encoded: Uint8Array, record: RecordOffsets, time: number, links: KeyLinks | null, segmentBytes: number): void {
     const { end } = this;
     end.time = time;

@@ -68,8 +68,8 @@ export function recordCountOf({ appends }: AppendChange): number {
 }
 
 /**
- * The commands of format 2. They halt members of release 0.2.0, so the leader uses them only where format 1 is not
- * enough.
+ * Commands that need version 2 of the log encoding. A member running release 0.2.0 cannot decode them and stops, so the
+ * leader uses them only when no version 1 command will do.
  */
 export type Format2Change =
   | { readonly $stream: 'addKey'; readonly madeFor: string; readonly key: Uint8Array }
@@ -77,7 +77,7 @@ export type Format2Change =
   /** Like `open`, but dead-letter streams count toward a separate limit. */
   | ({ readonly $stream: 'openMore' } & StreamDefinition);
 
-/** Members that read format 2 announce this feature. */
+/** The feature flag by which a member announces that it can decode version 2 of the log encoding. */
 export const FORMAT_2_FEATURE = 'streams-2';
 
 export type Command = (Change | TrimChange | Format2Change) & CommandStamp;
@@ -174,7 +174,11 @@ export function encodeStored(value: object, format: Format = 1): Uint8Array {
   return joinBytes([Uint8Array.of(TAG, format), codec.encode(value)]);
 }
 
-/** @throws QuorateError with code `unknown-format` */
+/**
+ * Decodes a command or a snapshot's head, as written by `encodeStored`.
+ *
+ * @throws QuorateError with code `unknown-format`
+ */
 export function decodeStored(bytes: Uint8Array): unknown {
   if (bytes[0] === TAG && (bytes[1] === 1 || bytes[1] === 2)) return codec.decode(bytes.subarray(2));
   const remedy = 'check directory and group, or install the version of quorate that wrote it';

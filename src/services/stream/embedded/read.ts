@@ -8,7 +8,7 @@ import { DamageError, type Mark, type Partition } from './partition.js';
 import type { KeyPage, Page } from './protocol.js';
 import { cipherGroup, digestOfKey, partitionOf, maxPartitionBytes, type StoredStream } from './state.js';
 
-/** The maximum number of bookmarks per partition. */
+/** The maximum number of cached offset-to-file-position entries per partition. */
 const MAX_BOOKMARKS = 64;
 
 /** Most records are read with one call of this size. */

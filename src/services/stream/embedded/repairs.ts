@@ -112,7 +112,8 @@ export class Repairs {
   async untilFetched(gaps: readonly FileGap[]): Promise<void> {
     const { clock, random, signal } = this.#sources;
     for (let rounds = 1, emptyRounds = 0; emptyRounds < GRACE_ROUNDS; rounds++) {
-      // A new member knows only the leader, whose copy may be damaged.
+      // Every second round, have the request relayed to another member. A new member knows only the leader, whose own
+      // copy may be damaged.
       if (rounds % 2 === 0) this.#nextRelay = rounds / 2;
       const round = await this.round();
       if (!gaps.some(({ name }) => this.#damage.has(name))) return;

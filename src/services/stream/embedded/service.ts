@@ -37,17 +37,23 @@ export interface StreamsServiceDeps {
   readonly stamp: () => CommandStamp;
   /** Returns the label of the data key that must be created, if this member has a new journal key. */
   readonly missingKeyLabel: () => string | undefined;
-  /** The connected members that cannot read format 2. */
+  /** Lists the connected members that are too old to decode version 2 of the log encoding. */
   readonly outdatedMembers: () => readonly string[];
   readonly guard?: DiskGuard;
 }
 
 type Query = Exclude<StreamsRequest, { $stream: 'append' | 'erase' | 'delete' | 'rekey' | 'watch' }>;
 
-/** How long dropped files wait for a regular snapshot before an extra one is considered, in milliseconds. */
+/**
+ * A file that is no longer needed can only be deleted after a snapshot. This is how long to wait for a regular snapshot
+ * before considering an extra one, in milliseconds.
+ */
 export const RECLAIM_MS = 10_000;
 
-/** The longest that dropped files wait while a snapshot would write more bytes than it frees. */
+/**
+ * The longest that the deletion of unneeded files is deferred because the required snapshot would write more bytes than
+ * it frees.
+ */
 const MAX_RECLAIM_MS = 3_600_000;
 
 /** A snapshot up to this size is cheap enough to take for any dropped file. */
@@ -80,7 +86,10 @@ export class StreamsService {
     };
   }
 
-  /** @throws NotLeaderError, and the errors of `StreamEngine` methods */
+  /**
+   * Handles one stream request on the leader.
+   * @throws NotLeaderError, and the errors of `StreamEngine` methods
+   */
   async answer(request: StreamsRequest, signal: AbortSignal | undefined): Promise<unknown> {
     const { node, machine, guard } = this.#deps;
     const { id, leader } = node.status();
@@ -95,7 +104,8 @@ export class StreamsService {
       if (machine.reconciling !== null) await unlessAborted(machine.reconciling, signal);
       return await this.#queryAndRepair(request, signal);
     } catch (error) {
-      // Propose a no-op: applying it stops this member, so the caller retries on the next leader.
+      // This member can no longer write its files, but it only shuts down when it next applies a command. Propose an
+      // empty trim to trigger that now, so that a new leader is elected and the caller can retry there.
       if ((isQuorateError(error, 'journal-full') || isQuorateError(error, 'journal-failed')) && 'id' in request)
         await this.#propose({ $stream: 'cut', name: request.name, id: request.id, starts: [] });
       throw error;
@@ -142,7 +152,11 @@ export class StreamsService {
     return this.#propose({ $stream: 'addKey', madeFor: label, key: this.#deps.machine.state.dataKeys.generate() }, 2);
   }
 
-  /** Format 1 has one limit for all streams. Beyond it, a stream is created only if all members read format 2. */
+  /**
+   * Creates or updates a stream. The `open` command, which all releases understand, counts ordinary and dead-letter
+   * streams against one limit. At that limit, falls back to `openMore`, which counts them separately but requires
+   * upgraded members.
+   */
   async #open(definition: StreamDefinition): Promise<unknown> {
     const { machine, outdatedMembers } = this.#deps;
     try {

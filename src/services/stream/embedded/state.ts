@@ -23,8 +23,8 @@ export interface StoredStream {
 }
 
 /**
- * The contents of a snapshot. `tables` holds the generations of recent ids, followed by the keys of each versioned
- * partition.
+ * The contents of a snapshot. `tables` holds the hash tables of recent record ids, used for deduplication, followed by
+ * the key index of each versioned partition.
  */
 export interface SavedState {
   readonly head: {
@@ -32,7 +32,10 @@ export interface SavedState {
     readonly time: number;
     readonly spans: readonly GenerationSpan[];
     readonly streams: readonly (readonly [Engine.StreamInfo, index: number, readonly SavedPartition[]])[];
-    /** Only in format 2. `plainEnds` has the order of `streams`. */
+    /**
+     * Present only if records are encrypted, which needs version 2 of the snapshot encoding. `plainEnds[i]` belongs to
+     * `streams[i]`.
+     */
     readonly encrypted?: { readonly keys: readonly DataKey[]; readonly plainEnds: readonly number[][] };
   };
   readonly tables: readonly Uint32Array[];
@@ -68,7 +71,7 @@ export class StreamsState {
   index = 0;
   time = 0;
   readonly streams = new Map<string, StoredStream>();
-  /** Files that the last snapshot may still need, and this state does not. */
+  /** Files that are no longer in use, but cannot be deleted yet because the last snapshot may still reference them. */
   readonly dropped: string[] = [];
   /** The disk space of the files that were dropped since a snapshot was begun. */
   droppedBytes = 0;
@@ -133,7 +136,7 @@ export class StreamsState {
     );
   }
 
-  /** @throws `streamDeleted` */
+  /** Looks up a stream by name and id. @throws `streamDeleted` */
   find(ref: StreamRef): StoredStream {
     const stream = this.streams.get(ref.name);
     if (stream?.info.id !== ref.id) throw streamDeleted(ref as Engine.StreamInfo);
@@ -330,7 +333,7 @@ export function maxPartitionBytes({ maxBytes, partitions }: Engine.StreamInfo): 
   return (maxBytes ?? Infinity) / partitions;
 }
 
-/** @throws InvalidOptionError */
+/** Returns the partition with this number. @throws InvalidOptionError */
 export function partitionOf({ partitions }: StoredStream, number: number): Partition {
   if (number < partitions.length) return partitions[number]!;
   throw new InvalidOptionError('partition', number, `below ${partitions.length}`);

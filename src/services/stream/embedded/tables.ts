@@ -7,7 +7,7 @@ export type Digest = readonly [number, number, number];
 
 const DIGEST_WORDS = 3;
 
-/** @param seed - the partition's seed */
+/** Hashes a byte range into a 96-bit digest. @param seed - the partition's seed */
 export function digestOf(bytes: Uint8Array, from: number, to: number, seed: number): Digest {
   let [a, b, c] = [seed ^ 0x6a09_e667, mix32(seed), 0x3c6e_f372];
   for (let at = from; at < to; at++) {

@@ -274,7 +274,8 @@ export class Aggregate<State, Command, Written, Event = Written> {
       throw new InvalidOptionError('the result of decide', decided, 'an event or a list of events, or [] for none');
     const list = (Array.isArray(decided) ? decided : [decided]) as readonly unknown[];
     const records = list.map((data) => toNewRecord({ data }, () => link.newId()));
-    // A schema may turn the strings back into their types.
+    // Warn about values that JSON changes, such as a `Date` that becomes a string, unless a schema may convert them
+    // back.
     if (!this.#schema) warnOfJsonChange(`an event of the stream ${this.#log.name}`, list, link.reporting);
     if (records.length === 0) return resultOf(current, [], false);
     const parseEvent = async ({ data }: { readonly data: string }): Promise<Event> =>
@@ -307,7 +308,8 @@ export class Aggregate<State, Command, Written, Event = Written> {
       return await this.#stream.write(drafts, { expected, signal, ...(query && { query }) }, true);
     } catch (error) {
       if (!isQuorateError(error, 'conflict') || error.outcome === 'unknown') throw error;
-      // Once the ids have expired, the engine mistakes our own retried append for another writer's.
+      // Without deduplication, or after its window, a retried append can conflict with its own first attempt. So the
+      // events may have been written after all.
       if (!engine.caps.deduplicates || clock.now() - since >= DEDUPE_WINDOW_MS) throw withUnknownOutcome(error);
       return undefined;
     }

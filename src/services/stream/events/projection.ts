@@ -26,7 +26,10 @@ import type { Stream } from '../stream.js';
 import { partsOf, warnIfTrimmed } from './checks.js';
 import { usableVersionsOf, ProjectionVersions, type MarkRecord, type VersionMarks } from './versions.js';
 
-/** How long `run` waits for the positions in the database, in milliseconds. */
+/**
+ * How long `run` waits at startup for its check of whether the user's database was restored from a backup, in
+ * milliseconds.
+ */
 const CHECK_MS = 2000;
 
 /** Options of {@link Projection.run}: the options of `consume`, except those that could skip records. */
@@ -178,7 +181,8 @@ export class Projection<Written = unknown, Event = Written> {
     const unregister = link.own({ close });
     const check = async (signal: AbortSignal): Promise<void> =>
       onClaim(await hasRolledBack({ log: this.#log, group }, signal), signal);
-    // A dead process may keep the partitions for a while. If the database does not answer now, each claim checks again.
+    // Check for a restored database now, because a crashed process may hold the partitions until its lease expires. A
+    // failure can be ignored: the check is repeated whenever a partition is acquired.
     if (ready.has(version))
       await withAnySignal([signal, closing.signal], (combined) => link.attempt(combined, check, CHECK_MS)).catch(
         () => null,
@@ -207,7 +211,8 @@ export class Projection<Written = unknown, Event = Written> {
     const subject = `the projection ${this.#groupOf(version)}`;
     await withWaitOptions(this.#log, { call: 'untilReady', options, usualMs: Infinity, whom: subject }, (waitSignal) =>
       pollUntilFound(this.#log, waitSignal, async (signal) => {
-        // The order matters: a claim marks the version as behind before it corrects the engine's positions.
+        // Check for a rollback before reading the status. A consumer marks the version as behind before it corrects the
+        // offsets, so in this order at least one check sees a restore.
         if (await hasRolledBack(this.#groupRefOf(version), signal)) return undefined;
         const { ready } = this.#requireUsable(await this.#marks(signal), version);
         return ready.has(version) ? true : undefined;
@@ -343,7 +348,7 @@ export class Projection<Written = unknown, Event = Written> {
     throw new QuorateError('conflict', `${problem}; to build it again, give it a new version number`);
   }
 
-  /** @throws InvalidOptionError */
+  /** The name of the consumer group that builds a version. @throws InvalidOptionError */
   #groupOf(version: number): string {
     return `${this.name}-v${checkNumber('version', version, { min: 1, max: 999_999 })}`;
   }

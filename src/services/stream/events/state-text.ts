@@ -37,7 +37,10 @@ function partsOf(kind: Kind, value: object): readonly unknown[] {
 /** The kinds of value that a state may contain. A `bare` object has no prototype. */
 type Kind = 'primitive' | 'Object' | 'bare' | 'Array' | 'Set' | 'Map' | 'Date';
 
-/** @throws NotEncodableError for a function, a symbol or an instance of a class */
+/**
+ * Classifies a value for copying and serialization.
+ * @throws NotEncodableError for a function, a symbol or an instance of a class
+ */
 export function kindOf(value: unknown): Kind {
   if (typeof value === 'function' || typeof value === 'symbol')
     throw new NotEncodableError('', `has a ${typeof value}`);

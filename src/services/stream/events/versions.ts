@@ -4,8 +4,8 @@ import { Log, type StreamLink } from '../log.js';
 import { toNewRecord } from '../record.js';
 
 /**
- * A status change of a version. `behind` revokes `ready`. `started` informs readers of older releases that a ready
- * version is running again.
+ * A status change of one version of a projection. `ready` means that it has caught up with the stream, and `behind`
+ * revokes that. `started` informs readers on older quorate releases that a ready version is running again.
  */
 type Mark = 'ready' | 'behind' | 'started' | 'dropped';
 

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 
-/** How long a limit lasts after the conflict that set it, in minutes. */
+/** How long batching stays restricted after a transaction conflict, in minutes. */
 const LIMIT_MINUTES = 10;
 
 /**
@@ -41,7 +41,10 @@ export class BatchLimiter {
     this.#batches.delete(partition);
   }
 
-  /** @param limit - the limit in effect when the conflicting transaction began */
+  /**
+   * Restricts batching by one more step after a conflict, unless the limit has changed meanwhile.
+   * @param limit - the limit in effect when the conflicting transaction began
+   */
   lower(limit: number): void {
     if (limit !== this.limit || limit === 0) return;
     this.#limit = limit === Infinity ? 1 : 0;

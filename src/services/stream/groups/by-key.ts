@@ -6,7 +6,10 @@ import type { FailureVerdict } from './record-processor.js';
 import { lengthOf } from './read-limiter.js';
 import type { PartitionRun } from './partition-run.js';
 
-/** How many retries of a record keep its slot in a single-slot projection. See `#keepsSlot`. */
+/**
+ * In a projection with `concurrency: 1`, how many times a failed record is retried before records of other keys may
+ * overtake it. See `#keepsSlot`.
+ */
 const RETRIES_IN_ORDER = 3;
 
 /**
@@ -186,7 +189,9 @@ class KeyScheduler {
   async #attempt(record: StoredRecord, attempt: number, onStuck: () => void): Promise<boolean | FailureVerdict> {
     const run = this.#run;
     const { assignment, processor, signal } = run;
-    // Early in a drain (`closesGaps`), records below `#highestBegun` still run, so that the next owner repeats nothing.
+    // While the partition is being handed over, start no record beyond the highest one already started. Earlier records
+    // still run at first (`closesGaps`), so that the committed offset covers all finished work and the next owner
+    // repeats nothing.
     if (signal.aborted || (run.releasing.aborted && (record.offset > this.#highestBegun || !run.closesGaps)))
       return false;
     assignment.requireValid();
@@ -196,7 +201,7 @@ class KeyScheduler {
     } catch (error) {
       return !run.signal.aborted && processor.handleFailure(run.originalOf(record), attempt, error);
     }
-    // A handler may return early because of its signal.
+    // An aborted handler may have returned without finishing its work, so its record does not count as handled.
     if (!run.signal.aborted) processor.counts.handled++;
     return !run.signal.aborted;
   }

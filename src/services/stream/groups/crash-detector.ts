@@ -5,15 +5,21 @@ import type { StreamLink } from '../log.js';
 import type { CommitMetadata } from './offset-committer.js';
 
 /**
- * The crashes needed to raise suspicion. A single crash proves little, since the process may have been killed for
- * another reason.
+ * How many crashes it takes to suspect a poison record. A single crash proves little, since the process may have been
+ * killed for another reason.
  */
 const MIN_CRASHES = 2;
-/** A run that still advances after this many milliseconds is considered to have survived its backlog. */
+/**
+ * A consumer that still makes progress this many milliseconds after starting on a backlog is considered healthy, and
+ * the crash count is reset.
+ */
 const SURVIVED_MS = 1000;
-/** How long a run searches for the cause of crashes, and how long one attempt may block the other attempts. */
+/**
+ * How long records are handled one at a time to find a poison record. Also the longest that one such attempt may block
+ * the others.
+ */
 const SEARCH_MS = 30_000;
-/** Bounds the size of the commit metadata. */
+/** The maximum number of records with a stored crash count. It bounds the size of the commit metadata. */
 const MAX_SUSPECTS = 16;
 
 /**
@@ -23,9 +29,10 @@ const MAX_SUSPECTS = 16;
 const attemptQueues = new WeakMap<StreamLink, Promise<unknown>>();
 
 /**
- * Detects a poison record, which crashes the process that handles it. A run is one owner's work on a partition. A run
- * that starts on a backlog records itself as crashed until it has survived. After repeated crashes, attempts run one at
- * a time, and each is recorded before it starts.
+ * Detects a poison record: one that crashes the process that handles it.
+ * A crashed process cannot report its crash. So each run (one consumer's ownership of a partition) that starts on a
+ * backlog increments a stored crash count in advance, and clears it after making progress. After repeated crashes,
+ * records are handled one at a time, and each offset is stored first, so that the next owner can identify the culprit.
  */
 export class CrashDetector {
   readonly #link: StreamLink;
@@ -45,10 +52,13 @@ export class CrashDetector {
     this.#startedAt = link.clock.wall();
   }
 
-  /** Call it before the records of a page are handled. */
+  /**
+   * Increments the stored crash count in advance, if this run starts on a backlog. Call it before handling each page;
+   * only the first non-empty page has an effect.
+   */
   async begin({ records: [first], end }: RecordPage): Promise<void> {
     if (this.#backlog !== undefined || first === undefined) return;
-    // No earlier owner has seen a record that is newer than this run.
+    // A record that was appended after this run began cannot have crashed an earlier owner.
     const isOld = first.time < this.#startedAt;
     this.#metadata.crashes = isOld ? (this.#metadata.crashes ?? 0) + 1 : undefined;
     if (isOld) await this.#save();
@@ -58,7 +68,8 @@ export class CrashDetector {
   /** Records that all records before `offset` are done. */
   advance(offset: number): void {
     const backlog = this.#backlog;
-    // Other keys may finish while the oldest record is about to crash the process. A search ends on time regardless.
+    // Only an advancing offset proves health: other keys may finish while the oldest record is about to crash the
+    // process. A search for a poison record ends at its deadline either way.
     const canSurvive = offset !== this.#offset || this.#isSearching;
     this.#offset = offset;
     if (

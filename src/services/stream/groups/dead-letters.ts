@@ -46,7 +46,10 @@ export function deadLetterCauseOf(attempts: number, thrown: unknown): DeadLetter
   return { attempts, error: storableReason(reasonWithCauses(thrown)) };
 }
 
-/** @param letterId - must be deterministic, so that a repeated write of the same failure is deduplicated */
+/**
+ * Builds the record to append to the dead-letter stream.
+ * @param letterId - must be deterministic, so that a repeated write of the same failure is deduplicated
+ */
 export function encodeDeadLetter(
   letterId: string,
   { record, partition }: OriginalRecord,

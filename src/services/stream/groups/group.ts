@@ -63,7 +63,7 @@ export interface DeadLettersOptions extends CallOptions {
 /** The minimum and maximum interval for polling a group's position, in milliseconds. */
 const [MIN_POLL_MS, MAX_POLL_MS] = [8, 256];
 
-/** @throws InvalidOptionError */
+/** Validates the name of a consumer group. @throws InvalidOptionError */
 export function checkGroupName(name: string): string {
   if (typeof name === 'string' && /^[\w-]{1,48}$/.test(name)) return name;
   throw new InvalidOptionError('group', name, '1 to 48 letters, digits, _ and -');
@@ -329,7 +329,7 @@ export async function findDeadRange(
   return dead.call(callerSignal, (info, signal) => readDeadRange(engine, info, group, signal));
 }
 
-/** @param info - the dead-letter stream */
+/** Reads the offset range of a group's outstanding dead letters. @param info - the dead-letter stream */
 export async function readDeadRange(
   engine: StreamEngine,
   info: StreamInfo,

@@ -55,7 +55,11 @@ class TransactionRunner {
     this.#replayGuard = replayGuard;
   }
 
-  /** @throws the reason of `releasing` */
+  /**
+   * Handles a page of records in transactions, retrying or dead-lettering those that fail.
+   *
+   * @throws the abort reason of `run.releasing`
+   */
   async handle({ records, next }: RecordPage): Promise<void> {
     const run = this.#run;
     if (records.length === 0) return this.#commitPosition(next, null);

@@ -297,8 +297,8 @@ export class PartitionRun {
   }
 
   /**
-   * Enforces the drain timeout, whatever ends the run: gaps may be closed for half of `drainMs`, and handlers get all
-   * of `drainMs`.
+   * Enforces `drainMs` once the partition is being released. During the first half, records that precede an already
+   * started record may still start. At the end, handlers that still run are aborted.
    */
   async #limitDrain(finished: AbortSignal): Promise<void> {
     const { link, group, rules } = this.processor.parts;

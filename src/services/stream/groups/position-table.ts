@@ -17,13 +17,17 @@ import type { CommitMetadata } from './offset-committer.js';
 import { newSeekOf, resume, type ResumePoint, type EnginePosition } from './resume.js';
 
 /**
- * The column `owner` has the owner, padded to this width, and then the fingerprint of the last record (decision 35).
+ * The `owner` column packs two values: the owner's id, padded to this width, and then the fingerprint of the last
+ * handled record (decision 35).
  */
 const OWNER_WIDTH = 64;
 const OWNED = `name = $1 AND substr(owner, 1, ${OWNER_WIDTH}) = $2`;
 const LAST = `substr(owner, ${OWNER_WIDTH + 1})`;
 
-/** Identifies a row of positions and its writer. `owner` is new for each claim. */
+/**
+ * Identifies a partition's row in the position table, and the consumer that may write to it. `owner` is a fresh id at
+ * each takeover, which fences off the previous consumer.
+ */
 export interface PositionClaim {
   readonly name: string;
   readonly owner: string;
@@ -121,7 +125,8 @@ export class PositionTable {
     const next = resume(before, assignment, found === undefined ? { ...metadata, at: undefined } : metadata);
     const seek = assignment.seek?.id ?? before.seek;
     const moves = next.offset !== before.offset || seek !== before.seek;
-    // A restored engine may name an older seek, which must not clear the evidence of that restore.
+    // Only a new seek clears the last record's fingerprint. An engine restored from a backup may report an older seek,
+    // and the fingerprint is needed to detect that restore.
     const hasNewSeek = seek !== before.seek && newSeekOf(assignment, metadata) !== null;
     const last = hasNewSeek || next.offset !== before.offset ? undefined : parseLast(textOf(row['fingerprint']));
     const move = async (query: Query): Promise<void> => {

@@ -16,16 +16,23 @@ import { hasRolledBack, pendingSeeks } from './progress.js';
 import { DeadLetterReplayGuard } from './replay-guard.js';
 import { newSeekOf, type ResumePoint } from './resume.js';
 
-/** How long a wait gives the database to confirm positions, in milliseconds. */
+/** How long calls such as `waitFor` wait to read the offsets from the consumer's database, in milliseconds. */
 const CONFIRM_MS = 1000;
 
 type Parts = RecordProcessor['parts'];
 
-/** Where a partition continues, which ranges it skips, and which records may reach it twice. */
+/**
+ * What a consumer needs to resume a partition: the next offset, the offset ranges that seeks have skipped, its
+ * ownership of the position row, and a guard that deduplicates records arriving both from the stream and as replayed
+ * dead letters.
+ */
 type ReconcileResult = StoredOffset &
   ResumePoint & { readonly claim: PositionClaim; readonly replayGuard: DeadLetterReplayGuard };
 
-/** Claims a partition's row, and compares it with the engine's copy. Only this moves a partition after a restore. */
+/**
+ * Takes ownership of a partition's row in the position table, and decides where to resume by comparing its offset with
+ * the engine's copy. No other code repositions a partition after a restore.
+ */
 export async function reconcile(table: PositionTable, run: PartitionRun): Promise<ReconcileResult> {
   const { assignment, source, committer, releasing } = run;
   const { parts } = run.processor;
@@ -47,7 +54,8 @@ export async function reconcile(table: PositionTable, run: PartitionRun): Promis
     if (resetFrom !== undefined) await replayGuard.reset(resetFrom);
   } else await replayGuard.load(); // a replay has dead letters of all partitions
 
-  // The engine's copy changes last, since only that copy shows a restore.
+  // Update the engine's copy of the offset last. Its difference from the database is the only evidence of a restore, so
+  // it must survive a crash in the steps above.
   if (assignment.seek !== null) {
     committer.metadata.seek = assignment.seek.id;
     committer.metadata.skips = position.skips;
@@ -56,7 +64,10 @@ export async function reconcile(table: PositionTable, run: PartitionRun): Promis
   return { ...position, claim, replayGuard };
 }
 
-/** Detects a restore that no write reveals, because the partition is idle or the group is paused. */
+/**
+ * Polls the consumer's database to detect that it was restored from a backup. The next write normally reveals that, but
+ * an idle partition or a paused group makes no writes.
+ */
 export class RestoreWatch {
   readonly #table: PositionTable;
   readonly #parts: Parts;
@@ -128,7 +139,10 @@ export class RestoreWatch {
     return applied;
   }
 
-  /** Warns if the database has lost a replay. Its dead letters are gone, so the position moves past them. */
+  /**
+   * Warns if a database restore has undone a dead-letter replay. The replayed letters have already been removed and
+   * cannot be applied again, so the stored position is advanced past them.
+   */
   async #skipLostReplays(signal: AbortSignal): Promise<void> {
     const [table, { link, stream, group, dead, logging }] = [this.#table, this.#parts];
     const info = await dead.log.stored(signal);

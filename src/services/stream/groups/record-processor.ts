@@ -98,7 +98,8 @@ export class RecordProcessor {
       schema === undefined ? plain : await unlessAborted(parseRecord(schema, plain), stuckOptions.holdUntil);
     const item = `the record ${record.id}`;
     const what = `the handler of the group ${group} for ${item}`;
-    // A rollback undoes the work of a stuck handler, and its open transaction would hold up the whole partition.
+    // In a transaction, do not wait for a stuck handler: the rollback undoes its work, and keeping the transaction open
+    // would block the whole partition.
     const holdMs = delivery.query === undefined ? rules.maxStuckMs : 0;
     await trace(handlings, { stream, group, record, attempt: delivery.attempt }, () =>
       runner.run({ what, item, holdMs, signal: delivery.signal, ...stuckOptions }, (attempt) =>

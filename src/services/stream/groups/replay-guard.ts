@@ -34,7 +34,10 @@ export class DeadLetterReplayGuard {
     this.#group = group;
   }
 
-  /** Adds a row for each dead letter whose record the database has yet to reach. Returns their partitions. */
+  /**
+   * Adds a deduplication row for each dead letter whose original record is at or after `positions`, and so will be read
+   * from the stream again. Returns the affected partitions.
+   */
   async add(dead: Log, positions: Offsets, signal: AbortSignal): Promise<Set<number>> {
     const partitions = new Set<number>();
     const range = await findDeadRange(dead, this.#group, signal);

@@ -141,7 +141,11 @@ export const namedSchemas = /* @__PURE__ */ new WeakMap<
   { readonly database: Database; readonly qualifier: string }
 >();
 
-/** @throws InvalidOptionError */
+/**
+ * Creates the position table accessor for exactly-once handling, if the options name a database.
+ *
+ * @throws InvalidOptionError
+ */
 export function createPositionTable(options: GroupOptions & LogOptions, engine?: object): PositionTable | undefined {
   const { table = 'quorate_stream_positions' } = options;
   // `database: undefined` must not silently disable exactly-once.
@@ -166,7 +170,7 @@ export interface ConsumerRules extends BackOff, Required<Omit<ConsumeOptions, 'o
   readonly table: PositionTable | undefined;
 }
 
-/** @throws InvalidOptionError */
+/** Validates a consumer's options and fills in the defaults. @throws InvalidOptionError */
 export function resolveConsumerRules(
   options: Partial<ConsumeInOptions>,
   newId: string,

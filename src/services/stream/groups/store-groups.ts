@@ -316,12 +316,17 @@ class StoredPosition {
       const finishedAhead = (this.seek?.id ?? null) === progress?.seek ? progress.passed : undefined;
       if (offset !== null || start === undefined)
         return { offset, isCopy: progress?.isCopy ?? false, passed: finishedAhead, note: progress?.note };
-      // No earlier record was handled, so a position in a database takes precedence.
+      // Flag the start offset as a mere copy, so that an offset in the consumer's own database overrides it. It does
+      // not stand for records that were handled.
       return { offset: start, isCopy: true };
     });
   }
 
-  /** @throws QuorateError with code `not-held` */
+  /**
+   * Updates the stored position by compare-and-swap, retrying on conflict.
+   *
+   * @throws QuorateError with code `not-held`
+   */
   async write(update: (progress: Progress | undefined) => PartitionCommit): Promise<PartitionCommit> {
     const [store, shard] = [this.#store, this.#shard];
     for (;;) {

@@ -54,7 +54,8 @@ export async function readCommits(
   if (commits.every(({ offset }) => offset !== null))
     return commits.map((commit) => ({ ...commit, starts: undefined }));
   const starts = commits.find((commit) => commit.starts !== undefined)?.starts ?? [];
-  // A start offset counts as a copy: no earlier record was handled, so a position in a database takes precedence.
+  // Flag a start offset as a mere copy, so that an offset in the consumer's own database overrides it. It does not
+  // stand for records that were handled.
   return commits.map((commit, at) =>
     commit.offset === null && at < starts.length ? { ...commit, offset: starts[at]!, isCopy: true } : commit,
   );

@@ -52,6 +52,7 @@ export class Connection<Client extends KafkaConnection> {
   }
 
   /**
+   * Runs a request on the current client, connecting first if necessary.
    * @param signal - aborts the wait, but not the request
    * @throws the error translated by `fromKafka`; ClosedError
    */

@@ -5,8 +5,7 @@ import type { Broker, FetchedPartition } from './cluster.js';
 import { findKafkaError } from './errors.js';
 
 /**
- * The initial time for which a broker holds a fetch that finds nothing. It is short, because a new read must wait for
- * the pending fetch.
+ * The initial long-poll timeout of a fetch. It is short, because a new read must wait until the pending fetch returns.
  */
 const MIN_WAIT_MS = 10;
 /** The wait doubles while the fetcher is idle, up to this limit. */

@@ -19,7 +19,8 @@ export class GroupIds {
       const option = `groupIds['${pair}']`;
       if (!PAIR.test(pair))
         throw new InvalidOptionError('a key of groupIds', pair, 'STREAM.GROUP, such as orders.billing');
-      // kafkajs assigns only the topics of the group's leader, so the other stream would not be consumed.
+      // Two streams cannot share a group id. kafkajs assigns only the topics that the group's leader subscribes to, so
+      // the other stream would not be consumed.
       if (this.#pairs.has(id))
         throw new InvalidOptionError(option, id, 'an id of its own; copy the offsets to a new group');
       this.#ids.set(pair, checkLabel(option, id));

@@ -63,7 +63,10 @@ export class KafkaGroups implements GroupEngine {
       .slice(0, MAX_STREAMS);
   }
 
-  /** A consumer in another process is listed under its Kafka member id until its first commit reveals its own id. */
+  /**
+   * Returns a group's members and committed offsets. A consumer in another process is listed under its Kafka member id
+   * until its first commit reveals its own id.
+   */
   async get(stream: StreamInfo, group: string, options?: CallOptions): Promise<StoredGroup> {
     const [commits, others] = await Promise.all([
       readCommits(this.#topics, stream, group, options?.signal),
@@ -99,7 +102,10 @@ export class KafkaGroups implements GroupEngine {
     throw new QuorateError('not-supported', `${problem}: ${state}; ${remedy}`, { outcome: 'unknown' });
   }
 
-  /** Only the owner of a partition can set its offset. If this process has no member, a temporary member joins. */
+  /**
+   * Sets a group's offsets. Kafka lets only a partition's owner commit its offset, so a temporary member joins the
+   * group if this process has none.
+   */
   async seek(
     stream: StreamInfo,
     group: string,

@@ -83,7 +83,10 @@ export class KafkaMembership implements PartitionOwner {
     for (const owned of this.ownedPartitions.values()) void (this.isWorking ? owned.wake() : owned.release());
   }
 
-  /** Kafka cannot move a single partition. So the member leaves for a while if all of its partitions keep failing. */
+  /**
+   * Reports and counts a failure on a partition. Kafka cannot hand over a single partition, so only if all of this
+   * member's partitions keep failing does it leave the group for a while, to let other consumers take them.
+   */
   reportFailure(partition: number, error: unknown): void {
     this.member.report(error);
     if (!isLossOfRecords(error)) this.#failures.add(partition);
@@ -187,8 +190,8 @@ export class KafkaMembership implements PartitionOwner {
       this.updateWork();
     });
     session.on('heartbeat', () => renew(answeredAt));
-    // The client joins again without waiting. A run whose partition stays can finish, and commits under the new
-    // generation.
+    // kafkajs rejoins the group without waiting for handlers. If a partition stays assigned here, its handlers can
+    // still finish and commit under the group's new generation.
     session.on('rebalancing', () => {
       this.isRebalancing = true;
       this.updateWork();

@@ -192,7 +192,10 @@ export class Reader {
     }
   }
 
-  /** @param batch - the batch's offset range, and the partition's end offset */
+  /**
+   * Adds a fetched batch to the partition's buffer, or seeks again if the batch is stale.
+   * @param batch - the batch's offset range, and the partition's end offset
+   */
   #onBatch(
     partition: number,
     batch: Record<'first' | 'last' | 'end', number>,

@@ -47,7 +47,10 @@ export class Topics {
   readonly clock: Clock;
   readonly groupIds: GroupIds;
   readonly admin: Connection<KafkaAdmin>;
-  /** Whether a reader has seen a tombstone, in which case an appended `null` may be a copy of it. */
+  /**
+   * Whether this process has read a Kafka tombstone. If the topic's cleanup policy is unknown, an appended `null` is
+   * then written as a tombstone, since the program may be copying records.
+   */
   hasReadTombstone = false;
   /** The cached metadata of each topic and the time when it was fetched, oldest first. */
   readonly #metadata = new Map<

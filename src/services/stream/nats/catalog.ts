@@ -204,13 +204,19 @@ function parse({ key, text, revision }: Entry): CatalogEntry {
   }
 }
 
-/** NATS refuses a `max_age` below its duplicate window. */
+/**
+ * Converts retention limits to JetStream settings. `max_age` is raised to at least the deduplication window, because
+ * NATS rejects a lower value.
+ */
 function settingsOf(info: StreamInfo): Pick<StreamConfig, 'description' | 'max_age'> {
   const maxAgeMs = info.maxAgeMs === null || info.maxAgeMs > MAX_AGE_MS ? 0 : Math.max(info.maxAgeMs, DEDUPE_WINDOW_MS);
   return { description: describeLimits(info), max_age: maxAgeMs * NANOS_PER_MS };
 }
 
-/** @throws QuorateError with code `not-supported` for settings that would lose or duplicate records */
+/**
+ * Validates the configuration of a partition's JetStream stream.
+ * @throws QuorateError with code `not-supported` for settings that would lose or duplicate records
+ */
 function requireSafe({ name, filter, stream }: Partition, config: StreamConfig): void {
   const requirements: readonly (readonly [boolean, string])[] = [
     [config.subjects.join() === filter, `only the subject ${filter}`],

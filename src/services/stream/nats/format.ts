@@ -41,7 +41,10 @@ const ERASED = 'Quorate-Erased';
 const LITERAL = 'Quorate-Literal';
 const LITERAL_NULL = 'base64:bnVsbA==';
 
-/** Each message of a versioned stream reserves this many offsets, and its records take the highest of them. */
+/**
+ * The number of offsets reserved for each JetStream message of a versioned stream. One message can hold several
+ * records, which get the last offsets of its range.
+ */
 export const VERSIONED_STRIDE = MAX_RECORDS;
 
 /**
@@ -97,9 +100,9 @@ export interface Slot {
 }
 
 /**
- * Returns headers that let only one message take a slot. With replicas, NATS before 2.9.21 may accept several
- * concurrent messages that expect the same sequence. It never accepts two with the same id, so in a replicated stream
- * the message id is derived from the slot, and the record's id goes into a separate header.
+ * Returns the headers that make a publish a compare-and-swap on the key's last message. With replicas, NATS before
+ * 2.9.21 may accept several concurrent messages that expect the same sequence, but never two with the same message id.
+ * So there the message id is derived from the expected sequence, and the record's id goes into a separate header.
  */
 function slotHeaders({ subject, previous, isReplicated }: Slot, id: string | null): Header[] {
   const headers: Header[] = [];

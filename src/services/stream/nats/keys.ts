@@ -150,7 +150,7 @@ export class KeyStates {
   readonly #cache = new Map<string, { readonly sequence: number; readonly ids: Map<string, RecordLocation> }>();
   #count = 0;
 
-  /** `null` for a key that was erased. */
+  /** Loads a key's version and recent record ids. Returns `null` if the key was erased. */
   async load(partition: Partition, key: string, signal: Signal): Promise<KeyState | null> {
     const name = `${partition.name} ${key}`;
     const found = await readLast(partition, key, signal);

@@ -17,7 +17,10 @@ export function offsetOf({ versioned }: StreamLayout, sequence: number): number 
   return (sequence - 1) * (versioned ? VERSIONED_STRIDE : 1);
 }
 
-/** A versioned stream always starts at 0: erasing a key may remove the first message, but that is not a trim. */
+/**
+ * Converts JetStream sequence numbers to start and end offsets. A versioned stream always starts at 0: erasing a key
+ * may remove the first message, but that is not a trim.
+ */
 export function boundsOf(layout: StreamLayout, { first, last }: NatsPartitionState): Bounds {
   return { start: layout.versioned ? 0 : first - 1, end: offsetOf(layout, last + 1) };
 }

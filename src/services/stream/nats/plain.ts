@@ -9,7 +9,10 @@ interface PendingMessage {
   readonly draft: MessageDraft;
 }
 
-/** The ids that a chained message may reference. Their length is limited, so that the header's size is bounded. */
+/**
+ * Matches the ids that may be used in the `Nats-Expected-Last-Msg-Id` header, which chains a message to its
+ * predecessor. The length limit bounds that header's size.
+ */
 const LINKED_ID = /^[!#-~]{1,40}$/;
 const LINK_BYTES = 'Nats-Expected-Last-Msg-Id: \r\n'.length + 40;
 
@@ -100,6 +103,10 @@ export async function sweepPlain(partition: Partition, now: number, signal: Sign
   return byBytes > state.first;
 }
 
+/**
+ * Returns the sequence number of the oldest message to keep under the size limit. One call drops at most a page of
+ * messages.
+ */
 async function firstToKeep(partition: Partition, state: NatsPartitionState, signal: Signal): Promise<number> {
   const { first, last, messages, bytes, maxBytes } = state;
   const minBytes = Math.max(bytes - messages * LINK_BYTES, messages * MIN_RECORD_BYTES);

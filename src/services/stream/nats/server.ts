@@ -45,7 +45,10 @@ export class Server {
     return this.open.connection.info?.max_payload ?? Infinity;
   }
 
-  /** @param outcome - the outcome to report if the request gets no response */
+  /**
+   * Runs a JetStream request with a timeout.
+   * @param outcome - the outcome to report if the request gets no response
+   */
   run<Result>(
     callerSignal: Signal,
     outcome: Outcome,

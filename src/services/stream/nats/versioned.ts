@@ -105,7 +105,8 @@ export class VersionedAppends {
     const { stream } = this.#partition;
     const { expected, batches, isAdmitted } = append;
     const erased = (isAdmitted ? [{ key }] : batches).find((batch) => this.#keys.get(batch.key) === null);
-    // Other keys may already be written.
+    // Throw instead of returning a rejection, which would promise that nothing was stored: the append's other keys may
+    // already be written.
     if (erased !== undefined && isAdmitted && batches.length > 1) throw keyErased(stream, key);
     if (erased !== undefined) return keyErased(stream, erased.key);
     const { version } = this.#keys.get(key)!;

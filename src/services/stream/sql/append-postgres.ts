@@ -64,8 +64,9 @@ function ifAllFit(session: StreamSession, { name }: StreamInfo, additions: reado
 }
 
 /**
- * A CTE that compares and swaps versions, if `heads` is not empty. An unexpected version is set to NULL, which fails
- * the whole statement. `count(*)` delays the short lock timeout until all partitions are locked.
+ * A CTE that updates the `versions` table by compare-and-swap, provided that the CTE `heads` has locked partitions. A
+ * row with an unexpected version is set to NULL, which violates NOT NULL and so aborts the statement. The aggregate
+ * `count(*)` forces all partition locks to be taken before the short lock timeout applies.
  */
 function swapVersions(
   session: StreamSession,

@@ -10,7 +10,10 @@ import { lockVersions, readVersions, saveVersions } from './versions.js';
 
 type AppendResults = readonly Engine.Appended[];
 
-/** The paths of the `versions` rows for an append's keys and ids. */
+/**
+ * Returns the primary keys (column `path`) that an append uses in the `versions` table. Each record has two: one for
+ * its key's version counter, and one for its id, which detects duplicates.
+ */
 export function pathsOf(stream: Engine.StreamInfo, { partition, records }: Engine.Append): string[] {
   const part = partOf(stream, partition);
   return records.flatMap(({ key, id }) => [keyPathOf(part, key!), idPathOf(part, id)]);
@@ -19,10 +22,13 @@ export function pathsOf(stream: Engine.StreamInfo, { partition, records }: Engin
 /** Decides which records of a call are written, and with which versions. */
 export class AppendPlanner {
   readonly additions: NewRecordRow[] = [];
-  /** The new versions, by path. */
+  /** The rows to write to the `versions` table: the new version for each primary key (`path`). */
   readonly changed = new Map<string, number>();
   readonly #stream: Engine.StreamInfo;
-  /** The current versions by path. Above 0 for every stored id, even in an unversioned stream. */
+  /**
+   * The current version of each record key and record id, indexed like the `versions` table. An id that is already
+   * stored has a value above 0, even in an unversioned stream.
+   */
   readonly #versions: Map<string, number>;
   /** The size of each partition, by its id (`part`). */
   readonly #bytes: Map<string, number>;
@@ -33,7 +39,10 @@ export class AppendPlanner {
     this.#bytes = bytes;
   }
 
-  /** @param isBlocked - whether another transaction has locked the append's keys */
+  /**
+   * Plans one append: drops duplicate records, checks for conflicts, and queues the remaining rows.
+   * @param isBlocked - whether another transaction has locked the append's keys
+   */
   admit({ partition, records, expected }: Engine.Append, isBlocked = false): Engine.Appended {
     const { versioned } = this.#stream;
     const part = partOf(this.#stream, partition);
@@ -100,7 +109,10 @@ function keyLockedError({ name }: Engine.StreamInfo, key: string): QuorateError 
   );
 }
 
-/** For an unversioned stream, returns the paths of the appended ids that are already stored. */
+/**
+ * Finds the record ids that an unversioned stream already has, in the form that `AppendPlanner` uses to drop
+ * duplicates.
+ */
 async function findStoredIds(
   session: StreamSession,
   tables: readonly ('pending' | 'records')[],

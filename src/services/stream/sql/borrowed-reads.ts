@@ -1,3 +1,8 @@
+/**
+ * Lets a read borrow the open SQLite transaction. SQLite has one connection here, so a transaction that awaited a
+ * separate read would deadlock. Borrowing is safe as long as the transaction has not used the stream tables, because it
+ * then sees exactly their committed state.
+ */
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { TableAccess } from '../../../io/sql/table-access.js';
 import type { Database } from '../../../io/sql/database.js';
@@ -7,12 +12,15 @@ import type { StoredRecord } from '../engine.js';
 import type { StreamSession } from './tables.js';
 
 /*
- * The transactions that have used the stream tables. SQLite has one connection, so a separate read from inside a
- * transaction would deadlock. But a transaction that has not used these tables sees exactly their committed state, so
- * any read can borrow it.
+ * The open transactions that have accessed the stream tables. They may hold uncommitted changes, so unrelated reads
+ * must not run in them.
  */
 
 const usingStreams = new WeakSet<DriverQuery>();
+/**
+ * The query functions created for borrowed reads. Their use does not count as the transaction accessing the stream
+ * tables.
+ */
 const borrowedQueries = new WeakSet<DriverQuery>();
 
 /** Records that the open transaction uses the stream tables. Call it for each session on those tables. */

@@ -25,7 +25,10 @@ function infoOf(row: Row): StreamInfo {
   };
 }
 
-/** @param isLatest - whether MySQL bypasses the transaction's snapshot, which takes a shared lock */
+/**
+ * Looks up a stream by name.
+ * @param isLatest - whether MySQL bypasses the transaction's snapshot, which takes a shared lock
+ */
 export async function find(session: StreamSession, name: string, isLatest = false): Promise<StreamInfo | undefined> {
   const lock = isLatest && session.dialect === 'mysql' ? raw('LOCK IN SHARE MODE') : NOTHING;
   const [row] = await session.run`SELECT * FROM ${session.table('streams')} WHERE name = ${name} ${lock}`;

@@ -8,7 +8,10 @@ import { lockVersions, unlessRowLocked } from './versions.js';
 /** The interval for polling a locked key. */
 const POLL_MS = 20;
 
-/** How long an append that must not be overtaken may block its request. */
+/**
+ * How long an append that must keep its order waits for a locked key. The other appends in its batch are delayed
+ * meanwhile.
+ */
 const ORDERED_WAIT_MS = 800;
 
 /** Finds and waits for keys and ids that open transactions have locked, without taking a partition lock. */
@@ -47,7 +50,10 @@ export class LockedKeys {
     return blocked;
   }
 
-  /** @throws the reason of the signal; the errors of the database */
+  /**
+   * Polls until no open transaction locks the append's keys or ids.
+   * @throws the reason of the signal; the errors of the database
+   */
   async untilFree(stream: StreamInfo, append: Append, signal: AbortSignal): Promise<void> {
     for (;;) {
       await pause(this.#access.database.clock, POLL_MS, signal);

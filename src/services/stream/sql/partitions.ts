@@ -54,7 +54,7 @@ export class LockedPartitions {
     this.now = now;
   }
 
-  /** @throws `streamDeleted` */
+  /** Locks the rows of the requested partitions, in sorted order to avoid deadlocks. @throws `streamDeleted` */
   static async acquire(
     session: StreamSession,
     stream: StreamInfo,

@@ -43,7 +43,11 @@ function pageOf(session: StreamSession, offsetColumn: Sql, source: Sql, orderCol
 const OFFSET_COLUMN = raw('place');
 const VERSION_COLUMN = raw('version');
 
-/** @param mayLag - whether pending records are left out @throws Backlog */
+/**
+ * Reads the start offset, end offset and size of each partition.
+ * @param mayLag - whether to ignore committed records that have no offset yet, instead of throwing
+ * @throws Backlog
+ */
 export async function bounds(
   session: StreamSession,
   stream: Engine.StreamInfo,
@@ -62,7 +66,10 @@ export async function bounds(
   });
 }
 
-/** @throws Backlog */
+/**
+ * Reads one page of a partition, starting at the offset `from`.
+ * @throws Backlog if committed records still need offsets, unless `mayLag` is set
+ */
 export async function read(
   session: StreamSession,
   stream: Engine.StreamInfo,
@@ -111,6 +118,7 @@ export async function offsetAt(
 }
 
 /**
+ * Reads a page of one key's records, and the key's current version.
  * @param inUserTransaction - whether this is the user's transaction, which may have its own pending records
  * @throws Backlog
  */
@@ -147,7 +155,8 @@ export async function readKey(
   if (version <= afterVersion) return { records: [], version };
   if (!inUserTransaction && records.some(({ offset }) => offset < 0)) throw new Backlog([part]);
   if (records.at(-1)?.version === afterVersion + records.length) return { records, version };
-  // Only MySQL lets a transaction write on top of rows that it cannot read.
+  // Some versions are missing. That means data loss, except in a MySQL transaction, whose writes can build on newer
+  // rows that its snapshot does not show.
   if (!inUserTransaction || session.dialect !== 'mysql') throw damaged('some of its records are missing');
   const problem = `your transaction does not see all records of ${describeKey()}`;
   throw new QuorateError(

@@ -89,14 +89,15 @@ export async function drop(session: StreamSession, stream: StreamInfo, part: str
   const isExpired = (row: Row): boolean => Number(row['appended_at']) < locked.now - DEDUPE_WINDOW_MS;
   const expired = (await oldest(sql`place < ${head.start}`, isExpired)).filter(isExpired);
   if (expired.length > 0) await removeBelow(session, part, Number(expired.at(-1)!['place']) + 1);
-  // Blank the remaining rows: without retention no sweep removes them, and dead letters must not outlast `dropDead`.
+  // Trimmed rows are kept for deduplication, and without retention limits no sweep deletes them later. So clear their
+  // contents now; otherwise dead letters would still be stored after `dropDead`.
   if (dropped > 0 && (stream.maxBytes ?? stream.maxAgeMs) === null)
     await session.run`UPDATE ${session.table('records')} SET bytes = 0, record_key = NULL, headers = '', data = ''
       WHERE part = ${part} AND place >= ${start} AND place < ${head.start}`;
   return dropped === DROP_BATCH || expired.length === DROP_BATCH;
 }
 
-/** @throws RowLockedError, Backlog */
+/** Deletes all records of a key, and marks the key as erased. @throws RowLockedError, Backlog */
 export async function erase(session: StreamSession, stream: StreamInfo, part: string, key: string): Promise<void> {
   const [keyPath, records] = [keyPathOf(part, key), session.table('records')];
   const locked = await LockedPartitions.acquire(session, stream, [part]);

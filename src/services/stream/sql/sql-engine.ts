@@ -108,7 +108,8 @@ export class SqlStreamEngine implements Engine.StreamEngine {
         () => null,
       );
       await waitAtMost({ clock: access.database.clock, signal, timeoutMs: SECOND_CONNECTION_MS }, outside);
-      // A distinct id shows which insert won.
+      // The other connection may still create the stream. Use a different id here, so that `open` can detect whose row
+      // was stored.
       return created ?? catalog.open(session, { ...definition, id: `${definition.id.slice(-63)}_` });
     });
   }
