@@ -15,9 +15,15 @@ export interface StoreOptions extends ReportOptions {
  * errors.
  */
 interface BackgroundSettings extends StoreOptions {
-  /** One reporter per event, shared so that a thousand locks do not print a thousand warnings. */
+  /**
+   * The error reporters, by log message. All users of the store share them, so that an outage that affects a thousand
+   * locks does not print a thousand warnings.
+   */
   readonly reporters: Map<string, Report<never>>;
-  /** Returns a signal that aborts when the route to the leader changes, which ends a retry backoff early. */
+  /**
+   * Returns a signal that aborts when the client learns of a new route to the leader. A failed call can then be retried
+   * at once, without waiting out its backoff.
+   */
   news?: (() => AbortSignal) | undefined;
 }
 
@@ -27,7 +33,7 @@ const settingsByStore = new WeakMap<CoordinationStore, BackgroundSettings>();
 export function setStoreOptions(store: CoordinationStore, { onError, log, random }: StoreOptions): void {
   if (random !== undefined) checkFunction('random', random);
   settingsByStore.set(store, { onError, log, random, reporters: new Map() });
-  reporterOf(store, {}, SESSION_FAILED); // checks onError and log
+  reporterOf(store, {}, SESSION_FAILED); // creating a reporter validates the onError and log options
 }
 
 /** The log message for a session that cannot renew or is lost. */
@@ -46,12 +52,18 @@ export function logOf(store: CoordinationStore): StoreOptions['log'] {
   return settingsByStore.get(store)?.log;
 }
 
-/** Returns the log options for warnings: the recipe's if it has a `log`, otherwise the store's. */
+/**
+ * Chooses where warnings are logged: to the `log` option passed here (for example a lock's) if it is set, otherwise to
+ * the store's.
+ */
 export function loggingOf(store: CoordinationStore, { log }: LogOptions = {}): LogOptions {
   return log ? { log } : (settingsByStore.get(store) ?? {});
 }
 
-/** Sets the source of signals that end the store's retry backoff early. See `RetryOptions.news`. */
+/**
+ * Registers a function whose signal aborts when the route to the leader changes, so that the store's retries can skip
+ * the rest of their backoff. It is passed on as `RetryOptions.news`.
+ */
 export function setRouteSignal(store: CoordinationStore, routeSignal: (() => AbortSignal) | undefined): void {
   settingsByStore.get(store)!.news = routeSignal;
 }
@@ -62,7 +74,8 @@ export function routeSignalOf(store: CoordinationStore): (() => AbortSignal) | u
 }
 
 /**
- * Returns a reporter that uses the `onError` or `log` of a recipe or call, or else the store's.
+ * Returns a function that reports background errors with the log message `event`. It uses the given `onError` or `log`
+ * option, and falls back to the store's options if neither is set.
  *
  * @throws InvalidOptionError
  */

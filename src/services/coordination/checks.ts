@@ -5,10 +5,13 @@ import type { CoordinationStore, Guard, PutOptions, WriteOptions } from './store
 
 type Limits = Pick<CoordinationStore, 'engine' | 'caps'>;
 
-/** Lone surrogates all encode to the same UTF-8 bytes, so distinct keys would collide. */
+/**
+ * Matches an unpaired UTF-16 surrogate. Keys must not contain any: they all encode to the same UTF-8 bytes, so distinct
+ * keys would collide.
+ */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
-/** @throws QuorateError with code `invalid-key` */
+/** Checks that a key is a non-empty string that the engine can store. @throws QuorateError with code `invalid-key` */
 export function checkKey({ engine, caps }: Limits, key: string): string {
   if (typeof key !== 'string' || key === '') {
     throw new QuorateError('invalid-key', `the key is ${describeValue(key)}; it must be a non-empty string`);
@@ -16,7 +19,7 @@ export function checkKey({ engine, caps }: Limits, key: string): string {
   return checkKeyText(engine, caps.maxKeyBytes, key);
 }
 
-/** @throws QuorateError with code `invalid-key` */
+/** Validates a prefix like a key, except that it may be empty. @throws QuorateError with code `invalid-key` */
 export function checkPrefix({ engine, caps }: Limits, prefix: string): string {
   if (typeof prefix === 'string') return checkKeyText(engine, caps.maxKeyBytes, prefix);
   throw new QuorateError(
@@ -38,7 +41,11 @@ function checkKeyText(engine: string, maxBytes: number, key: string): string {
   throw new QuorateError('invalid-key', message);
 }
 
-/** @throws QuorateError with code `too-large`; InvalidOptionError if the value is neither a string nor bytes */
+/**
+ * Checks the type and size of a value.
+ *
+ * @throws QuorateError with code `too-large`; InvalidOptionError if the value is neither a string nor bytes
+ */
 export function checkValue({ engine, caps }: Limits, value: string | Uint8Array): string | Uint8Array {
   if (typeof value !== 'string') checkBytes('value', value);
   const bytes = byteLength(value);
@@ -50,7 +57,11 @@ export function checkValue({ engine, caps }: Limits, value: string | Uint8Array)
   );
 }
 
-/** @throws InvalidOptionError; SessionLostError if the session has ended */
+/**
+ * Validates the conditions and the session of a write.
+ *
+ * @throws InvalidOptionError; SessionLostError if the session has ended
+ */
 export function checkWriteOptions(store: Limits, options: PutOptions): PutOptions {
   const { ifRevision, session, guard } = options;
   if (ifRevision !== undefined) checkRevision('ifRevision', ifRevision);
@@ -59,7 +70,7 @@ export function checkWriteOptions(store: Limits, options: PutOptions): PutOption
   return options;
 }
 
-/** @throws InvalidOptionError */
+/** Checks that a revision is a non-negative bigint. @throws InvalidOptionError */
 export function checkRevision(name: string, revision: bigint): bigint {
   if (typeof revision === 'bigint' && revision >= 0n) return revision;
   throw new InvalidOptionError(name, revision, 'a revision such as 5n, or 0n for a key that does not exist');
@@ -74,7 +85,11 @@ function checkGuard(store: Limits, guard: Required<WriteOptions>['guard']): Guar
   throw new QuorateError('not-supported', `${store.engine} cannot make a write depend on a lock; ${remedy}`);
 }
 
-/** @throws QuorateError with code `no-fencing` */
+/**
+ * Rejects a store that has no fencing tokens, unless the user opted in with `unsafe`.
+ *
+ * @throws QuorateError with code `no-fencing`
+ */
 export function requireFencing({ engine, caps }: CoordinationStore, unsafe: boolean): void {
   if (caps.fencing !== 'none' || unsafe) return;
   const why = 'after a failover two processes may hold the lock, and no token tells them apart';

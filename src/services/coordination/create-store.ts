@@ -218,7 +218,7 @@ class EngineStore implements CoordinationStore {
         signal: controller.signal,
         report,
       })) {
-        release(); // the consumer may never call next() again
+        release(); // let the process exit while suspended at the yield: the consumer may never call next() again
         yield event;
         release = this.#holdProcess();
       }
@@ -229,8 +229,8 @@ class EngineStore implements CoordinationStore {
   }
 
   /**
-   * Keeps the process alive while it waits for other processes: an engine that is polling or reconnecting has no open
-   * handle.
+   * Prevents the process from exiting until the returned function is called. An engine that is polling or reconnecting
+   * has no open handle, so the event loop could otherwise run empty during a watch.
    */
   #holdProcess(): Cancel {
     return this.#engine.isInProcess === true ? () => {} : holdProcess(this.clock);

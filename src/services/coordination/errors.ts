@@ -40,7 +40,8 @@ export function notHeldError({ key, token }: Guard, options?: QuorateErrorOption
 }
 
 /**
- * Checks the reply of an engine that evaluates write conditions on the server.
+ * Converts the reply to a conditional write into an error. `refusal` is the code of the condition that failed on the
+ * server; any other value means success.
  *
  * @throws QuorateError if a condition failed
  */

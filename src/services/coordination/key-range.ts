@@ -1,7 +1,7 @@
 /** A range of keys: from the first key, inclusive, to the second key, exclusive. */
 export type KeyRange = readonly [string, string];
 
-/** Sorts after all keys, because it exceeds the maximum key length. */
+/** An upper bound for all keys: the highest code point, repeated beyond the maximum key length. */
 const END = '\u{10ffff}'.repeat(257);
 
 /** Returns the range of keys with a prefix, in code point order. */

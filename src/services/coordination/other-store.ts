@@ -40,8 +40,9 @@ const KINDS = {
 } as const;
 
 /**
- * Runs `create`, and warns of a store of the other kind in the database: `connectPostgres` and `sqlStore` share no
- * data. Compatibility: it recognises a store by its tables. Do not extend this check to other kinds of store.
+ * Creates a store's tables, and warns if the database is used with both `connectPostgres` and `sqlStore`. The two keep
+ * separate tables, so their locks do not exclude each other. Compatibility: the other store is recognised by its table
+ * names. Do not extend this check to other kinds of store.
  *
  * @param create - creates the tables that are missing
  */

@@ -3,7 +3,10 @@ import type { Report } from '../../base/core/report.js';
 
 const DEFAULT_EFFECT = 'tokens and ids may repeat; create a new Fence, and check for duplicate ids';
 
-/** Describes the effect of a rollback on a store whose revisions follow the clock, so that its tokens do not repeat. */
+/**
+ * The consequences to name in a rollback error if the store derives its revisions from the clock. Such a store loses
+ * writes, but does not repeat fencing tokens.
+ */
 export const WRITES_LOST = 'writes are lost; check for duplicate ids, and for work done by two owners of a lock';
 
 /** Reports when a server's revision decreases, as after a restore. Use it only with responses that cannot be stale. */

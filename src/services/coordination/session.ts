@@ -63,7 +63,7 @@ interface RenewingSessionOptions {
   readonly random: (() => number) | undefined;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the `ttlMs` option, and returns it or its default. @throws InvalidOptionError */
 export function checkTtl(options: SessionOptions, minMs = 1000): number {
   const { ttlMs = 15_000 } = checkOptions('options', options);
   return checkNumber('ttlMs', ttlMs, { min: minMs, max: 86_400_000, integer: false });
@@ -87,8 +87,8 @@ export function loseSession(session: Session): void {
 const ENDED_BY_ENGINE = 'the engine has ended it';
 
 /**
- * If opening took this fraction of the TTL, as it can during an election, the session would expire before its first
- * renewal is answered.
+ * If opening a session takes at least this fraction of its TTL (as it can during an election), it is renewed before
+ * being returned. Otherwise it would expire before its first renewal is answered.
  */
 export const SLOW_OPEN_FRACTION = 0.9;
 
@@ -145,7 +145,10 @@ export class RenewingSession implements Session {
     this.#ended.signal.throwIfAborted();
   }
 
-  /** Counts the TTL from the send time. That is safe, since the engine starts counting later. */
+  /**
+   * Extends the session's validity to one TTL after the request was sent, less a margin for clock drift. The server
+   * counts from when it received the request, so the session always expires here first.
+   */
   #extend(sentAt: number): void {
     const clock = this.#clock;
     const { ttlMs } = this.#session;

@@ -70,7 +70,10 @@ export async function withLockOptions<Result>(
   return acquired;
 }
 
-/** Rewords the timeout of a lock: "no answer" sounds like an outage, although the store has given no error. */
+/**
+ * Rethrows a lock's timeout with "was not acquired" in place of "had no answer". If the store reported no error, the
+ * lock was just busy, and the default message would suggest an outage.
+ */
 function throwAsBusy(what: string, error: unknown): never {
   if (error instanceof TimeoutError && error.cause === undefined) {
     const reword = (text = ''): string => text.replace(`${what} had no answer`, () => `${what} was not acquired`);

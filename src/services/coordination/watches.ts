@@ -87,8 +87,8 @@ async function* watchByPolling({ store, engine, prefix, signal, report }: Watch)
   for (;;) {
     let attempts = 0;
     const listing = await retryWatch(store, signal, report, async () => {
-      // After a failure, list immediately: an engine that has lost its data would wait for a revision far ahead of its
-      // own.
+      // After a failure, list without waiting for a change. The server may have lost its data, and would then block
+      // until it reaches the known revision again.
       if (attempts++ === 0) await engine.changed!(prefix, known, signal);
       signal.throwIfAborted();
       return engine.list(prefix, signal);

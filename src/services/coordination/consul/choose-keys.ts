@@ -24,7 +24,7 @@ const [NONE, READ, WRITE] = [0, 1, 2];
 
 /** Returns the token's permission on the keys (`NONE`, `READ` or `WRITE`), by trying a write and then a read. */
 async function probePermission(client: ConsulClient, keys: KeyCodec): Promise<number> {
-  // No key has the index 0, so this deletes nothing.
+  // Tests write access without side effects: no key has the index 0, so this conditional delete never matches.
   const deletion = client.transact([{ KV: { Verb: 'delete-cas', Key: keys.encode('quorate'), Index: 0 } }]);
   if ((await unlessRefused('unauthorized', deletion)) !== null) return WRITE;
   const read = client.ask({ path: `kv/${keys.path('quorate')}`, accept: 404, decode: () => READ });

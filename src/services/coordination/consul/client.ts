@@ -13,7 +13,10 @@ export interface ConsulSettings extends HttpSettings {
   /** The ACL token, or `''` for none. */
   readonly token: string;
   readonly minTtlMs: number;
-  /** If `undefined`, the token's permissions decide. */
+  /**
+   * Whether special characters in the prefix are escaped, as they are in keys. If `undefined`, `chooseKeys` picks the
+   * form on which the ACL token has more permissions.
+   */
   readonly encodePrefix: boolean | undefined;
   /** Receives warnings about missing token permissions. Unlike `report`, it filters nothing out. */
   readonly warn: Report;
@@ -26,9 +29,9 @@ export interface ConsulRequest<Result> {
   /** The JSON body. A request with a body uses PUT. */
   readonly body?: object;
   /**
-   * A `wait` is a blocking query. Session maintenance (`upkeep`) is never queued, and a `deletion` queues only behind
-   * other deletions, so that load cannot expire a lock or delay its release. Every kind except `write` and `deletion`
-   * may be retried.
+   * Determines how the request is queued and retried. A `wait` is a blocking query. Session maintenance (`upkeep`) is
+   * never queued, and a `deletion` queues only behind other deletions, so that load cannot expire a lock or delay its
+   * release. Every kind except `write` and `deletion` may be retried.
    *
    * @defaultValue `write` with a body, otherwise `read`
    */

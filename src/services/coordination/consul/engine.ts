@@ -29,7 +29,7 @@ const CAPS: StoreCapabilities = {
 
 const CAPS_ON_AGENT: StoreCapabilities = { ...CAPS, keepsTtl: false };
 
-/** A sentinel: the key to delete did not exist. */
+/** A sentinel error that tells `delete` that the key did not exist. It never reaches the user. */
 const ABSENT = new Error('absent');
 
 /** A store on Consul. */

@@ -83,8 +83,8 @@ export class ConsulReader {
   }
 
   /**
-   * A token that has lost its permissions gets empty listings, as if all keys were deleted. Only a single-key read is
-   * rejected, so this performs one.
+   * Checks that an empty result is not caused by missing permissions. Consul answers an unauthorized listing with no
+   * keys instead of an error, but rejects an unauthorized read of a single key, so this reads one key.
    */
   async #checkAccessIfEmpty(found: readonly unknown[], signal: AbortSignal | undefined): Promise<void> {
     if (found.length === 0) await this.key(PROBE_KEY, signal);

@@ -7,7 +7,8 @@ export const MAX_QUEUED = 10_000;
 
 /**
  * Limits concurrent requests and queues the rest: each request needs a connection, and an agent allows 200 per address.
- * A request's timeout starts only when it leaves the queue, so one timeout also fails all queued requests.
+ * When a request times out, all queued requests are failed too. Their own timeouts have not started yet, so they could
+ * otherwise wait far longer than the timeout.
  */
 export class RequestLimiter {
   readonly #queue = new Set<Deferred<void>>();
@@ -17,7 +18,7 @@ export class RequestLimiter {
     this.#freeSlots = concurrency;
   }
 
-  /** @throws OverloadedError; the reason of the signal */
+  /** Runs the request as soon as a slot is free. @throws OverloadedError; the reason of the signal */
   async run<Result>(signal: AbortSignal | undefined, request: () => Promise<Result>): Promise<Result> {
     if (this.#freeSlots > 0) this.#freeSlots--;
     else await this.#waitForSlot(signal);

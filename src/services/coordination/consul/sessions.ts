@@ -5,8 +5,8 @@ import type { EngineSession } from '../engine.js';
 import type { ConsulClient, ConsulSettings } from './client.js';
 
 /**
- * The node in the catalog that sessions belong to. It has no agent: Consul invalidates an agent's sessions as soon as
- * the agent leaves.
+ * The name of a placeholder node in Consul's catalog, to which sessions are attached. A real agent's node is avoided
+ * because Consul invalidates its sessions as soon as the agent leaves, even before their TTL is over.
  */
 const NODE = 'quorate-sessions';
 
@@ -19,7 +19,10 @@ interface CatalogNode {
 
 /** Opens the sessions of a store. */
 export class ConsulSessions {
-  /** Whether all sessions so far live for their TTL, whatever happens to the agent. */
+  /**
+   * Whether sessions are guaranteed to last for their TTL. Becomes `false` once a session had to be attached to the
+   * agent's node, because such a session ends when the agent stops.
+   */
   keepsTtl = true;
   /**
    * The cluster id, read when the last session was opened. That is enough, since no session outlives its cluster's
@@ -50,8 +53,8 @@ export class ConsulSessions {
     const create = (node?: string): Promise<string> =>
       client.ask({
         path: 'session/create',
-        // No health checks: false gossip that the agent failed would end the session. No lock delay: holders track
-        // expiry on their own clocks.
+        // Health checks are disabled, because an agent that is wrongly reported as failed would lose the session.
+        // Consul's lock delay is not needed, because lock holders detect expiry with their own clocks.
         body: { Node: node, TTL: `${Math.ceil(ttlMs)}ms`, LockDelay: '0s', Behavior: 'delete', Checks: [] },
         signal,
         decode: (answer) => encodeURIComponent((answer as { readonly ID: string }).ID),

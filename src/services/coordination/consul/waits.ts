@@ -32,8 +32,8 @@ export class ChangeWaiter {
   readonly #clock: Clock;
   readonly #polled = new Set<PolledWait>();
   /**
-   * When each blocking query frees its connection. The agent holds an aborted query's connection until the wait time
-   * elapses.
+   * The blocking queries that occupy a connection, each with the time at which the connection becomes free. Aborted
+   * queries still count, because the agent holds their connection until the wait time elapses.
    */
   readonly #queries = new Set<{ freeAt: number }>();
   #isPolling = false;
@@ -45,7 +45,7 @@ export class ChangeWaiter {
 
   /** Resolves when something under a prefix may have changed since a listing. */
   async changed(prefix: string, known: Listing, signal: AbortSignal): Promise<void> {
-    // A transaction cannot read the empty prefix.
+    // The empty prefix always gets a blocking query: polling uses transactions, which cannot read that prefix.
     if (this.#canBlock() || prefix === '')
       return void (await this.#block(signal, () => this.#reader.tree(prefix, signal, known.revision)));
     const differs = ({ key, revision }: Entry, index: number): boolean =>

@@ -27,7 +27,10 @@ export interface StoreAccess extends WithRouteSignal, WithPayloadLimit {
   readonly clock: Clock;
   with(settings: CallSettings): StoreCalls;
   watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer>;
-  /** Returns the rows that a range of revisions replaced. Available only on members. */
+  /**
+   * Returns the previous rows of the keys that changed in a range of revisions. Available on members, but not on
+   * clients.
+   */
   readonly rowsBefore?: (after: number, lastId: number) => readonly (Row | null)[] | null;
   /** The members' etcd client URLs. Available only on members. */
   readonly clientUrls?: ClientUrls;

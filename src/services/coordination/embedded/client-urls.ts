@@ -2,7 +2,7 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Peers } from '../../../replication/state/peers.js';
 
-/** The request that asks a member for its {@link ClientUrls.own} URLs. */
+/** The name of the request that asks a member for the URLs at which it serves etcd clients. */
 export const CLIENT_URLS = 'client-urls';
 
 /**
@@ -14,12 +14,12 @@ const REQUEST_TIMEOUT_MS = 500;
 /** The maximum number of URLs accepted from one member. */
 const MAX_URLS = 16;
 
-/** The value is `undefined` for an unreachable member that has never reported its URLs. */
+/** The client URLs of each member, or `undefined` for an unreachable member that has never reported any. */
 type UrlsByMember = ReadonlyMap<NodeId, readonly string[] | undefined>;
 
 /**
- * Collects the URLs at which members serve etcd clients. Members query each other directly, because release 0.2.0 could
- * not apply a log entry with URLs.
+ * Collects the URLs at which members serve etcd clients. Members ask each other directly instead of replicating the
+ * URLs, because a member running release 0.2.0 could not apply such a log entry.
  */
 export class ClientUrls {
   /**

@@ -27,8 +27,9 @@ export interface History extends HistoryReader {
 export const ROW_BYTES = 100;
 
 /**
- * A collection of {@link Changes}. Snapshots hold it as an `orderedMap` with six values for each change, the form that
- * all versions read. In memory it refers to rows instead of copying them.
+ * Declares the collection of the replicated state that holds the {@link Changes} of recent revisions. In snapshots it
+ * is written as an `orderedMap` of `StoredChanges`, which every release can read. In memory it shares the row objects
+ * instead of copying them.
  */
 export function history(): CollectionKind<History, HistoryReader> {
   return { kind: 'orderedMap', create: (log) => new RecentChanges(log) };

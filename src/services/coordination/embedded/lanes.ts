@@ -1,9 +1,9 @@
 import { onAbort } from '../../../base/waiting/index.js';
 
-/** Writes up to this size never wait in a lane. */
+/** Writes of up to this many bytes start at once, without being queued. */
 export const TINY_BYTES = 4096;
 
-/** Writes up to this size never wait behind larger ones. */
+/** Writes of up to this many bytes have their own queue, so that larger writes cannot delay them. */
 const MEDIUM_BYTES = 64 * 1024;
 
 /** A FIFO write queue that runs a few megabytes of writes at a time. The caller must bound the backlog. */
@@ -23,7 +23,11 @@ export class WriteLane {
     return this.#runningBytes < this.#windowBytes;
   }
 
-  /** @param signal - ends the wait, but not a write that has begun */
+  /**
+   * Starts a write at once if there is capacity, and otherwise queues it.
+   *
+   * @param signal - cancels a queued write, but not one that has started
+   */
   run<Result>(bytes: number, write: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
     if (this.hasCapacity) return this.#start(bytes, write);
     return new Promise((resolve, reject) => {

@@ -141,7 +141,7 @@ export class LeaseKeeper {
    * @throws NotLeaderError; any error of `node.read`
    */
   async renew(ids: readonly string[]): Promise<number[]> {
-    const now = this.#clock.now(); // read first: a new leader may start its countdown at any later time
+    const now = this.#clock.now(); // read before confirming leadership, so that the renewed lease cannot outlast the TTL that a later leader starts
     await this.#confirmLeadership();
     return this.#replica.local.ttls(ids).map((ttlMs, index) => {
       const id = ids[index]!;

@@ -19,7 +19,10 @@ const MAX_ATTEMPTS = 5;
 /** Selects the rows to read, in key order. */
 type RowQuery = Pick<RangeRequest, 'from' | 'to' | 'revision' | 'limit'> & WithPayloadLimit;
 
-/** Asks for the first rows of a range. Older members ignore `paged` and return all rows up to the limit. */
+/**
+ * Asks for the first rows of a range. Members running an older release ignore `paged` and return all rows up to the
+ * limit.
+ */
 export interface PageRequest extends RowQuery {
   readonly paged: true;
 }
@@ -84,7 +87,10 @@ async function readPages(query: RowQuery, ask: FetchPage): Promise<Omit<Page, 'm
 
 /** One page of a {@link WatchAnswer}. */
 export interface ChangesPage extends WatchAnswer {
-  /** Whether the page skips the changes that the client already has. Older members never skip any. */
+  /**
+   * Whether this page continues the previous page, and so omits the changes that the client already has. Members
+   * running an older release always start from the first change.
+   */
   readonly continues?: boolean;
   /** Whether the page ends in the middle of a revision, so that the client must request the rest. */
   readonly isPartial?: boolean;

@@ -26,14 +26,14 @@ export interface StoreLimits {
   readonly maxBytes?: number;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the `maxBytes` option, and returns it or its default. @throws InvalidOptionError */
 export function checkMaxBytes({ maxBytes = MAX_BYTES }: StoreLimits): number {
   return checkNumber('maxBytes', maxBytes, { min: 1, max: MAX_BYTES });
 }
 
 /**
- * A command grows the store by at most this multiple of its own size. The worst case is the shortest `put`, of 20
- * bytes.
+ * A command grows the store by at most this multiple of its own size. The worst case is the shortest `put`: it is only
+ * 20 bytes long, but still adds the fixed overhead of a row.
  */
 const MAX_GROWTH_FACTOR = 6;
 
@@ -76,7 +76,7 @@ export class StoreQuota {
     this.#laneOf = lanesBySize(windowBytes, windowBytes);
   }
 
-  /** Call this each time the member has applied log entries. */
+  /** Invalidates the cached store size. Call it each time the member has applied log entries. */
   onApplied(): void {
     this.#size = null;
   }
@@ -120,7 +120,8 @@ export class StoreQuota {
     const { bytes, leases } = (this.#size ??= local.size());
     const allowsLease = limit.allowsLease(leases);
     const estimate = MAX_GROWTH_FACTOR * command.length;
-    // Leave headroom, so that overestimates for larger commands do not crowd out tiny commands.
+    // The estimate is usually far too high. Larger commands may therefore use it only while the store is well below its
+    // limit, or their reservations would leave no space for tiny commands.
     const headroom = command.length > TINY_BYTES ? limit.budgetBytes : 0;
     if (allowsLease && bytes + this.#reservedBytes + estimate + headroom <= limit.maxBytes(bytes)) return estimate;
     const calls = decodeNewCalls(command);
@@ -135,7 +136,7 @@ export class StoreQuota {
       return new QuorateError('store-full', `${problem}; delete keys, or raise maxBytes and the heap of the members`);
     }
     if (growth > 0 && bytes + this.#reservedBytes + growth > maxBytes) return overloadedError(maxBytes - bytes);
-    return Math.min(growthOfAll(EMPTY_STORE, calls), estimate); // earlier commands may delete the rows that it replaces
+    return Math.min(growthOfAll(EMPTY_STORE, calls), estimate); // reserve as if every key were new, since earlier commands may delete the rows that this command overwrites
   }
 }
 
@@ -152,7 +153,10 @@ function overloadedError(limitBytes: number): QuorateError {
   return new OverloadedError('the size of pending writes in bytes', limitBytes);
 }
 
-/** Sums the growth of the calls. Arguments of the wrong type yield `NaN`, which must not reach the running total. */
+/**
+ * Returns the total bytes that the calls would add to the store. A call with arguments of the wrong type yields `NaN`,
+ * and is counted as 0.
+ */
 function growthOfAll(local: RowReader, calls: readonly StateCall[]): number {
   return calls.reduce((sum, call) => sum + Math.max(growthOf(local, call) || 0, 0), 0);
 }
@@ -182,7 +186,8 @@ function bytesOf(local: RowReader, key: string): number {
 }
 
 /**
- * Returns the growth of the larger branch, since earlier commands may change which branch runs.
+ * Returns an upper bound on the bytes that a transaction would add. It counts the larger of the two branches, since it
+ * is not yet known which will run.
  *
  * @param seen - keys whose current size was already subtracted. The keys of both branches are added, so that later
  *   steps do not subtract them again

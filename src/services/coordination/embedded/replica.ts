@@ -56,8 +56,8 @@ export interface StoreMember<Node extends ReplicaNode = Replica['node']>
 export const GROUP = 'store';
 
 /**
- * How long a member waits to revoke a session, in milliseconds. The last member to stop has no quorum, so its sessions
- * expire by TTL instead.
+ * How long a member waits to revoke a session, in milliseconds. The timeout matters at shutdown: the last member to
+ * stop has no quorum, so it cannot revoke its sessions, and they expire by TTL instead.
  */
 const REVOKE_TIMEOUT_MS = 1000;
 
@@ -113,14 +113,14 @@ type ServeOptions = Pick<StoreReplicaOptions, 'clock' | 'random' | 'group' | 'ma
 export interface ServedStore<Node extends ReplicaNode> {
   readonly replica: StoreReplica<Node>;
   readonly service: StoreService;
-  /** Closing it stops the service and the replica. */
+  /** The low-level API of the store. Closing it stops the service and the replica. */
   readonly access: StoreAccess;
 }
 
 /**
  * Opens a store member on the replica that `open` returns.
  *
- * @param heapHeadroom - pass only if `maxBytes` is a default
+ * @param heapHeadroom - measures the free heap, so that the size limit can grow; omit it if the user set `maxBytes`
  */
 export async function openStoreMember<Node extends ReplicaNode>(
   options: ServeOptions,

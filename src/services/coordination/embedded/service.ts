@@ -126,7 +126,7 @@ export class StoreService {
     if (request === 'status') return this.#status();
     if ('renew' in request) return this.#leaseKeeper.renew(request.renew);
     if ('left' in request) return this.#leaseKeeper.remainingMs(request.left);
-    this.#requireLeader(); // a partitioned member would miss changes
+    this.#requireLeader(); // only the leader serves remote watches, because a partitioned follower would silently miss changes
     return this.watch(request.watch, signal).then((answer) => {
       const page = pageOfChanges(answer, request.skip, request.roomBytes);
       return minBytesOf(page, LARGE_BYTES) > LARGE_BYTES ? this.#nextTurn().then(() => page) : page;
@@ -139,8 +139,9 @@ export class StoreService {
   }
 
   /**
-   * The state compacts its history automatically only above 64 MiB. In a small store, the leader proposes compaction
-   * sooner, up to the revision that the `excess` query returns.
+   * Proposes a compaction if this member is the leader and the history exceeds its memory budget. Small stores need
+   * this, because the state compacts itself only above 64 MiB. The `excess` query returns the revision to compact up
+   * to.
    */
   #compact(): void {
     const { local } = this.#replica;
@@ -192,7 +193,7 @@ export class StoreService {
 
   /** Waits for changes that this member applies. */
   async watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer> {
-    if (this.#hasFailed) await this.#replica.node.read(); // throws, since a failed member receives no more changes
+    if (this.#hasFailed) await this.#replica.node.read(); // this read throws, so the watch fails instead of waiting on a member that receives no more changes
     // If the watch is ahead of this member, catch up first. If it is still ahead afterwards, the store has lost data.
     if (request.after > this.#replica.local.head().revision) await this.#replica.node.read({ signal });
     return this.#watchHub.changes(request, signal);
@@ -205,7 +206,7 @@ export class StoreService {
   }
 }
 
-/** @throws MalformedError */
+/** Validates the body of a client's request. @throws MalformedError */
 function parse(body: unknown): StoreRequest {
   if (body === 'status') return body;
   const { watch, skip, roomBytes, renew, left } = Object(body) as Readonly<Record<string, unknown>>;

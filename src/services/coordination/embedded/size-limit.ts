@@ -24,10 +24,13 @@ export class SizeLimit {
   readonly #initialMaxBytes: number;
   readonly #warnOnce: WarnOnce;
   readonly #heapHeadroom: HeapHeadroom | undefined;
-  /** The current limit. It never decreases, so that deleting keys frees capacity even before garbage collection. */
+  /**
+   * The current limit. It never decreases: deleted keys occupy the heap until garbage collection, so a limit that
+   * followed the free heap would not let their space be reused at once.
+   */
   #maxBytes: number;
 
-  /** @param heapHeadroom - absent for a fixed limit */
+  /** @param heapHeadroom - measures the free heap, so that the limit can grow; without it the limit is fixed */
   constructor(maxBytes: number, { log }: LogOptions, heapHeadroom?: HeapHeadroom) {
     this.budgetBytes = overheadBudget(maxBytes);
     this.#initialMaxBytes = maxBytes;
@@ -36,12 +39,16 @@ export class SizeLimit {
     this.#heapHeadroom = heapHeadroom;
   }
 
-  /** The limit for a store that holds `bytes`, and is about to add `growth`. */
+  /**
+   * Returns the size limit for a store that holds `bytes` and is about to add `growth` bytes. A default limit is first
+   * raised if that is needed and heap is free.
+   */
   maxBytes(bytes: number, growth = 0): number {
     if (this.#heapHeadroom === undefined) return this.#maxBytes;
     if (bytes > this.#initialMaxBytes)
       this.#warnOnce('large', 'store-full', () => describeLarge(this.#initialMaxBytes));
-    // Data replayed from the journal or accepted by another leader can exceed the limit. Leave some space for locks.
+    // Data replayed from the journal or accepted by another leader can exceed the limit. Raise the limit slightly above
+    // the current size, so that small writes such as locks still succeed.
     if (bytes > this.#maxBytes) this.#raiseTo(bytes + MIB);
     // Use only a quarter of the free heap, because small keys occupy several times their counted size.
     if (bytes + growth > this.#maxBytes) this.#raiseTo(bytes + Math.floor(this.#heapHeadroom() / 4));

@@ -100,8 +100,8 @@ export const storeState = defineState(
     leased: ({ leased }): number => leased.size,
     get: ({ rows }, key: string): Row | null => rows.get(key) ?? null,
     /**
-     * Reads a range. Paged reads use this query too, because older members know no other. For a page, `count` covers
-     * only that page.
+     * Reads a range. Paged reads use this query too, because members running an older release would not recognize a
+     * separate query. For a page, `count` covers only that page.
      */
     range: (state, request: RangeRequest | PageRequest): RangeResult => {
       if (!('paged' in request)) return readRange(state, request);

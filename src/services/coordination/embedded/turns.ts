@@ -2,8 +2,8 @@ import type { Clock } from '../../../base/core/clock.js';
 import { soon } from '../../../base/waiting/index.js';
 
 /**
- * Returns a function that waits for an event loop turn, giving each caller a separate turn. Serving all clients in one
- * turn could block a leader long enough to lose leadership.
+ * Returns a function that yields to the event loop. Concurrent callers resume one per event loop iteration, because
+ * serving all clients at once could block a leader for so long that it loses leadership.
  */
 export function createTurnQueue(clock: Clock): () => Promise<void> {
   let last = Promise.resolve();

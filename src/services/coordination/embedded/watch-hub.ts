@@ -29,7 +29,10 @@ interface PendingWatch extends KeyRange {
   resolve: (answer: WatchAnswer) => void;
 }
 
-/** The long-poll timeout, in milliseconds. Live clients poll again, and the watches of dead clients end. */
+/**
+ * How long a watch request waits for a change before it gets an empty response, in milliseconds. A live client then
+ * polls again, while the watch of a dead client is cleaned up.
+ */
 export const WATCH_MS = 30_000;
 
 /** The maximum number of pending watches per member. */
@@ -72,7 +75,7 @@ export class WatchHub {
   /** Resolves with the changes of a range after a revision, as soon as there are some. */
   async changes({ after, ...range }: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer> {
     signal?.throwIfAborted();
-    this.onApplied(); // a stopping member still applies commands, but no longer notifies listeners
+    this.onApplied(); // catch up explicitly, because a stopping member still applies commands but no longer calls onApplied
     const { revision } = this.#local.head();
     const changes = after > revision ? null : this.#local.changesAfter(after, range);
     if (changes === null || changes.length > 0 || revision - after > PROGRESS_REVISIONS) return { changes, revision };

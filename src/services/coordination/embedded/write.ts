@@ -1,7 +1,10 @@
 import { ROW_BYTES } from './history.js';
 import { FIRST_REVISION, headOf, rangeOf, type Row, type WritableStore } from './rows.js';
 
-/** The hard size limit of every store, regardless of `maxBytes`. Log replay depends on this value. */
+/**
+ * The hard size limit of every store, regardless of `maxBytes`. Do not change it: it decides which commands fail, so
+ * replaying an existing log could give a different state.
+ */
 export const MAX_BYTES = 2 * 1024 ** 3;
 
 /** The maximum number of revisions in the history. A watch that falls further behind must resync. */
@@ -25,7 +28,11 @@ export class RevisionWriter {
     this.revision = headOf(state).revision + 1;
   }
 
-  /** @param lease - the id of the lease to attach the key to, or `''` for none */
+  /**
+   * Writes a key, and updates the index of leased keys.
+   *
+   * @param lease - the id of the lease to attach the key to, or `''` for none
+   */
   put(key: string, value: string, lease: string): void {
     const { rows, leaseNumbers, leased } = this.#state;
     if (lease !== '' && !leaseNumbers.has(lease)) throw refusal('session-lost', `there is no lease ${lease}`);

@@ -54,8 +54,9 @@ export class EtcdCalls {
   readonly #linearizable: StoreCalls;
   readonly #local: StoreCalls;
   /**
-   * Picks the lane for a write. All callers share one session, and the lanes together allow fewer in-flight bytes than
-   * the session does, so small writes never wait behind large ones there.
+   * Picks the queue (lane) for a write by its size. All etcd clients write through one session of the store, which
+   * limits its in-flight bytes. The lanes together stay below that limit, so small writes are never stuck behind large
+   * ones in the session.
    */
   readonly #laneOf = lanesBySize(MIB, 3 * MIB);
 
@@ -69,8 +70,8 @@ export class EtcdCalls {
   }
 
   /**
-   * Queues a request in the lane for its size, then calls `answer`. A queued request exists only as a single off-heap
-   * buffer.
+   * Queues a request in the lane for its size, then calls `answer`. While it waits, the request stays in a single
+   * buffer outside the JavaScript heap.
    */
   runInLane<Result>(
     bytes: number,
@@ -124,7 +125,8 @@ export class EtcdCalls {
     const head = await this.#linearizable.head();
     if (revision === compactedOf(head) && revision > 0) throw new QuorateError('compacted', 'it is compacted already');
     checkReadable(head, revision);
-    // Compact only up to the previous revision, because etcd lets a watch start at `revision`.
+    // In etcd, a watch can still start at the compacted revision. Keep that revision's changes by compacting only up to
+    // the one before it.
     if (revision - 1 > FIRST_REVISION) await this.#linearizable.compact(revision - 1);
     return this.answer();
   }
@@ -142,8 +144,8 @@ export class EtcdCalls {
   async revoke(fields: Fields): Promise<EtcdResponse> {
     const isRevoked = await this.#linearizable.revoke(fields.id('ID'));
     if (!isRevoked) throw new QuorateError('session-lost', 'requested lease not found');
-    // Use a linearizable read, since a follower may not have applied the revocation yet. The lease is gone even if this
-    // read fails.
+    // The response needs a revision that includes the revocation, which a follower may not have applied yet, so read it
+    // linearizably. If that fails, use the local revision, since the revocation did succeed.
     const { revision } = await this.#linearizable.head().catch(() => this.#local.head());
     return responseAt(revision);
   }

@@ -20,7 +20,10 @@ export function unimplemented(what: string, remedy: string): QuorateError {
   return new NotServedError(12, `quorate does not implement ${what} of etcd's API; ${remedy}`);
 }
 
-/** This exact message makes a client that has a password continue without authenticating. */
+/**
+ * Creates the error for a login attempt. etcd clients recognize this exact message, and continue without
+ * authenticating.
+ */
 export function noAuthentication(): QuorateError {
   return new NotServedError(9, 'etcdserver: authentication is not enabled');
 }
@@ -53,7 +56,10 @@ const statuses = new Map([
   ['unauthorized', 16],
 ]);
 
-/** Converts a rejection to etcd's form. Returns `undefined` if the error means that the store could not answer. */
+/**
+ * Converts the error of a rejected request to etcd's status code and message. Returns `undefined` for other errors,
+ * such as an outage of the store.
+ */
 export function refusalOf(error: unknown): EtcdRefusal | undefined {
   if (error instanceof NotServedError) return { code: error.status, text: error.message };
   const { code: name = '', message = '' } = Object(error) as Partial<QuorateError>;

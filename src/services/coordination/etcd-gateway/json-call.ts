@@ -13,8 +13,8 @@ const HEADERS = { 'content-type': 'application/json' };
 /** One request to the JSON gateway. It reserves gateway memory for a large request body or response. */
 export class JsonCall {
   /**
-   * The connection that memory is accounted to. A `Request` does not expose its connection, so each call counts as a
-   * separate one.
+   * The key under which this call's memory use is tracked. Memory is normally tracked per connection, but a fetch
+   * `Request` does not expose its connection, so the call itself is used.
    */
   readonly connection = this;
   readonly #request: Request;
@@ -93,7 +93,10 @@ export class JsonCall {
     yield encoder.encode(chunk);
   }
 
-  /** Each line is one chunk, for clients that parse each chunk alone. */
+  /**
+   * Encodes each response as one JSON line. A line is never split across chunks, because some clients parse every chunk
+   * as a complete JSON object.
+   */
   async *#lines(
     answers: AsyncIterable<EtcdResponse>,
     feed: WatchFeed,

@@ -7,7 +7,7 @@ import { Fields } from './fields.js';
 export class JsonFields extends Fields {
   readonly #fields: Readonly<Record<string, unknown>>;
 
-  /** @throws QuorateError with code `malformed` */
+  /** Wraps a parsed JSON object. @throws QuorateError with code `malformed` if the value is not an object */
   constructor(value: unknown) {
     super();
     if (typeof value !== 'object' || value === null || Array.isArray(value)) throw malformed('an object is expected');
@@ -121,7 +121,7 @@ function jsonOf(name: string, value: unknown): unknown {
   if (typeof value === 'object' && value !== null) return toJson(value);
   if (typeof value === 'string') return BYTE_FIELDS.has(name) ? btoa(value) : value;
   if (typeof value !== 'number' && typeof value !== 'bigint') return value;
-  return name === 'type' ? 'DELETE' : String(value); // the type of a put is left out
+  return name === 'type' ? 'DELETE' : String(value); // only delete events have a `type` field, since PUT is the default
 }
 
 function isEmpty(value: unknown): boolean {

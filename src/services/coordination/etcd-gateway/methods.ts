@@ -8,7 +8,10 @@ import type { RequestGuard } from './request-guard.js';
 export interface Caller {
   /** The host and port that the client used to reach this server. */
   readonly host: string;
-  /** Whether `host` may be another member's: etcd's gRPC client names its first endpoint on all connections. */
+  /**
+   * Whether `host` may be the address of a different member. etcd's gRPC client sends the host of its first endpoint,
+   * whichever member it is connected to.
+   */
   readonly mayNameOther?: boolean;
   /** Aborts a read. */
   readonly signal?: AbortSignal;
@@ -98,7 +101,7 @@ function memberMethods(calls: EtcdCalls, member: MemberHandlers): Methods {
   };
   return {
     'etcdserverpb.Cluster': {
-      // Patroni asks for the members before it logs in.
+      // No token is required, because Patroni (an etcd client) lists the members before it logs in.
       MemberList: { paths: ['cluster/member/list'], answer: list, isOpenInJson: true },
       ...unimplementedMethods(
         'MemberAdd MemberRemove MemberUpdate MemberPromote',

@@ -9,7 +9,7 @@ interface ReadContext {
   readonly calls: StoreCalls;
   /** Local reads on this member. `undefined` on a client, whose next read may go to a different member. */
   readonly localCalls: StoreCalls | undefined;
-  /** Waits for a separate event loop turn. */
+  /** Yields to the event loop, so that other work can run between large reads. */
   readonly turn: () => Promise<void>;
   /** Reserves memory for a response. Returns a promise if the caller must wait for it. */
   readonly roomFor: (bytes: number) => Promise<void> | undefined;

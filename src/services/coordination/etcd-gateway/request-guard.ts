@@ -57,8 +57,8 @@ export class RequestGuard {
   }
 
   /**
-   * Accepts the token as the password of any user, and returns it as the client's auth token, so that it is valid on
-   * all members.
+   * Handles an etcd login. The password must be the gateway's token, and the user name is ignored. The same token is
+   * returned as the client's auth token, so the login is valid on every member.
    */
   async authenticate(password: string): Promise<string> {
     if (!this.needsToken) throw noAuthentication();
@@ -66,7 +66,12 @@ export class RequestGuard {
     throw malformed('authentication failed, invalid user ID or password');
   }
 
-  /** @throws QuorateError with code `wrong-host` */
+  /**
+   * Checks the request's host against the allowed hosts, to prevent DNS rebinding. Unless `hosts` is configured, only
+   * browser requests are checked.
+   *
+   * @throws QuorateError with code `wrong-host`
+   */
   checkHost(host: string, isBrowser: boolean): void {
     if (!(this.#checksEveryHost || isBrowser) || this.#hosts.allow(host)) return;
     const remedy = 'add that name to the option hosts (--allow-host on the command line), or use the IP address';

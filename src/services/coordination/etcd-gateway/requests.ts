@@ -3,7 +3,10 @@ import { MAX_OPERATIONS, type Comparison, type Operation, type Transaction } fro
 import { malformed } from './errors.js';
 import { parseEnum, type Fields } from './fields.js';
 
-/** Rejects an empty key, which more often comes from an unset variable than from a request for all keys. */
+/**
+ * Reads the `key` field. An empty key is rejected, because it usually comes from an unset variable and is not meant to
+ * select all keys.
+ */
 function keyOf(fields: Fields): string {
   const key = fields.bytes('key');
   if (key === '') throw malformed('key is not provided');

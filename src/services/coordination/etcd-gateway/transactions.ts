@@ -25,7 +25,7 @@ import { checkTransaction } from './checks.js';
  * those steps on the condition that the path is unchanged.
  */
 
-/** How many times to resolve the path if concurrent writes keep changing it. */
+/** How many times a transaction is attempted if concurrent writes keep changing which branches it takes. */
 const MAX_ATTEMPTS = 20;
 
 /** Runs a transaction as etcd does. */
@@ -54,7 +54,11 @@ export function compactedOf({ compacted }: Pick<Head, 'compacted'>): number {
   return compacted === FIRST_REVISION ? 0 : compacted + 1;
 }
 
-/** @throws QuorateError with code `compacted` or `future-revision` */
+/**
+ * Checks that a revision can be read: it must exist, and must not be compacted.
+ *
+ * @throws QuorateError with code `compacted` or `future-revision`
+ */
 export function checkReadable(head: Head, revision: number): void {
   if (revision > head.revision) throw new QuorateError('future-revision', `the last revision is ${head.revision}`);
   if (revision < compactedOf(head)) throw new QuorateError('compacted', `revision ${revision} is compacted`);

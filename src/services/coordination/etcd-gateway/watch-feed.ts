@@ -69,7 +69,11 @@ export class WatchFeed {
     return this.#revision;
   }
 
-  /** @param revision - an existing revision of the store, at which the first reader starts the feed */
+  /**
+   * Registers a stream, and subscribes to the store's changes if it is the first.
+   *
+   * @param revision - the revision at which a new subscription starts; it must exist in the store
+   */
   attach(reader: FeedReader, revision: number): void {
     this.#readers.add(reader);
     if (this.#subscription !== undefined) return;

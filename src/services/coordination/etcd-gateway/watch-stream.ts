@@ -20,8 +20,8 @@ interface Watch extends FeedListener {
   readonly id: bigint;
   readonly spec: WatchSpec;
   /**
-   * Events up to this revision are queued or sent. While the watch listens to the feed, that extends to the feed's
-   * revision.
+   * The revision up to which this watch's events have been queued or sent. It is not updated for changes to other keys,
+   * so a watch that listens to the feed is complete up to the feed's revision even if this is lower.
    */
   after: number;
   /** Whether the watch has had no event in the current progress interval. */

@@ -11,8 +11,9 @@ import type { Caller, MemberHandlers } from '../etcd-gateway/methods.js';
 import { NO_LEADER, noLeaderError } from './errors.js';
 
 /**
- * The version to report: the first etcd 3.5 whose progress responses never overtake events. From this version on, the
- * Kubernetes API server relies on them to serve consistent lists from its cache.
+ * The etcd version that this server claims to be. It is the first 3.5 release that never sends a watch's progress
+ * notification ahead of its events. The Kubernetes API server requires that before it serves consistent lists from its
+ * cache.
  */
 const VERSION = '3.5.13';
 
@@ -123,7 +124,7 @@ function etcdIdOf(name: string): bigint {
   return createHash('sha256').update(name).digest().readBigUInt64BE();
 }
 
-/** Returns 0 for non-Raft logs that have no term. */
+/** Returns the Raft term, or 0 if the consensus algorithm has no terms. */
 function termOf(status: ReplicatedLogStatus & { readonly term?: number }): number {
   return status.term ?? 0;
 }

@@ -6,8 +6,9 @@ import type { Fields } from '../etcd-gateway/fields.js';
 import { toEtcdError, noLeaderError } from './errors.js';
 
 /**
- * Streams that require a leader end after `MAX_MISSES` consecutive checks, `LEADER_CHECK_MS` apart, find none. That
- * outlasts an election, which should not force clients to relist all their keys.
+ * The member checks for a leader every `LEADER_CHECK_MS`. After `MAX_MISSES` failed checks in a row, it ends the
+ * streams that require a leader. The total is longer than an election, because ending a stream forces its client to
+ * list all its keys again.
  */
 const [LEADER_CHECK_MS, MAX_MISSES] = [500, 6];
 

@@ -41,7 +41,10 @@ interface PreparedRequest {
   readonly isRepeatable: boolean;
 }
 
-/** Makes a server end the stream when it has no leader. etcd does not allow browsers to send this header. */
+/**
+ * A request header that makes the server end a stream when it has no leader. etcd's CORS policy does not allow browsers
+ * to send it.
+ */
 const NEEDS_LEADER = { 'grpc-metadata-hasleader': 'true' };
 
 type ResponseReader<Result> = (response: Response, url: string, endpoint: string) => Promise<Result>;
@@ -128,8 +131,8 @@ export class EtcdClient {
     try {
       return await this.#ask(request, await token, read);
     } catch (error) {
-      // A rebuilt cluster does not refuse an old token. It holds the request until its log reaches the index in the
-      // token.
+      // Discard the token after a timeout, in case the cluster was rebuilt. A token contains a log index, and a rebuilt
+      // cluster blocks the request until its log reaches that index instead of rejecting the token.
       if (isQuorateError(request.signal.reason, 'timeout') && this.#token === token) this.#token = null;
       if (this.#options.user === null || !isQuorateError(error, 'unauthorized')) throw error;
     }

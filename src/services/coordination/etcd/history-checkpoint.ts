@@ -14,8 +14,8 @@ interface WatchTarget {
 
 /**
  * A read at a past revision, with its expected result. Repeating it shows whether etcd still has the history that a
- * watch followed. A cluster that is rebuilt or restored with the same settings has the same id, and soon the same
- * revisions.
+ * watch followed. Comparing cluster ids and revisions is not enough: a cluster that is rebuilt or restored with the
+ * same settings keeps its id, and soon reaches the same revisions.
  */
 export interface HistoryCheckpoint {
   readonly range: object;

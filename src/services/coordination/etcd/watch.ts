@@ -67,7 +67,7 @@ async function follow(
   const reopen = (): Promise<Stream> => {
     const reportFailure = throttleReports(clock, watch.report);
     const attempt = async (): Promise<Stream> => {
-      checkpoint = await verifyCheckpoint(watch, checkpoint, signal); // a partitioned server cannot answer this read
+      checkpoint = await verifyCheckpoint(watch, checkpoint, signal); // this read also ensures that the server is not partitioned from the cluster
       return open(watch, revision, signal);
     };
     const mayRetry = (error: unknown): boolean => isTemporary(error) && (reportFailure(error), true);
@@ -95,7 +95,7 @@ async function follow(
       await pauseInBackground(clock, backOffMs(BACKOFF, 1, random), signal);
     }
   } catch {
-    watch.gap(); // the next subscription fails with the reason
+    watch.gap(); // the error can be dropped: the store subscribes again, and that call reports it
   }
 }
 

@@ -16,7 +16,9 @@ export interface BucketIdentityOptions {
 /** The name prefix of the consumer that identifies a bucket. */
 const MARKER_PREFIX = 'quorate-origin-';
 
-/** A subject token that no key encodes to. */
+/**
+ * The subject filter of the marker consumer. No key encodes to this token, so the consumer never receives a message.
+ */
 const NO_KEY = '=none';
 
 /**
@@ -24,8 +26,9 @@ const NO_KEY = '=none';
  * sequences.
  *
  * The identity is the name of a marker consumer that never receives a message. The consumer lives as long as the
- * stream, and survives backups. The stream's creation time is unsuitable, because it can change with a restart. So is a
- * permanent key, because the server would have to track every deleted sequence number after it.
+ * stream, and survives backups. The stream's creation time is unsuitable, because it can change with a restart. A
+ * permanent marker key is unsuitable too, because the server would have to track every deleted sequence number after
+ * it.
  */
 export class BucketIdentity {
   /** The bucket's id, or `undefined` if the user may not list or create consumers. */

@@ -43,8 +43,8 @@ export interface BucketOptions {
 const NANOS_PER_MS = 1_000_000;
 
 /**
- * Whether the server is in a cluster older than 2.9.21. Those accept concurrent writes that expect the same sequence,
- * unless the writes share a message id.
+ * Whether the server is clustered and older than NATS 2.9.21. Such servers have a compare-and-set bug: two concurrent
+ * writes that expect the same sequence can both succeed, unless they have the same message id.
  */
 export function hasWriteRace(server: ServerInfo | undefined): boolean {
   return server?.cluster !== undefined && /^2\.9\.(1?\d|20)\b/.test(server.version);
@@ -97,7 +97,10 @@ export class Bucket {
     throw new QuorateError('not-supported', message);
   }
 
-  /** Do not change this configuration: released versions always send it, and fail if the stream's differs. */
+  /**
+   * Creates the bucket's stream. Do not change this configuration: earlier releases of this library always try to
+   * create the stream with it, and fail if the existing stream differs.
+   */
   #create(signal: AbortSignal): Promise<StreamInfo> {
     return this.#link.run(signal, 'failed', ({ manager }) =>
       manager.streams.add({

@@ -115,7 +115,9 @@ export interface OpenLink extends Pick<typeof Transport, 'headers' | 'createInbo
   readonly connection: Transport.NatsConnection;
 }
 
-/** Loads the NATS packages and connects. @param use - its `purpose` appears in the error about a missing package */
+/**
+ * Loads the NATS packages and connects. `purpose` names the feature in the error message if a package is not installed.
+ */
 export async function openLink(
   options: NatsOptions,
   settings: ServerSettings,

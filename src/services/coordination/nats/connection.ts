@@ -98,7 +98,8 @@ export class NatsLink {
     action: (jetStream: JetStream) => Promise<Result>,
   ): Promise<Result> {
     while (!this.#isUp) {
-      // A server that has just started may not know its users yet, so this is not final.
+      // Report a rejected reconnect as a temporary error, even if authentication failed: a server that has just started
+      // may not have loaded its users yet.
       const cause = this.#reconnectError;
       if (cause !== null) throw unavailableError('NATS', cause.message, { cause, outcome: 'failed' });
       await unlessAborted(this.#reconnected.promise, signal);
@@ -106,7 +107,7 @@ export class NatsLink {
     signal.throwIfAborted();
     const before = this.#successes;
     const unwatch = onAbort(signal, () => {
-      // The server may be partitioned.
+      // If the call timed out and no other request succeeded meanwhile, the server may be partitioned, so try another.
       if (isQuorateError(signal.reason, 'timeout') && this.#successes === before) this.#switchServer();
     });
     try {

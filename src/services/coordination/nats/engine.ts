@@ -115,7 +115,7 @@ export class NatsEngine implements StoreEngine {
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
     const { sessions } = this.#entries;
     const session = await this.#calls.run(signal, async (callSignal) => {
-      const { config } = await this.#entries.open(callSignal); // the last session may have been lost with the bucket
+      const { config } = await this.#entries.open(callSignal); // recreate the bucket if needed: its loss may be why a new session is being opened
       const opened = await sessions.open(callSignal, ttlMs);
       this.#warnOfRisks(risksOf(opened.config, config.num_replicas));
       return opened;
@@ -130,8 +130,9 @@ export class NatsEngine implements StoreEngine {
           this.#keysBySession.has(id) &&
           (await this.#calls.run(callSignal, (innerSignal) => sessions.renew(innerSignal, id)));
         if (!isAlive) this.#keysBySession.delete(id);
-        // The session's keys are in another bucket, which can be lost separately. Check it in the background, since it
-        // may have no leader.
+        // Sessions and their keys are stored in different buckets, so a successful renewal does not prove that the keys
+        // still exist. Check the keys' bucket for data loss, in the background so that an outage of that bucket cannot
+        // delay the renewal.
         if ((this.#keysBySession.get(id)?.size ?? 0) > 0)
           this.#inBackground((innerSignal) => this.#entries.state(innerSignal));
         return isAlive;
@@ -171,7 +172,8 @@ export class NatsEngine implements StoreEngine {
         throw new SessionLostError('the engine has ended it');
       const write = (expected?: number) => this.#entries.put(callSignal, key, value, { expected, session });
       let sequence = await write(ifRevision === undefined ? undefined : Number(ifRevision));
-      // A deleted key may have left a tombstone, which may itself be removed between the read and the write.
+      // A create-only write also fails if the key has a tombstone, so retry with the tombstone's sequence. Several
+      // attempts may be needed, because the tombstone can be removed between the read and the write.
       for (let reads = 0; sequence === null && ifRevision === 0n && reads < 3; reads++) {
         const found = await this.#entries.find(callSignal, key);
         if (found.entry !== null) break;
@@ -238,7 +240,7 @@ export class NatsEngine implements StoreEngine {
   }
 
   async untilGone(key: string, signal: AbortSignal): Promise<void> {
-    this.#listen(); // before the read, or a release right after it is found only by the next poll
+    this.#listen(); // subscribe before reading, or a deletion just after the read would go unnoticed until the next poll
     for (let entry = await this.get(key, signal); entry !== null; entry = await this.get(key, signal)) {
       await this.changed(key, { entries: [entry], revision: entry.revision }, signal, true);
     }

@@ -37,7 +37,10 @@ const OPERATION_HEADER = 'KV-Operation';
 /** The number of concurrent reads per listing. It is limited because session renewals queue behind them. */
 const READ_CONCURRENCY = 256;
 
-/** A tombstone that is this many messages old was abandoned by a process that exited. */
+/**
+ * The age, in messages, after which a listing removes a tombstone. The process that deleted the key normally removes it
+ * at once, but may have exited first.
+ */
 const STALE_TOMBSTONE_AGE = 100;
 
 /** An entry that may belong to a session. */
@@ -122,14 +125,16 @@ export class NatsEntries {
   }
 
   /**
-   * Deletes an entry whose session has ended. The entry counts as gone only once this write succeeds: a partitioned
-   * leader sees no renewals and keeps serving reads for a while, but cannot write.
+   * Deletes an entry whose session has ended. The entry counts as gone only once this write succeeds. A partitioned
+   * NATS leader misses renewals, so it can wrongly report a live session as ended. It cannot accept writes, so a
+   * successful write rules that out.
    */
   async #deleteExpired(signal: AbortSignal, { entry, sequence }: KeyLookup): Promise<KeyLookup> {
     try {
       if (await this.remove(signal, entry!)) return { entry: null, sequence: 0 };
     } catch (error) {
-      // Safe: a read-only user cannot acquire locks.
+      // A read-only user cannot delete the entry. Treating it as gone is still safe, because such a user cannot acquire
+      // locks.
       if (isQuorateError(error, 'unauthorized')) return { entry: null, sequence };
       throw error;
     }
@@ -148,7 +153,11 @@ export class NatsEntries {
     }
   }
 
-  /** @param gone - collects the keys that have no entry */
+  /**
+   * Reads the entries of the given keys in batches, until `limit` entries are found.
+   *
+   * @param gone - collects the keys that have no entry
+   */
   async #listOf(
     signal: AbortSignal,
     { keys, last: lastSequence }: FirstKeys,
@@ -186,7 +195,8 @@ export class NatsEntries {
       if (entry !== null && sequence === message.sequence) return entry;
       before = message.sequence;
     }
-    // The server can filter only by whole key segments.
+    // Fall back to a full listing. A prefix that does not end in `/` always needs one, because the server can filter
+    // only by whole key segments.
     const { entries } = await this.list(signal, prefix, Infinity);
     const earlier = (entries as readonly OwnedEntry[]).filter((entry) => entry.revision < revision);
     return earlier.sort((a, b) => Number(a.revision - b.revision)).at(-1) ?? null;
@@ -202,7 +212,7 @@ export class NatsEntries {
     const headers = this.#options.headers();
     if (session !== undefined) headers.set(SESSION_HEADER, session);
     const write = (): Promise<number | null> => this.#write(signal, key, value, expected, headers);
-    // An escaped key byte takes three characters.
+    // Reserve space for the worst case, in which every byte of the key is escaped to three characters.
     return this.#quota.use(3 * byteLength(key) + byteLength(value), () => this.state(signal), write);
   }
 
@@ -219,7 +229,7 @@ export class NatsEntries {
       const { config } = await this.state(signal);
       const isSafe = config.max_msgs_per_subject === 1 && !(config.deny_delete && config.deny_purge);
       if (!isSafe) throw error;
-      // This needs no free space.
+      // The bucket is too full for a tombstone, so remove the message directly, which needs no free space.
       return this.#bucket.remove(signal, { key: encodeKey(key), sequence: Number(revision) }, config);
     }
   }
@@ -227,7 +237,7 @@ export class NatsEntries {
   /** Removes a key's tombstone in the background. Queue keys are never reused, so tombstones would pile up. */
   #removeTombstone(key: string, sequence: number): void {
     this.#options.inBackground(async (signal) => {
-      const { config } = await this.state(signal); // an operator may have turned on a history
+      const { config } = await this.state(signal); // read the current settings: an operator may have enabled per-key history, which changes how to remove it
       await this.#bucket.remove(signal, { key: encodeKey(key), sequence }, config);
     });
   }

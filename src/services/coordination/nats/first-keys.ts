@@ -49,7 +49,8 @@ export class FirstKeysCache {
    * @param needsAll - bypasses the cache, if it had too few keys
    */
   async first(signal: AbortSignal, prefix: string, needsAll: boolean): Promise<FirstKeys> {
-    // Read this first: a listing's early pages may miss writes that its last page reflects.
+    // Read the last sequence before listing. The sequence that a paged listing reports may include writes that its
+    // earlier pages missed.
     const { last: lastSequence } = await this.#readState(signal, null);
     const all = async (): Promise<FirstKeys> => ({ ...(await this.all(signal, prefix)), last: lastSequence });
     const cached = this.#cache.get(prefix);

@@ -8,7 +8,11 @@ import type { NatsOptions } from './connect.js';
 /** The credentials, as the NATS client accepts them. */
 export type Login = Pick<Transport.ConnectionOptions, 'user' | 'pass' | 'token' | 'authenticator'>;
 
-/** @throws InvalidOptionError, which shows no secret */
+/**
+ * Converts the credential options to the form that the NATS client accepts.
+ *
+ * @throws InvalidOptionError, whose message never includes a secret
+ */
 export function loginOf({ credsAuthenticator, nkeyAuthenticator }: typeof Transport, options: NatsOptions): Login {
   const { username: user = options.user, password: pass = options.pass, token, credentials, nkey } = options;
   const authenticator: Transport.Authenticator[] = [];

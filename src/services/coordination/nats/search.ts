@@ -19,7 +19,8 @@ export async function lastBefore<Message extends { readonly sequence: number }>(
     if (message.sequence >= before) return found;
     found = message;
   }
-  // Invariant: no message lies in [`end`, `before`). Gallop backwards, then bisect once a step would pass the midpoint.
+  // Invariant: no message lies in [`end`, `before`). Search backwards in exponentially growing steps, and switch to
+  // binary search once a step would pass the midpoint.
   for (let end = before, step = 2; found!.sequence + 1 < end; step *= 4) {
     const from = Math.max(end - step, Math.ceil((found!.sequence + end) / 2));
     const message = await next(from);

@@ -38,8 +38,8 @@ export function createPool(postgres: Postgres, options: PoolOptions): Pool {
     urgentQuery: (text, values, signal) => {
       const urgentResult = urgent.query(text, values, signal);
       if (urgent === main || urgent.isConnected) return urgentResult;
-      // Try both pools: the server may reject a new connection, and the main pool may be busy. Renewing twice is
-      // harmless.
+      // The connection for renewals is not open, and the server may reject a new one. So also send the renewal through
+      // the main pool, which may be busy, and use the first success. Renewing twice is harmless.
       return Promise.any([urgentResult, main.query(text, values, signal)]).catch(() => urgentResult);
     },
     listen() {

@@ -44,8 +44,9 @@ END $upgrade$`;
 }
 
 /**
- * A table in a publication cannot be updated without a replica identity. The table comment holds an id that
- * distinguishes this store from a replacement. Unlike the server's own id, it survives dumps and server upgrades.
+ * Returns SQL that gives the `store` table a replica identity and a random id. Logical replication needs the replica
+ * identity, or updates of the table fail. The id, kept in the table comment, tells this store from a recreated one.
+ * Unlike the server's own id, it survives dumps and upgrades.
  */
 function identitySql(schema: string): string {
   return `
@@ -56,7 +57,8 @@ function identitySql(schema: string): string {
 }
 
 /**
- * Revisions start at the current time in microseconds, so that tokens exceed those of any store that this one replaces.
+ * Returns the SQL that creates the tables. Revisions start at the current time in microseconds, so that fencing tokens
+ * keep rising even if the store is dropped and recreated.
  */
 function tablesSql(schema: string): string {
   return `

@@ -61,7 +61,10 @@ export interface PostgresSettings extends ServerSettings {
   readonly log?: LogOptions['log'];
 }
 
-/** A `read` always finishes on the server. A `write` or `renewal` may block there indefinitely. */
+/**
+ * The kind of a statement. A `write` or a session `renewal` can block on the server indefinitely, so it is not sent
+ * while an earlier statement is stuck. A `read` always finishes.
+ */
 export type StatementKind = 'read' | 'write' | 'renewal';
 
 /** Runs a statement as part of a call. Rejects with the error of the driver. */

@@ -32,16 +32,18 @@ const RISKS_SQL = `SELECT current_setting('fsync') = 'off' AS skips_disk,
   ) AS skips_standby`;
 
 /**
- * A restore rolls the revision back, so a process's first write raises it to the current time in microseconds.
- * Compatibility: a store that began counting at 1 is left alone, since its tokens may be kept in 32-bit columns.
+ * Returns SQL that raises the revision to the current time in microseconds. Each process runs it with its first write,
+ * because a restore from backup may have rolled the revision back. Compatibility: a store whose revisions began at 1 is
+ * not raised, since users may keep its tokens in 32-bit columns.
  */
 const raiseToClockSql = (schema: string, lockTimeoutMs: number, condition: string): string => `WITH raised AS (
   UPDATE "${schema}".store SET revision = ${MICROS.postgres} WHERE revision BETWEEN ${2 ** 32} AND ${MICROS.postgres} AND ${condition}
     AND set_config('lock_timeout', '${lockTimeoutMs}', true) IS NOT NULL RETURNING 1)`;
 
 /**
- * Access to a store's tables. A statement runs only on the server incarnation that was last checked. After a restart, a
- * failover or a recreation of the tables, the server is checked again first.
+ * Runs statements on a store's tables. Each statement first verifies the server's incarnation, an id that changes with
+ * a restart, a failover or a recreation of the tables. If it has changed, the tables are checked for data loss before
+ * the statement is retried.
  */
 export class StoreTables {
   /** The id that the tables got when they were created or upgraded. */
@@ -51,7 +53,7 @@ export class StoreTables {
   /** An SQL expression whose value changes on a server restart, on a failover, and when the tables are recreated. */
   readonly #incarnationSql: string;
   #incarnation: string | undefined;
-  /** The incarnation whose revision this process has raised to the clock. */
+  /** The server incarnation on which this process last ran `raiseToClockSql`, which is needed once per incarnation. */
   #raisedIncarnation: string | undefined;
   #highestRevision = 0n;
   #preparing: Promise<void> | null = null;

@@ -25,7 +25,10 @@ export function databasePool(database: Database): Pool {
   return { ...wrapUserQuery(lateQuery), lateQuery };
 }
 
-/** Like {@link databasePool}, with hints. After a lost connection, watches poll until the next watch begins. */
+/**
+ * Like {@link databasePool}, but also listens for change notifications. If the listening connection is lost, watches
+ * rely on polling until the next call of `listen`.
+ */
 export function listeningPool(
   { database, listen }: Connections,
   { channel, hint }: Pick<PoolOptions, 'channel' | 'hint'>,
@@ -33,7 +36,7 @@ export function listeningPool(
   let listening: Promise<() => Promise<unknown>> | undefined;
   let isOpen = true;
   const stop = (): void => {
-    listening?.then((end) => end()).catch(() => {}); // regular calls report an unreachable server
+    listening?.then((end) => end()).catch(() => {}); // safe to ignore: other calls report that the server is unreachable
     listening = undefined;
   };
   return {

@@ -25,7 +25,10 @@ export class Barrier {
   readonly #store: CoordinationStore;
   readonly #parties: number;
   readonly #queue: Queue;
-  /** The key that holds the revision of the last arrival allowed to pass. It outlives the processes. */
+  /**
+   * The key of the barrier's gate. Its value is a revision: every process that arrived at or before that revision may
+   * pass. The key belongs to no session, so it stays after the processes exit.
+   */
   readonly #gateKey: string;
 
   /**

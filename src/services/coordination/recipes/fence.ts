@@ -88,7 +88,10 @@ export class Fence {
   }
 }
 
-/** Each job queue has its own token sequence, so the queue's name serves as the engine. */
+/**
+ * Converts a job from a job queue to the form of a lock grant, and returns grants unchanged. Tokens of different queues
+ * cannot be compared, so the queue's name is used as the `engine`.
+ */
 function toFenced(request: Parameters<Fence['check']>[0]): Fenced {
   const isJob = 'queue' in request && Number.isSafeInteger(request.token);
   return isJob ? { engine: `queue ${request.queue}`, token: BigInt(request.token) } : (request as Fenced);

@@ -72,7 +72,10 @@ export interface LockSupervisor {
   run<Result>(ticket: LockTicket, action: () => Result | Promise<Result>): Promise<Result>;
 }
 
-/** Only a store that belongs to an app has a supervisor. */
+/**
+ * The lock supervisor of each store that belongs to an app. The app uses it to wait for running lock callbacks at
+ * shutdown.
+ */
 export const supervisors = /* @__PURE__ */ new WeakMap<CoordinationStore, LockSupervisor>();
 
 /** An entry in a lock's queue, waiting or granted: a unique key that is attached to a session. */
@@ -83,7 +86,10 @@ export class LockTicket implements Grant {
   readonly #owner: TicketOwner & HeldKey;
   /** The cluster id when the token was issued. The store's may change if the servers are replaced. */
   readonly #cluster: string | undefined;
-  /** Created lazily: most locks are released without reading `signal`, which would add a tenth to their cost. */
+  /**
+   * Aborts when the lock is lost. Created lazily, because most callers never read `signal`, and creating it makes a
+   * lock about 10% more expensive.
+   */
   #lost: AbortController | null = null;
   #unlink: Cancel | null = null;
   /** When the key's deletion was detected. */
@@ -148,12 +154,13 @@ export class LockTicket implements Grant {
     try {
       session.requireValid();
     } catch {
-      // The check itself reports the loss, even if the work under the lock has kept all timers from firing.
+      // `requireValid` is called only for its side effect: it reports an expired session, even if the work under the
+      // lock blocked the event loop so that the expiry timer never fired.
     }
     if (this.#release !== null) return this.#release.done;
     const wasLost = session.signal.aborted;
-    // The loss of a session is reported after its signal aborts, so a release in between must neither hide it nor
-    // silence the signal.
+    // Detach from the session only if it is still alive. A lost session first aborts its signal and then reports the
+    // error to its held keys, so detaching in between could suppress this ticket's abort and error report.
     if (!wasLost) {
       heldKeysOf(session)?.delete(this.#owner);
       this.#unlink?.();

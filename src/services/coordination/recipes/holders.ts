@@ -20,7 +20,11 @@ export class LockHolders implements LockSupervisor {
   readonly #running = new Map<LockTicket, Deferred>();
   #isDraining = false;
 
-  /** @throws ClosedError during the drain, except for a nested lock */
+  /**
+   * Runs a lock's callback, and tracks it until it finishes.
+   *
+   * @throws ClosedError while the app is shutting down, unless the caller already holds another lock
+   */
   async run<Result>(ticket: LockTicket, action: () => Result | Promise<Result>): Promise<Result> {
     const outer = this.#callerTickets();
     if (this.#isDraining && outer.length === 0) throw new ClosedError('the app');
@@ -36,7 +40,10 @@ export class LockHolders implements LockSupervisor {
     }
   }
 
-  /** Excludes the calling callback from the drain. It may be awaiting the app's close, which would deadlock. */
+  /**
+   * Stops `drain` from waiting for the lock callback that calls this method. If that callback is itself closing the
+   * app, each would wait for the other.
+   */
   exemptCaller(): void {
     for (const ticket of this.#callerTickets()) this.#running.get(ticket)!.resolve();
   }

@@ -43,7 +43,10 @@ export interface IdBlock {
   readonly last: number;
 }
 
-/** A counter at or above this value is clock-based. As microseconds since 1970, the value falls in 2001. */
+/**
+ * A counter at or above this value is assumed to have been initialized from the clock, in microseconds since 1970. The
+ * value corresponds to the year 2001.
+ */
 const MIN_CLOCK_BASED = 1e15;
 
 /** If this many revisions have passed since a counter was written, the store was probably restored in between. */
@@ -154,9 +157,9 @@ export class IdBlocks {
   }
 
   /**
-   * Reads the counter, and how many numbers to skip. A restored embedded store has lost track of issued blocks, and
-   * perhaps of the whole counter. Its revisions have jumped past those blocks, so from then on a counter also advances
-   * with each revision.
+   * Reads the counter, and computes how many ids to skip. After a restore from backup, the counter may be outdated or
+   * missing, so ids could repeat. A restore makes the embedded store's revision jump far ahead, so in a restored store
+   * one id is skipped for each revision since the counter was written.
    */
   async #read(options: CallOptions): Promise<{ readonly entry: Entry | null; readonly skipped: number }> {
     if (this.#store.engine !== 'quorate') return { entry: await this.#store.get(this.#key, options), skipped: 0 };
@@ -166,8 +169,9 @@ export class IdBlocks {
   }
 
   /**
-   * Returns the first unreserved id. On an engine that may lose writes, it follows the clock. But a counter that
-   * started low stays low, because its ids may have to fit in 32 bits.
+   * Returns the first unreserved id. On an engine that may lose writes, the id is at least the current time in
+   * microseconds, so that a lost counter update is unlikely to repeat ids. A counter that started with small ids is not
+   * raised, because its ids may have to fit in 32 bits.
    */
   #firstFree(counter: number | null): number {
     const followsClock =

@@ -6,7 +6,8 @@ import { deferred, recordLastError, unlessAborted } from '../../../base/waiting/
 export const MAX_WAITERS = 100_000;
 
 /**
- * How many readers of a process may wait at the engine together. One at a time would make reading as slow as writing.
+ * How many read-lock calls of one process may wait in the store's queue at once. With only one at a time, read locks
+ * would be as slow as write locks.
  */
 const MAX_SHARED = 16;
 

@@ -84,13 +84,13 @@ export class NodeNumbers {
   }
 
   /**
-   * Contending processes take tickets, and the nth in the queue tries the nth free number, so that they do not collide.
-   * No process waits for another.
+   * Claims a free number. Under contention, each process adds a ticket (a queue entry) to the store, and the nth in the
+   * queue tries the nth free number. That avoids collisions without making any process wait for another.
    */
   async #takeWith(session: Session, signal: AbortSignal): Promise<NodeNumber> {
     const [store, prefix] = [this.#store, this.#prefix];
     const owner = { store, session, report: this.#report };
-    const attempt = uniqueName(session); // to recognise the key if the answer is lost
+    const attempt = uniqueName(session); // a unique value, so that this call can recognize its own key if the response to the write is lost
     const value = `${this.#owner} ${attempt}`.trimStart();
     const kind = { isShared: true, abortsOnRelease: false, waits: true, line: undefined };
     const ticketOptions = { ...owner, ...kind, prefix, name: `${WAITER_PREFIX}${attempt}.`, owner: value };

@@ -100,15 +100,15 @@ export class QueueLock {
         cancel();
       }
     }
-    // The engine may have ended the session meanwhile.
+    // After waiting, confirm that the ticket still exists, since the store may have expired its session meanwhile.
     if (first !== null) await readTicketRevision(store, ticket.key, signal);
     ticket.requireHeld();
     return ticket;
   }
 
   /**
-   * Warns of a likely nested read lock. Unlike other nested locks, it passes tests, because it deadlocks only if a
-   * writer queues in between.
+   * Warns if a waiting call is blocked by a read lock that this same process holds, which suggests nested locking.
+   * Tests rarely catch nested read locks, because they deadlock only if a writer queues between the two.
    */
   async #warnOfOwnReader({ session, place: ticket, signal }: QueuePosition): Promise<void> {
     const keys = Array.from(heldKeysOf(session) ?? [], ({ key }) => key);

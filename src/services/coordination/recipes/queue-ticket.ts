@@ -115,7 +115,10 @@ export async function readTicketRevision(store: CoordinationStore, key: string, 
   return entry.revision;
 }
 
-/** Nine rounds of this backoff take one to two minutes. A request in flight for longer is assumed lost. */
+/**
+ * The backoff between the repeated deletions in `deleteLater`. All rounds together take one to two minutes, after which
+ * a delayed request is assumed never to arrive.
+ */
 const CLEANUP_BACKOFF = { backoffMs: 250, maxBackoffMs: Infinity, times: 9 };
 
 /** Keeps deleting a key that a delayed request may still create, so that it cannot block other waiters. */

@@ -36,7 +36,11 @@ export interface OwnerOptions extends ReportOptions {
   readonly unsafe?: boolean;
 }
 
-/** @throws InvalidOptionError; QuorateError with code `unknown-option` */
+/**
+ * Checks that the options are an object with only known keys.
+ *
+ * @throws InvalidOptionError; QuorateError with code `unknown-option`
+ */
 export function checkOwnerOptions(call: string, options: OwnerOptions = {}): OwnerOptions {
   return checkOptionKeys(call, checkOptions('options', options), 'ttlMs owner unsafe onError log');
 }

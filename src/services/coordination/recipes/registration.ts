@@ -199,7 +199,10 @@ export class Registration implements AsyncDisposable {
     await session.close();
   }
 
-  /** Marks the exit as deliberate. An instance that simply disappears stays in balancers' lists for a grace period. */
+  /**
+   * Marks the instance as draining just before it deregisters, so that load balancers drop it at once. They keep an
+   * instance that disappears without draining for a grace period.
+   */
   async #markDraining(session: Session): Promise<void> {
     const key = this.#keyOf(session);
     const value = JSON.stringify({ ...this.#instance, isDraining: true });

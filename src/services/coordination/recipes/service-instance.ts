@@ -54,7 +54,7 @@ export function checkOwnInstance(instance: ServiceInstance, owner: LogOptions = 
   return checked;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the fields of an instance, and returns a copy without unknown fields. @throws InvalidOptionError */
 function checkInstance(instance: ServiceInstance & { readonly isDraining?: boolean }): RegisteredInstance {
   const { address, weight, zone, version, metadata, isDraining = false } = checkOptions('instance', instance);
   checkText('address', address, NAME, 'a name of 1 to 512 printable ASCII characters, such as 10.0.0.7:80');

@@ -148,7 +148,10 @@ export class Settings<Value> {
     return accepted;
   }
 
-  /** Only warns: filling in the missing fields would restore fields that were deleted on purpose. */
+  /**
+   * Warns if the stored settings lack fields that `initial` has. The fields are not filled in, because they may have
+   * been deleted on purpose.
+   */
   #warnOfMissing(value: unknown): void {
     const fields = missingFields(this.#initial, value).join(', ');
     if (fields === '') return;

@@ -175,7 +175,11 @@ function entriesOf(found: RedisReply): readonly Entry[] {
 
 const SPACE = 0x20;
 
-/** @param stored - the revision, the session and the value, separated by spaces */
+/**
+ * Decodes an entry from its format in Redis.
+ *
+ * @param stored - the revision, the session and the value, separated by spaces
+ */
 function entryOf(key: string, stored: Uint8Array): Entry {
   const endOfRevision = stored.indexOf(SPACE);
   const value = stored.subarray(stored.indexOf(SPACE, endOfRevision + 1) + 1);

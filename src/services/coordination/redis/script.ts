@@ -157,8 +157,9 @@ return reply
 `;
 
 /**
- * A variant of {@link SCRIPT} for a small store that must keep working at `maxmemory`. Redis lets a script write once
- * it has attempted a removal.
+ * A variant of {@link SCRIPT} for a small store that must keep working at `maxmemory`. Redis checks the memory limit
+ * only on a script's first write and always allows removals, so this variant starts by removing a member that does not
+ * exist.
  */
 export const SCRIPT_IGNORING_MAXMEMORY = `
 if ARGV[1] == 'put' or ARGV[1] == 'open_session' then redis.call('ZREM', KEYS[4], ' ') end${SCRIPT}`;

@@ -39,7 +39,7 @@ export function explainNotHttp(url: string, error: unknown): unknown {
   return new QuorateError('wrong-server', `${url} does not answer in HTTP; check the port in endpoints`, { cause });
 }
 
-/** @throws InvalidOptionError */
+/** Returns the `fetch` option, or the platform's `fetch` by default. @throws InvalidOptionError */
 export function checkFetch(fetch: Fetch = platformFetch): Fetch {
   if (typeof fetch === 'function') return fetch;
   throw new InvalidOptionError('fetch', fetch, 'a function like fetch');

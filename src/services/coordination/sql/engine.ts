@@ -98,7 +98,7 @@ export class SqlStoreEngine implements StoreEngine {
   }
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
-    const lifeMs = Math.ceil(ttlMs) + 1; // the clock of the database is rounded down
+    const lifeMs = Math.ceil(ttlMs) + 1; // add 1 ms, because the database rounds its current time down
     const id = await this.#changeSession(signal, (tables, id) =>
       tables.insert('sessions', [{ id, ends_at: sql`${tables.now} + ${lifeMs}` }]),
     );
@@ -133,8 +133,8 @@ export class SqlStoreEngine implements StoreEngine {
   }
 
   /**
-   * Runs a transaction with `count` new revisions. New revisions follow the clock, so only the previous revision can
-   * reveal a data loss.
+   * Runs a transaction with `count` new revisions. It first checks the stored revision for a rollback. Checking the new
+   * revisions would not be enough: they come from the clock, so they rise even after a data loss.
    */
   async #change<Result>(
     count: number,

@@ -3,12 +3,15 @@ import type { Stat } from './load.js';
 import type { ZnodeRequests } from './nodes.js';
 
 /*
- * A folder is the parent znode of keys. Its version distinguishes a key from an earlier key with the same name, but it
- * resets when the folder is removed. A write that read before the removal could then mistake a new key for the one that
- * it saw. So a folder is removed only when that is harmless.
+ * Decides when an empty folder (the parent znode of keys) may be removed. Conditional writes check the folder's version
+ * to detect that a key was deleted and recreated. Removing the folder resets that version, so a write in progress could
+ * mistake a new key for the key that it read. A folder is therefore removed only when no write can be misled.
  */
 
-/** Matches folders whose keys are never reused, or matter only by existing: lock queue tickets and task reminders. */
+/**
+ * Matches the folders that are safe to remove at once: those of lock queues, whose keys are never reused, and of task
+ * reminders, where only a key's existence matters.
+ */
 const DISPOSABLE = /^(?:(?:locks|read-write-locks|elections|semaphores)\/[^/]+|tasks\/[^/]+\/due\/\d+)\//;
 
 /**

@@ -165,7 +165,7 @@ export class ZooKeeperEngine implements StoreEngine {
     const renewals = new Renewals(connection.ttlMs, openedAt);
     const renew = async (signal: AbortSignal): Promise<boolean> => {
       const sentAt = clock.now();
-      // Must be a write: a partitioned follower still serves reads.
+      // Renew with a write, because a read would succeed even on a follower that is partitioned from the leader.
       const now = await new ZnodeRequests(connection, signal).write(this.#paths.now, EMPTY, -1);
       if (now?.czxid.equals(czxid) !== true) abandon(new SessionLostError('the root node of the store was deleted'));
       renewals.add({ sentAt, answeredAt: clock.now() });
@@ -219,8 +219,9 @@ export class ZooKeeperEngine implements StoreEngine {
     const path = this.#paths.value(key);
     const data = typeof value === 'string' ? Buffer.from(value) : Buffer.from(value);
     const add = (transaction: Transaction, [folder, found]: KeyStats): Transaction => {
-      // An unchanged folder version proves that the znode, and so its session, is the same. Its data may have changed:
-      // unconditional writes do not conflict.
+      // The key already belongs to this session, so update it in place. Checking the folder's version ensures that the
+      // znode has not been recreated by another session. Its own version is not checked here, so that unconditional
+      // writes do not conflict.
       if (found?.ephemeralOwner.toString('hex') === session)
         return transaction.check(this.#paths.folder(key), folder!.version).setData(path, data, -1);
       if (found !== null) transaction.remove(path, -1); // a znode's session cannot be changed
@@ -241,8 +242,9 @@ export class ZooKeeperEngine implements StoreEngine {
   }
 
   /**
-   * Reads, then writes on the condition that nothing has changed, and retries otherwise. Rejects only on the basis of a
-   * synced read.
+   * Performs a write with optimistic concurrency: reads the znodes, commits only if they are unchanged, and otherwise
+   * retries. The first read may be stale, so a failed condition is confirmed with an up-to-date read before it is
+   * thrown.
    *
    * @returns the revision, or `null` if there was nothing to delete
    */

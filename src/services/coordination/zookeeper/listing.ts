@@ -82,7 +82,8 @@ async function childrenOf(
   const path = paths.folder(folder);
   const watcher = watch?.(path);
   let answer = await nodes.children(path, watcher);
-  // The folder is created with its first key, which may happen between the two requests.
+  // If the folder does not exist, watch for its creation with `stat`. If it was created between the two requests, list
+  // it again.
   while (answer === null && watcher !== undefined && (await nodes.stat(path, watcher)) !== null) {
     answer = await nodes.children(path, watcher);
   }

@@ -35,7 +35,11 @@ export class ZnodeRequests {
     return this.#connection.ask(this.#signal, (client, done) => client.getChildren(path, watcher, done));
   }
 
-  /** @param version - `-1` for any */
+  /**
+   * Sets a znode's data, and returns its new stat.
+   *
+   * @param version - the version that the znode must have, or `-1` for any
+   */
   async write(path: string, data: Buffer, version: number): Promise<Stat | null> {
     const answer = await this.#connection.ask<[Stat]>(this.#signal, (client, done) =>
       client.setData(path, data, version, done),

@@ -5,19 +5,24 @@ import type { Stat } from './load.js';
 import { revisionOf } from './nodes.js';
 
 /**
- * How many queue tickets have their predecessors cached. Beyond that, the least recently used must re-read its whole
- * queue.
+ * The maximum number of queue entries whose preceding keys are cached. After an eviction, the next search for that
+ * entry reads the whole queue again.
  */
 const MAX_CACHED = 256;
 
 /**
- * Finds the entry before a ticket in a queue. ZooKeeper lists names without revisions, so the first search reads each
- * entry. No entry can get an earlier revision afterwards, so later searches read only the remaining earlier entries.
+ * Finds the preceding entry in a lock's queue, which is ordered by revision. ZooKeeper lists names without revisions,
+ * so the first search must read every entry. It caches the keys that are ahead. New entries can only join behind, so
+ * later searches read just the cached keys.
  */
 export class Predecessors {
   readonly #earlierKeys = new Map<bigint, { readonly prefix: string; readonly keys: ReadonlySet<string> }>();
 
-  /** @param now - the stat of a znode that was just written, which carries the current revision */
+  /**
+   * Returns the newest entry under a prefix that is older than `revision`, or `null` if there is none.
+   *
+   * @param now - the stat of a znode that was just written, which carries the current revision
+   */
   async find(reader: ZnodeReader, prefix: string, revision: bigint, now: Stat): Promise<Entry | null> {
     const cached = this.#earlierKeys.get(revision);
     const candidateKeys = cached !== undefined && prefix.startsWith(cached.prefix) ? cached.keys : undefined;

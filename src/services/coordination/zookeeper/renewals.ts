@@ -1,6 +1,6 @@
 /**
- * A follower reports its sessions to the leader every half tick, and the minimum TTL is two ticks. So a renewal is
- * reported within this fraction of the TTL.
+ * The longest time until the ZooKeeper leader learns of a renewal, as a fraction of the session's TTL. A follower
+ * reports its active sessions every half `tickTime`, and a TTL is at least twice `tickTime`.
  */
 const REPORT_DELAY_FRACTION = 1 / 4;
 
@@ -10,8 +10,9 @@ interface Renewal {
 }
 
 /**
- * Tracks the latest renewal of a session that the leader has certainly counted. The leader expires sessions based on
- * followers' reports, not on forwarded writes. An acknowledged write proves that all earlier reports have arrived.
+ * Tracks the latest renewal of a session that is known to have reached the ZooKeeper leader. An acknowledgement alone
+ * does not prove that, because the leader extends a session only when a follower's periodic report mentions it. A
+ * renewal is confirmed by a later acknowledged write, sent after that report was due.
  */
 export class Renewals {
   readonly #reportDelayMs: number;
@@ -21,7 +22,10 @@ export class Renewals {
   readonly #unproven: Renewal[] = [];
   #countedAt: number;
 
-  /** @param openedAt - when the session was requested; this counts immediately, since the leader opens sessions */
+  /**
+   * @param openedAt - when the session was requested; this time needs no confirmation, because the leader itself opens
+   *   sessions
+   */
   constructor(ttlMs: number, openedAt: number) {
     this.#reportDelayMs = ttlMs * REPORT_DELAY_FRACTION;
     this.#countedAt = openedAt;

@@ -86,8 +86,9 @@ export class Assignments {
   }
 
   /**
-   * Records an adopted program whose options or version are outdated. Returns `true` if it must restart now, because
-   * the previous agent exited in the middle of that step. Otherwise an options change will restart it.
+   * Records that a program taken over from a previous agent runs with outdated options or an outdated version. Returns
+   * `true` if the previous agent had already decided to restart it, so that it must restart now. Otherwise a later
+   * rolling restart updates it.
    */
   recordOutdated(program: Program, version: string | null): boolean {
     const { name } = program;
@@ -129,7 +130,8 @@ export class Assignments {
         withTarget(this.#record, { starts: this.#targetSpecs(), isDeployed: this.#versions.isDeployed }, members),
       );
       this.#isDirty = false;
-      // `members` is stale if a program has already started with the new options.
+      // If the new change has already assigned its options to a program, `members` still shows that program's state
+      // from before its restart. Wait for the next call.
       if (this.#record.rollout !== rollout && Object.values(this.#record.versions).includes(this.#record.rollout!.to))
         return;
     }

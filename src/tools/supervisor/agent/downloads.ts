@@ -26,7 +26,10 @@ const MAX_REASON_LENGTH = 500;
  */
 export class Downloads {
   readonly #versions: string | null;
-  /** The name of the working folder. It is the same after a crash, and differs between agents that share versions. */
+  /**
+   * The name of the temporary download folder. It is derived from the agent's directory, so a restarted agent cleans up
+   * its own leftovers, and agents that share a versions folder do not collide.
+   */
   readonly #scratch: string;
   readonly #closed = new AbortController();
   #queueTail: Promise<void> = Promise.resolve();
@@ -67,8 +70,8 @@ export class Downloads {
 
 async function install(source: VersionSource, folder: string, scratch: string, signal: AbortSignal): Promise<void> {
   const archive = join(scratch, 'archive');
-  // The name is random, so that a symlink in the archive cannot point outside the folder and back in by the folder's
-  // name.
+  // Unpack into a folder with a random name. If the name were predictable, a symlink such as `../NAME/file` would pass
+  // the path traversal check, and then point outside once the folder is renamed.
   const files = join(scratch, randomUUID());
   try {
     await remove(scratch);

@@ -126,6 +126,8 @@ export const AGENT_PROBLEM = 'the agent has a problem';
 const NAME = /^[a-z\d][\w.-]{0,63}$/i;
 
 /**
+ * Validates an agent's options, and fills in the defaults.
+ *
  * @param assigned - the programs that a fleet last assigned to the agent
  * @throws InvalidOptionError
  */
@@ -160,12 +162,12 @@ export function checkAgent(options: AgentOptions, assigned: Readonly<Record<stri
   };
 }
 
-/** @throws InvalidOptionError */
+/** Validates the agent's state directory, and returns its absolute path. @throws InvalidOptionError */
 export function checkDirectory(directory: string): string {
   return resolve(checkText('directory', directory, 'the folder where the agent keeps its state'));
 }
 
-/** @throws InvalidOptionError */
+/** Validates the definition of each program, and fills in the defaults. @throws InvalidOptionError */
 export function checkPrograms(programs: Readonly<Record<string, ProgramOptions>>): readonly Program[] {
   return programsOf(programs).map(([name, program]) => checkProgram(name, `programs.${name}`, program));
 }

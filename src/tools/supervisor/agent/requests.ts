@@ -18,7 +18,7 @@ export type AgentAnswer =
   | { readonly ok: true; readonly pending?: true }
   | { readonly ok: false; readonly code: string; readonly message: string };
 
-/** How many fetches are remembered. */
+/** How many download results are kept for the clients that poll for them. */
 const MAX_FETCHES = 64;
 
 /** Answers the requests in an agent's mailbox. */

@@ -14,8 +14,9 @@ import { join } from 'node:path';
 import { QuorateError } from '../../../base/core/errors.js';
 
 /**
- * Holds the machine's boot id, from an agent's first start until it stops its programs. An agent that finds it resumes,
- * and does not restart programs that have ended permanently.
+ * The file that holds the machine's boot id. An agent writes it on start, and deletes it after stopping its programs.
+ * If a new agent finds the current boot id there, it continues the previous agent's work, and does not rerun programs
+ * that have ended permanently.
  */
 export const SESSION_FILE = 'session.json';
 
@@ -84,7 +85,8 @@ export class Mailbox {
   /** Cancels a request. Returns `true` if no agent had started it, in which case none ever will. */
   withdraw(id: string): boolean {
     const wasWaiting = remove(join(this.#directory, `${id}.request`));
-    // Otherwise the next agent would run it, however late.
+    // An agent has already taken the request. Delete that file too: if the agent has died, the next agent would
+    // otherwise run the request long after the caller gave up.
     if (!wasWaiting) remove(join(this.#directory, `${id}.taken`));
     return wasWaiting;
   }

@@ -155,7 +155,8 @@ export class SupervisedProgram {
 
   #cwdIn(home: string): string {
     const { cwd } = this.#program;
-    // Compatibility: a relative path that exists in the agent's working directory means that folder.
+    // Compatibility: a relative `cwd` is resolved against the agent's working directory if it exists there, and
+    // otherwise against the version's folder.
     return cwd !== null && existsSync(cwd) ? cwd : resolve(home, cwd ?? '');
   }
 

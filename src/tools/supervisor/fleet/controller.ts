@@ -26,7 +26,10 @@ export class Controller {
   #record: FleetRecord | null = null;
   #revision = -1n;
 
-  /** @param doesUpgrades - `false` when running alongside an older controller, which handles upgrades */
+  /**
+   * @param doesUpgrades - `false` if the elected controller runs an older release; that controller then handles
+   *   upgrades, and this one only plan changes
+   */
   constructor(deps: ControllerDependencies, doesUpgrades: boolean) {
     this.#deps = deps;
     this.#doesUpgrades = doesUpgrades;
@@ -47,7 +50,10 @@ export class Controller {
     };
   }
 
-  /** Computes a single step, so that the next step sees which members this one stops. */
+  /**
+   * Returns the fleet record after one step of the upgrade or the plan change. It never advances both at once, so that
+   * each sees which members the other has stopped.
+   */
   #step(view: FleetView): FleetRecord {
     const { record } = view;
     const planned = withPlan(view);

@@ -12,9 +12,10 @@ function programsAt({ plan }: FleetView, host: string): string[] {
 }
 
 /**
- * Whether all running agents of the plan have finished a download.
+ * Whether a download has finished on all running agents that have programs in the plan.
  *
- * @throws QuorateError with code `no-such-version` if one has failed or is too old, or `no-agent` if none runs
+ * @throws QuorateError with code `no-such-version` if an agent's download failed or its release cannot download, or
+ *   `no-agent` if no agent is running
  */
 export function isFetched(view: FleetView, id: string): boolean {
   const hosts = [...view.hosts].filter(([host]) => programsAt(view, host).length > 0);

@@ -59,12 +59,15 @@ export class FleetMember implements AsyncDisposable {
   readonly #closed = new AbortController();
   readonly #work: Promise<unknown>;
   readonly #fetches: HostFetches;
-  /** The download that must end before the agent gets its programs. */
+  /**
+   * A version that this host needs but has not downloaded yet. The plan is not applied to the agent until the download
+   * is done.
+   */
   #missingDownload: Download | undefined;
   #view: FleetView | null = null;
   /** The programs and versions last passed to the agent, as JSON. */
   #applied = '';
-  /** The change number of each applied program. */
+  /** For each program, the sequence number of the plan change that its current options come from. */
   #changeByProgram: ReadonlyMap<string, string> = new Map();
   #upgradeProgress: HostRecord['controls'] = null;
   #changeProgress: HostRecord['controls'] = null;
@@ -151,7 +154,8 @@ export class FleetMember implements AsyncDisposable {
   #apply(): void {
     const { agent, host, prefix } = this.#options;
     if (!this.#entries.has(`${prefix}plan`)) return;
-    // Ignore host reports: the store may still hold one from an older agent on this host.
+    // Leave out the hosts' status reports. A leftover report from an older release on this host would make this agent
+    // look like a legacy agent, and so apply a new plan without waiting for the rolling restart.
     const view: FleetView = { ...this.#view!, hosts: new Map() };
     this.#missingDownload = this.#fetches.missing(view);
     if (this.#missingDownload !== undefined) return;
@@ -162,7 +166,7 @@ export class FleetMember implements AsyncDisposable {
     });
     const programs = Object.fromEntries(hostPrograms.map(([name]) => [name, optionsIn(view, host, name)]));
     const text = JSON.stringify([programs, versions]);
-    // Unchanged if only a host report has changed.
+    // Skip the call if this host's programs are unchanged, as when the event was only a host's status report.
     if (text !== this.#applied) agent.setPrograms(programs, Object.fromEntries(versions));
     this.#applied = text;
     const { change } = view.record;
@@ -215,7 +219,10 @@ export class FleetMember implements AsyncDisposable {
     });
   }
 
-  /** Drives plan changes if the elected controller is too old to support them. */
+  /**
+   * Acts as a second controller, for plan changes only, while the elected controller runs an older release that does
+   * not support them.
+   */
   #runFallbackController(): Promise<void> {
     const { host } = this.#options;
     const shouldControl = (): boolean =>

@@ -109,8 +109,8 @@ export class Fleet {
   }
 
   /**
-   * Records the outgoing plan if the controller has not yet done so. Agents are running it, and a rollback returns to
-   * it.
+   * Copies the current plan into the fleet record before it is overwritten, unless the controller has already done so.
+   * A rollback of the new plan needs that copy.
    */
   async #recordOldPlan(options: CallOptions | undefined): Promise<void> {
     const withCurrentPlan = (view: FleetView): FleetRecord => {

@@ -101,14 +101,17 @@ export function memberName(host: string, program: string): string {
   return `${host}/${program}`;
 }
 
-/** Whether a host has a running agent that is too old to wait for its turn in a plan change. */
+/**
+ * Whether a host's agent runs an older release, which applies a new plan at once instead of taking part in a rolling
+ * restart.
+ */
 function hasLegacyAgent({ hosts }: FleetView, host: string): boolean {
   return hosts.has(host) && hosts.get(host)!.changes === undefined;
 }
 
 /**
- * Whether a host is still downloading a version that already runs elsewhere. Its delay is no evidence against that
- * version.
+ * Whether a host is still downloading a version that already runs elsewhere. Such a host is treated as offline, so that
+ * a slow download does not cause a rollback.
  */
 function isCatchingUp({ hosts }: FleetView, host: string): boolean {
   const downloading = hosts.get(host)?.downloading;
@@ -133,7 +136,10 @@ export function versionIn(view: FleetView, host: string, program: string): strin
   return record.versions[memberName(host, program)] ?? record.deployed ?? first ?? null;
 }
 
-/** The options that a member should have now: those of the plan, once it is the member's turn. */
+/**
+ * Returns the options that a program on a host should run with now. During a rolling restart, it keeps its old start
+ * options until the rollout reaches it.
+ */
 export function optionsIn(view: FleetView, host: string, program: string): ProgramOptions {
   const { hosts: _, ...planned } = view.plan.programs[program]!;
   const start = startSpecOf(view, host, program);
@@ -235,7 +241,11 @@ export function viewOf(prefix: string, entries: Iterable<Entry>): FleetView {
   return { plan, record, revision, hosts, fetches, ...(planRevision !== undefined && { planRevision }) };
 }
 
-/** @throws QuorateError with code `state-damaged`. It omits the parser's error, which would quote program options */
+/**
+ * Parses the JSON value of a store entry.
+ *
+ * @throws QuorateError with code `state-damaged`. It omits the parser's error, which would quote program options
+ */
 function parseEntry({ key, text }: Entry): unknown {
   try {
     return JSON.parse(text);

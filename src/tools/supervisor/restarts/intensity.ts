@@ -39,7 +39,7 @@ export class Intensity {
   }
 }
 
-/** @throws InvalidOptionError */
+/** Validates the `giveUp` option. @throws InvalidOptionError */
 export function checkIntensity(options: IntensityOptions | undefined): IntensityOptions | undefined {
   if (options === undefined) return undefined;
   const { restarts, withinMs } = checkOptions('giveUp', options, 'an object with restarts and withinMs');

@@ -10,12 +10,16 @@ export interface StartSpec {
   readonly cwd: string | null;
   readonly env: Readonly<Record<string, string>>;
   /**
-   * The readiness check. It needs no restart, but rolls out with the other fields, since a new port means a new URL.
+   * The readiness check. Changing only this field needs no restart. It is still rolled out together with the others,
+   * because a new command may listen on a different readiness URL.
    */
   readonly ready: string;
   /** The version that runs until the first deploy. */
   readonly version: string | null;
-  /** Set if the program is actually running with other options, which are no longer known. */
+  /**
+   * Set if the program was taken over from a previous agent and runs with different, unknown options. The flag makes
+   * this spec differ from the target, which forces a restart.
+   */
   readonly isLost?: true;
 }
 
@@ -40,7 +44,10 @@ export interface ChangeMember extends RolloutMember {
   readonly program: string;
   /** Whether the member has exited and will not restart. The rollout waits for it only if its options change. */
   readonly hasEnded: boolean;
-  /** Whether the member's agent is too old to wait for its turn, and has already applied the new options. */
+  /**
+   * Whether the member's agent runs an older release without rolling restarts, and so has already applied the new
+   * options.
+   */
   readonly cannotWait?: boolean;
 }
 
@@ -108,7 +115,8 @@ export function withTarget(before: ChangeRecord, target: TargetSpecs, members: r
   const changed = members.filter(
     ({ name, program }) => !matchesTarget(changeNumberOf(record, name), program) || !matchesTarget(base, program),
   );
-  // Switch unready members immediately: they have nothing to lose, and may need each other to become ready.
+  // Give unready members the new options immediately. Restarting them costs no availability, and they may be unable to
+  // become ready one at a time.
   const versions = changed.map(({ name, program, isReady, isAway, cannotWait }): [string, string] => {
     const current = changeNumberOf(record, name);
     return [name, matchesTarget(current, program) || (!isReady && !isAway && cannotWait !== true) ? to : current];
@@ -140,8 +148,8 @@ function withoutRestart(record: ChangeRecord, { starts, isDeployed }: TargetSpec
 }
 
 /**
- * Completes a change that is in its final watch period with all members ready, so that the next rollout rolls back no
- * further.
+ * Marks a change as done early if all affected members already run it and are ready. If the next rollout fails, it then
+ * rolls back to this change instead of the one before.
  */
 export function confirmChange(record: ChangeRecord, members: readonly ChangeMember[]): ChangeRecord {
   const { rollout } = record;
@@ -157,7 +165,7 @@ export function confirmChange(record: ChangeRecord, members: readonly ChangeMemb
   return prune({ ...record, versions: {}, rollout: { ...rollout, phase: 'done' }, deployed: rollout.to });
 }
 
-/** Drops unused options, which may contain secrets. */
+/** Removes the start options of changes that no member runs or can roll back to, since options may contain secrets. */
 function prune(record: ChangeRecord): ChangeRecord {
   const { versions, deployed, rollout, starts } = record;
   const used = [deployed, ...Object.values(versions), ...(isInProgress(rollout) ? [rollout!.to] : [])];
@@ -171,7 +179,10 @@ function prune(record: ChangeRecord): ChangeRecord {
 export class Changes {
   readonly #createUpgrades: (record: VersionRecord) => Upgrades;
   #upgrades: Upgrades | null = null;
-  /** The version to pass to the gate: that of an already changed member. */
+  /**
+   * The program version that is passed to the gate (the user's health check). It is taken from a member that already
+   * has the new options.
+   */
   #version = '';
 
   /** @param report - receives gate failures */

@@ -96,10 +96,16 @@ export interface RolloutAction {
  */
 const STUCK_MS = 600_000;
 
-/** The prefix of `waitsFor` while waiting for the gate. Agents of all releases report this exact text. */
+/**
+ * The start of the `waitsFor` text while a rollout waits for the gate (the user's health check). Do not change it:
+ * `endWatchPeriod` matches it against reports from agents of other releases.
+ */
 export const GATE_WAIT_PREFIX = 'the gate, which';
 
-/** One exit may have an external cause. Two in a row are blamed on the version. */
+/**
+ * How many consecutive exits of an upgraded program are tolerated before rolling back. A single exit may be unrelated
+ * to the new version.
+ */
 const MAX_EXITS = 1;
 
 /**
@@ -315,8 +321,8 @@ export class Rollout {
 }
 
 /**
- * How many more members may fail. Groups of one or two have no member to spare; there it is 1 when all are ready, or
- * they could never be upgraded.
+ * Returns how many more members can stop without the group losing its majority. As an exception, a group of one or two
+ * returns 1 when all its members are ready, because it could otherwise never be upgraded.
  */
 export function failureTolerance(members: readonly Pick<RolloutMember, 'isReady'>[]): number {
   const ready = members.filter(({ isReady }) => isReady).length;
@@ -329,7 +335,7 @@ export function batchSize(limit: Required<RolloutOptions>['maxUnavailable'], mem
   return typeof limit === 'number' ? limit : Math.max(1, Math.floor((Number.parseInt(limit, 10) * members) / 100));
 }
 
-/** @throws InvalidOptionError */
+/** Validates the `rollout` option, and fills in the defaults. @throws InvalidOptionError */
 export function checkRollout(options: RolloutOptions = {}): Required<RolloutOptions> {
   const {
     canaryMs = 60_000,

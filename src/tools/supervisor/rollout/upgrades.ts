@@ -181,7 +181,8 @@ export class Upgrades {
     this.#nextGateAt = Infinity;
     const checkedRecord = upgraded.every(({ isReady }) => isReady) ? this.#record : null;
     void this.#callGate(gate, to).then(([verdict, failure]) => {
-      // A `good` verdict does not cover members that became ready after the gate was called.
+      // Downgrade `good` to `unknown` if some upgraded members were not ready when the gate was called, or if the
+      // record has changed since. The gate may not have seen all upgraded members.
       rollout.recordVerdict(verdict === 'good' && checkedRecord !== this.#record ? 'unknown' : verdict, failure);
       this.#nextGateAt = this.#clock.now() + gateMs;
     });

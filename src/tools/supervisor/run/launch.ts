@@ -13,7 +13,10 @@ export interface Launch {
   readonly env: NodeJS.ProcessEnv;
 }
 
-/** The launcher's exit code if it cannot write the claim file. A program may also exit with this code. */
+/**
+ * The exit code of the `LAUNCHER` script if it cannot create the claim file (a PID file). The program itself may also
+ * exit with this code.
+ */
 export const NOT_CLAIMED = 125;
 
 /**
@@ -88,8 +91,9 @@ function cannotStart(name: string, reason: string): QuorateError {
 }
 
 /**
- * Returns a run's process, or claims the run so that it can never start, and returns `null`. `'undecided'` means that
- * it is starting right now, so try again.
+ * Determines whether a previous agent's launch succeeded. Returns the process in the claim file. If there is no such
+ * file, creates it so that a delayed launcher cannot start the program, and returns `null`. Returns `'undecided'` while
+ * the launcher is writing the file; the caller should then retry.
  */
 export function resolveClaim(directory: string): ProcessId | null | 'undecided' {
   const path = join(directory, CLAIM);
@@ -137,7 +141,8 @@ function preserveEnv(
     '--',
     ...names.map((name, i) => `'${name.replace(/['\\]/g, '\\$&')}'=\${${tempName(i)}}`),
   ];
-  // `env` would treat a path that contains `=` as another variable.
+  // `env` would treat a program path that contains `=` as a variable assignment, so run such a program through
+  // `nice -n 0`, which changes nothing else.
   const start = program.includes('=') ? ['/usr/bin/nice', '-n', '0', program] : [program];
   return {
     command: [ENV, '-S', words.join(' '), ...start],

@@ -83,7 +83,7 @@ export function isArgumentOfAny(argument: string): boolean {
 
 /** Reads a file, or returns `''` if it cannot be read. */
 export function readOrEmpty(path: string): string {
-  // It throws if the process has ended, or belongs to another user.
+  // Reading a `/proc` file fails if its process has exited or belongs to another user.
   return tryOrUndefined(() => readFileSync(path, 'utf8')) ?? '';
 }
 
@@ -91,8 +91,8 @@ export function readOrEmpty(path: string): string {
  * Returns the running processes of a run: the leader's process group, plus any process that left the group but has
  * `mark` in its environment.
  *
- * The group is verified by its leader or by a marked member, since a group id is not reused while the group has
- * members.
+ * The group's id may have been reused by unrelated processes, so the group is included only if it still contains the
+ * original leader or a process with `mark`.
  */
 export function processTreeOf(leader: ProcessId, mark: string): readonly ProcessStat[] {
   if (leader.boot !== bootId()) return [];
@@ -108,7 +108,7 @@ export function processTreeOf(leader: ProcessId, mark: string): readonly Process
 export function signalAll(processes: readonly ProcessStat[], signal: NodeJS.Signals): void {
   for (const { pid, startTicks } of processes) {
     if (readProcess(pid)?.startTicks !== startTicks) continue;
-    // It throws if the process has just ended, or belongs to another user.
+    // Ignore errors: `kill` throws if the process has just exited or belongs to another user.
     tryOrUndefined(() => process.kill(pid, signal));
   }
 }

@@ -106,7 +106,7 @@ export class Run {
   async #endAll(): Promise<void> {
     let sentTerm = false;
     for (let polls = 0; ; polls++) {
-      const wasStarting = this.#isStarting; // read first, since the process may appear right after the search
+      const wasStarting = this.#isStarting; // read this before listing the processes, or a program that starts in between would be missed
       const mustKill = this.#clock.now() >= this.#killAt;
       const isWaiting: boolean = sentTerm && !mustKill && this.id !== null && isAlive(this.id);
       const processes: ReturnType<typeof processTreeOf> = isWaiting ? [] : this.#processes();

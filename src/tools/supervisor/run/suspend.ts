@@ -46,7 +46,7 @@ function mayWrite(pid: number): boolean {
 
 function send(targets: readonly number[], signal: NodeJS.Signals): void {
   for (const target of targets) {
-    // It throws if the process has just ended, or belongs to another user.
+    // Ignore errors: `kill` throws if the process has just exited or belongs to another user.
     tryOrUndefined(() => process.kill(target, signal));
   }
 }

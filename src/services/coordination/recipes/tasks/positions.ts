@@ -10,8 +10,8 @@ export interface TaskPosition {
 }
 
 /**
- * How many tasks a process puts into one millisecond. Keys order milliseconds only, so a worker must read a whole one
- * to sort it.
+ * The maximum number of tasks that one process schedules for the same millisecond. Keys are sorted only by millisecond,
+ * so a worker must read all tasks of a millisecond to put them in order.
  */
 export const TASKS_PER_MS = 16;
 

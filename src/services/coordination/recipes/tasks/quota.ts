@@ -47,7 +47,7 @@ export class TaskQuota {
   }
 
   async #count(): Promise<void> {
-    await Promise.all(this.#pendingAdds); // otherwise their slots would be handed out twice
+    await Promise.all(this.#pendingAdds); // wait for pending writes, or the count would miss them and overestimate the free slots
     const freeSlots = this.#maxTasks - (await this.#table.count(this.#maxTasks));
     this.#addsUntilRecount = Math.ceil(freeSlots / 10);
     if (freeSlots <= 0) this.#fullUntil = this.#table.store.clock.now() + RECOUNT_MS;

@@ -35,7 +35,10 @@ export interface TaskRecord {
   readonly result?: unknown;
   /** Why the last attempt failed. */
   readonly error?: string | undefined;
-  /** For a part of a split task: the parent, and the part's index. Earlier versions write no `run`. */
+  /**
+   * Set on a subtask (a part of a split task): the parent's `id` and `run`, and this part's index. Older releases of
+   * the library omit `run`.
+   */
   readonly parent?: { readonly id: string; readonly part: number; readonly run?: string | undefined } | undefined;
   /** The number of parts, once the task has been split. */
   readonly parts?: number | undefined;
@@ -56,7 +59,11 @@ export function isPartOf({ parent }: TaskRecord, parentTask: TaskRecord): boolea
 /** The bytes of a task's value that are reserved for `run` and `worker`. */
 const RESERVED_BYTES = 128;
 
-/** @throws QuorateError with code `too-large` if a new task would exceed the value limit once a worker claims it */
+/**
+ * Checks that a new task will still fit the store's value limit after a worker has claimed it and added its own fields.
+ *
+ * @throws QuorateError with code `too-large`
+ */
 export function checkTaskSize({ engine, caps }: CoordinationStore, record: TaskRecord): void {
   const bytes = byteLength(JSON.stringify(record)) + RESERVED_BYTES;
   if (bytes <= caps.maxValueBytes) return;
@@ -64,7 +71,11 @@ export function checkTaskSize({ engine, caps }: CoordinationStore, record: TaskR
   throw new QuorateError('too-large', `${why}; store its input elsewhere, and pass a reference`);
 }
 
-/** @throws MalformedError if another program or a newer version wrote the entry */
+/**
+ * Parses and validates a stored task.
+ *
+ * @throws MalformedError if another program or a newer version wrote the entry
+ */
 export function parseRecord({ key, text }: Entry): TaskRecord {
   const record = (parseObject(text) ?? {}) as { readonly [Field in keyof TaskRecord]?: unknown };
   const { id, state, due, attempts, parent = { id: '', part: 0 }, parts = 0, partsOver = 0 } = record;

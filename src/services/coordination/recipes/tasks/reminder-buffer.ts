@@ -5,7 +5,10 @@
 import type { Reminder, TaskTable } from './table.js';
 import { TASKS_PER_MS } from './positions.js';
 
-/** The read-ahead limit, in addition to one reminder per free slot and the rest of the last millisecond. */
+/**
+ * The maximum number of reminders to prefetch. A read also fetches one reminder per free task slot, and any others that
+ * are due in the same millisecond as the last.
+ */
 const MAX_AHEAD = 256;
 
 /** The most reminders of one millisecond that are read for sorting: enough for a few concurrent producers. */
@@ -28,7 +31,7 @@ export class ReminderBuffer {
   /** The keys of the maintenance reminders handled since the last read, and in the round before. */
   #handled = new Set<string>();
   #handledBefore = new Set<string>();
-  /** The earliest due time that a wake-up has announced since the last read. */
+  /** The earliest due time of the tasks that were added since the last read, as reported to `onTaskAdded`. */
   #earliestAdded = Infinity;
 
   constructor(table: TaskTable) {
@@ -50,8 +53,8 @@ export class ReminderBuffer {
     this.#earliestAdded = Infinity;
     const listed = await this.#list(Math.min(2 * this.#takenCount, MAX_AHEAD) + freeSlots + 1, signal);
     const now = this.#table.now();
-    // A missed start reminder that still exists was not deleted by the worker that claimed its task. Treat it as
-    // maintenance.
+    // This reminder yielded no task last time but still exists, so the worker that claimed the task has not deleted it.
+    // Treat it as a maintenance reminder, so that it gets cleaned up.
     const demoteIfMissed = (reminder: Reminder): Reminder =>
       this.#missed.has(reminder.key) ? { ...reminder, isStart: false } : reminder;
     this.#due = listed.filter(({ due }) => due <= now).map(demoteIfMissed);
@@ -61,7 +64,10 @@ export class ReminderBuffer {
     return Math.max((listed[0]?.due ?? Infinity) - now, 0);
   }
 
-  /** Lists reminders, cutting due ones off at a millisecond boundary: a partial millisecond may lack its first task. */
+  /**
+   * Lists the earliest reminders. If the limit may have split the due reminders of one millisecond, they are dropped or
+   * more are read: keys within a millisecond are not in task order, so the first task could be missing.
+   */
   async #list(limit: number, signal: AbortSignal): Promise<readonly Reminder[]> {
     const listed = await this.#table.reminders(limit, signal);
     const last = listed[limit - 1]?.due ?? Infinity;

@@ -42,7 +42,10 @@ const MAX_RETRY_MS = 3_600_000;
 /** How much of the message of an error is kept, in characters. */
 const MAX_REASON_LENGTH = 1000;
 
-/** How long a reminder may exist without its task, which is written second. */
+/**
+ * How long a due reminder is kept although its task does not exist, in milliseconds. A reminder is written before its
+ * task, so the task may still be on its way.
+ */
 const ORPHAN_GRACE_MS = 10_000;
 
 /** How many parts are read at once. */
@@ -112,7 +115,10 @@ export class TaskRules {
     return true;
   }
 
-  /** Returns the next check time. Times lie on a fixed grid, so that duplicate reminders of a task merge. */
+  /**
+   * Returns when to check a task next. The time is the task's due time plus a multiple of the interval, so that all
+   * workers compute the same reminder key and create no duplicates.
+   */
   #nextCheckAt(record: TaskRecord, now: number): number {
     const { keepMs, checkMs } = this.#policy;
     const everyMs = isFinished(record) ? Math.max(keepMs, checkMs) : checkMs;
@@ -222,8 +228,8 @@ export class TaskRules {
   }
 
   /**
-   * Removes the former reminder of a task. Two reminders for the same millisecond share one key, and the task needs
-   * that key.
+   * Deletes a task's previous reminder, unless the new reminder has the same due time. In that case both have the same
+   * key, and deleting it would leave the task without a reminder.
    */
   async #deleteOldReminder(reminder: Reminder, task: StoredTask, signal: AbortSignal): Promise<void> {
     if (reminder.due !== task.record.due) await this.#table.deleteReminder(reminder, task, signal);
@@ -310,7 +316,7 @@ export class TaskRules {
     const { id, parts = 0 } = parentTask;
     for (let first = 0, size = 1; ; first += size, size = Math.min(2 * size, BATCH)) {
       const ids = Array.from({ length: size }, (_, index) => partId(id, first + index));
-      // The id may be too long to have parts.
+      // If a part's id is too long to be a key, that part cannot exist, so ignore `invalid-key`.
       const removing = ids.map((part) => unlessRefused('invalid-key', this.remove(part, signal, parentTask)));
       if (!(await Promise.all(removing)).includes(true) && first + size >= parts) return;
     }

@@ -74,8 +74,9 @@ export class TaskTable {
   }
 
   /**
-   * The prefix that workers watch for wake-ups, which are writes to the key `bell/ring`. Earlier versions write the key
-   * `bell`, so the prefix covers that too. On NATS it does not, because that would list the whole queue on each change.
+   * The prefix that workers watch for wake-ups, which are writes to the key `bell/ring`. Older releases write the key
+   * `bell` instead, so the prefix omits the slash to match both. NATS is the exception: there, a prefix without the
+   * slash would list the whole queue on each change.
    */
   get wakeUpPrefix(): string {
     return `${this.#prefix}${this.store.engine === 'NATS' ? 'bell/' : 'bell'}`;
@@ -103,12 +104,12 @@ export class TaskTable {
     return (await this.store.get(this.#key(id), { signal })) !== null;
   }
 
-  /** @throws MalformedError */
+  /** Reads a task by its id. Returns `null` if it does not exist. @throws MalformedError */
   async read(id: string, signal?: AbortSignal): Promise<StoredTask | null> {
     return this.readFor({ name: checkName(id) }, signal);
   }
 
-  /** @throws MalformedError */
+  /** Reads the task that a reminder points to. Returns `null` if it does not exist. @throws MalformedError */
   async readFor({ name }: Pick<Reminder, 'name'>, signal?: AbortSignal): Promise<StoredTask | null> {
     const entry = await this.store.get(`${this.#prefix}tasks/${name}`, { signal });
     return entry === null ? null : { record: parseRecord(entry), revision: entry.revision };
@@ -163,7 +164,10 @@ export class TaskTable {
     return (error) => void (signal.aborted || reportUnlessOutage(this.#report)(error));
   }
 
-  /** Removes the reminder of a write that did not happen. It stays if the task may have been postponed to that time. */
+  /**
+   * Cleans up the reminder that `schedule` wrote before its write of the task failed with a conflict. The reminder is
+   * kept if the stored task may need it too.
+   */
   async #withdraw(reminder: Reminder, signal: AbortSignal): Promise<void> {
     const task = await this.readFor(reminder, signal);
     const isUseless = task === null || (task.record.state === 'waiting' && task.record.due !== reminder.due);
@@ -218,8 +222,8 @@ export class TaskTable {
   }
 
   /**
-   * Writes a reminder: `run` to start the task, `look` to check it. Earlier versions read `run RANK` as `look`, but
-   * still run the task.
+   * Writes a reminder. Its value is `run` (followed by the rank, if any) to start the task, or `look` to check on it.
+   * Older releases treat a value with a rank as `look`, but still run the task.
    */
   async #putReminder({ key, isStart }: Reminder, rank: number | undefined, signal: AbortSignal): Promise<Guard> {
     const start = rank === undefined || rank === 0 ? 'run' : `run ${rank}`;
@@ -231,7 +235,7 @@ export class TaskTable {
     return `${this.#prefix}due/${`${due}`.padStart(16, '0')}/${name}`;
   }
 
-  /** The reminder of a task that was not postponed. */
+  /** Returns the reminder at a task's own due time. If it was postponed, the stored reminder has a later time. */
   reminderOf({ id, due, state }: TaskRecord): Reminder {
     const name = checkName(id);
     return { key: this.#reminderKey(name, due), due, name, isStart: state === 'waiting' };

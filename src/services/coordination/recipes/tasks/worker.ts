@@ -229,8 +229,8 @@ export class TaskWorker {
   }
 
   /**
-   * Postpones a task that causes a non-temporary error. A newer version may have written it, and its workers can handle
-   * it.
+   * Postpones a task that causes a permanent error, and rethrows other errors. The task is kept because a newer release
+   * may have written it, in which case an upgraded worker can run it.
    */
   async #postponeOnError(reminder: Reminder, error: unknown): Promise<null> {
     const { table, stop, report } = this.#options;
@@ -288,12 +288,12 @@ export class TaskWorker {
       if (isHandled && (isTemporary(error) || task.signal.aborted)) reportUnlessOutage(report)(error);
       else if (!stop.aborted && !isQuorateError(task.signal.reason, 'closed'))
         rules.reportFailure(claimed.record, error);
-      // A no-op if the result was stored. Otherwise it must succeed, or the task would be stuck for as long as this
-      // worker lives.
+      // Record the failed attempt; this does nothing if the result was stored after all. It is retried until it
+      // succeeds, because no other worker takes over a running task while this worker is alive.
       const fail = async (): Promise<void> => this.#fail(await task.settled(), await postponed, error, workerEnded);
       const onFailure = (storeError: unknown): void => {
         report(storeError);
-        // Others take the task once the session has ended.
+        // A stopping worker may give up: other workers take over the task once this worker's session has ended.
         if (stop.aborted && !isTemporary(storeError)) throw storeError;
       };
       // This rejects only once the worker has stopped, so the error is ignored.
@@ -301,7 +301,7 @@ export class TaskWorker {
     } finally {
       task.end();
       const { lateMark } = await postponed;
-      // On failure, `checkLateTasks` removes it.
+      // Errors can be ignored, because `checkLateTasks` removes leftover marks.
       if (lateMark !== undefined) await table.unmarkLate(lateMark, workerEnded).catch(() => {});
       this.#releaseSlot();
     }
