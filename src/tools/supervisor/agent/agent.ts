@@ -102,7 +102,7 @@ export class Agent implements AsyncDisposable {
   readonly #listeners = new Set<(event: AgentEvent) => void>();
   #cancelTick: Cancel = () => {};
   #isLeaving = false;
-  /** Needed because `close` runs its first tick before `#closing` is assigned. */
+  /** Whether `close` was called. `#closing` is assigned too late for the first tick that `close` runs. */
   #isClosing = false;
   #problem: string | null = null;
   /** The last reported problem, kept while it persists so that it is reported only once. */
@@ -150,7 +150,7 @@ export class Agent implements AsyncDisposable {
       const hasEnded = found === 'ended' && this.#isResumed && supervised.version === assigned.version;
       if (hasEnded && lastEnd?.stopped === false) this.#supervision.endedBefore(name, lastEnd);
     }
-    for (const name of outdated) this.#supervision.restart(name, now); // only after all running programs are known
+    for (const name of outdated) this.#supervision.restart(name, now); // last, so that all dependents are known
     writeJson(join(this.#directory, SESSION_FILE), this.#id.boot);
     this.#setWanted(wanted);
     for (const [name, { run }] of this.#programs) if (run !== null) void this.#watchExit(name);
@@ -182,7 +182,7 @@ export class Agent implements AsyncDisposable {
       ...catchErrors(() => this.#runActions()),
     ];
     this.#problem = problem === undefined ? null : reasonOf(problem);
-    // On a full disk the programs keep running, and other processes see a stale status.
+    // If the status file cannot be written (a full disk), keep supervising; readers see a stale status.
     const [publishError] = catchErrors(() => this.#publish());
     const error = problem ?? publishError;
     const reason = error === undefined ? null : reasonOf(error);
