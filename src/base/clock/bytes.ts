@@ -7,7 +7,10 @@ import { isCount } from '../core/parsing.js';
 /** The format version, written as the first byte. */
 const FORMAT = 1;
 
-/** Encodes node ids and counts. Throws InvalidOptionError for values that a {@link CountReader} would reject. */
+/**
+ * Serializes the node ids and event counts of a version vector or causal context. Throws InvalidOptionError for values
+ * that a {@link CountReader} would reject.
+ */
 export class CountWriter {
   #bytes = new Uint8Array(64);
   #used = 1;
@@ -49,7 +52,11 @@ export class CountReader {
   readonly #description: string;
   #lastNode = '';
 
-  /** @param description - names the expected content in error messages, such as "a version vector" */
+  /**
+   * Starts reading, and checks the format version in the first byte.
+   *
+   * @param description - names the expected content in error messages, such as "a version vector"
+   */
   constructor(bytes: Uint8Array, description: string) {
     this.#bytes = checkBytes('bytes', bytes);
     this.#description = description;

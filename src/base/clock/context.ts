@@ -145,7 +145,8 @@ function findRange(ranges: readonly number[], count: number): number {
 }
 
 /**
- * Whether a value is a valid range list for a {@link CausalContext}, with a gap between `previous` and its first range.
+ * Whether a value is a non-empty list of ascending `first, last` pairs, as in the `beyond` field of a
+ * {@link CausalContext}. There must be a gap between ranges, and between event number `previous` and the first range.
  */
 function areValidRanges(ranges: unknown, previous: number): boolean {
   if (!Array.isArray(ranges) || ranges.length === 0 || ranges.length % 2 !== 0) return false;

@@ -67,7 +67,8 @@ export function mergeDotted<Value>(a: DottedVersions<Value>, b: DottedVersions<V
 
 function mergeVersion<Value>(a: DottedVersion<Value>, b: DottedVersion<Value>): DottedVersion<Value> {
   const [newer, older] = a.count >= b.count ? [a, b] : [b, a];
-  // On each side, all writes older than its oldest value have been replaced.
+  // An entry holds the values of its latest writes, so its first `count - values.length` writes have been overwritten.
+  // Drop the values that either entry knows to be overwritten.
   const replaced = Math.max(newer.count - newer.values.length, older.count - older.values.length);
   return { count: newer.count, values: newer.values.slice(0, newer.count - replaced) };
 }

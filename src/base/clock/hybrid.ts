@@ -73,7 +73,10 @@ export class HybridClock {
   readonly #storeBound: ((bound: HybridTimestamp) => void) | undefined;
   #ms: number;
   #counter: number;
-  /** The last stored bound. A timestamp that reaches it requires a new bound. */
+  /**
+   * The upper limit for timestamps that was last persisted with `storeBound`. When the clock reaches it, a higher limit
+   * is persisted.
+   */
   #boundMs: number;
 
   /** @throws InvalidOptionError */
@@ -155,7 +158,8 @@ export class HybridClock {
   }
 
   #raiseBound(): void {
-    // After a restart the clock starts at this bound, so keep it close enough for peers to accept the timestamps.
+    // After a restart the clock resumes from this bound. Peers reject timestamps that are more than `maxOffsetMs`
+    // ahead, so advance by only half of that.
     const ms = this.#ms + Math.ceil(this.#maxOffsetMs / 2);
     const returned: unknown = this.#storeBound!({ ms, counter: 0 });
     if (isPromise(returned)) warnOnce(ASYNC_BOUND_WARNING, 'invalid-option', () => ASYNC_BOUND_WARNING);

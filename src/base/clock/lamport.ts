@@ -62,7 +62,10 @@ export class LamportClock {
   }
 }
 
-/** Half the safe integer range, so that a faulty peer cannot make the counters of other nodes overflow. */
+/**
+ * The largest time accepted from a peer. It is half the safe integer range, so that a faulty peer cannot make this
+ * node's counter overflow.
+ */
 const MAX_TIME = 2 ** 52;
 
 /** A total order: by time, then by id. Negative if `a` is earlier, positive if `b` is earlier, 0 if they are equal. */

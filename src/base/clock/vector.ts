@@ -19,7 +19,7 @@ export function compareVectors(a: VersionVector, b: VersionVector): CausalOrder 
   return isBehind ? 'before' : 'equal';
 }
 
-/** Whether `a` knows an event that `b` does not. */
+/** Whether `a` has a higher count than `b` for at least one node. */
 function isAhead(a: VersionVector, b: VersionVector): boolean {
   for (const node in a) if (a[node]! > (b[node] ?? 0)) return true;
   return false;

@@ -25,7 +25,10 @@ export class Decoder {
   readonly #keys = new KeyCache();
   #bytes: Uint8Array = NO_BYTES;
   #offset = 0;
-  /** The number of values that headers have announced but that are still unread. Each needs at least one byte. */
+  /**
+   * The number of values still to be read, according to the array and map headers seen so far. Each needs at least one
+   * byte, so an impossible length is detected early.
+   */
   #pending = 0;
   #values = 0;
 

@@ -13,8 +13,8 @@ const INITIAL_BYTES = 2048;
 const MAX_HEADER_BYTES = 9;
 
 /**
- * Preallocated, so that throwing captures no stack. The caller finds the invalid value and creates the user-facing
- * error.
+ * Thrown internally for any unsupported value. It is preallocated to avoid capturing a stack trace. The caller of
+ * `encode` locates the invalid value and creates the user-facing error.
  */
 const NOT_ENCODABLE = /* @__PURE__ */ new Error('not a value');
 
@@ -48,7 +48,7 @@ export class Encoder {
   }
 
   /**
-   * Returns a view that the next call overwrites.
+   * Encodes a value. The result is a view of the internal buffer, which the next call overwrites.
    *
    * @throws NotEncodableError for too many values; another error for anything else
    */
@@ -106,8 +106,8 @@ export class Encoder {
   }
 
   /**
-   * Assumes one byte per character, and fixes the header if that was wrong. Measuring a string first would take longer
-   * than writing it.
+   * Writes a string. The length header first assumes one byte per character, and is corrected afterwards if needed.
+   * Measuring a string first would take longer than writing it.
    */
   #writeString(text: string): void {
     this.#reserve(MAX_HEADER_BYTES + 3 * text.length);

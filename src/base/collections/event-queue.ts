@@ -34,7 +34,7 @@ export class EventQueue<T> {
     this.#put(index, at, order, event);
     while (index > 0) {
       const parent = (index - 1) >> 1;
-      if (this.#times[parent]! <= at) break; // equal times: the parent came first
+      if (this.#times[parent]! <= at) break; // on a tie, the parent was added earlier and stays ahead
       this.#move(parent, index);
       index = parent;
     }

@@ -19,8 +19,8 @@ export interface BuiltSettings<Value> {
 }
 
 /**
- * Merges all layers into settings. It starts from nothing each time, so that removed settings disappear and references
- * are up to date.
+ * Merges the values of all sources (one layer per source) and validates them against the schema. Nothing is reused from
+ * earlier builds, so removed settings disappear and `${...}` references are resolved afresh.
  *
  * @throws ConfigError
  */
@@ -33,8 +33,9 @@ export async function buildSettings<Value>(
   throwIfAny(problems);
   const names = new SchemaNames();
   await names.learn(schema, mergeLayers(copies));
-  // The names that a schema reads can depend on resolved references and coerced strings, as in a union. `draft.read` is
-  // the schema's input after both steps. Repeat until no new name appears.
+  // Setting names are discovered by watching which properties the schema reads. A union may read further properties
+  // once references are resolved and strings are coerced (`draft.read` is that input), so rebuild until no new name
+  // appears.
   let draft = await buildDraft(copies, schema, names);
   while (await names.learn(schema, draft.read)) draft = await buildDraft(copies, schema, names);
   const { layers, result, read: input, references, suspicions: likelyMistakes } = draft;
@@ -181,7 +182,7 @@ function redact(message: string, text: string): string {
   return `${message.slice(0, start)}…${redact(message.slice(start + length), text)}`;
 }
 
-/** Far deeper than real settings are nested. Prevents a stack overflow. */
+/** The maximum nesting depth of settings. It prevents a stack overflow, and is far above what real settings need. */
 const MAX_DEPTH = 100;
 
 /** The settings from one source, with the name of that source. */
@@ -216,8 +217,8 @@ function mergeLayers(layers: readonly NamedLayer[]): ConfigValues {
 }
 
 /**
- * The source location of a setting's effective value. For a missing setting, the location of its empty definition or of
- * its parent group.
+ * Returns where a setting is defined, such as `config.yaml:3`, in the last layer that sets it. If no layer sets it,
+ * falls back to where it appears without a value, and then to its parent group.
  */
 function locationOf(layers: readonly NamedLayer[], path: Path): string {
   if (path.length === 0) return '';

@@ -44,8 +44,9 @@ export function coercionsOf(value: unknown): unknown[] {
 }
 
 /**
- * Picks the candidate with the most useful error. If the string and the list get similar messages, the schema expects
- * another type. The error for the coerced value ("too large") then helps more than "expected a number".
+ * Picks the candidate whose error to report after the schema has rejected all of them. If the first (the raw string)
+ * and the last (a list) got similar messages, both probably have the wrong type. The error for the coerced value ("too
+ * large") then helps more than "expected a number".
  */
 function bestForError({ readings: candidates, complaints: errorMessages }: CoercionAttempts): unknown {
   const [first = '', last = ''] = [errorMessages[0], errorMessages.at(-1)];
@@ -129,8 +130,8 @@ export async function validateCoercing<Output>(
 const MAX_COMBINATIONS = 1024;
 
 /**
- * Searches for coercions that make a whole group valid. Needed for unions, which reject a group without naming the
- * invalid string.
+ * Tries combinations of coercions for the strings in the object at path `group`, and returns the first input in which
+ * the schema accepts that object. Needed for unions, which reject a whole object without naming the invalid field.
  */
 async function coerceGroup(schema: StandardSchema, input: unknown, group: Path): Promise<unknown> {
   const value = valueAt(input, group);
@@ -167,8 +168,8 @@ function likeliestFirst([text, ...others]: readonly unknown[]): unknown[] {
 }
 
 /**
- * Yields every way to choose a candidate other than the first for exactly `changes` strings, as a map from string index
- * to candidate.
+ * Yields every combination in which exactly `changes` of the strings use an alternative coercion instead of their most
+ * likely one. A combination maps the index of each such string to the chosen value.
  */
 function* combinations(strings: readonly unknown[][], changes: number, from = 0): Generator<Map<number, unknown>> {
   if (changes === 0) yield new Map();
@@ -184,7 +185,10 @@ export function stringsIn(value: unknown, path: Path): [Path, string][] {
   return Object.entries(value).flatMap(([name, part]) => stringsIn(part, [...path, name]));
 }
 
-/** Validates a guess, and treats an exception as a rejection. A transform may throw on an unexpected type. */
+/**
+ * Runs the schema on a speculative input. An exception counts as a validation failure, because a transform in the
+ * schema may throw on an unexpected type.
+ */
 export async function tryValidate<Value>(
   schema: StandardSchema<unknown, Value>,
   input: unknown,

@@ -12,7 +12,10 @@ import { ConfigError, type ConfigProblem } from './config-error.js';
 import type { ConfigSource } from './source.js';
 import { isDeepEqual } from './tree.js';
 
-/** One day. Native timers overflow after about 24 days. */
+/**
+ * The upper limit for the delay and timeout options: one day. A limit is needed because native timers overflow after
+ * about 24 days.
+ */
 const MAX_DELAY_MS = 86_400_000;
 
 /**
@@ -77,9 +80,15 @@ export class Config<Value> implements AsyncDisposable {
   #current: { readonly value: Value } | null = null;
   #status: ConfigStatus = { version: 0, changedAt: 0, error: null, ignored: [] };
   #warned: ReadonlySet<string> = new Set();
-  /** The last snapshot that was applied or rejected. */
+  /**
+   * The contents of the sources when they were last applied or rejected. An automatic reload that finds the same
+   * contents does nothing.
+   */
   #lastHandled: SourceSnapshot | null = null;
-  /** The last snapshot that was read. It may come from a half-written file. */
+  /**
+   * The contents of the sources at the last read. An automatic reload applies a change only after two equal reads in a
+   * row, because one read may catch a half-written file.
+   */
   #lastRead: SourceSnapshot | null = null;
 
   /** @internal */
@@ -264,7 +273,11 @@ interface ReloadSchedulerOptions {
   readonly refreshMs: number;
   /** The timeout of one reload. */
   readonly timeoutMs: number;
-  /** @param isRequested - true for an explicit reload, false if a change or polling triggered it */
+  /**
+   * Reads the sources and applies the settings.
+   *
+   * @param isRequested - true for an explicit reload, false if a change or polling triggered it
+   */
   readonly reload: (signal: AbortSignal, isRequested: boolean) => Promise<void>;
 }
 

@@ -2,7 +2,7 @@ import type { StandardSchema } from '../core/standard-schema.js';
 import { tryValidate, pathOf, coercionsOf, stringsIn } from './coercion.js';
 import { isDeepEqual, pathKey, createReplacer, valueAt, type Path } from './tree.js';
 
-/** A setting whose input is a string, with the schema's output for it. */
+/** A setting that was given as a string, with the value that the schema returned for it. */
 interface StringSetting {
   readonly path: Path;
   /** The candidate values: the string itself, then its possible coercions. The last candidate is always a list. */
@@ -10,7 +10,10 @@ interface StringSetting {
   readonly output: unknown;
 }
 
-/** For each round, picks the coercion to try. */
+/**
+ * One selector per validation round, which picks the coercion to try from a string's candidates: the first non-list
+ * coercion, then the second, then the list. If there is no such coercion, the raw string is used.
+ */
 const ROUNDS: readonly ((candidates: readonly unknown[]) => unknown)[] = [
   (candidates) => candidates.slice(0, -1)[1] ?? candidates[0],
   (candidates) => candidates.slice(0, -1)[2] ?? candidates[0],
@@ -18,8 +21,8 @@ const ROUNDS: readonly ((candidates: readonly unknown[]) => unknown)[] = [
 ];
 
 /**
- * Coerces strings that a schema's fallback would hide. `z.number().catch(80)` does not reject the string `9000` but
- * returns 80, so the normal coercion never runs.
+ * Coerces strings that the schema silently replaces with a fallback value. For example, `z.number().catch(80)` returns
+ * 80 for the string `9000`. Normal coercion misses this case, because it only runs when the schema rejects a string.
  *
  * @param input - settings that the schema accepts
  * @param value - the schema's output for those settings
@@ -63,12 +66,14 @@ export async function coerceBehindFallbacks<Value>(
   return { value, replaced: lost.map(({ path }) => path) };
 }
 
-/** Limits the bisection that finds the strings for which the schema throws. Each step validates all settings. */
+/**
+ * The maximum number of bisection steps in `findFallbackHits`. Each step is costly, because it validates all settings.
+ */
 const MAX_SPLITS = 110;
 
 /**
- * Finds the strings that hit a fallback: replacing them with an invalid value leaves the output unchanged. The other
- * strings were transformed.
+ * Finds the strings that the schema replaced with a fallback value, as opposed to transforming them. The test is to
+ * substitute an invalid value (a symbol): if the output stays the same, it was the fallback.
  */
 async function findFallbackHits(
   schema: StandardSchema,
@@ -87,7 +92,8 @@ async function findFallbackHits(
   const others = strings.filter(({ path }) => !path.some((_, i) => refused.has(pathKey(path.slice(0, i + 1)))));
   if (others.length < strings.length) return findFallbackHits(schema, input, others, splits);
   if (strings.length === 1 || splits.left-- <= 0) return [];
-  // The schema threw, or its issues name none of these paths, so bisect.
+  // The schema threw, or its issues name none of these paths, so it is unknown which string caused the failure. Test
+  // each half separately.
   const half = strings.length >> 1;
   return [
     ...(await findFallbackHits(schema, input, strings.slice(0, half), splits)),

@@ -2,8 +2,8 @@
 export interface ParsedReference {
   readonly name: string;
   /**
-   * `:` is our own syntax for a default. Other operators, such as `:-` and `?`, come from the shell. Empty for a plain
-   * name.
+   * The operator after the name: `:` for a default, as in `${port:8080}`, or a shell operator such as `:-` or `?`.
+   * Empty for a plain name.
    */
   readonly operator: string;
   /** The text after the operator. */

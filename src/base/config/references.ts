@@ -14,7 +14,7 @@ const MAX_CHAIN_LENGTH = 100;
 const NUMBER = /^(?!0$)\d+(?:[.:]\d+)?$/;
 const SIGN_REMEDY = 'write ${name:5} for a default of five, or ${name: -5} for minus five';
 
-/** A reference that was followed. */
+/** A resolved `${...}` reference: the setting at `from` refers to the setting at `to`. */
 export interface Reference {
   readonly from: Path;
   readonly to: Path;
@@ -27,7 +27,7 @@ export interface ValueUse {
   readonly value: unknown;
 }
 
-/** The source of a string that is being expanded. */
+/** Where a string that is being expanded was defined: its config source and, for a `.env` file, its line. */
 interface Origin {
   readonly layer: ConfigLayer | undefined;
   readonly definition: Definition | undefined;
@@ -63,7 +63,11 @@ export class ReferenceResolver {
   readonly #stack: Origin[] = [];
   #chainLength = 0;
 
-  /** @param warn - called for each ambiguous reference */
+  /**
+   * Creates a resolver for the merged settings.
+   *
+   * @param warn - called for each ambiguous reference
+   */
   constructor(
     settings: ConfigValues,
     layers: readonly ConfigLayer[],
@@ -133,7 +137,8 @@ export class ReferenceResolver {
         continue;
       }
       const end = findClosingBrace(text, at);
-      // A generated password in an environment variable may contain `${` by chance.
+      // Keep an unclosed `${` in an environment variable as literal text, because a generated password may contain it
+      // by chance.
       if (end < 0 && this.#isInEnvironment)
         return { value: result + text.slice(start), weight: text.length + result.length };
       if (end < 0) return this.#fail(path, 'has a reference without a closing }; write $${ for the text ${');
@@ -211,7 +216,10 @@ export class ReferenceResolver {
     return this.#resolveAt(to, setting);
   }
 
-  /** A setting that is `null` counts as missing, so the reference's default applies. */
+  /**
+   * Looks up a setting by its dotted name. Returns null both for a missing setting and for a `null` value, so the
+   * reference's default applies in either case.
+   */
   #settingOf(name: string): unknown {
     return valueAt(this.#settings, name.split('.')) ?? null;
   }

@@ -20,7 +20,7 @@ export class SchemaNames {
     try {
       await schema['~standard'].validate(this.#track(settings));
     } catch {
-      // The real validation will report the error.
+      // This run only discovers names. The actual validation runs later, and reports the error.
     }
     return this.#count() > countBefore;
   }
@@ -32,8 +32,8 @@ export class SchemaNames {
   }
 
   /**
-   * Wraps a value in a recording Proxy. Lookups also match other spellings, so that the schema goes on to read the
-   * nested names.
+   * Wraps a value in a Proxy that records which properties the schema reads. A read of `maxSize` also finds `max_size`,
+   * so that the schema descends into that object and reveals its nested names.
    */
   #track(value: unknown): unknown {
     if (!Array.isArray(value) && !isGroup(value)) return value;

@@ -16,11 +16,14 @@ export interface ConfigLayer {
    * @defaultValue none
    */
   readonly variables?: ConfigValues;
-  /** @internal Variables whose own references are followed, each with all its definitions in their order. */
+  /**
+   * @internal The assignments to each variable in a `.env` file, in line order. References in these values are expanded
+   *   too.
+   */
   readonly definitions?: ReadonlyMap<string, readonly Definition[]>;
   /** @internal Returns the name of the variable that defines a setting. */
   readonly variableOf?: (path: readonly string[]) => string | undefined;
-  /** @internal Warnings about likely mistakes, each with its location. */
+  /** @internal Warnings about likely mistakes, each with its source location. */
   readonly warnings?: readonly string[];
   /** @internal Settings that are named without a value. They count as not set. */
   readonly empty?: readonly (readonly string[])[];

@@ -6,7 +6,7 @@ import type { ConfigValues } from './source.js';
 /** The path of a setting, outermost name first. A list item is named by its index. */
 export type Path = readonly string[];
 
-/** Whether a value is a group of settings. */
+/** Whether a value is a group: a plain object that holds nested settings. */
 export function isGroup(value: unknown): value is ConfigValues {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && isPlain(value);
 }
@@ -56,8 +56,8 @@ export function valueAt(value: unknown, path: Path): unknown {
 }
 
 /**
- * Creates a copy-on-write function that replaces the value at an existing path. It mutates its own copies, so many
- * replacements in one group cost one copy.
+ * Creates a function that returns a copy of a tree with the value at an existing path replaced. Objects that it has
+ * already copied are updated in place, so many replacements in one object cost one copy.
  */
 export function createReplacer(): (value: unknown, path: Path, replacement: unknown) => unknown {
   const copies = new Set<unknown>();

@@ -8,12 +8,15 @@ interface BaseState {
 }
 
 /**
- * An effect that `take` has not returned yet. Its `after`, the number of the write that must be durable first, is still
- * mutable.
+ * A message or output that is buffered until the next `take()`. Its `after` field, the sequence number of the write
+ * that must be durable before it is released, can still be changed.
  */
 type PendingEffect<Effect extends { readonly after: number }> = Omit<Effect, 'after'> & { after: number };
 
-/** A placeholder for `after`. `take` replaces it with the number of the last write, which is not known earlier. */
+/**
+ * A placeholder for `after` that means "wait for all writes in this batch". `take()` replaces it with the sequence
+ * number of the last write, which is not known earlier.
+ */
 const LAST_WRITE = -1;
 
 /**
@@ -81,7 +84,7 @@ export abstract class BaseMachine<Message, Command, Output, Write, State extends
         return this.onWake(now);
       case 'peer':
         return this.onPeer(input.id, input.up, now);
-      case 'stored': // nothing to do: the host releases the waiting effects
+      case 'stored': // a write became durable; the host itself releases the messages and outputs that waited for it
     }
   }
 

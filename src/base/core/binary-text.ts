@@ -25,7 +25,7 @@ function isAscii(bytes: Uint8Array): boolean {
   return true;
 }
 
-/** `apply` is five times as fast as spreading the bytes. */
+/** Converts each byte to one character. Uses `apply`, which is five times as fast as spreading the bytes. */
 function fromCharCodes(bytes: Uint8Array): string {
   return String.fromCharCode.apply(null, bytes as unknown as number[]);
 }
@@ -52,7 +52,7 @@ export function toBase64(value: string | Uint8Array): string {
   return btoa(toBinary(value));
 }
 
-/** @throws DOMException for invalid base64 */
+/** Decodes base64 to bytes. @throws DOMException for invalid base64 */
 export function fromBase64(text: string): Uint8Array {
   return toBytes(atob(text));
 }

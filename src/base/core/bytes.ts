@@ -1,17 +1,18 @@
 import { InvalidOptionError } from './errors.js';
 
 /**
- * The size of the shared buffer that small arrays are allocated from. One live array retains its whole slab, but half
- * this size would make copies twice as slow.
+ * The size of a slab: a shared buffer from which small arrays are carved, as in Node's Buffer pool. The size is a
+ * trade-off: one live array keeps its whole slab in memory, but half this size would make copies twice as slow.
  */
 const SLAB_BYTES = 4096;
 
 /**
- * Larger arrays get their own buffer: they would waste too much of a slab, and filling them dominates the cost anyway.
+ * The largest array that is allocated from a slab. Larger ones get their own buffer: they would waste too much of a
+ * slab, and filling them costs more than allocating them.
  */
 const MAX_POOLED_BYTES = 1024;
 
-/** Engines keep arrays up to this size on the heap, where allocation is almost free. */
+/** Arrays up to this size are not pooled. JavaScript engines keep them on the heap, where allocation is almost free. */
 const HEAP_BYTES = 64;
 
 let slab = /* @__PURE__ */ new Uint8Array(0);

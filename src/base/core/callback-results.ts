@@ -12,7 +12,8 @@ export function isGenerator(value: unknown): boolean {
 }
 
 /**
- * Checks a user's handler, and returns it. A generator function would succeed at once, with none of its work done.
+ * Checks that a user's handler is a function, and returns it. Generator functions are rejected: calling one does not
+ * run its body, so the handler would appear to succeed without doing its work.
  *
  * @throws InvalidOptionError
  */
@@ -35,7 +36,7 @@ export function checkHandler<F extends (...values: never[]) => unknown>(name: st
  */
 export function checkSync<Value>(name: string, returned: Value): Value {
   if (!isPromise(returned)) return returned;
-  void ignoreRejection(returned); // the caller gets the error below
+  void ignoreRejection(returned); // avoid an unhandled rejection; the error below reports the mistake
   throw new InvalidOptionError(`the result of ${name}`, returned, `a plain value, so ${name} must not be async`);
 }
 
@@ -50,7 +51,10 @@ export function readFlag(value: unknown): boolean {
   return Boolean(ignoreRejection(value)) && value !== 'false' && value !== '0';
 }
 
-/** Reads an option such as `now` or `random`. Compatibility: a result such as a `Date` is converted to a number. */
+/**
+ * Wraps an optional callback that returns a number, such as the option `now` or `random`, or returns `fallback` if it
+ * is not set. Compatibility: other results, such as a `Date`, are converted to numbers.
+ */
 export function numberSource(name: string, source: (() => number) | undefined, fallback: () => number): () => number {
   if (source === undefined || source === null) return fallback;
   checkFunction(name, source);

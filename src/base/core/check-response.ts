@@ -6,8 +6,9 @@ import { IS_FAILURE_STATUS, isErrorResponse } from './response.js';
 const REPLICA_STATUSES: readonly number[] = [304, 404, 409, 410, 412];
 
 /**
- * Checks the result of a user's callback. Throws for an HTTP status that the calling `component` treats as a failure.
- * Warns of a returned Error, or of an unexpected status that counts as a success.
+ * Detects a user's callback that returned a failure instead of throwing it. Throws if the result is an HTTP response
+ * whose status is a failure for `component` (see `IS_FAILURE_STATUS`). A returned Error, or another unexpected error
+ * status, still counts as a success, and only causes a warning.
  *
  * @param name - the name of the callback, for messages
  * @throws QuorateError with code `not-received`, whose `cause` is the response
@@ -30,7 +31,10 @@ export function checkResponse(
   warnOfSuccess(message, `check the status in ${name}, and throw or return the body`);
 }
 
-/** Warns if a handler has returned an error or an error response, since only throwing fails it. */
+/**
+ * Warns if a handler returned an Error or an HTTP error response. That is probably a mistake, because a handler only
+ * counts as failed if it throws.
+ */
 export function warnIfErrorReturned(name: string, returned: unknown, warnOnce?: WarnOnce): void {
   if (returned !== undefined) checkResponse(name, returned, 'handler', warnOnce);
 }

@@ -66,13 +66,15 @@ export function isInterruption(error: PlatformError): boolean {
 function classifyQuorateError(error: QuorateError & { readonly details?: unknown }): ErrorMeaning {
   const { code, outcome, details } = error;
   const row = Object.hasOwn(ERRORS, code) ? ERRORS[code as ErrorCode] : OTHER;
-  // This process received malformed data. If a server finds a call malformed, the error is a `RequestError` instead.
+  // A `MalformedError` means that this process received bad data, so the server is at fault. The opposite case, in
+  // which a server rejects our call as malformed, has the same code but is a `RequestError`.
   if (hasBrand(error, 'MalformedError'))
     return { ...row, outcome, kind: 'broken', duration: 'unsure', fault: 'server' };
   // The reply was dropped because the send queue was full, which is temporary.
   if (code === 'reply-dropped' && (Object(details) as { readonly reason?: unknown }).reason === 'queue-full')
     return { ...row, outcome, duration: 'temporary' };
-  // These two classes come from limits of this process. The same codes from a server come as a `RequestError`.
+  // These two classes mean that a limit in this process rejected the call, so do not blame the server. A server's
+  // rejection has the same code, but is a `RequestError`.
   const isLocalLimit = hasBrand(error, 'OverloadedError') || hasBrand(error, 'RefusedError');
   return { ...row, outcome, ...(isLocalLimit && { fault: 'caller' }) };
 }
@@ -125,7 +127,7 @@ function provesNotSent(error: unknown, isRelevant: (cause: PlatformError) => boo
   for (const cause of causesOf(error) as PlatformError[]) {
     const { errors } = cause;
     if (isQuorateError(cause)) {
-      if (cause.outcome === 'unknown') return false; // its cause is only the last of several attempts
+      if (cause.outcome === 'unknown') return false; // an earlier attempt may have been sent; the cause describes only the last attempt
       if (classifyQuorateError(cause).kind === 'not-taken') return true;
     } else if (Array.isArray(errors) && errors.length > 0) {
       return depth > 0 && errors.every((inner) => provesNotSent(inner, isRelevant, depth - 1));
@@ -153,7 +155,7 @@ function refersToServer(error: PlatformError, server: string): boolean | undefin
   const namedHost = (isIp ? error.address : undefined) ?? error.hostname;
   if (namedHost !== undefined) return namedHost === host;
   if (host === 'localhost' && (error.address === '127.0.0.1' || error.address === '::1')) return true;
-  const attempted = /attempted address: (\S+),/.exec(error.message)?.[1]; // a connect timeout of `fetch`
+  const attempted = /attempted address: (\S+),/.exec(error.message)?.[1]; // the connect timeout error of `fetch` has the address only in its message
   return attempted === `${host}:${port}` ? true : undefined;
 }
 

@@ -60,7 +60,10 @@ export function isQuorateError(error: unknown, code?: ErrorCode | (string & {}))
   return code === undefined || ('code' in error && error.code === code);
 }
 
-/** The classes that change what an error's code means. */
+/**
+ * The error classes that `meaningOf` must tell apart, because the same code is classified differently depending on the
+ * class.
+ */
 type BrandedClass = 'RequestError' | 'MalformedError' | 'OverloadedError' | 'RefusedError';
 
 /** Marks an error for {@link hasBrand}. Called by constructors, so that subclasses inherit the mark. */
@@ -68,7 +71,10 @@ export function brand(error: QuorateError, name: BrandedClass): void {
   Object.defineProperty(error, CLASS, { value: name });
 }
 
-/** Like `instanceof`, but across copies of the package. Compatibility: errors of older copies have only their name. */
+/**
+ * Like `instanceof`, but also works if several copies of the package are loaded. Compatibility: errors from older
+ * versions have no brand, so their `name` is compared instead.
+ */
 export function hasBrand(error: QuorateError, name: BrandedClass): boolean {
   return (CLASS in error ? error[CLASS] : error.name) === name;
 }

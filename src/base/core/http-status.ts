@@ -1,5 +1,6 @@
 /**
- * The status of a response from `fetch`, `node:http` or another client. For other values, the result can be anything.
+ * Reads `status` or `statusCode` from an HTTP response of `fetch`, `node:http` or another client. The result is not
+ * validated.
  */
 export function responseStatusOf(value: unknown): unknown {
   const response = value as { readonly status?: unknown; readonly statusCode?: unknown } | null | undefined;

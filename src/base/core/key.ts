@@ -14,7 +14,7 @@ export function checkKey<K extends Key>(key: K): K {
   throw new QuorateError('invalid-key', `the key is ${describeValue(key)}; it must be a string or a finite number`);
 }
 
-/** A string in a newer engine, whose native `isWellFormed` is O(1) for Latin-1 strings. */
+/** Types the native `String.prototype.isWellFormed`, which only newer engines have. It is O(1) for Latin-1 strings. */
 interface ModernString {
   isWellFormed?(): boolean;
 }

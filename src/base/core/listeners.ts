@@ -12,7 +12,7 @@ export class Listeners<Change extends readonly unknown[]> {
   /** Queues changes during `emit`, so that re-entrant calls keep their order. */
   readonly #changes: Change[] = [];
 
-  /** Returns a function that removes the listener. */
+  /** Adds a listener, and returns a function that removes it. */
   add(listener: (...change: Change) => void): Cancel {
     const entry = { listener };
     this.#entries.add(entry);

@@ -90,7 +90,7 @@ export const NOTHING: Effects<never, never, never> = /* @__PURE__ */ Object.free
  * grows.
  */
 export function addEffect<Effect>(list: readonly Effect[], item: Effect): readonly Effect[] {
-  if (list.length === 0) return [item]; // the empty list is shared
+  if (list.length === 0) return [item]; // the empty list is a shared constant, and must not be changed
   if (list.length === 1) return [list[0]!, item];
   (list as Effect[]).push(item);
   return list;

@@ -119,7 +119,10 @@ type AllKeys<Options, Keys> = [SymmetricDifference<KeysOf<Options>, Words<Keys>>
   ? unknown
   : { missingOrExtra: SymmetricDifference<KeysOf<Options>, Words<Keys>> };
 
-/** Caps a default at the user's limit. An invalid limit is ignored here, so that its own validation reports it. */
+/**
+ * Lowers an option's default value to a related limit that the user has set, so that the two do not conflict. An
+ * invalid limit is ignored here, and reported when that option is validated.
+ */
 export function defaultUpTo(defaultValue: number, limit: number | undefined): number {
   return limit !== undefined && limit >= 1 && limit < defaultValue ? Math.floor(limit) : defaultValue;
 }
@@ -193,8 +196,8 @@ export function checkFewKeys<Options extends object | undefined, const Keys exte
 }
 
 /**
- * Like {@link checkOptionKeys}, but throws for a misspelled security option. For compatibility, use it only for calls
- * that have thrown in every release.
+ * Like {@link checkOptionKeys}, but throws for a misspelled security option. Use it only in APIs that have always
+ * thrown for this; adding it to others would break existing programs.
  *
  * @throws QuorateError with code `unknown-option`
  */
@@ -213,8 +216,8 @@ export function checkProtectedKeys<Options extends object, const Keys extends st
 }
 
 /**
- * The unset security option that an unknown key probably means. Falsy values and numbers are ignored: `ssl: false`
- * enables nothing, and `ttlSeconds: 30` is not a credential.
+ * If an unknown key looks like a misspelling of a security option that is not set, returns that option's name. Keys
+ * with falsy or numeric values are ignored: `ssl: false` enables nothing, and `ttlSeconds: 30` is not a credential.
  */
 function misspelledSecurityOption(
   key: string,

@@ -25,9 +25,12 @@ export type Report<Details extends readonly unknown[] = []> = (error: unknown, .
 
 /** The minimum interval between two warnings of the same kind. */
 const REPEAT_AFTER_MS = 60_000;
-/** How long throttled reports of permanent failures, such as dead jobs, are counted before a summary is printed. */
+/**
+ * Warnings about permanent failures, such as dead jobs, are counted when the throttle suppresses them. The count is
+ * printed this long after the first suppressed warning.
+ */
 const SUMMARY_AFTER_MS = 10_000;
-/** How many kinds of warnings are remembered. */
+/** The maximum number of distinct warning kinds that a throttle tracks. The oldest is evicted first. */
 const MAX_KINDS = 100;
 
 /**
@@ -142,7 +145,10 @@ export type WarningOwner = WarnOnce | LogOptions;
 
 const warners = /* @__PURE__ */ new WeakMap<LogOptions, WarnOnce>();
 
-/** The {@link WarnOnce} of an owner. For options it is created at the first warning, so correct calls cost nothing. */
+/**
+ * Returns the function that emits deduplicated warnings for `owner`. For an options object it is created lazily and
+ * cached, so there is no cost until a warning occurs.
+ */
 export function warnerOf(owner: WarningOwner): WarnOnce {
   if (typeof owner === 'function') return owner;
   if (!warners.has(owner)) warners.set(owner, createWarnOnce(owner));

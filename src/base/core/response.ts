@@ -4,23 +4,29 @@ import { isServerFailure, isUnavailable } from './http-status.js';
 const AMBIGUOUS_STATUSES: readonly number[] = [400, 404, 409, 410, 412, 422];
 
 /**
- * `fetch` resolves for every status. This table says which statuses each component counts as a failure, when a user's
- * function returns a `Response` that is not `ok`. Compatibility: programs rely on the differences. The guides teach
- * throwing instead.
+ * For each component, which HTTP statuses count as a failure when a user's callback returns a `Response` that is not
+ * `ok` (`fetch` does not reject on error statuses). The guides recommend that callbacks throw instead.
+ *
+ * Compatibility: do not unify these rules, because existing programs rely on each of them.
  */
 export const IS_FAILURE_STATUS = {
   /**
-   * The caller of `gather` can handle other statuses itself. A member that denies access does not count as having
-   * responded.
+   * Quorum calls with `gather`: a member has failed if it is unavailable or denies access. Other statuses are left to
+   * the caller.
    */
   gather: (status: number): boolean => isUnavailable(status) || [401, 403, 407].includes(status),
-  /** Read repair and hinted handoff. */
+  /**
+   * Read repair and hinted handoff: every error status is a failure, unless it can be a correct response to the write.
+   */
   repair: (status: number): boolean => status >= 400 && !AMBIGUOUS_STATUSES.includes(status),
-  /** Retries, circuit breakers and limiters. Any other status would recur on a retry, even with a healthy server. */
+  /**
+   * Retries, circuit breakers and limiters: only transient errors are failures. Any other status would recur on a
+   * retry, even with a healthy server.
+   */
   policy: (status: number): boolean => isUnavailable(status) && status !== 505,
-  /** A server that answers 404 or 429 is alive. */
+  /** Health checks: only server errors are failures. A server that answers 404 or 429 is alive. */
   healthCheck: isServerFailure,
-  /** Saga steps, branches and messages. */
+  /** Saga steps, transaction branches and messages: every status that is not `ok` is a failure. */
   transaction: (): boolean => true,
   /** Handlers of jobs and stream records, which fail only by throwing. */
   handler: (): boolean => false,

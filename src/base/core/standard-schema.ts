@@ -35,7 +35,7 @@ export type SchemaOutput<Schema> = Schema extends StandardSchema<infer _, infer 
 
 /** Checks that an option follows Standard Schema, version 1, and returns it. @throws InvalidOptionError */
 export function checkSchema<Schema extends StandardSchema>(option: string, schema: Schema): Schema {
-  // Schemas of some libraries are functions.
+  // Do not require an object here: in some libraries, schemas are functions.
   const standard = (schema as Partial<Schema> | null | undefined)?.['~standard'];
   if (standard?.version === 1 && typeof standard.validate === 'function') return schema;
   throw new InvalidOptionError(

@@ -10,7 +10,8 @@ import { encoder } from './utf8.js';
 export const systemClock: Clock = {
   now: () => performance.now(),
   after(ms, callback) {
-    // Platforms drop fractions. The timer would fire early, and a caller with a deadline would need a second one.
+    // Round up, because `setTimeout` truncates fractional delays. The timer would otherwise fire just before the
+    // caller's deadline, and have to be set again.
     const timer: unknown = setTimeout(callback, Math.min(Math.max(Math.ceil(ms), 0), 0x7fff_ffff));
     if (typeof timer === 'object' && timer !== null && 'unref' in timer) (timer as { unref(): void }).unref();
     return () => clearTimeout(timer as ReturnType<typeof setTimeout>);
@@ -46,8 +47,9 @@ function runAfterIo(callback: () => void): void {
 }
 
 /**
- * Recognises the fake timers of vitest and Jest (by `clock`) and of `node:test` (by the name). They fire only when the
- * test advances time, so even a call without a delay would hang.
+ * Whether a timer function is a test fake: those of vitest and Jest have a `clock` property, and those of `node:test`
+ * are bound private methods. A fake fires only when the test advances time, so waiting for a fake `setImmediate` would
+ * hang.
  */
 function isFake(timer: { readonly name: string }): boolean {
   return 'clock' in timer || timer.name.startsWith('bound #');

@@ -51,7 +51,10 @@ function createEncoder(): Utf8Encoder {
 /** The two, three or four percent-encoded bytes of a character, or any single byte. */
 const CHARACTER = /%[cd].%[89ab].|%e.(?:%[89ab].){1,2}|%f.(?:%[89ab].){1,3}|%../g;
 
-/** With `fatal`, the decoder throws for invalid bytes. With `ignoreBOM`, it keeps a byte-order mark as text. */
+/**
+ * Creates a UTF-8 decoder, with a fallback for platforms without `TextDecoder`. With `fatal`, the decoder throws for
+ * invalid bytes. With `ignoreBOM`, it keeps a byte-order mark as text.
+ */
 export function createDecoder(options: { fatal?: boolean; ignoreBOM?: boolean }): Utf8Decoder {
   const { fatal = false, ignoreBOM = false } = options;
   if (typeof TextDecoder === 'function') return new TextDecoder('utf-8', { fatal, ignoreBOM });

@@ -97,7 +97,8 @@ export class AnchorHash extends BucketHash {
     const count = this.#used++;
     const bucket = this.#R[count]!;
     this.#A[bucket] = 0;
-    // Move this bucket's replacement back to the end of W.
+    // Undo the removal: the bucket that took this bucket's position in the working list W returns to the end of that
+    // list.
     this.#L[this.#W[count]!] = count;
     this.#W[this.#L[bucket]!] = bucket;
     this.#K[bucket] = bucket;

@@ -48,7 +48,7 @@ interface Member {
 export class BoundedLoads {
   readonly #epsilon: number;
   readonly #placement: ConsistentHash;
-  /** An ordinary property, so that `console.log` shows the nodes and their loads. @internal */
+  /** The weight and load of each node. Not a `#private` field, so that `console.log` shows it. @internal */
   private readonly membersByNode = new Map<string, Member>();
   #totalLoad = 0;
   /** The cached sum of all weights; null after nodes or weights change. */
@@ -100,12 +100,14 @@ export class BoundedLoads {
   peek(key: KeyLike): string | undefined {
     const first = this.#placement.get(key as Key);
     if (first === undefined || this.#hasCapacity(first)) return first;
-    // Double the count each round. A longer list of preferences begins with the shorter one.
+    // Fetch the key's preference list in doubling lengths. Each list starts with the previous one, so only the new
+    // nodes need checking.
     for (let seen = 1, count = 2; ; seen = count, count *= 2) {
       const preferred = this.#placement.getN(key as Key, count);
       const found = preferred.slice(seen).find((node) => this.#hasCapacity(node));
       if (found !== undefined) return found;
-      // Only nodes that get no keys have capacity, such as a node whose weight is too small for one virtual node.
+      // All nodes in the preference list are full, so overload the first. This happens if the spare capacity is on
+      // nodes that the hash never picks, such as a node whose weight is too small for one virtual node.
       if (preferred.length < count) return first;
     }
   }
@@ -124,7 +126,8 @@ export class BoundedLoads {
     const done = (): void => {
       if (isReleased) return;
       isReleased = true;
-      // Removing the node already dropped its load, even if it was added again since.
+      // If the node was removed since this lease began, its load has already been subtracted. A re-added node has a new
+      // member object.
       if (this.membersByNode.get(node) !== member) return;
       member.load--;
       this.#totalLoad--;

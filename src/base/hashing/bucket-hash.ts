@@ -40,7 +40,7 @@ export function checkBucketState(state: unknown, algorithm: BucketState['algorit
   if (!Array.isArray(nodes) || nodes.findIndex((node) => typeof node !== 'string' || node === '') >= 0)
     throw invalid('nodes is not a list of names');
   if (!Array.isArray(removed)) throw invalid('removed is not a list of buckets');
-  // Checked before anything of this size is allocated.
+  // Check the untrusted bucket count against the lists before any array of that size is allocated.
   if (buckets !== nodes.length + removed.length)
     throw invalid('buckets is not the number of nodes and removed buckets');
   if (removed.findIndex((bucket) => !Number.isInteger(bucket) || bucket < 0 || bucket >= buckets) >= 0)
@@ -61,7 +61,7 @@ export function checkBucketState(state: unknown, algorithm: BucketState['algorit
 export abstract class BucketHash implements ConsistentHash {
   /** The node of each bucket; undefined for a removed bucket. */
   readonly #nodes: (string | undefined)[] = [];
-  /** An ordinary property, so that `console.log` shows the nodes. @internal */
+  /** The bucket of each node. Not a `#private` field, so that `console.log` shows it. @internal */
   private readonly bucketsByNode = new Map<string, number>();
   readonly #hash: LookupHash;
   readonly #name: string;

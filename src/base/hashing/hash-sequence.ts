@@ -3,7 +3,10 @@ import { mix32, scrambleWord, mixWord, wordAt } from './mix.js';
 
 const ZERO = 0x30;
 const NINE = 0x39;
-/** Spare bytes for the digits, and for reading a whole word past their end. */
+/**
+ * Extra buffer space after the prefix: for the decimal counter, and for reading a whole 32-bit word past its last
+ * digit.
+ */
 const SPARE_BYTES = 24;
 
 /**

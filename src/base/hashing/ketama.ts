@@ -45,7 +45,7 @@ export class KetamaRing extends Ring {
     this.#md5 = md5;
   }
 
-  /** Rejects a node if the resulting node count (`takenWith`) would exceed the limit. @internal */
+  /** Throws if adding this node would exceed the maximum number of nodes. @internal */
   protected override admit(node: string, weight: number): void {
     checkNumber('number of nodes', this.takenWith(node, weight), { min: 0, max: MAX_NODES });
   }
@@ -73,7 +73,10 @@ export class KetamaRing extends Ring {
   }
 }
 
-/** Tests the function on empty input. Hex output or another hash would silently disagree with other clients. */
+/**
+ * Checks that the user's function returns raw MD5 bytes, by hashing empty input. With hex output or another algorithm,
+ * keys would silently go to different nodes than in other ketama clients.
+ */
 function checkMd5(md5: Md5): Md5 {
   const digest: unknown = typeof md5 === 'function' ? md5(new Uint8Array(0)) : undefined;
   const hex = isBytes(digest) ? Array.from(digest, (byte) => byte.toString(16).padStart(2, '0')) : [];

@@ -24,8 +24,9 @@ export function toKey(key: KeyLike): Key {
 export type KeyHash = (key: Key, seed?: number) => number;
 
 /**
- * The low 32 bits of a hash or a seed. A number that truncates to 0, such as NaN or 0.5, only causes a warning, since
- * stored data may have been placed with it.
+ * Converts a hash or a seed to an unsigned 32-bit integer. A number that truncates to 0, such as NaN or 0.5, is
+ * probably a mistake. It only causes a warning, because users may already have data that was distributed with that
+ * value.
  *
  * @throws InvalidOptionError for anything but a number: a hash without `return` would place all keys on one node
  */
@@ -35,7 +36,11 @@ export function toUint32(value: number, name = 'the result of hash', remedy = ''
   return bits;
 }
 
-/** Returns a hash or a seed. @throws InvalidOptionError for a bigint, as many 64-bit hash functions return */
+/**
+ * Returns a hash or a seed unchanged, after checking that it is not a bigint, which many 64-bit hash functions return.
+ *
+ * @throws InvalidOptionError
+ */
 export function refuseBigint(value: number, name = 'the result of hash'): number {
   if (typeof value !== 'bigint') return value;
   throw new InvalidOptionError(name, value, 'a number, not a bigint; use Number(BigInt.asUintN(32, value))');
@@ -48,7 +53,10 @@ function checkZero(value: number, name: string, remedy: string): void {
   warnOnce(name, 'invalid-option', () => `${name} is ${value}, which counts as 0; it must be ${allowed}`);
 }
 
-/** Compatibility: a non-numeric seed counts as 0, and stored data may rely on that. */
+/**
+ * Converts a seed to an unsigned 32-bit integer. Compatibility: a non-numeric seed becomes 0 with a warning instead of
+ * an error, because users may have stored hashes that were computed that way.
+ */
 function checkSeed(seed: number): number {
   return toUint32(Number.isNaN(Number(seed)) ? NaN : seed, 'seed', '; use 0 to keep stored hashes');
 }

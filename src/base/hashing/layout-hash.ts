@@ -3,7 +3,10 @@ import { checkNode, checkNodes, sortedNames, type ConsistentHash, type NodesLike
 import type { KeyHash, KeyLike } from './key.js';
 import { lookupHash, type LookupHash } from './lookup-hash.js';
 
-/** Maps key hashes to nodes, of which there is at least one. Nodes are indexed in order of name. */
+/**
+ * A precomputed lookup structure, such as a ring or a table, that maps key hashes to nodes. A node is identified by its
+ * index in the sorted, non-empty list of names.
+ */
 export interface Layout {
   /** The index of the node that owns a hash. */
   first(hash: number): number;
@@ -22,13 +25,13 @@ const EMPTY: Layout = { first: () => 0, preferred: () => [] };
  * out.
  */
 export abstract class LayoutHash implements ConsistentHash {
-  /** An ordinary property, so that `console.log` shows the nodes. @internal */
+  /** The weight of each node. Not a `#private` field, so that `console.log` shows it. @internal */
   private readonly weightsByNode = new Map<string, number>();
   readonly #hash: LookupHash;
   /** The sorted names of the nodes in the layout. */
   #names: readonly string[] = [];
   #layout: Layout | null = null;
-  /** The sum of {@link LayoutHash.room} over all nodes: how much of the size limit is used. */
+  /** How much of the algorithm's size limit (a number of nodes or virtual nodes) the current nodes use. */
   #usedCapacity = 0;
 
   constructor(hash: KeyHash) {
@@ -38,7 +41,12 @@ export abstract class LayoutHash implements ConsistentHash {
   /** Computes the layout. There is at least one node, the names are sorted, and all weights are positive. @internal */
   protected abstract layOut(names: readonly string[], weights: readonly number[]): Layout;
 
-  /** Throws if this algorithm cannot take the node. Runs after `checkNode`, before any change. @internal */
+  /**
+   * A validation hook: subclasses throw here if they cannot accept the node or its weight. Runs after `checkNode`,
+   * before any change.
+   *
+   * @internal
+   */
   protected admit(_node: string, _weight: number): void {}
 
   /** Adds the initial nodes. Call it after the options are set, because `admit` may need them. @internal */
@@ -51,7 +59,7 @@ export abstract class LayoutHash implements ConsistentHash {
   }
 
   add(node: string, weight = 1): void {
-    if (this.weightsByNode.get(node) === weight) return; // service discovery keeps resending unchanged nodes
+    if (this.weightsByNode.get(node) === weight) return; // avoid a rebuild when service discovery resends an unchanged node
     checkNode([node, weight]);
     this.admit(node, weight);
     this.#usedCapacity = this.takenWith(node, weight);
@@ -66,12 +74,21 @@ export abstract class LayoutHash implements ConsistentHash {
     return true;
   }
 
-  /** How much a node of this weight counts towards the algorithm's size limit. A whole number. @internal */
+  /**
+   * Returns how many units of the algorithm's size limit a node of this weight uses. By default, one per node with a
+   * positive weight; a ring can count virtual nodes instead.
+   *
+   * @internal
+   */
   protected room(weight: number): number {
     return weight > 0 ? 1 : 0;
   }
 
-  /** The total `room` of all nodes if this node had this weight. @internal */
+  /**
+   * Returns how much of the algorithm's size limit all nodes would use if `node` were set to `weight`. Changes nothing.
+   *
+   * @internal
+   */
   protected takenWith(node: string, weight: number): number {
     return this.#usedCapacity - this.room(this.weightsByNode.get(node) ?? 0) + this.room(weight);
   }

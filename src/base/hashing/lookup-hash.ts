@@ -6,7 +6,8 @@ import { toUint32, hashKey32, toKey, type Key, type KeyHash, type KeyLike } from
 export type LookupHash = (key: KeyLike) => number;
 
 /**
- * Numbers for probing a custom hash function. They span all magnitudes, since a function may read only the high digits.
+ * Sample keys for testing whether a custom hash function handles numbers. They range from small to huge, since a
+ * function may read only the high digits.
  */
 const SAMPLES = [1, 2, 1003, 1_000_003, 1e12 + 39, 2 ** 53 - 111];
 
@@ -24,8 +25,9 @@ export function lookupHash(hash: KeyHash): LookupHash {
 }
 
 /**
- * Numeric keys are normally hashed as strings. Compatibility: a custom function that distinguishes raw numbers receives
- * them unconverted, unless it throws, because stored keys were placed that way.
+ * Adapts a custom hash function to numeric keys, which are normally converted to strings first. Compatibility: if the
+ * function returns differing hashes for the numeric samples, it gets the raw number (and the string only if it throws),
+ * so that keys stored by earlier versions stay on their nodes.
  */
 function numericHash(hash: KeyHash, samples: readonly KeyLike[]): LookupHash {
   const hashAsString: LookupHash = (key) => toUint32(hash(toKey(key)));

@@ -7,7 +7,10 @@ import { LayoutHash, type Layout } from './layout-hash.js';
 import { mix32 } from './mix.js';
 
 const MAX_TABLE_SIZE = 0x100_0000;
-/** Salt that derives a node's skip from the hash of its name. */
+/**
+ * Mixed into the hash of a node's name to get a second hash, which determines the node's step size (`skip`) through the
+ * table.
+ */
 const SKIP_SALT = 0xbb67_ae85;
 const FREE = -1;
 
@@ -65,8 +68,7 @@ export class Maglev extends LayoutHash {
   }
 
   /**
-   * Rejects a node if the resulting node count (`takenWith`) would exceed the table size, or if its permutation is
-   * invalid.
+   * Throws if there would be more nodes than table slots, or if the node's permutation is invalid.
    *
    * @internal
    */
@@ -102,8 +104,9 @@ function defaultPermutation(hash: KeyHash): (node: string, tableSize: number) =>
 }
 
 /**
- * Builds the lookup table, which holds a node index in each slot. There are no more nodes than slots, so every node has
- * a slot after the first turn.
+ * Builds the lookup table, which holds a node index in each slot. The table is filled in rounds (turns), in which nodes
+ * claim the next free slot of their permutation. There are no more nodes than slots, so every node has a slot after the
+ * first round.
  */
 function populateTable(
   size: number,
@@ -163,13 +166,17 @@ function checkPrime(name: string, value: unknown, max: number): number {
   throw new InvalidOptionError(name, value, `a prime; the next one is ${above}`);
 }
 
-/** Uses trial division, in O(sqrt(n)). */
+/** Tests primality by trial division, in O(sqrt(n)). */
 export function isPrime(number: number): boolean {
   for (let divisor = 2; divisor * divisor <= number; divisor++) if (number % divisor === 0) return false;
   return number >= 2;
 }
 
-/** Schedules the turns in which each node takes a slot. A node costs nothing in the turns that it skips. */
+/**
+ * Decides which nodes claim a slot in each round (turn) of filling the table. The heaviest node claims one in every
+ * round, and lighter nodes proportionally less often. Nodes are indexed by their next round, so a round does not scan
+ * the nodes that sit it out.
+ */
 export class TurnSchedule {
   readonly #weights: readonly number[];
   readonly #maxWeight: number;

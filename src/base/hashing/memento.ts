@@ -84,8 +84,9 @@ export class MementoHash extends BucketHash {
     const secondHash = mix32(hash ^ REHASH_SALT);
     for (let count = this.#remainingAfter.get(bucket); count !== undefined; count = this.#remainingAfter.get(bucket)) {
       let next = derive32(secondHash, bucket) % count;
-      // Find the bucket that was at this position when `bucket` was removed. Each earlier removal was filled from the
-      // last position, whose index is the number of buckets that remained.
+      // Think of the working buckets as an array, in which a removed bucket is replaced by the last element. That
+      // element's index is the count in `#remainingAfter`. Follow these replacements to find the bucket that was at
+      // index `next` when `bucket` was removed.
       for (
         let remaining = this.#remainingAfter.get(next);
         remaining !== undefined && remaining >= count;

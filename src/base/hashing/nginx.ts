@@ -8,7 +8,7 @@ import { Ring } from './ring.js';
 
 const POINTS_PER_WEIGHT = 160;
 const MAX_WEIGHT = 65_535;
-/** This total weight yields about 2^24 virtual nodes. */
+/** The limit on the sum of all weights, which keeps the ring at about 2^24 virtual nodes. */
 const MAX_TOTAL_WEIGHT = 104_857;
 
 /**
@@ -32,7 +32,12 @@ export class NginxRing extends Ring {
     super(nodes, (key) => crc32(bytesOf(key)));
   }
 
-  /** nginx drops duplicate points, which affects the choice after a failed server. @internal */
+  /**
+   * Keeps only one of several virtual nodes with the same hash, as nginx does. This affects which server is next after
+   * a failed one.
+   *
+   * @internal
+   */
   protected override countsEqualPointsOnce(): boolean {
     return true;
   }
@@ -42,7 +47,7 @@ export class NginxRing extends Ring {
     return weight;
   }
 
-  /** Rejects a node if its weight or the resulting total weight (`takenWith`) is too high. @internal */
+  /** Throws if the node's weight, or the resulting total weight of all nodes, is too high. @internal */
   protected override admit(node: string, weight: number): void {
     checkNumber(`weight of ${node}`, weight, { min: 0, max: MAX_WEIGHT });
     const total = this.takenWith(node, weight);

@@ -37,7 +37,7 @@ export class PointList {
     let hashes = this.#hashes.subarray(0, this.#length);
     let nodes = this.#nodes.subarray(0, this.#length);
     if (!this.#isAscending) [nodes, hashes] = radixSort(nodes, hashes);
-    this.#isAscending = false; // sorting reorders the arrays
+    this.#isAscending = false; // the sort below uses this list's arrays as scratch space, which destroys their order
     return new Points(...radixSort(hashes, nodes));
   }
 }
@@ -175,7 +175,10 @@ export class Points {
  */
 type AddPoints = (nodes: readonly string[], sizes: readonly number[], points: PointList) => void;
 
-/** Caches points between changes. Only new or resized nodes are hashed. */
+/**
+ * Caches a ring's points (virtual nodes) across membership changes, so that only nodes that are new or have a different
+ * point count are hashed again.
+ */
 export class PointCache {
   #nodes: readonly string[] = [];
   #sizes: readonly number[] = [];

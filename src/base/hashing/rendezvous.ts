@@ -76,7 +76,10 @@ class UnweightedLayout implements Layout {
   }
 }
 
-/** The layout for unequal weights. Maximizing the score -w / ln u is the same as minimizing the cost -ln u / w. */
+/**
+ * Weighted rendezvous hashing. A node's score is -w / ln u, where w is its weight and u is the hash of key and node,
+ * scaled to (0, 1). Picking the highest score is the same as picking the lowest cost, -ln u / w.
+ */
 class WeightedLayout implements Layout {
   readonly #hashes: Uint32Array;
   readonly #offsets: Uint32Array;
@@ -94,7 +97,8 @@ class WeightedLayout implements Layout {
     for (let node = 0; node < this.#hashes.length; node++) {
       const bits = mix32((hash ^ this.#hashes[node]!) + this.#offsets[node]!);
       const weight = this.#weights[node]!;
-      // 1 - u is a lower bound of -ln u, even after rounding. So only about ln n of n nodes need the logarithm.
+      // Skip the slow logarithm if a cheap lower bound already rules this node out: 1 - u <= -ln u, even after
+      // rounding. Only about ln n of n nodes get past this test.
       if ((1 - toUnitInterval(bits)) / weight >= minCost) continue;
       const cost = minusLog(bits) / weight;
       if (cost >= minCost) continue;

@@ -109,9 +109,15 @@ export interface HashRingOptions {
   readonly hash?: KeyHash;
 }
 
-/** Above this total, points are scaled down. It equals Envoy's largest ring. */
+/**
+ * If large weights would produce more virtual nodes than this, all counts are scaled down proportionally. The value is
+ * Envoy's maximum ring size.
+ */
 const MAX_WEIGHTED_POINTS = 2 ** 23;
-/** From this many points per node, `hashSequence` is faster. */
+/**
+ * From this many virtual nodes per node, hashing them in one batch with `hashSequence` is faster than hashing each
+ * separately.
+ */
 const MIN_SEQUENCE_POINTS = 1024;
 
 /**
@@ -144,7 +150,7 @@ export class HashRing extends Ring {
     this.addAll(nodes);
   }
 
-  /** Rejects a node if the resulting node count (`takenWith`) would need too many virtual nodes. @internal */
+  /** Throws if adding this node would exceed the maximum number of virtual nodes. @internal */
   protected override admit(node: string, weight: number): void {
     const count = this.takenWith(node, weight);
     const max = Math.floor(MAX_POINTS / count);

@@ -63,7 +63,8 @@ export function formatGpid(gpid: Gpid | string): string {
 }
 
 /**
- * Parses an id that is passed as an option, so an invalid string is the caller's mistake.
+ * Parses an id string that was passed as an option. An invalid string is then the caller's mistake, so the parse error
+ * is rethrown as an option error.
  *
  * @throws InvalidOptionError
  */
@@ -155,7 +156,10 @@ function fieldsOf(name: string, gpid: Gpid | string): Gpid {
   return gpid as Gpid;
 }
 
-/** The start of the field before the one at `next`; 0 if no colon precedes it. */
+/**
+ * Scans backwards from the colon-separated field that starts at `next`, and returns the start of the previous field; 0
+ * if that is the first field.
+ */
 function fieldBefore(text: string, next: number): number {
   let at = Math.max(0, next - 1);
   while (at > 0 && text.charCodeAt(at - 1) !== COLON) at--;

@@ -48,8 +48,8 @@ const DUPLICATE_IDS_WARNING =
   'messageIds was called twice for one gpid, and both generators make the same ids; share one generator';
 
 /**
- * The first id of the latest generator, to detect a duplicate generator. One id is enough, since a process has one
- * gpid.
+ * The first id of the most recently created generator. If the next generator starts with the same id, both would
+ * produce duplicates, which causes a warning. Remembering one id is enough, since a process has one gpid.
  */
 let latestFirstId = '';
 
@@ -64,7 +64,10 @@ export function recordSharedGpid(gpid: Gpid): void {
 }
 
 let processGpid: Gpid | undefined;
-/** The counters of this process's own gpids. Other gpids get none, so that simulations are repeatable. */
+/**
+ * Counters by gpid, shared between generators so that they never produce the same id. Only this process's real gpids
+ * are cached. Any other gpid starts at 1 each time, so that simulations are repeatable.
+ */
 const localCounters = new Map<string, Counter>();
 
 interface Counter {

@@ -37,7 +37,7 @@ export interface LocalGpidOptions {
 const LOW_PID_LIMIT = 300;
 
 let randomNonce: number | undefined;
-/** Cached, so that the gpid stays the same when the network changes. */
+/** The detected IP address of this machine. Cached, so that the gpid stays the same when the network changes. */
 let cachedIp: string | undefined;
 
 /**

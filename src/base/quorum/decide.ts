@@ -27,7 +27,7 @@ export function tally(system: QuorumSystem, votes: Readonly<Record<NodeId, boole
     else if (vote !== undefined && vote !== null)
       throw new InvalidOptionError(`the vote of ${members[i]}`, vote, 'true or false');
   }
-  // Catches a Map, which would appear to have no votes.
+  // If no vote was found, check that the caller did not pass a Map, whose entries are not properties.
   if (voted === 0) checkRecord('votes', votes, 'an object with true or false for each member');
   if (hasReached(system, scratchVotes, 1)) return 'won';
   return hasReached(system, scratchVotes, 0) ? 'pending' : 'lost';

@@ -160,7 +160,10 @@ class GatherCall<Answer> {
   readonly #no = new Map<NodeId, unknown>();
   readonly #unknown = new Map<NodeId, unknown>();
   readonly #pending = new Set<NodeId>();
-  /** The controllers of all requests, except accepted responses whose body the caller must still read. */
+  /**
+   * The abort controllers of the requests. One is removed if its accepted response has a streaming body, because
+   * aborting it would stop the caller from reading that body.
+   */
   readonly #abortable = new Set<AbortController>();
   /** The state of each member, in the order of `system.members`. */
   readonly #states: number[];
@@ -283,7 +286,12 @@ class GatherCall<Answer> {
     this.#settled.resolve(this.#snapshot());
   }
 
-  /** @param toError - creates the caller's error, after pending members are marked as unknown */
+  /**
+   * Fails the call early, as on a timeout or abort. Marks the outcome at all pending members as unknown, and aborts
+   * their requests.
+   *
+   * @param toError - creates the caller's error, after pending members are marked as unknown
+   */
   #giveUp(reason: unknown, toError = (): unknown => reason): void {
     this.#isDecided = true;
     for (const member of this.#pending) this.#unknown.set(member, reason);
@@ -309,8 +317,8 @@ class GatherCall<Answer> {
 }
 
 /**
- * Whether the empty set is a quorum only because of an empty majority. Such a system would acknowledge a write that no
- * member stored.
+ * Whether the system needs no votes only because a member list is empty, as in `majority([])`. Such a system would
+ * acknowledge a write that no member stored. An explicit `and()` needs no votes by design, and does not count.
  */
 function lacksMembers(system: QuorumSystem): boolean {
   const emptySet = system.members.map(() => NOT_ASKED);
@@ -330,8 +338,9 @@ function isRefusal(error: unknown): boolean {
 }
 
 /**
- * A minimal set of further members that makes a quorum possible, preferring earlier ones. It bisects, so each needed
- * member costs O(log members) evaluations.
+ * Returns the indexes of a minimal set of members that must also be asked to make a quorum possible, preferring those
+ * listed first. It tries to leave out whole ranges, and bisects a range if that fails, so each needed member costs
+ * O(log members) evaluations.
  */
 function membersToAsk(system: QuorumSystem, states: readonly number[]): number[] {
   const trialStates = states.slice();

@@ -120,7 +120,7 @@ export class Fifo<Value> {
     return this.#values.length - this.#start;
   }
 
-  /** The queue must not be empty. */
+  /** The oldest value. The queue must not be empty. */
   get first(): Value {
     return this.#values[this.#start]!;
   }

@@ -35,7 +35,10 @@ export function readWrite(
   return { read, write };
 }
 
-/** Returns two intersecting systems. A missing one is the dual of the other, which needs no check. */
+/**
+ * Returns two systems whose quorums intersect. If both are given, this is checked. If one is missing, it is computed as
+ * the dual of the other, which intersects by construction.
+ */
 function intersectingPair(
   first: QuorumSystem | undefined,
   second: QuorumSystem | undefined,

@@ -1,26 +1,29 @@
 import type { NodeId } from '../core/node-id.js';
 import { isSystem, type QuorumSystem } from './system.js';
 
-/** Replaces the weight of a system that has reached its threshold. */
+/** A marker in `PartialState.weights`: this nested system has reached its threshold. */
 const WON = -1;
-/** Replaces the weight of a system that can no longer reach its threshold. */
+/** A marker in `PartialState.weights`: this nested system can no longer reach its threshold. */
 const LOST = -2;
-/** Replaces the weight of a system that no longer matters, because an enclosing system is decided. */
+/**
+ * A marker in `PartialState.weights`: this nested system no longer matters, because the result of an enclosing system
+ * is known.
+ */
 const IRRELEVANT = -3;
 
-/** Weights below this fit into one character of a key. */
+/** If all weights are below this, a state's memoization key stores each weight as one UTF-16 character. */
 const MAX_SMALL_WEIGHT = 0xff00;
 
 /**
- * The state of a system after some members were assigned in or out of a set. States with equal keys and the same
- * unassigned members are equivalent, so a search visits only one of them.
+ * The state of a search that builds a candidate quorum by including or excluding one member at a time. States with
+ * equal keys and the same remaining members have the same outcome, so the search visits only one of them.
  */
 export interface PartialState {
   /** Identifies the state. It is `+` once the set contains a quorum, and `-` once a quorum is impossible. */
   readonly key: string;
   /**
-   * The first half holds the included weight of each nested system, in preorder. The second half holds the excluded
-   * weights.
+   * Two numbers per nested system, in preorder. The first half of the array holds the total weight of each system's
+   * included parts, and the second half that of its excluded parts.
    */
   readonly weights: readonly number[];
 }

@@ -5,8 +5,8 @@
 import { InvalidOptionError } from '../core/errors.js';
 import { checkSystem, MAX_QUORUM_PARTS, type QuorumSystem } from './system.js';
 
-// Scratch stacks, shared by all evaluations. They are not typed arrays, because engines would return those integers as
-// boxed doubles, which then spread to logs and messages.
+// A scratch stack, reused by all evaluations to avoid allocation. It is not a Float64Array, because integers read from
+// one become heap-allocated doubles, and stay so in the log entries and messages that they are copied to.
 const values = Array.from({ length: MAX_QUORUM_PARTS }, () => 0);
 const weights = /* @__PURE__ */ values.slice();
 
@@ -83,8 +83,8 @@ export function highestReached(
 }
 
 /**
- * Makes a value that is not a number sort correctly. Bigints and dates already do, but as strings, '10' is less than
- * '9'.
+ * Converts a member's non-numeric value so that `<` orders it numerically. Bigints and dates already compare correctly.
+ * Numeric strings are parsed, because '10' < '9' as strings.
  */
 function toComparable(member: string, value: unknown, missing: number): number {
   if (value === undefined || value === null || Number.isNaN(value)) return missing;

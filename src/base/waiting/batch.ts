@@ -17,7 +17,11 @@ export class Batch<Item> {
   #waiting: { readonly item: Item; readonly done: () => void }[] = [];
   #isRunning = false;
 
-  /** @param work - must not reject */
+  /**
+   * Creates an empty batch queue.
+   *
+   * @param work - processes one batch, and must not reject
+   */
   constructor(limit: number, work: (items: readonly Item[]) => Promise<void>, options: BatchOptions<Item> = {}) {
     this.#limit = limit;
     this.#work = work;

@@ -11,6 +11,8 @@ export class KeyedMutex<Key> {
   readonly #queues = new Map<Key, Set<() => void>>();
 
   /**
+   * Creates a mutex with all keys unlocked.
+   *
    * @param label - names the queue, for the `OverloadedError`
    * @param maxWaiting - how many calls may wait for one key
    */
@@ -31,7 +33,7 @@ export class KeyedMutex<Key> {
   }
 
   /**
-   * Like `run`, but the limit applies only to the wait for the lock.
+   * Like `run`, but the timeout and signal in `limit` apply only while waiting for the lock, not to the work.
    *
    * @throws OverloadedError, TimeoutError; `signal.reason`
    */

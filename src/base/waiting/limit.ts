@@ -7,7 +7,7 @@ import { onDeadline } from './timers.js';
 /** The timeout and abort signal that limit a wait. */
 export interface WaitLimit {
   readonly clock: Clock;
-  /** @defaultValue `Infinity` */
+  /** The timeout in milliseconds. @defaultValue `Infinity` */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Whether the process may exit during the wait. @defaultValue false */

@@ -12,8 +12,8 @@ interface Timer {
 const MAX_INTERVAL_MS = 0x7fff_ffff;
 
 /**
- * A no-op timer that keeps the process alive. It is reused, because creating a timer costs half as much as running a
- * command.
+ * A no-op timer that keeps the process alive while any wait is open. One timer is shared, and toggled with `ref` and
+ * `unref`, because creating a timer per call would add about half to the cost of a command.
  */
 let timer: Timer | null = null;
 let holds = 0;

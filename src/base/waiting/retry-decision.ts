@@ -20,10 +20,10 @@ export class FinalError extends QuorateError {
   }
 }
 
-/** A hundred years, which every engine can add to a timestamp without overflow. */
+/** The longest retry delay: a hundred years, which every storage backend can add to a timestamp without overflow. */
 const MAX_DELAY_MS = 3_153_600_000_000;
 
-/** A delay of this length, over 31 years, is most likely a Unix time. */
+/** A delay of at least this length, over 31 years, is most likely a Unix timestamp that was passed by mistake. */
 export const UNIX_TIME_MS = 1e12;
 
 /** The backoff after an attempt that a process shutdown interrupted. */
@@ -58,7 +58,7 @@ export class RetryLaterError extends QuorateError {
 
 /** The retry policy for a handler. */
 export interface RetryRules extends BackOff {
-  /** @defaultValue `Infinity` */
+  /** The number of attempts after which to give up. @defaultValue `Infinity` */
   readonly maxAttempts?: number;
   /** Whether a {@link FinalError} is retried like any error. @defaultValue false */
   readonly retriesFinal?: boolean;
@@ -68,7 +68,10 @@ export interface RetryRules extends BackOff {
 
 /** Whether and when to retry a failed attempt. */
 export interface RetryDecision {
-  /** Whether to give up. Components that must not skip work retry anyway. */
+  /**
+   * Whether the work has failed permanently: the error is final, or no attempts are left. Components that must never
+   * skip an item ignore this, and keep retrying.
+   */
   readonly isDead: boolean;
   /** The backoff before the next attempt, in whole milliseconds. */
   readonly pauseMs: number;

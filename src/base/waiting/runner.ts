@@ -9,15 +9,17 @@ import { trackLastError, onAbort, withAnySignal, type LastError } from './signal
 import { runObserved } from './simulated.js';
 import { onDeadline, soon } from './timers.js';
 
-/** How long an aborted handler has to clean up. After that it is stuck. */
+/**
+ * The grace period in which an aborted handler must return. A handler that is still running after it is called stuck.
+ */
 export const GRACE_MS = 1000;
 
 /** How often a stuck handler is reported. */
 const REMINDER_MS = 60_000;
 
 /**
- * The maximum number of stuck handlers that give up their concurrency slots. Further stuck handlers keep their slots,
- * so that the total stays bounded.
+ * A stuck handler normally stops counting against the concurrency limit, so that other work can start. This caps the
+ * number of such handlers; further ones keep their slots, so that running handlers cannot pile up without bound.
  */
 const MAX_STUCK = 1000;
 
@@ -27,7 +29,12 @@ const MAX_STUCK = 1000;
  */
 const TURN_BUDGET_MS = 10;
 
-/** Checks the option `maxStuckMs`, or returns its default, as set by design decision 30. @throws InvalidOptionError */
+/**
+ * Validates the option `maxStuckMs`: how long to wait for a handler that ignores its abort signal. The default is ten
+ * times the timeout, and at least ten minutes (design decision 30).
+ *
+ * @throws InvalidOptionError
+ */
 export function checkMaxStuck(maxStuckMs: number | undefined, timeoutMs: number): number {
   const range = { min: 0, max: Infinity, integer: false };
   return checkNumber('maxStuckMs', maxStuckMs ?? Math.max(10 * timeoutMs, 600_000), range);
@@ -47,7 +54,10 @@ const SIGNAL_PROPERTY = {
   },
 };
 
-/** Omits `signal`, so that logging the argument does not count as reading the signal. */
+/**
+ * The descriptor of a `toJSON` method for a handler's argument. It omits `signal`, because logging the argument would
+ * otherwise call the getter, and the handler would appear to use the signal (see `hasSignal`).
+ */
 const TO_JSON = {
   writable: true,
   configurable: true,
@@ -64,7 +74,10 @@ export class Attempt {
   isAbandoned = false;
   /** Set by the runner, and called on the first abort. */
   onAbort: (() => void) | undefined;
-  /** Both controllers are created lazily, since a controller costs more than the rest of an empty job. */
+  /**
+   * The controller behind `signal`. Created lazily, since an AbortController costs more than the rest of running an
+   * empty job.
+   */
   #abortController: AbortController | undefined;
   #releaseController: AbortController | undefined;
   #errorSlot: LastError | undefined;
@@ -85,14 +98,17 @@ export class Attempt {
   }
 
   /**
-   * Whether the handler has read its signal. Compatibility: if not, it may succeed after an abort, since it cannot have
-   * returned early.
+   * Whether the handler has accessed `signal`. Compatibility: a handler that has not cannot have cut its work short on
+   * an abort, so its result may still count as a success.
    */
   get hasSignal(): boolean {
     return this.#abortController !== undefined;
   }
 
-  /** The last error of a call that the handler retried under its signal. */
+  /**
+   * The latest error from a retry loop to which the handler passed its signal. It becomes the `cause` if the attempt
+   * times out.
+   */
   get lastError(): unknown {
     return this.#errorSlot?.error;
   }
@@ -116,8 +132,8 @@ export class Attempt {
   }
 
   /**
-   * Aborts the attempt, and frees its key after the grace period even if the handler is stuck. Used when the lease is
-   * lost or the owner closes.
+   * Aborts the attempt, and limits the wait for the handler to the grace period, so that a stuck handler does not block
+   * later work with the same key. Used when the lease is lost or the owning component closes.
    */
   release(reason: unknown): void {
     (this.#releaseController ??= new AbortController()).abort();
@@ -145,7 +161,10 @@ interface AttemptOptions {
   readonly what: string;
   /** Names the work in a simulation. @defaultValue the same name as in messages */
   readonly item?: string;
-  /** How long to wait for a stuck handler: `maxStuckMs` if it holds a key, and 0 if it blocks no other work. */
+  /**
+   * How long to keep waiting for a handler that still runs after the grace period: `maxStuckMs` if later work with the
+   * same key must wait for it, and otherwise 0.
+   */
   readonly holdMs: number;
   /** Aborts the attempt. */
   readonly signal?: AbortSignal;
@@ -177,7 +196,10 @@ export class Runner {
     this.#options = options;
   }
 
-  /** Calls `start` now, or in a later turn of the event loop if earlier starts have used up this one. */
+  /**
+   * Calls `start` now, unless handlers have already taken `TURN_BUDGET_MS` in this turn of the event loop. In that case
+   * it yields to the event loop first.
+   */
   schedule<Result>(start: () => Result | Promise<Result>): Result | Promise<Result> {
     const turn = (this.#turn ??= this.#beginTurn());
     return this.#options.clock.now() - turn.since < TURN_BUDGET_MS
@@ -275,8 +297,8 @@ export class Runner {
 }
 
 /**
- * Waits up to `drainMs` for work to end. Then `stop` must release its attempts. They get one grace period to clean up,
- * and another to store their outcomes.
+ * Shuts down gracefully. Waits up to `drainMs` for `work`, then calls `stop`, which must call `release` on the running
+ * attempts. Then waits up to two grace periods: one for the handlers to clean up, and one to store their outcomes.
  */
 export async function drain(clock: Clock, drainMs: number, work: Promise<unknown>, stop: () => void): Promise<void> {
   await waitAtMost({ clock, timeoutMs: drainMs }, work);

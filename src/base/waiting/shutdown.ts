@@ -43,8 +43,9 @@ const hooks: StopHook[] = [];
 let isStopping = false;
 let stopped = Promise.resolve();
 /**
- * Compatibility: whether another handler remained after the first signal. Nest's handler removes itself when it is done
- * and raises the signal again, which must not count as a second signal.
+ * Whether the program had its own signal handler when the first signal arrived. Compatibility: the handler of NestJS
+ * removes itself when it is done, and re-raises the signal. That must not be taken for a second Ctrl-C, which forces an
+ * exit.
  */
 let mayBeRaisedAgain = false;
 
@@ -84,7 +85,7 @@ function onSignal(signal: NodeJS.Signals): void {
   const isOnlyHandler = process.listenerCount(signal) - countPassiveHandlers() <= 1;
   if (!isStopping) {
     isStopping = true;
-    // Excludes `once` handlers.
+    // Leave out `once` handlers, whose raw wrappers have a `listener` property.
     const persistent = process.rawListeners(signal).filter((handler) => !('listener' in handler));
     mayBeRaisedAgain = persistent.length - countPassiveHandlers() > 1;
     process.on('uncaughtException', ignoreClosed);
@@ -115,8 +116,8 @@ function exitDelayMs(): number {
 }
 
 /**
- * Exits when the program's own handler has not done so in time. The program must not keep serving with its parts
- * closed.
+ * Ends the process if the program's own signal handler has not done so in time. Otherwise it would keep accepting
+ * requests after its components have closed.
  */
 function exitLate(signal: NodeJS.Signals, logging: LogOptions): void {
   const problem = `the program's handler of ${signal} did not end the process in time, so it ends now`;
@@ -145,8 +146,9 @@ async function runHook({ stop, report }: StopHook): Promise<true> {
 }
 
 /**
- * Compatibility: calls reject when their part stops. Uncaught, such an error would end the process before the other
- * parts have stopped.
+ * An `uncaughtException` handler that swallows `closed` errors during shutdown. Compatibility: pending calls reject
+ * when their component stops. If the program does not catch that, the process would crash before the other components
+ * have stopped.
  */
 function ignoreClosed(error: unknown): void {
   if (!isQuorateError(error, 'closed') && process.listenerCount('uncaughtException') === 1) throw error;
@@ -172,5 +174,5 @@ function exit(signal: NodeJS.Signals): void {
   // Re-raise the signal, so that the parent process sees it. This runs after the other exit listeners, in which loggers
   // flush.
   process.once('exit', () => process.kill(process.pid, signal));
-  process.exit(128 + constants.signals[signal]); // the exit code is for PID 1, which ignores unhandled signals
+  process.exit(128 + constants.signals[signal]); // the conventional exit code, in case the signal has no effect, as for PID 1
 }

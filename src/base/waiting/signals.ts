@@ -65,8 +65,8 @@ export function linkAbort(controller: AbortController, signals: readonly (AbortS
 }
 
 /**
- * Strong references that prevent garbage collection. A result retains its signal, and a signal retains its controller
- * and its parent signal.
+ * Keeps the abort chain of `keepLinked` from being garbage-collected while a result is in use. Maps a result to its
+ * signal, and a signal to its controller and its parent signal.
  */
 const retained = new WeakMap<object, object>();
 /* eslint-disable no-restricted-globals -- only links that nobody can observe any more are collected */
@@ -99,15 +99,16 @@ export function holdsBody(result: unknown): result is object {
 }
 
 /**
- * Call this when a user's function has returned `result`, and its signal was derived from the caller's. The result may
- * still be in use, like the body of a `Response`, so the caller's signal must still abort it. The link is weak: it ends
- * when the result and the derived signal are collected. Compatibility: any other result gets no link, since an abort
- * could undo finished work.
+ * Keeps forwarding aborts from the caller's `signal` to `controller` after a user's function has returned, if its
+ * result has a streaming body. As with `fetch`, the caller can then still abort reading the body. The link is weak: it
+ * ends when the result and the controller's signal are garbage-collected.
+ *
+ * Compatibility: other results are not linked, since a late abort could undo finished work.
  */
 export function keepLinked(result: unknown, controller: AbortController, signal: AbortSignal | undefined): void {
   if (signal === undefined || !holdsBody(result)) return;
   if (signal.aborted) return controller.abort(signal.reason);
-  if (!retained.has(result)) retained.set(result, controller.signal); // the innermost signal retains the outer ones
+  if (!retained.has(result)) retained.set(result, controller.signal); // in nested calls, keep the first (innermost) signal, which references the outer ones
   retained.set(controller.signal, [controller, signal]);
   const target = new WeakRef(controller);
   const unlink = onAbort(signal, () => {
@@ -115,7 +116,7 @@ export function keepLinked(result: unknown, controller: AbortController, signal:
     target.deref()?.abort(signal.reason);
   });
   unlinker ??= new FinalizationRegistry((collected) => collected.deref()?.());
-  unlinker.register(controller, new WeakRef(unlink)); // weakly, since another listener may refer to the result
+  unlinker.register(controller, new WeakRef(unlink)); // a strong reference could keep the result alive, through other listeners of the signal
 }
 /* eslint-enable no-restricted-globals */
 

@@ -14,7 +14,7 @@ export interface Activity {
 export interface SimulatedClock extends Clock {
   /** The same clock, but its `now` counts skipped time. */
   readonly withLeaps?: Clock;
-  /** Replaces `holdProcess`. */
+  /** Called by `holdProcess` instead of using a real timer, so that the simulation knows that a call is waiting. */
   hold?(): Cancel;
   /**
    * Declares that a poll every `pollMs` will find work in `dueInMs`, so the simulation must not skip past that time.
@@ -41,7 +41,10 @@ export function withSkippedTime(clock: SimulatedClock): Clock {
   return clock.withLeaps ?? clock;
 }
 
-/** Tells a simulation when stored work is due, if no timer waits for it. Returns the time until the next poll. */
+/**
+ * Returns how long a polling loop should sleep. Also tells a simulation when stored work becomes due: no timer is set
+ * for that time, so the simulation might otherwise skip past it.
+ */
 export function expectWork(clock: SimulatedClock, dueInMs: number, pollMs: number): number {
   clock.expectWork?.(dueInMs, pollMs);
   return Math.min(dueInMs, pollMs);

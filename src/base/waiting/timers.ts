@@ -32,7 +32,8 @@ export function onDeadline(clock: Clock, ms: number, expire: (now: number) => vo
       if (!cancelled) expire(now);
     };
     if (clock.soon === undefined) return fire();
-    // Wait two turns: one to read the input, and one for the work that the input defers.
+    // Defer the timeout by two turns of the event loop, so that a response that has already arrived wins: one turn to
+    // read it, and one for any processing that it defers.
     clock.soon(() => clock.soon!(fire));
   });
   return () => {

@@ -2,7 +2,7 @@ import { watchLimit, type WaitLimit } from './limit.js';
 
 /** Calls that wait until a condition holds. They are checked in the order of their arrival. */
 export class WaitingCalls {
-  /** The check of each call, and the function that rejects the call. */
+  /** One entry per waiting call: the function that tests its condition, mapped to the function that rejects it. */
   readonly #checks = new Map<() => void, (reason: unknown) => void>();
 
   get size(): number {

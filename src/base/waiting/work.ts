@@ -1,10 +1,13 @@
 import type { Cancel, Clock } from '../core/clock.js';
 import { waitAtMost } from './limit.js';
 
-/** How long background work gets to finish, in milliseconds. */
+/** How long background work gets to finish during a graceful shutdown, in milliseconds. */
 export const DRAIN_MS = 8000;
 
-/** How long work gets to close after the drain times out. Code that ignores its signal must not keep an engine open. */
+/**
+ * How long to wait for a forced close after the graceful shutdown has timed out. The wait is bounded so that user code
+ * that ignores its abort signal cannot block the shutdown.
+ */
 export const CLOSE_MS = 1000;
 
 /** A component, with the label values of its metrics. */
@@ -13,7 +16,10 @@ export interface MetricsTarget {
   readonly labels: readonly string[];
 }
 
-/** A component that runs user code. That code may call any engine, so it must finish before any engine closes. */
+/**
+ * A component that runs user code, such as a job worker. That code may use any engine (storage backend) in the process,
+ * so on shutdown it must finish before any engine closes.
+ */
 export interface DrainableWork {
   /** Determines the drain order: requests may depend on handlers, and both may depend on background work. */
   readonly kind: 'requests' | 'handlers' | 'background';
@@ -29,9 +35,12 @@ export interface DrainableWork {
   resume?(): void;
 }
 
-/** All registered work. The references are weak, because a simulated crash unregisters nothing. */
+/**
+ * All registered components. The references are weak, because a process that crashes in a simulation never unregisters
+ * its components, which would leak.
+ */
 const registry = /* @__PURE__ */ new Set<WeakRef<DrainableWork>>();
-/** Work that was drained so that an engine could close. */
+/** The components that `closeAfterDrain` has paused, and that `resumeWork` may restart. */
 const drained = /* @__PURE__ */ new Set<DrainableWork>();
 /** The number of engines that are being closed from `stopOnSignals` callbacks. */
 let closingEngines = 0;
@@ -56,7 +65,7 @@ function registeredWork(): DrainableWork[] {
   return Array.from(registry, (reference) => reference.deref()!);
 }
 
-/** Drains requests, and then all the rest at once. Never rejects. */
+/** Drains the components that serve requests first, then handlers and background work concurrently. Never rejects. */
 export async function drainTogether(works: readonly DrainableWork[]): Promise<void> {
   const drain = (kind: DrainableWork['kind'], handlersEnded?: Promise<unknown>): Promise<unknown> =>
     Promise.allSettled(works.filter((work) => work.kind === kind).map((work) => work.drain(handlersEnded)));
@@ -65,7 +74,10 @@ export async function drainTogether(works: readonly DrainableWork[]): Promise<vo
   await Promise.all([handlersEnded, drain('background', handlersEnded)]);
 }
 
-/** Calls `finish` once the handlers have ended. If it is not done 8 s after this call, calls `close`. */
+/**
+ * Shuts down background work. Waits for the handlers to end, then calls `finish` to stop gracefully. Falls back to
+ * `close` if `finish` is not done `DRAIN_MS` after this call.
+ */
 export async function drainBackground(
   clock: Clock,
   handlersEnded: Promise<unknown> | undefined,
@@ -101,8 +113,9 @@ export function isProcessStopping(): boolean {
 }
 
 /**
- * Calls `close`, usually at once. If a stop function calls this while other work is busy, all work in the process is
- * drained first. An idle process is not drained, since a later stop function may need its workers.
+ * Calls `close`, usually at once. The exception is a call from a `stopOnSignals` callback while user code is running on
+ * another engine. That code may still use this engine, so all work in the process is drained first. If nothing is
+ * running, workers stay active, since a later callback may need them.
  *
  * Compatibility: this supports programs that register each engine with `stopOnSignals`, instead of letting an app order
  * the shutdown. Do not extend it to further kinds of work.
@@ -123,7 +136,10 @@ export function closeAfterDrain(
   return (isBusy ? drainTogether(works).then(close) : close()).finally(() => closingEngines--);
 }
 
-/** Resumes drained work, since a slow stop function may be waiting for it. Does nothing while an engine closes. */
+/**
+ * Restarts the components that `closeAfterDrain` paused. This prevents a deadlock in which a later `stopOnSignals`
+ * callback waits for a paused worker. Does nothing while an engine is closing.
+ */
 export function resumeWork(): void {
   if (closingEngines > 0) return;
   for (const work of drained) work.resume?.();

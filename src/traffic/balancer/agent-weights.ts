@@ -42,7 +42,10 @@ export function parseAgentReport(text: string): AgentReport {
   return { ...rest, ...weight, ...state };
 }
 
-/** A report's fields, grouped so that a later word replaces a whole group. */
+/**
+ * The fields parsed from the words of a report. Related fields are nested, so that a later word, such as `weight:50`,
+ * completely overrides an earlier one of its kind, such as `75%`.
+ */
 interface ReportFields extends Pick<AgentReport, 'maxInFlight' | 'up'> {
   readonly weight?: Pick<AgentReport, 'weight' | 'absoluteWeight'>;
   readonly state?: Pick<AgentReport, 'admitted' | 'keepsSessions'>;
@@ -179,10 +182,11 @@ export class AgentWeights {
 
   #change(node: string, before: ServerWithAgent, changed: ServerWithAgent): void {
     const { weight = before.appliedWeight } = this.#balancer.stateOf?.(node) ?? {};
-    // A different weight was set directly on the balancer, and becomes the configured one.
+    // If the balancer's weight is not the one last applied here, the user changed it directly. Adopt it as the
+    // configured weight.
     const agent = withEffectiveWeight(weight === before.appliedWeight ? changed : { ...changed, weight });
     this.#agents.set(node, agent);
-    // The server was removed directly from the balancer.
+    // Do not re-add a server that the user removed directly from the balancer.
     if (this.#balancer.stateOf !== undefined && !this.#balancer.stateOf(node)) return;
     const available = isAvailable(agent);
     if (!available || !isAvailable(before)) this.#balancer.setAvailable(node, available);

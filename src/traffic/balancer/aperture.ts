@@ -37,8 +37,8 @@ export function deterministicAperture(
   const all = [...new Set(checkList('nodes', nodes, 'names'))].sort();
   const count = all.length;
   const weights = new Map<string, number>();
-  // Measure the ring in units of 1 / (clients x nodes), so that all arcs are integers and only the final weights are
-  // rounded.
+  // Clients and servers are spaced evenly on a ring, and a client uses the servers that its arc overlaps. Positions are
+  // in units of 1 / (clients x nodes), so that all arcs are integers and only the final weights are rounded.
   const arcs = count === 0 ? 0 : Math.min(clients, Math.ceil((minNodes * clients) / count));
   const from = client * count;
   const to = from + arcs * count;

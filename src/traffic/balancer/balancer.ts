@@ -121,7 +121,10 @@ export function readResult(value: unknown): RequestResult | undefined {
   return typeof failed === 'boolean' && typeof aborted === 'boolean' ? value : inferResult(value);
 }
 
-/** Compatibility: programs also pass errors and response bodies, as in `promise.then(done, done)`. */
+/**
+ * Infers how a request ended from a value that is not a well-formed `RequestResult`. Compatibility: programs also pass
+ * errors and response bodies to `done`, as in `promise.then(done, done)`.
+ */
 function inferResult(value: NonNullable<unknown>): RequestResult | undefined {
   if (typeof value === 'object') {
     const { failed, aborted, name } = value as Readonly<Record<string, unknown>>;
@@ -129,7 +132,7 @@ function inferResult(value: NonNullable<unknown>): RequestResult | undefined {
     const isBody = Array.isArray(failed) || (typeof failed === 'number' && Object.keys(value).length > 1 && !aborted);
     if (('failed' in value || 'aborted' in value) && !isBody && !isPromise(failed))
       return { failed: Boolean(failed), aborted: Boolean(aborted) };
-    // Including errors from other realms.
+    // Also check by shape, since errors from other realms fail `instanceof`.
     const isError = value instanceof Error || ('stack' in value && 'message' in value);
     if (isError) return name === 'AbortError' ? { aborted: true } : { failed: true };
   }

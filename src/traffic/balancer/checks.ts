@@ -9,7 +9,7 @@ export { checkFunction } from '../../base/core/options.js';
 /** Weights are capped here, so that their sums and products stay finite. */
 export const MAX_WEIGHT = 1e150;
 
-/** @throws InvalidOptionError unless the name and the weight are valid */
+/** Validates a server's name and weight. @throws InvalidOptionError */
 export function checkNode(node: string, weight: number): void {
   if (typeof node !== 'string' || node === '') throw new InvalidOptionError('node', node, 'a name');
   if (!(typeof weight === 'number' && weight >= 0 && weight < Infinity))
@@ -40,19 +40,23 @@ export function checkAvailable(available: unknown): boolean {
   return Boolean(available);
 }
 
-/** @throws InvalidOptionError unless the value has the given method */
+/**
+ * Checks that an option looks like a balancer, and returns it.
+ *
+ * @throws InvalidOptionError unless the value has the given method
+ */
 export function checkBalancer<B extends object>(option: string, value: B, method: 'add' | 'pick' = 'add'): B {
   if (typeof (value as Partial<Balancer> | undefined)?.[method] === 'function') return value;
   throw new InvalidOptionError(option, value, 'a balancer');
 }
 
-/** @throws InvalidOptionError unless the value is a balancer without servers */
+/** Checks that an option is a balancer without servers, and returns it. @throws InvalidOptionError */
 export function checkEmpty<B extends Pick<Balancer<never>, 'nodes'>>(option: string, value: B, allowed: string): B {
   if (isEmpty(value)) return value;
   throw new InvalidOptionError(option, value, allowed);
 }
 
-/** O(1), unless the balancer has no `stateOf`. */
+/** Whether the balancer has this server. O(1), or O(servers) if the balancer has no `stateOf`. */
 export function hasNode(balancer: Pick<Balancer<never>, 'nodes' | 'stateOf'>, node: string): boolean {
   return balancer.stateOf === undefined ? balancer.nodes.includes(node) : balancer.stateOf(node) !== undefined;
 }

@@ -52,7 +52,7 @@ export interface ConsistentHashingOptions<Context> {
  * @typeParam Context - the argument of `pick`, such as a request, from which `key` extracts the key
  */
 export class ConsistentHashing<Context> extends UncountedMembers<Context> {
-  /** Spelled out, because minifiers rename classes. @internal */
+  /** The class name as a literal, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'ConsistentHashing';
   }
@@ -100,7 +100,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
       throw error;
     }
     super.add(node, weight);
-    this.#syncFallback(this.memberOf(node)!); // a re-added server may still be full
+    this.#syncFallback(this.memberOf(node)!); // a re-added server may still be at `maxInFlight` from earlier requests
   }
 
   /** {@inheritDoc Balancer.remove} */
@@ -148,7 +148,8 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     const first = this.#hash.get(key);
     const member = first === undefined ? undefined : this.#acceptingMember(first);
     if (member !== undefined) return member;
-    // Double the count each time. A longer list of preferences begins with the shorter one.
+    // Fetch the key's preference list in doubling lengths. Each list starts with the previous one, so only the new
+    // servers need checking.
     for (let seen = 1, count = 2; ; seen = count, count *= 2) {
       const preferred = this.#hash.getN(key, count);
       for (let i = seen; i < preferred.length; i++) {
@@ -196,7 +197,10 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   }
 }
 
-/** A server's weight in the hash. A draining server always has 1, so that all clients agree on its placement. */
+/**
+ * The weight that a server gets in the consistent hash. A draining server (weight 0) stays in the hash with weight 1
+ * rather than its former weight, which not all clients know, so that all clients compute the same placement.
+ */
 function hashWeight(weight: number): number {
   return weight === 0 ? 1 : weight;
 }

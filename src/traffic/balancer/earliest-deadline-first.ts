@@ -19,7 +19,10 @@ export interface EarliestDeadlineFirstOptions {
  * by 1 to 22, so small weights give exact steps.
  */
 const UNIT_STEP = 232_792_560;
-/** Virtual time is reset after this many steps of the heaviest server. */
+/**
+ * Virtual time is rebased to 0 after this many picks of the heaviest server, so that deadlines do not lose
+ * floating-point precision.
+ */
 const RESET_AFTER_STEPS = 65_536;
 
 /**
@@ -75,7 +78,10 @@ export class EarliestDeadlineFirst extends UncountedMembers {
     return node;
   }
 
-  /** Recomputes one slot of the tournament tree. It uses a mask, since a branch would often be mispredicted. */
+  /**
+   * Sets a slot of the tournament tree to whichever of its two children has the earlier deadline. The choice is
+   * branchless, since a branch would often be mispredicted.
+   */
   #playMatch(slot: number): void {
     const winners = this.#winners;
     const a = winners[2 * slot]!;
@@ -108,10 +114,13 @@ export class EarliestDeadlineFirst extends UncountedMembers {
     for (let i = 0; i < picks; i++) this.#advance();
   }
 
-  /** Advances the schedule by most of `picks` in one step, and returns how many picks remain. */
+  /**
+   * Skips ahead in the schedule, for a random start. It computes the deadlines after almost `picks` picks directly, and
+   * returns how many picks the caller must still make one by one.
+   */
   #fastForward(picks: number): number {
     const steps = this.#steps;
-    // Slightly early, so that rounding never gives a server an extra pick.
+    // The virtual time after that many picks, reduced slightly so that rounding never gives a server an extra pick.
     const now = ((1 - 1e-9) * picks) / steps.reduce((sum, step) => sum + 1 / step, 0);
     const lastPickTimes = steps.map((step) => Math.floor(now / step) * step);
     this.#deadlines = lastPickTimes.map((lastPickAt, i) => lastPickAt + steps[i]!);

@@ -16,9 +16,15 @@ const MIN_LATENCY_MS = 0.001;
 const UNTRIED = 1e-300;
 /** The lower bound of the growth factor. It keeps every measured cost above `UNTRIED`. */
 const MIN_GROWTH = 1e-290;
-/** The cost of a server whose first request is in flight. It is above all other costs. */
+/**
+ * The cost of a server whose first request is still in flight. It is above all other costs, so that the server is
+ * avoided until its latency is known.
+ */
 const ON_TRIAL = 1e300;
-/** Costs are rescaled after this many periods of `decayMs`, so that they stay between `UNTRIED` and `ON_TRIAL`. */
+/**
+ * The growth factor rises without bound, so after this many periods of `decayMs` it is reset to 1, and all costs are
+ * rescaled. That keeps measured costs between `UNTRIED` and `ON_TRIAL`.
+ */
 const RESCALE_AFTER_DECAYS = 300;
 
 /** Options of the strategies that pick by latency. */
@@ -84,7 +90,8 @@ function timedLease(member: LatencyMember, recorder: LatencyRecorder): Lease {
     const ended = open;
     open = undefined;
     ended.ended();
-    // Skip if the server was removed and re-added.
+    // A changed `order` means that the server was removed and re-added. Its estimate was reset, so drop this older
+    // sample.
     if (ended.order === order) recorder.requestEnded(ended, startedAt, result);
   };
   return { node: member.node, done };
@@ -134,7 +141,10 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
     member.cost = member.latency * growth;
   }
 
-  /** Handles a request that was aborted within the server's usual latency. */
+  /**
+   * Ignores a request that was aborted sooner than the server's estimated latency, since it reveals nothing. If there
+   * is no estimate yet, the server counts as untried again.
+   */
   #discardSample(member: M): void {
     if (member.latency === 0) member.cost = UNTRIED;
   }

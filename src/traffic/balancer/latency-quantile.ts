@@ -65,9 +65,10 @@ export interface QuantileEstimate {
 }
 
 /**
- * Moves the estimate towards a latency, never past it. Steps up and down cancel out when the fraction `quantile` of
- * latencies is below the estimate. Steps shrink with more requests, up to 20 / (1 - quantile) of them. `retention` is
- * the weight of earlier requests, from 0 to 1.
+ * Updates a streaming quantile estimate with one sample (stochastic approximation). The estimate moves towards the
+ * sample, never past it. Upward and downward steps are sized to cancel out when the fraction `quantile` of samples is
+ * below the estimate. Steps shrink as the sample count grows, up to a count of 20 / (1 - quantile). `retention` is the
+ * weight of earlier samples, from 0 to 1.
  */
 export function updateQuantile(estimate: QuantileEstimate, latency: number, retention: number, quantile: number): void {
   const requests = estimate.requests * retention;

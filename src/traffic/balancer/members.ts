@@ -33,7 +33,10 @@ export abstract class Member {
  */
 export abstract class Members<M extends Member, Context = void> implements Balancer<Context> {
   readonly #members = new Map<string, M>();
-  /** Removed servers with open requests, which count again if the server is added back. */
+  /**
+   * Removed servers that still have open requests. If such a server is added back, those requests count towards its
+   * load again.
+   */
   readonly #leaving = new Map<string, M>();
   #nextOrder = 0;
   /** The cached list of pickable servers. Undefined after a change; `null` if there are none. */
@@ -154,7 +157,8 @@ export class CountedMember extends Member {
 /** Counts a request until it is done. */
 function countedLease(member: CountedMember): Lease {
   member.inFlight++;
-  // A lease captures only this variable: with thousands of leases, cache misses are the main cost.
+  // Doubles as the "not done yet" flag, so that the closure captures only one variable. Small closures matter: with
+  // thousands of open leases, cache misses are the main cost.
   let open: CountedMember | undefined = member;
   const done = (): void => {
     if (open === undefined) return;

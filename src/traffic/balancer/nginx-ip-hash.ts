@@ -38,7 +38,7 @@ class Peer extends UncountedMember {
  * @typeParam Context - the argument of `pick`, such as a request, from which `address` extracts the client's address
  */
 export class NginxIpHash<Context> extends Members<Peer, Context> {
-  /** Spelled out, because minifiers rename classes. @internal */
+  /** The class name as a literal, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'NginxIpHash';
   }

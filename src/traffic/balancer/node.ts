@@ -15,13 +15,13 @@ export interface HmacSignerOptions {
   readonly previous?: readonly (string | Uint8Array)[];
 }
 
-/** 128 random bits are too many to brute-force. */
+/** The minimum length of a secret: 128 bits, which cannot be brute-forced if they are random. */
 const MIN_SECRET_BYTES = 16;
 const MAX_PREVIOUS = 3;
 
 /**
- * Half of the HMAC output, the minimum that RFC 2104, section 5, allows. That is enough, since each guess costs an
- * attacker a request.
+ * Signatures are truncated to half of the HMAC-SHA256 output, the minimum that RFC 2104, section 5, allows. That is
+ * enough, since each guess costs an attacker a request.
  */
 const SIGNATURE_BYTES = 16;
 

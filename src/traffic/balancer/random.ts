@@ -17,7 +17,7 @@ export interface RandomOptions {
  * `RoundRobin` or `PowerOfTwoChoices`. O(1).
  */
 export class Random extends UncountedMembers {
-  /** Spelled out, because minifiers rename classes. @internal */
+  /** The class name as a literal, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'Random';
   }

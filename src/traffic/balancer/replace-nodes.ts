@@ -93,10 +93,14 @@ function rollBack(balancer: HasNodes, changes: readonly UndoRecord[], before: Re
   }
 }
 
-/** Whether a server was rejected because the balancer is full. An error about the server itself names that server. */
+/**
+ * Whether `add` failed because the balancer has reached its size limit, rather than because this server is invalid.
+ * Both can be `invalid-option` errors, but the latter names the server.
+ */
 function isFull(error: unknown, node: string): boolean {
   if (!isQuorateError(error, 'invalid-option')) return isQuorateError(error, 'overloaded');
   const { option, allowed } = error as InvalidOptionError;
-  // NginxRing names the node, too, when the sum of its weights is too large.
+  // NginxRing is an exception: its error for too much total weight also names the server, so it is recognized by its
+  // text.
   return allowed.includes('given the other weights') || (option !== 'node' && !option.endsWith(` of ${node}`));
 }

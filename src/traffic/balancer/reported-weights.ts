@@ -33,7 +33,10 @@ export interface ReportedWeightsOptions {
   readonly errorPenalty?: number;
 }
 
-/** Bounds the memory for reports from unknown servers, which are dropped only at the next update. */
+/**
+ * The maximum number of servers whose reports are stored. Reports from unknown servers are dropped only at the next
+ * `update`, so they could otherwise pile up.
+ */
 const MAX_REPORTERS = 65_536;
 
 interface ServerReport {
@@ -129,7 +132,8 @@ export class ReportedWeights {
       else if (now - since >= this.#blackoutMs) validWeights.set(node, weight);
     }
     const mean = [...validWeights.values()].reduce((a, b) => a + b, 0) / validWeights.size;
-    // Relative to the mean, so a server without reports has 1. Never 0, which would drain the server.
+    // Divide by the mean, so that the default weight of 1 makes a server without reports average. Never return 0, which
+    // would drain the server.
     const relativeWeight = (weight: number): number => Math.max(weight / mean, Number.MIN_VALUE);
     this.#weights = new Map(
       validWeights.size < 2 ? [] : Array.from(validWeights, ([node, weight]) => [node, relativeWeight(weight)]),

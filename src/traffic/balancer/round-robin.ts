@@ -20,7 +20,7 @@ export interface RoundRobinOptions {
  * `PowerOfTwoChoices` avoid the busy servers. O(1).
  */
 export class RoundRobin extends UncountedMembers {
-  /** Spelled out, because minifiers rename classes. @internal */
+  /** The class name as a literal, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'RoundRobin';
   }

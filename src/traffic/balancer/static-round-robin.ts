@@ -30,7 +30,7 @@ export interface StaticRoundRobinOptions {
  * arrive, a server may get no requests.
  */
 export class StaticRoundRobin extends Members<UncountedMember> {
-  /** Spelled out, because minifiers rename classes. @internal */
+  /** The class name as a literal, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'StaticRoundRobin';
   }
@@ -90,7 +90,8 @@ export class StaticRoundRobin extends Members<UncountedMember> {
   }
 
   /**
-   * The position in the new table: the slots that the remaining servers have used, plus a proportional share for new
+   * Returns the index at which to continue after the table is rebuilt, so that a change does not restart the cycle. It
+   * counts the slots that the remaining servers have already used in this cycle, plus a proportional share for new
    * servers.
    */
   #resumePosition(active: readonly UncountedMember[]): number {
@@ -104,8 +105,9 @@ export class StaticRoundRobin extends Members<UncountedMember> {
 }
 
 /**
- * Builds the table. Each server starts with one credit, pays one for each slot, and earns one whenever slot * weight
- * reaches a multiple of the total. These gains are sorted in advance, so a slot need not update every server.
+ * Builds the table of server indexes for one cycle. Each slot goes to the first server with the most credits, which
+ * pays one. A server starts with one credit, and earns another whenever slot * weight reaches a multiple of the total
+ * weight. These events are sorted in advance, so that filling a slot need not update every server.
  */
 function buildTable(weights: readonly number[]): Uint16Array<ArrayBuffer> {
   const slots = weights.reduce((a, b) => a + b);

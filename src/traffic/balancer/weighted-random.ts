@@ -21,7 +21,10 @@ export interface WeightedRandomOptions {
  */
 export class WeightedRandom extends UncountedMembers {
   readonly #random: () => number;
-  /** The probability that each column selects its own server. */
+  /**
+   * The alias table has one column per server, and a pick draws a column uniformly. This is the probability that the
+   * column then yields its own server rather than its alias.
+   */
   #probabilities = new Float64Array(0);
   /** The server that each column selects otherwise: its alias. */
   #aliases = new Int32Array(0);

@@ -14,7 +14,10 @@ export interface BertierOptions extends ExpectedArrivalOptions {
 }
 
 const enum BertierSlot {
-  /** The mean prediction error. This index must equal `Window.End`. */
+  /**
+   * The state slot for the mean prediction error. Its index must equal `Window.End`, the first slot after those of the
+   * base class.
+   */
   Delay = 10,
   Deviation,
 }

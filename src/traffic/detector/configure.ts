@@ -13,9 +13,12 @@ import {
 } from './link.js';
 import { qualityOfNfdE, qualityOfNfdS, type NfdEQuality, type NfdSQuality } from './quality-of-service.js';
 
-/** The maximum number of intervals within the detection time. */
+/**
+ * The maximum number of heartbeat intervals within the detection time. It sets a lower bound on the intervals that the
+ * search tries.
+ */
 const MAX_INTERVALS = 1_000_000;
-/** The smallest shift or margin that detectors accept. */
+/** The smallest safety margin that detectors accept: `shiftMs` of `ChenNfdS`, or `marginMs` of `ChenNfdE`. */
 const MIN_SHIFT_MS = 0.001;
 const KEYS = 'loss delay mistakeRecurrenceMs mistakeDurationMs minIntervalMs';
 
@@ -129,7 +132,11 @@ interface DetectionRequirement {
   readonly leastShiftMs: number;
 }
 
-/** @throws InvalidOptionError; UnattainableQualityError */
+/**
+ * Returns the longest heartbeat interval that meets all requirements on this link.
+ *
+ * @throws InvalidOptionError; UnattainableQualityError
+ */
 function chooseInterval(
   requirements: MistakeRequirements,
   { link, requirement, detectionMs, ...rest }: DetectionRequirement,
@@ -145,8 +152,8 @@ function chooseInterval(
   const pArrival = arrivalProbability(link, detectionMs);
   if (link.loss === 1) throw new UnattainableQualityError('mistakeDurationMs', durationMs, Infinity);
   if (pArrival === 0) throw new UnattainableQualityError(requirement, detectionMs, null);
-  // A false positive ends at the next timely heartbeat, after 1 / arrives intervals on average. The epsilon allows for
-  // rounding.
+  // A false positive ends at the next timely heartbeat, which takes 1 / pArrival intervals on average. So the limit on
+  // its duration also limits the interval. The epsilon allows for rounding.
   const to = Math.min(longest, pArrival * durationMs * (1 - 2 * Number.EPSILON));
   if (to < from) throw new UnattainableQualityError('mistakeDurationMs', durationMs, from / pArrival);
   const search = { link, detectionMs, from, to, arrives: link.worst ? 1 : pArrival };
@@ -206,7 +213,10 @@ export interface IntervalSearch {
   readonly arrives: number;
 }
 
-/** The detection time minus the interval, rounded so that their sum does not exceed it. */
+/**
+ * Returns the safety margin (shift) that is left of the detection time after one interval. It is rounded down if
+ * needed, so that interval plus shift never exceeds the detection time.
+ */
 function shiftFor(detectionMs: number, intervalMs: number): number {
   const shiftMs = detectionMs - intervalMs;
   return shiftMs + intervalMs > detectionMs ? shiftMs * (1 - Number.EPSILON) : shiftMs;
@@ -238,7 +248,10 @@ function longestInterval(search: IntervalSearch, wantedMs: number): number | und
   return limit;
 }
 
-/** The longest interval up to the limit whose upper bound reaches `wantedMs`, if any. */
+/**
+ * Bisects for the longest interval up to `limit` that is not ruled out: the upper bound on its mean time between false
+ * positives (see `longestInterval`) is at least `wantedMs`. Returns undefined if there is none.
+ */
 function longestPossible(search: IntervalSearch, limit: number, wantedMs: number): number | undefined {
   const { link, detectionMs, from, arrives } = search;
   const maxProbability = limit / (arrives * wantedMs);
@@ -262,8 +275,8 @@ function longestRecurrenceMs(search: IntervalSearch): number {
   let best = Math.max(recurrenceFrom, recurrenceMs(search, to));
   const ranges = [{ from, to, recurrenceFrom }];
   for (let range = ranges.pop(); range !== undefined; range = ranges.pop()) {
-    // Bound this range: no interval exceeds `to`, and the probability that all heartbeats are missing is lowest at
-    // `from`.
+    // Prune this range if even its best case cannot beat `best`. The best case combines the longest interval (`to`)
+    // with the lowest probability that all heartbeats are missing (at `from`).
     if ((range.recurrenceFrom * range.to) / range.from <= 1.001 * best) continue;
     const middle = Math.sqrt(range.from * range.to);
     const recurrenceMiddle = recurrenceMs(search, middle);

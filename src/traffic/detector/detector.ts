@@ -2,14 +2,17 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import type { FailureDetector } from './failure-detector.js';
 import { CLOCKS_APART_MS, readTime } from './times.js';
 
-/** The maximum length of a shared state array (64 KiB). */
+/** The maximum length of a pooled Float64Array (64 KiB), in which many detectors store their state. */
 const MAX_POOL_LENGTH = 8192;
-/** How many slots at the start of a state hold times. */
+/** The number of leading state slots that hold times, and so may be `-Infinity`: `WaitStart` and `LastArrival`. */
 const TIME_SLOTS = 2;
 let pool = /* @__PURE__ */ new Float64Array(0);
 let poolUsed = 0;
 
-/** The state slots that all detectors have. The slots of subclasses follow them. */
+/**
+ * A detector's state is a range of numbers (slots) in a pooled array. These are the offsets of the slots that all
+ * detectors have. The slots of subclasses follow them.
+ */
 export const enum Slot {
   /** When the wait for the next heartbeat began; initially `-Infinity`. */
   WaitStart,
@@ -36,7 +39,11 @@ export abstract class Detector implements FailureDetector {
   /** @internal */
   protected readonly length: number;
 
-  /** @param own - how many slots the subclass needs; they start at 0 */
+  /**
+   * Allocates the detector's state from the pool.
+   *
+   * @param own - how many extra slots the subclass needs; they are initialized to 0
+   */
   constructor(own: number) {
     const length = (this.length = Slot.End + own);
     if (poolUsed + length > pool.length) {
@@ -91,7 +98,12 @@ export abstract class Detector implements FailureDetector {
     return this.readNow(now) >= this.deadline();
   }
 
-  /** Checks the time of a query, which may be a little before the last heartbeat, or 0 for "not started". @internal */
+  /**
+   * Validates the `now` argument of a query, and returns it. It may be a little before the last heartbeat, or 0 for
+   * "not started".
+   *
+   * @internal
+   */
   protected readNow(now: number): number {
     const from = this.memory[this.start + Slot.WaitStart]!;
     return isInOrder(now, from) ? now : readUnusualTime(now, from);
@@ -120,7 +132,12 @@ function isInOrder(time: number, last: number): boolean {
   return typeof time === 'number' && time >= last && time < Infinity;
 }
 
-/** @throws InvalidOptionError unless `now` is a time on the same clock as `from` */
+/**
+ * The slow path of `readNow`: converts `now` to a number, and checks that it is not decades before `from`, which would
+ * mean that they come from different clocks.
+ *
+ * @throws InvalidOptionError
+ */
 function readUnusualTime(now: number, from: number): number {
   const ms = readTime('now', now);
   if (ms > 0 && from - ms > CLOCKS_APART_MS)
@@ -128,7 +145,7 @@ function readUnusualTime(now: number, from: number): number {
   return ms;
 }
 
-/** @throws InvalidOptionError unless `at` is a finite time, `last` or later */
+/** Checks that `at` is a finite time, and not before `last`. @throws InvalidOptionError */
 function checkTime(at: number, last: number): void {
   if (isInOrder(at, last)) return;
   if (typeof at === 'bigint') throw new InvalidOptionError('at', at, 'a time in milliseconds, not a bigint');

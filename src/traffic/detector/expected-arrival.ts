@@ -26,8 +26,8 @@ export abstract class ExpectedArrival extends WindowedDetector {
   protected offSchedule = 0;
 
   /**
-   * Each sample is an arrival time minus sequence * interval. `own` is the number of state slots that the subclass
-   * needs.
+   * Creates the sample window. Each sample estimates when heartbeat 0 arrived: an arrival time minus sequence *
+   * interval. `own` is the number of extra state slots that the subclass needs.
    */
   constructor(options: ExpectedArrivalOptions, windowSize: number, own: number) {
     super(windowSize, own);

@@ -98,14 +98,24 @@ export interface LinkModel {
   readonly worst: boolean;
 }
 
-/** @throws InvalidOptionError */
+/**
+ * Validates a link's description. If only the mean and variance of its delay are known, assumes the worst-case
+ * distribution.
+ *
+ * @throws InvalidOptionError
+ */
 export function resolveLink({ loss, delay }: LinkBehaviour): LinkModel {
   checkNumber('loss', loss, { min: 0, max: 1, integer: false });
   checkOptions('delay', delay, 'a distribution, or { meanMs, varianceMs2 }');
   return 'exceeds' in delay ? { loss, delay, worst: false } : { loss, delay: worstDelay(delay), worst: true };
 }
 
-/** A link whose delays are relative to their mean. @throws InvalidOptionError */
+/**
+ * Models a link without synchronised clocks. Its mean delay cannot be measured, so it is taken as 0, and only the
+ * variance is used.
+ *
+ * @throws InvalidOptionError
+ */
 export function unsynchronisedLink({ loss, delay }: UnsynchronisedLink): LinkModel {
   const { varianceMs2 } = checkOptions('delay', delay, 'an object with varianceMs2');
   return resolveLink({ loss, delay: { meanMs: 0, varianceMs2 } });
@@ -134,8 +144,8 @@ export function arrivalProbability(link: LinkModel, ms: number): number {
 }
 
 /**
- * The probability that no fresh heartbeat has arrived at a freshness point: u(0) in the paper. Returns early once the
- * product falls to `cutoff` or below.
+ * The probability that the process is suspected at a heartbeat's deadline (its "freshness point"), because neither that
+ * heartbeat nor a later one has arrived: u(0) in the paper. Returns early once the product falls to `cutoff` or below.
  */
 export function allMissingProbability(link: LinkModel, intervalMs: number, shiftMs: number, cutoff = 0): number {
   let product = 1;

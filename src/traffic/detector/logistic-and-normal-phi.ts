@@ -36,7 +36,8 @@ abstract class DeviationPhi extends PhiAccrual {
     const { intervalMs = 1000, minStandardDeviationMs = 100, acceptablePauseMs = 3000 } = options;
     this.minDeviation = checkDuration('minStandardDeviationMs', minStandardDeviationMs);
     this.pause = checkNumber('acceptablePauseMs', acceptablePauseMs, { min: 0, integer: false });
-    // Bisect for the number of deviations at which phi reaches the threshold, and cache it in this class's one slot.
+    // Bisect for the number of standard deviations at which phi reaches the threshold. The result is stored in the
+    // state slot `Window.End`, so that `due` can compute deadlines directly.
     let low = -64;
     let high = 64;
     for (let halvings = 0; halvings < 64; halvings++) {

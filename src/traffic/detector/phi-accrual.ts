@@ -70,7 +70,8 @@ export abstract class PhiAccrual extends WindowedDetector {
       this.outliers++;
       return;
     }
-    // This interval may be an outage too, so the estimate grows in steps until it has caught up.
+    // Repeated outliers suggest that the sender has slowed down. But this interval may also include an outage, so cap
+    // it at twice the current limit. The estimate then catches up over several heartbeats.
     const step = 2 * Math.max(this.longest(), this.mean());
     this.relearn(Math.min(interval, step));
     if (interval <= step) this.outliers = 0;
@@ -89,8 +90,9 @@ export abstract class PhiAccrual extends WindowedDetector {
 
   /** Returns all that the detector has learned, as numbers for `restore`. */
   override state(): readonly number[] {
-    // The released state format has no slot for the outlier count. It is added to `Slot.LastArrival`, which otherwise
-    // equals `Slot.WaitStart`.
+    // The saved format must not change, and has no slot for the outlier count. So the count is added to
+    // `Slot.LastArrival`. That slot otherwise equals `Slot.WaitStart`, so `restore` recovers the count as their
+    // difference.
     return super.state().with(Slot.LastArrival, this.at(Slot.LastArrival) + this.outliers);
   }
 

@@ -59,10 +59,13 @@ export interface NfdEQualityOptions extends UnsynchronisedLink {
   readonly marginMs: number;
 }
 
-/** A probability far below the documented precision. */
+/** Probabilities below this are ignored. It is far below the documented precision of the results. */
 const NEGLIGIBLE = 1e-11;
 const MIN_PRODUCT = 1e-30;
-/** Beyond this many factors, the integral trades precision for time. */
+/**
+ * The integrand is a product with one factor per heartbeat in flight. With more factors than this, the integration
+ * tolerance is relaxed to save time.
+ */
 const MAX_EXACT_FACTORS = 50;
 
 const NEVER_MISTAKEN: MistakeQuality = {
@@ -120,7 +123,7 @@ export function qualityOfNfdE(options: NfdEQualityOptions): NfdEQuality {
   return { detectionBeyondDelayMs: marginMs + intervalMs, ...quality };
 }
 
-/** @throws InvalidOptionError */
+/** Validates a heartbeat interval and its shift or margin. @throws InvalidOptionError */
 function checkShift(name: string, shiftMs: number, intervalMs: number): void {
   checkDuration('intervalMs', intervalMs);
   checkNumber(name, shiftMs, { min: 0, max: 1_000_000 * intervalMs, integer: false });
@@ -148,9 +151,10 @@ function toQuality(mistakeRecurrenceMs: number, mistakeDurationMs: number, suspe
 }
 
 /**
- * Given a suspicion at one freshness point, the mean time that it lasts until the next one: the integral of u(x) / u(0)
- * over an interval. The division is done factor by factor, to avoid underflow. Returns undefined if the process is
- * never suspected.
+ * If the process is suspected at a heartbeat's deadline (its "freshness point"), the mean time for which it stays
+ * suspected before the next deadline. This is the integral of u(x) / u(0) over one interval, where u(x) is the
+ * probability of being suspected x ms after the deadline. The division is done factor by factor, to avoid underflow.
+ * Returns undefined if the process is never suspected.
  */
 function suspectedAfterFreshness(link: LinkModel, intervalMs: number, shiftMs: number): number | undefined {
   if (missingProbability(link, shiftMs) === 0) return undefined;
@@ -198,7 +202,10 @@ function breakpoints(link: LinkModel, intervalMs: number, shiftMs: number): numb
 
 /** The target relative error of the integral. */
 const TOLERANCE = 1e-12;
-/** The largest fraction of the integral that a step between two samples may hide. */
+/**
+ * A sudden drop between two sample points can go unnoticed. A segment is refined until the area that this could affect
+ * is at most this fraction of the integral.
+ */
 const MAX_HIDDEN_FRACTION = 1e-6;
 const MAX_HALVINGS = 60;
 

@@ -3,7 +3,10 @@ import { Detector } from './detector.js';
 
 /** The state slots of the sample window. They are followed by the slots of subclasses, and then by the samples. */
 export const enum Window {
-  /** The number of samples. This index must equal `Slot.End`, which bundlers cannot inline here. */
+  /**
+   * The slot for the number of samples. Its index must equal `Slot.End`; it is a literal because bundlers cannot inline
+   * that constant here.
+   */
   Count = 3,
   /** The ring buffer index for the next sample. */
   NextIndex,

@@ -16,7 +16,7 @@ export interface DotenvVariable {
 
 /**
  * Reads `.env` files as dotenv and Node.js do: `#` begins a comment, `"a\nb"` has two lines, and `$B` stays as it is.
- * Where the two differ, it refuses the file.
+ * Throws for syntax that those two parsers read differently.
  */
 export function parseDotenv(text: string): DotenvVariable[] {
   const variables: DotenvVariable[] = [];

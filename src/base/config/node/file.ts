@@ -16,7 +16,10 @@ import { parseToml } from './toml.js';
 import { checkVariables, settingsOf, type VariablesOptions } from './variables.js';
 import { parseYaml } from './yaml.js';
 
-/** The size limit of a Kubernetes ConfigMap. A larger file is unlikely to hold settings. */
+/**
+ * The maximum size of a settings file: 1 MiB, the limit of a Kubernetes ConfigMap. A larger file is unlikely to hold
+ * settings.
+ */
 const MAX_BYTES = 1_048_576;
 
 /** The format of a settings file. */
@@ -169,7 +172,10 @@ const MAX_LINKS = 40;
 export class FileWatcher {
   readonly #path: string;
   readonly #listener: ConfigSourceListener;
-  /** Keyed by path and inode, so that a replaced folder gets a new watcher. */
+  /**
+   * One watcher per folder. The key includes the inode as well as the path, so that a replaced folder gets a new
+   * watcher.
+   */
   readonly #watchers = new Map<string, FSWatcher>();
   #isClosed = false;
 
@@ -183,7 +189,7 @@ export class FileWatcher {
     // A folder created while the watchers were being opened fires no event, so repeat until no new folder appears.
     for (let i = 0; i < MAX_LINKS && !this.#isClosed; i++) {
       const folders = await foldersOf(this.#path);
-      if (i === 0) this.#unwatch(); // a new folder may have the inode number of a deleted one, whose watcher is dead
+      if (i === 0) this.#unwatch(); // reopen all watchers: a recreated folder may reuse the inode number, while its old watcher no longer fires
       if (!this.#syncWatchers(folders)) return;
     }
   }
@@ -216,7 +222,7 @@ export class FileWatcher {
       return true;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return true;
-      this.#listener.failed(error); // the system has a limit on watches
+      this.#listener.failed(error); // for example, the operating system's limit on watches was reached
       return false;
     }
   }

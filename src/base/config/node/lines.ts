@@ -30,7 +30,7 @@ export function withLikelyCause(error: LineError, text: string): LineError {
 /** The parsed values of a file, and the line number of each setting. */
 export interface ParsedFile {
   readonly values: unknown;
-  /** The paths of names that have no value. */
+  /** The paths of settings that are named without a value, such as `port:` in YAML. */
   readonly empty?: readonly Path[];
   readonly lineOf: (path: Path) => number | undefined;
 }

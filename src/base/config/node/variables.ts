@@ -23,7 +23,7 @@ interface SettingVariables {
   readonly variableOf: (path: Path) => string | undefined;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the options `prefix` and `names`. @throws InvalidOptionError */
 export function checkVariables(options: VariablesOptions): VariablesOptions {
   const { prefix, names = {} } = checkOptions('options', options);
   if (prefix !== undefined && typeof prefix !== 'string')

@@ -52,7 +52,10 @@ export class RangePartition {
   readonly by = 'range';
   readonly count: number;
   readonly #encoded: readonly Uint8Array[];
-  /** Indexes by id. Built at the second lookup, since a scan is as fast for a single one. */
+  /**
+   * Maps shard ids to indexes. Built lazily at the second lookup, since for a single lookup a linear scan is as fast as
+   * building the map.
+   */
   #indexes: ReadonlyMap<number, number> | undefined;
   #hasHadLookup = false;
 
@@ -123,7 +126,7 @@ export class RangePartition {
   }
 }
 
-/** Copies the bytes, because `bytesOf` may return a shared buffer. */
+/** Encodes a range's start key as UTF-8. The bytes are copied, because `bytesOf` may return a shared buffer. */
 function encode(start: string): Uint8Array {
   return bytesOf(start).slice();
 }
@@ -138,7 +141,7 @@ export function isSplitKey(key: unknown): key is string {
   return typeof key === 'string' && key !== '' && key.length <= MAX_SPLIT_KEY_LENGTH && !/\p{Surrogate}/u.test(key);
 }
 
-/** @throws InvalidOptionError */
+/** Checks that a key can be a boundary between ranges, and returns it. @throws InvalidOptionError */
 export function checkSplitKey(name: string, key: string): string {
   if (isSplitKey(key)) return key;
   throw new InvalidOptionError(

@@ -115,7 +115,8 @@ class PlacementSolver {
   targets(): string[][] {
     const { shards } = this.#map;
     if (shards.length * this.#nodes.length <= MAX_PAIRS) return this.#solve(allCandidates(shards.length, this.#zones))!;
-    // Fail early: each shard has more candidates than replicas.
+    // There are too many shard-node pairs to consider them all, so sample candidate nodes. Fail early if even the
+    // smallest sample, one more node per shard than it has replicas, is too large.
     this.#checkPairCount(shards.length * Math.min(this.#replicas + 1, this.#nodes.length));
     const indexByName = new Map(this.#nodes.map(({ node }, nodeIndex) => [node, nodeIndex]));
     const holders = shards.map(({ nodes }) =>
@@ -133,7 +134,9 @@ class PlacementSolver {
     const network = this.#networkFor(candidates);
     const { links, optional } = this.#connect(network, candidates);
     const total = candidates.length * this.#replicas;
-    // The fair shares form a fractional flow, so an integral flow exists if every node is a candidate.
+    // The plan is fair only if the flow fills the minimum share of every node and zone. That is always possible if
+    // every node is a candidate: the fair shares are a fractional solution, so an integer one exists (integral flow
+    // theorem).
     const needed = sum(this.#shares.map(Math.floor)) + candidates.length * sum(this.#zones.map(({ min }) => min));
     if (network.run(0, 1) < total || sum(optional.map((edge) => network.flow(edge))) > 2 * total - needed) return null;
     return links.map((shardEdges, shard) => {
@@ -165,7 +168,10 @@ class PlacementSolver {
   /** Adds all edges. Returns each shard's edges to nodes, and the edges for capacity above the minimum. */
   #connect(network: FlowNetwork, candidates: readonly Candidates[]): { links: ShardEdges[]; optional: number[] } {
     const { shards } = this.#map;
-    /** The cost of an optional edge. It exceeds that of all copies, so minimum shares are filled first. */
+    /**
+     * The cost of using capacity above a node's or zone's minimum share. It is higher than the cost of copying every
+     * replica (1 each), so the solver fills all minimum shares first.
+     */
     const cost = shards.length * this.#replicas + 1;
     const optional: number[] = [];
     let zoneVertex = 2 + shards.length;
@@ -245,7 +251,8 @@ export function fairShares(amount: number, constraints: readonly ShareConstraint
       shares[i] = Math.min(max, Math.max(min, weight * level));
       clampedAmount += shares[i] - weight * level;
     }
-    // If clamping added to the total, fix the shares at their minimum; otherwise those at their maximum.
+    // Freeze some shares, and redistribute the rest in the next round. If clamping raised the total, freeze those that
+    // hit their minimum; if it lowered the total, those that hit their maximum.
     open = open.filter((i) => {
       const over = shares[i]! - constraints[i]!.weight * level;
       const settled = clampedAmount > TOLERANCE ? over > 0 : clampedAmount < -TOLERANCE ? over < 0 : true;
@@ -309,9 +316,10 @@ export interface PlacementInput {
 const EXTRA_CANDIDATES = 2 ** 20;
 
 /**
- * Candidate nodes for each shard: its holders, and a few from several zones. Each node is offered more shards than it
- * needs. Shards that lack replicas get extra candidates, so that they need not displace others. The total grows with
- * the replicas, not with shards times nodes.
+ * Samples candidate nodes for each shard, so that the flow network grows with the number of replicas instead of shards
+ * times nodes. A shard's candidates are its current nodes, plus a few nodes from several zones. Each node is a
+ * candidate for more shards than its share requires. Under-replicated shards get extra candidates, so that placing them
+ * need not move other shards.
  *
  * @param breadth - the number of spare candidates
  */
@@ -340,8 +348,9 @@ function sampleCandidates({ holders, zones, shares, replicas }: PlacementInput, 
 }
 
 /**
- * Orders items differently for each shard. Ties go to the first edges, so with one order a node would share all its
- * shards with the same few nodes, which would take all its load when it fails.
+ * Returns a different permutation of the items for each shard. The solver breaks ties by edge order, so with one fixed
+ * order the same few nodes would always hold replicas together. If one of them failed, its whole load would fall on
+ * those few.
  */
 function orderForShard(items: readonly number[], shard: number, wanted = items.length): number[] {
   const count = items.length;

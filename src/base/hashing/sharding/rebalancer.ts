@@ -162,7 +162,7 @@ export class Rebalancer {
   }
 }
 
-/** Steps are compared by value, so a deserialized copy works too. */
+/** Returns a map key built from a step's fields, so that a deserialized copy of a step is recognized too. */
 function keyOf({ type, shard, node }: MoveStep): string {
   return `${type} ${shard} ${node}`;
 }
@@ -184,7 +184,10 @@ function withReplica(map: ShardMap, shard: number, node: string, replacedNode: s
   return map.assign(shard, nodes);
 }
 
-/** Moves run in any order, so none may depend on another. */
+/**
+ * Checks that the moves apply to the map, and that no two involve the same shard on the same node. Moves run in any
+ * order, so none may depend on another.
+ */
 function checkMoves(map: ShardMap, moves: readonly Move[]): void {
   map.move(moves);
   const seen = new Set<string>();

@@ -245,7 +245,10 @@ function shardsOf(partition: Partition, replicas: readonly (readonly string[])[]
   return Object.freeze(replicas.map(shard));
 }
 
-/** Shards are frozen because maps are shared: a mutation would reach other users without a new epoch. */
+/**
+ * Returns a deeply frozen copy of a shard. Maps are shared, so a mutation would otherwise change the routing for other
+ * callers without a new epoch.
+ */
 function freezeShard({ id, nodes, range }: Shard): Shard {
   return Object.freeze({ id, nodes: Object.freeze([...nodes]), range: range === null ? null : Object.freeze(range) });
 }

@@ -19,9 +19,11 @@ const MAX_SUMS = 50_000_000;
 const MAX_SUMS_AT_ONCE = 1_000_000;
 
 /**
- * Assigns a number, such as a probability, to each set of members by combining one number per member. Sets with the
- * same result can then be counted together. `either` of a member's up value and its down value must equal `empty`, so
- * that undecided members do not affect the result.
+ * Defines a quantity to aggregate over all combinations of members being up or down, as a semiring. For a probability,
+ * `both` is multiplication and `either` is addition. For the fewest failures, they are addition and minimum.
+ *
+ * `either` of a member's up value and its down value must equal `empty`, so that the remaining members can be skipped
+ * once the outcome is decided.
  */
 export interface SetMeasure {
   /** Returns the number for one member that is up or down. */
@@ -36,7 +38,10 @@ export interface SetMeasure {
   readonly none: number;
 }
 
-/** The measure of all sets of members that contain a quorum, and of all that contain none. */
+/**
+ * The aggregated value, such as a probability, of all cases in which the live members form a quorum (`quorum`), and of
+ * all cases in which they do not (`none`).
+ */
 export interface MeasureTotals {
   readonly quorum: number;
   readonly none: number;
@@ -66,7 +71,8 @@ function measureParts(part: Part, measure: SetMeasure, budget: Budget): MeasureT
   const { threshold, parts, weights } = part;
   let remainingWeight = weights.reduce((sum, weight) => sum + weight, 0);
   let [quorum, none] = [measure.none, measure.none];
-  // The undecided states, sorted by the weight that is satisfied so far.
+  // The cases whose outcome is still open. Each has the total weight of the parts satisfied so far (in ascending
+  // order), and its aggregated value.
   let states: Sums = { sums: [], values: [] };
   const add = (into: Sums, sum: number, value: number): void => {
     if (sum >= threshold) quorum = measure.either(quorum, value);

@@ -8,11 +8,13 @@ export function hasDisjointParts(system: QuorumSystem): boolean {
 }
 
 /**
- * The fewest failures that leave the live members (value 1) without a quorum; `maxFailures + 1` if more are needed.
- * Requires that each member appears only once. O(parts * maxFailures).
+ * Returns the fewest additional failures after which no quorum is left; `maxFailures + 1` if more than `maxFailures`
+ * are needed. `values` has 1 for each live member, and 0 for the others. Requires that each member appears only once in
+ * the system. O(parts * maxFailures).
  */
 export function fatalFailures({ program }: QuorumSystem, values: ArrayLike<number>, maxFailures: number): number {
-  // The failures needed to stop each nested system. `program` is the system flattened into numbers, in postfix order.
+  // A stack with the number of failures that breaks the quorum of each nested system. `program` is the tree of systems
+  // flattened into numbers, children before their parent.
   const needed: number[] = [];
   for (let at = 0; at < program.length;) {
     const threshold = program[at++]!;

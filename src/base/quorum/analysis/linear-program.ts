@@ -9,8 +9,8 @@ const PRECISIONS = [1e-9, 1e-8, 1e-10, 1e-7];
 const MAX_PIVOTS = 100_000;
 
 /**
- * Tolerances for constraints and for the relative cost. The second is for rare programs whose members differ by factors
- * of thousands.
+ * The accepted error when a solution is verified, both in its constraints and in its relative cost. The looser value is
+ * a fallback for rare, badly scaled problems, whose members differ by factors of thousands.
  */
 const TOLERANCES = [2e-7, 1e-5];
 const ATTEMPTS = TOLERANCES.flatMap((tolerance) => PRECISIONS.map((precision) => ({ precision, tolerance })));
@@ -67,8 +67,10 @@ export async function minimizeCost(columns: readonly Column[], rows: readonly Ro
 }
 
 /**
- * @returns null if the solver reports that the program is infeasible. Other results are unverified, and arbitrary if
- *   the solver gave up
+ * Runs the simplex solver once on the original (primal) program.
+ *
+ * @returns the column values, or null if the solver reports that the program is infeasible. The values are unverified,
+ *   and arbitrary if the solver gave up
  */
 function solvePrimal({ solve }: Yalps, { columns, rows }: Program, precision: number): number[] | null {
   const { status, variables } = solve<number, number>(
@@ -98,9 +100,9 @@ function isFeasible({ columns, rows }: Program, values: readonly number[], toler
 }
 
 /**
- * A lower bound on the cost of solutions that cost at most `cost`, or -Infinity. By weak duality, row prices give a
- * bound if no column costs less than its priced coefficients. Any shortfall is subtracted, so the bound holds even if
- * the solver's prices are inexact.
+ * Solves the dual program to get a lower bound on the optimal cost, or -Infinity. By weak duality, any dual solution (a
+ * price per row) gives such a bound if it meets the dual constraints. Rounding may violate them slightly, so the
+ * worst-case effect of the violations, on solutions that cost at most `cost`, is subtracted.
  */
 function dualBound({ solve }: Yalps, { columns, rows }: Program, precision: number, cost: number): number {
   // The price of a `max` row is never positive, but solver variables are never negative, so flip its sign.
@@ -125,7 +127,10 @@ function dualBound({ solve }: Yalps, { columns, rows }: Program, precision: numb
   return worth - maxShortfall({ columns, rows }, price, cost);
 }
 
-/** The largest total shortfall of the columns at these prices, in solutions that cost at most `cost`. */
+/**
+ * The most by which violated dual constraints can inflate the lower bound, for solutions that cost at most `cost`. A
+ * column's shortfall is the amount by which its coefficients, weighted by the row prices, exceed its cost.
+ */
 function maxShortfall({ columns, rows }: Program, price: readonly number[], cost: number): number {
   const maxByRow = rows.map(() => 0);
   let total = 0;

@@ -24,7 +24,7 @@ export interface Capacity {
   readonly write: number;
 }
 
-/** @throws InvalidOptionError */
+/** Returns a member's validated read and write capacity; 1 by default. @throws InvalidOptionError */
 export function checkCapacity(members: MembersFigures, member: NodeId): Capacity {
   const capacity = members[member]?.capacity ?? 1;
   const { read, write } = typeof capacity === 'number' ? { read: capacity, write: capacity } : capacity;
@@ -34,7 +34,7 @@ export function checkCapacity(members: MembersFigures, member: NodeId): Capacity
   return { read, write };
 }
 
-/** @throws InvalidOptionError for a member without a latency */
+/** Returns a member's validated latency. @throws InvalidOptionError for a member without a latency */
 export function checkLatencyMs(members: MembersFigures, member: NodeId): number {
   return checkNumber(`latencyMs of ${member}`, members[member]?.latencyMs, { min: 0, integer: false });
 }

@@ -160,7 +160,8 @@ function createResilienceTest(
   const survives = (values: Float64Array, failuresLeft: number): boolean => {
     if (!isQuorum(values)) return false;
     if (failuresLeft === 0) return true;
-    // A fatal set of failures intersects every quorum, so it is enough to try the members of one minimal quorum.
+    // Failures that leave no quorum must include a member of every quorum. So it is enough to take one minimal quorum,
+    // and try failing each of its members.
     budget.spend(2 * members.length * program.length);
     const present = members.filter((_, i) => values[i] === 1);
     return minimize(system, present).every((member) => {

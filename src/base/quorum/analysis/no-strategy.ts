@@ -22,7 +22,11 @@ export class NoStrategyError extends QuorateError {
   }
 }
 
-/** @throws InvalidOptionError; NoStrategyError if even the set of all members cannot survive this many failures */
+/**
+ * Checks that the system can tolerate this many failures, and returns the number.
+ *
+ * @throws InvalidOptionError; NoStrategyError if even the set of all members cannot survive this many failures
+ */
 export function requireResilience(system: QuorumSystem | ReadWriteSystem, failures: number): number {
   checkNumber('resilience', failures, { min: 0 });
   const max = failures === 0 ? 0 : resilience(system);

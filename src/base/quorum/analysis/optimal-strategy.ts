@@ -118,8 +118,10 @@ function checkProblem(options: OptimalStrategyOptions): Problem {
 }
 
 /**
- * @throws NoStrategyError that names a limit that cannot be met even alone, with the best possible value, or else all
- *   limits
+ * Finds out why the limits cannot be met, by optimizing each limited measure alone.
+ *
+ * @throws NoStrategyError that names an unattainable limit and the best possible value, or all limits if only their
+ *   combination is unattainable
  */
 async function throwNoStrategy(problem: Problem): Promise<never> {
   const { limits, workloads } = problem;
@@ -164,7 +166,7 @@ interface RequestKind {
   readonly loadAt: (capacity: Capacity, fraction: number) => number;
 }
 
-/** A column with its contribution to each measure. */
+/** A variable (column) of the linear program, with its contribution to load, network load and latency. */
 interface MeasuredColumn extends Pick<Column, 'coefficients'> {
   readonly measures: Readonly<Record<Measure, number>>;
 }

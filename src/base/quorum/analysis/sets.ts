@@ -37,7 +37,7 @@ export class StepBudget {
     this.#remaining = STEPS_PER_QUORUM * Math.max(limit, DEFAULT_LIMIT);
   }
 
-  /** @throws QuorateError with code `quorums-too-many` if the budget is exhausted */
+  /** Deducts steps from the budget. @throws QuorateError with code `quorums-too-many` if the budget is exhausted */
   spend(steps: number): void {
     this.#remaining -= steps;
     if (this.#remaining >= 0) return;

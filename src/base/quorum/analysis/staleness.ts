@@ -67,7 +67,7 @@ const MAX_MEMBERS = 1_000_000_000;
 /** The limit on trials times members. Sampling this many takes minutes. */
 const MAX_SAMPLES = 1_000_000_000;
 
-/** @throws InvalidOptionError */
+/** Validates the replica count and the two quorum sizes. @throws InvalidOptionError */
 function checkCounts({ members, read, write }: PartialQuorums): void {
   checkNumber('members', members, { min: 1, max: MAX_MEMBERS });
   checkNumber('read', read, { min: 1, max: members });

@@ -18,7 +18,7 @@ export interface Workload {
   readonly probability: number;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the option `readFraction`, and normalizes its weights to probabilities. @throws InvalidOptionError */
 export function checkReadFraction(readFraction: ReadFraction): readonly Workload[] {
   if (typeof readFraction === 'number' || !Array.isArray(readFraction)) {
     const fraction = checkNumber('readFraction', readFraction, { min: 0, max: 1, integer: false });

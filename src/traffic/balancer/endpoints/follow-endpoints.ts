@@ -166,8 +166,8 @@ function emptyListError(): EndpointsRefusedError {
 export const USE_ENDPOINTS_HINT = '; with a registry, pass endpoints(), not watch() or list()';
 
 /**
- * Whether a source asks for invalid entries to be skipped. Its entries come from different processes, so the others are
- * still valid.
+ * Whether a source wants invalid entries skipped, instead of the whole list rejected. In such a source each process
+ * registers its own entry, so one bad entry says nothing about the others.
  */
 export function skipsInvalid(source: object): boolean {
   return (source as { readonly skipInvalid?: unknown }).skipInvalid === true;

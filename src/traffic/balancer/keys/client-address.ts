@@ -49,7 +49,7 @@ export function clientAddress(connection: ClientConnection, options: ClientAddre
   const { trusted, header = 'x-forwarded-for' } = checkOptions('options', options, 'an object with trusted');
   checkFunction('trusted', trusted, "a function such as trustedProxies(['10.0.0.0/8'])");
   const isTrusted = (proxy: string): boolean => checkSync('trusted', trusted(proxy));
-  // Node.js appends the interface to link-local addresses.
+  // Strip the zone, such as `%eth0`, that Node.js appends to link-local addresses.
   let address = canonicalIp(remoteAddress.split('%', 1)[0]!) ?? undefined;
   if (address === undefined || !isTrusted(address)) return address;
   const source = proxyHeader?.source;
@@ -80,7 +80,10 @@ const NODE = /^(?:([\d.]+)|\[([\da-f.]*:[\da-f.:]*)\])(?::(?:\d{1,5}|_[\w.-]+))?
  */
 const PARAMETER = /[ \t]*(?:([!#$%&'*+.^_`|~\w-]+)=(?:([^\s",;\\]+)|"([^"\\]*(?:\\[^][^"\\]*)*)")[ \t]*)?(?:;|$)/y;
 
-/** Limits the work for one element, whose length the client chooses. */
+/**
+ * The longest entry of a forwarding header that is parsed. Clients control the header, so this bounds the work that
+ * they can cause.
+ */
 const MAX_LENGTH = 4096;
 
 /** The canonical address in an `X-Forwarded-For` element, which may have a port; `null` if the element is invalid. */
@@ -189,7 +192,9 @@ function invalid(i: number, entry: string, allowed: string): InvalidOptionError 
   return new InvalidOptionError(`trustedProxies[${i}]`, entry, allowed);
 }
 
-/** A provider gives each customer at least a /64 network. */
+/**
+ * The length of the IPv6 prefix that identifies a client. Internet providers give each customer at least a /64 network.
+ */
 const IPV6_NETWORK_BYTES = 8;
 
 /**

@@ -19,7 +19,7 @@ export interface HttpRequest {
 /** An RFC 9110 token: the syntax of header names, cookie names and `Forwarded` parameter names. */
 const TOKEN = /^[!#$%&'*+.^_`|~\w-]+$/;
 
-/** @throws InvalidOptionError unless `name` is a valid header or cookie name */
+/** Checks that `name` is a valid header or cookie name, and returns it. @throws InvalidOptionError */
 export function checkToken(option: string, name: string): string {
   if (typeof name === 'string' && TOKEN.test(name)) return name;
   throw new InvalidOptionError(option, name, "a name of letters, digits and !#$%&'*+-.^_`|~");
@@ -38,7 +38,10 @@ export function fieldValue(fields: HeaderFields, name: string, separator = ', ')
   return typeof value === 'object' ? value.join(separator) : value;
 }
 
-/** Whether the headers have a `get` method. A header named "get" is not a function. */
+/**
+ * Distinguishes a fetch-style `Headers` object from a plain record. A record may have a header named "get", but its
+ * value is not a function.
+ */
 export function hasGetMethod(fields: HeaderFields): fields is { get(name: string): string | null | undefined } {
   return typeof fields.get === 'function';
 }

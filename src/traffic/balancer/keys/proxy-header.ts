@@ -119,7 +119,10 @@ function formatIpv6(bytes: Uint8Array): string {
   return numbers.map((group) => group.toString(16)).join(':');
 }
 
-/** The path ends at a zero byte. A leading zero marks an abstract name, and is part of it. */
+/**
+ * Reads the NUL-terminated path of a UNIX socket. A leading NUL does not end the path: it marks a socket in Linux's
+ * abstract namespace.
+ */
 function unixEndpoint(bytes: Uint8Array): ProxyEndpoint {
   const zero = bytes.indexOf(0, 1);
   const used = bytes.subarray(0, zero === -1 ? bytes.length : zero);

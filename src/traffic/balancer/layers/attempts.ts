@@ -102,7 +102,7 @@ export function resultOf(error: unknown, signal: AbortSignal | undefined, isFirs
   return isOwnFault(error) ? ABORTED : FAILED;
 }
 
-/** Which limits the user has left unset. */
+/** For each retry limit, whether it has its default value because the user did not set it. */
 export type DefaultLimits = Readonly<Record<'maxAttempts' | 'budget', boolean>>;
 
 export function defaultLimits({ maxAttempts, budget }: Partial<Record<keyof DefaultLimits, unknown>>): DefaultLimits {
@@ -114,8 +114,9 @@ export interface AttemptRules {
   readonly budget: RetryBudget;
   readonly maxAttempts: number;
   /**
-   * Which limits the user left at their defaults. While an untried server remains, those limits ignore attempts that
-   * reached no server. Dead servers look idle, so they are picked first, and trying them adds no load.
+   * Which limits the user left at their defaults. A default limit does not count attempts that failed to connect, as
+   * long as an untried server remains. Dead servers look idle, so balancers pick them first, and they would otherwise
+   * use up all attempts. Trying them adds no load.
    *
    * @defaultValue both limits count every attempt
    */
@@ -165,7 +166,10 @@ export class AttemptTracker<Context> {
   readonly #tried = new Set<string>();
   #lastNode = '';
   #attemptCount = 0;
-  /** Whether a failed connect may have followed a redirect, so that the attempt did put load on its server. */
+  /**
+   * Whether a connection error did not name the picked server. It may then have occurred after a redirect, in which
+   * case the picked server did handle the request, and the attempt must count.
+   */
   #mayBeOtherHost = false;
   /** The number of attempts that count towards `maxAttempts`. */
   #counted = 0;
@@ -315,8 +319,9 @@ export class AttemptTracker<Context> {
   }
 
   /**
-   * Picks a server for a queued retry. An unreachable server is never full and would get every attempt, so it is picked
-   * only if there is no other server to wait for.
+   * Picks a server for a retry that waits in the queue, avoiding servers that this request could not connect to. Those
+   * are never full, so they would otherwise get every retry. They are picked only if there is no other server to wait
+   * for.
    */
   pickReachable(): Lease {
     let lease: Lease;
@@ -351,11 +356,15 @@ export class AttemptTracker<Context> {
     return this.tryUntried() ?? this.#tryPick(() => this.#balancer.pick(this.#context));
   }
 
-  /** Picks for a further attempt. Errors are dropped, since the caller gets the result of an earlier attempt. */
+  /**
+   * Runs `pick` for a retry or hedge, and records the attempt. Returns undefined if `pick` throws, since the caller
+   * then gets the result of an earlier attempt.
+   */
   #tryPick(pick: () => Lease): Lease | undefined {
     const layers = [...walkLayers(this.#balancer)] as Partial<Layer<Context>>[];
     const sessions = layers.filter(({ remembersNodes }) => remembersNodes);
-    // A session moves only after the new server has responded.
+    // Tell sticky-session layers that this is a retry, so that they rebind the session only once the new server has
+    // responded.
     for (const layer of sessions) layer.isFurtherAttempt = true;
     try {
       const lease = pick();

@@ -27,7 +27,7 @@ export interface BackupsOptions<Context = void> extends GroupedOptions<Context> 
  * A pick costs the same as in the inner balancer.
  */
 export class Backups<Context = void> extends Grouped<boolean, Context> {
-  /** Spelled out, because minifiers rename classes. @internal */
+  /** The class name as a literal, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'Backups';
   }

@@ -40,7 +40,7 @@ export interface ConnectionLimitsOptions {
  * seldom reached.
  */
 export class ConnectionLimits<Context = void> extends Layer<Context> implements AsyncDisposable {
-  /** Spelled out, because minifiers rename classes. @internal */
+  /** The class name as a literal, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'ConnectionLimits';
   }
@@ -48,8 +48,8 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   readonly #maxPerNode: number;
   readonly #mayPanic: boolean;
   /**
-   * An inner `SlowStart`, if any. Full servers are blocked through it, because it would mistake `setAvailable` for a
-   * recovery.
+   * An inner `SlowStart` layer, if any. Full servers are then blocked with its `setFull`. With `setAvailable`, a server
+   * that stops being full would look as if it had recovered, and would restart its slow start.
    */
   readonly #slowStart: SlowStart<Context> | undefined;
   readonly #queue: ServerQueue;

@@ -30,7 +30,12 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   readonly #groups = new Map<Key, Group<Key, Context>>();
   /** The group of each server, in the order in which the servers were added. */
   readonly #groupOf = new Map<string, Group<Key, Context>>();
-  /** Returns a server's slow-start factor. Set by an enclosing `SlowStart`. @internal */
+  /**
+   * Returns the fraction of its full weight that a server has during slow start; otherwise 1. Set by an enclosing
+   * `SlowStart`.
+   *
+   * @internal
+   */
   partOf: (node: string) => number = () => 1;
   /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
@@ -75,7 +80,12 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     return this.#groupOf.get(node);
   }
 
-  /** Returns a lease, the error of a full group, or undefined if no server is available. @internal */
+  /**
+   * Tries to pick a server from one group. Returns the lease, the `overloaded` error if the group's servers are full,
+   * or undefined if none is available.
+   *
+   * @internal
+   */
   protected attempt(group: Group<Key, Context> | undefined, context: Context): Lease | QuorateError | undefined {
     if (group === undefined || (group.available === 0 && !group.panics)) return undefined;
     try {
@@ -111,7 +121,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     return this.#groupOf.get(node)?.stateOf(node);
   }
 
-  /** The balancers directly inside. @internal */
+  /** The balancers that this layer wraps directly, for `walkLayers`. @internal */
   get inside(): readonly Balancer<Context>[] {
     return [this.#sample, ...Array.from(this.#groups.values(), ({ balancer }) => balancer)];
   }
@@ -180,7 +190,10 @@ export function isLease(found: Lease | Error | undefined): found is Lease {
 interface ServerState {
   weight: number;
   available: boolean;
-  /** The server's slow-start factor, rounded up to 128ths so that sums are exact. */
+  /**
+   * The fraction of its full weight that the server has during slow start. Rounded up to a multiple of 1/128, so that
+   * the group's running total has no floating-point error.
+   */
   part: number;
 }
 

@@ -28,7 +28,7 @@ export interface HealthGateOptions {
  * Put it outside grouping layers such as `PriorityLevels`. To react to failed requests, use `OutlierEjection`.
  */
 export class HealthGate<Context = void> extends Layer<Context> implements Disposable {
-  /** Spelled out, because minifiers rename classes. @internal */
+  /** The class name as a literal, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'HealthGate';
   }

@@ -110,7 +110,11 @@ export class Hedge<Context, T> {
     this.#plan = plan;
   }
 
-  /** @param picked - the server of the first attempt, if the caller has picked it */
+  /**
+   * Sends the request with hedging, and resolves with the first successful response.
+   *
+   * @param picked - the server of the first attempt, if the caller has picked it
+   */
   async run(picked?: Lease): Promise<T> {
     const { clock, signal } = this.#tracker.rules;
     const first = picked ?? (await this.#tracker.acquireNext());
@@ -129,7 +133,7 @@ export class Hedge<Context, T> {
     this.#stopTimer();
     const hedge = (): void => void this.#beginAnother(() => this.#tracker.tryUntried());
     this.#stopTimer = this.#tracker.rules.clock.after(this.#plan.delayMs, hedge);
-    // Only the balancer's own errors reach this handler.
+    // `#attempt` handles the errors of `send` itself, so this only catches errors thrown by the balancer.
     this.#attempt(lease, ++this.#attempts).catch((error: unknown) => this.#fail(error));
   }
 

@@ -28,11 +28,21 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   readonly judgesHealth: boolean = false;
   /** Whether this layer remembers the server of each session. @internal */
   readonly remembersNodes: boolean = false;
-  /** Set during the pick of a retry or hedge. A session then moves only when that attempt is answered. @internal */
+  /**
+   * True while a server is being picked for a retry or hedge. A sticky-session layer then rebinds the session only if
+   * that attempt succeeds.
+   *
+   * @internal
+   */
   isFurtherAttempt = false;
   /** Called after this layer has updated a server in the inner balancer. @internal */
   onTold: (() => void) | undefined;
-  /** Called when a server has proved that it is healthy again, if the layer knows that. @internal */
+  /**
+   * Called when this layer learns that a server is healthy again. An enclosing `OutlierEjection` sets it, to end the
+   * ejection early.
+   *
+   * @internal
+   */
   onRecovery: ((node: string) => void) | undefined;
   readonly #servers = new Map<string, ServerState>();
 
@@ -119,7 +129,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     return (this.inner as Partial<Layer>).revision;
   }
 
-  /** The balancers directly inside. @internal */
+  /** The balancers that this layer wraps directly, for `walkLayers`. @internal */
   get inside(): readonly Balancer<Context>[] {
     return [this.inner];
   }

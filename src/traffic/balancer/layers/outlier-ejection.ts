@@ -20,7 +20,7 @@ import { Layer, forbidInside, walkLayers } from './layer.js';
  * @typeParam Context - the context of the inner balancer
  */
 export class OutlierEjection<Context = void> extends Layer<Context> {
-  /** Spelled out, because minifiers rename classes. @internal */
+  /** The class name as a literal, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'OutlierEjection';
   }

@@ -19,7 +19,8 @@ export function pickExcept<Context>(
   const [context, except] = (call.length === 1 ? [undefined, call[0]] : call) as [Context, Iterable<string>];
   const excluded = checkList('except', except, 'names');
   const layers = [...walkLayers(checkBalancer('balancer', balancer, 'pick'))];
-  // Update the layers first: an ejection that ended during the pick would make an excluded server available.
+  // Servers are excluded by marking them unavailable for one pick. Apply time-based changes first: an ejection that
+  // expired during the pick would mark an excluded server available again.
   for (const layer of layers) (layer as Partial<Layer>).update?.();
   const disabled: [Balancer<Context>, string][] = [];
   for (const layer of layers) {

@@ -45,7 +45,7 @@ export interface PreferLocalOptions<Context = void> extends GroupedOptions<Conte
  * A pick takes one random number and O(zones), or O(servers) at the first pick after a change.
  */
 export class PreferLocal<Context = void> extends Grouped<string, Context> {
-  /** Spelled out, because minifiers rename classes. @internal */
+  /** The class name as a literal, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'PreferLocal';
   }

@@ -53,7 +53,7 @@ export interface PriorityLevel {
  * A pick costs one random number and the level's pick. A change costs O(levels log levels).
  */
 export class PriorityLevels<Context = void> extends Grouped<number, Context> {
-  /** Spelled out, because minifiers rename classes. @internal */
+  /** The class name as a literal, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'PriorityLevels';
   }

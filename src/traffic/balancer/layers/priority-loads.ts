@@ -62,7 +62,7 @@ export function divideLoad(
   return { loads: percentages(hosts, sum(hosts)), panics };
 }
 
-/** @throws InvalidOptionError */
+/** Validates the option `overprovisioning`, or returns its default. @throws InvalidOptionError */
 export function checkOverprovisioning(overprovisioning = 1.4): number {
   return checkNumber('overprovisioning', overprovisioning, { min: 1, integer: false });
 }

@@ -7,8 +7,8 @@ import { WaitingQueue } from '../../resilience/waiting-queue.js';
 import type { Balancer } from '../balancer.js';
 
 /**
- * How often queued requests retry their pick. Polling is needed because only a pick notices that an ejection has
- * expired.
+ * How often queued requests retry their pick. Polling is needed because outlier ejections expire lazily during a pick,
+ * so no event announces that a server is back.
  */
 const POLL_INTERVAL_MS = 100;
 
@@ -59,14 +59,14 @@ export class ServerQueue {
     const free = this.length === 0 ? pickIfFree(pick) : undefined;
     if (free) return free;
     const waiting = this.#waiting.wait(pick, options) as Promise<T>;
-    waiting.catch(() => this.serveSoon()); // a retry that avoided a free server may have blocked the requests behind it
+    waiting.catch(() => this.serveSoon()); // the request that left the queue may have been a retry that avoided a free server, which the next request can use
     this.#poll();
     return await waiting;
   }
 
   /**
-   * Serves the queue after a request ends. This is deferred if there are enclosing layers, which may eject the server
-   * once they see the result.
+   * Hands the freed capacity to queued requests after a request ends. If other layers wrap this one, that is deferred
+   * until they have seen the result, because they may eject the server.
    */
   onRelease(): void {
     if (this.outer === undefined) this.#waiting.serve(pickIfFree);
@@ -87,7 +87,7 @@ export class ServerQueue {
     });
   }
 
-  /** @throws ClosedError after `close` */
+  /** Checks that the queue has not been closed. @throws ClosedError */
   checkOpen(): void {
     this.#waiting.checkOpen();
   }
@@ -106,7 +106,10 @@ export class ServerQueue {
   }
 }
 
-/** Returns undefined if all servers are full, and null if the strategy refuses only this request. */
+/**
+ * Calls `pick` for a waiting request, and converts `overloaded` errors to values: undefined if all servers are full,
+ * and null if only this request cannot be placed, so that later ones may still be served.
+ */
 function pickIfFree<T>(pick: () => T): T | undefined | null {
   try {
     return pick();

@@ -5,7 +5,7 @@ import type { Balancer } from '../balancer.js';
 import type { Grouped } from './grouped.js';
 import { Layer, LayerOrderError, forbidInside, walkLayers } from './layer.js';
 
-/** How often weights are updated in one window. Each update costs O(servers). */
+/** How many times the weights are raised during the slow-start window (`windowMs`). Each update costs O(servers). */
 const STEPS = 100;
 
 /** Options of {@link SlowStart}. */
@@ -60,7 +60,7 @@ const unsupportedReasons = () => ({
  * @typeParam Context - the context of the inner balancer
  */
 export class SlowStart<Context = void> extends Layer<Context> {
-  /** Spelled out, because minifiers rename classes. @internal */
+  /** The class name as a literal, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'SlowStart';
   }
@@ -155,7 +155,7 @@ export class SlowStart<Context = void> extends Layer<Context> {
   }
 }
 
-/** @throws LayerOrderError */
+/** Checks that no inner layer or strategy is incompatible with slow start. @throws LayerOrderError */
 function checkSupportsSlowStart(inner: Balancer<never>): void {
   forbidInside(SlowStart, inner, SlowStart, 'servers would start twice as slowly; use one of them');
   for (const inside of walkLayers(inner)) {

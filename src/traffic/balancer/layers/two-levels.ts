@@ -31,13 +31,13 @@ export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context
  * A pick costs one pick of a group and one of a server, plus O(servers in the group) after the group has changed.
  */
 export class TwoLevels<Context = void> extends Grouped<string, Context> {
-  /** Spelled out, because minifiers rename classes. @internal */
+  /** The class name as a literal, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'TwoLevels';
   }
 
-  // Picks the group. It is left out of `inside`, because its nodes are group names, which could collide with server
-  // names.
+  // The balancer that picks the group. It is hidden from `walkLayers`, whose callers expect server names: its nodes are
+  // group names, which could collide with them.
   readonly #groups: Balancer<Context>;
   readonly #groupOf: (node: string) => string;
   readonly #weightOf: ((group: string) => number) | undefined;
@@ -108,7 +108,8 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
       if (isLease(found)) return observeLease(found, group.done);
       full ??= found;
       group.done(NOT_SENT);
-      // The balancer ignores availability, and would return this group forever.
+      // Getting a disabled group again means that the group balancer ignores `setAvailable`. Stop, or this would loop
+      // forever.
       if (disabled.includes(group.node)) break;
       disabled.push(group.node);
       this.#groups.setAvailable(group.node, false);
@@ -161,5 +162,8 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   }
 }
 
-/** The result for a group without a free server. `failed` is for balancers that ignore `aborted`. */
+/**
+ * The result reported to the group balancer when the picked group had no free server. `failed` is set too, so that a
+ * balancer that ignores `aborted` does not record a fast success.
+ */
 const NOT_SENT = { failed: true, aborted: true };

@@ -1,6 +1,9 @@
 import { checkNumber } from '../../../base/core/options.js';
 
-/** Must be a power of two. With 64 ticks per heartbeat interval, one rotation covers 16 intervals. */
+/**
+ * The number of buckets in the timing wheel; it must be a power of two. With 64 ticks per heartbeat interval, one
+ * rotation covers 16 intervals.
+ */
 const BUCKETS = 1024;
 const WORDS = BUCKETS / 32;
 const NONE = -1;
@@ -120,7 +123,10 @@ export class DeadlineQueue {
     return this.#lowest;
   }
 
-  /** Scans the bitmap for the first tick within one rotation of the bound. */
+  /**
+   * Finds the earliest tick that has a deadline, by scanning the bitmap of occupied buckets from `#lowest`. Returns
+   * null if there is none within one rotation of the wheel.
+   */
   #withinRotation(): number | null {
     const start = bucketOf(this.#lowest);
     for (let distance = 0; distance < BUCKETS;) {

@@ -4,7 +4,10 @@ import { formatGpid, parseGpidFields, type Gpid } from '../../../base/id/gpid.js
 
 const MAX_REMEMBERED = 10_000;
 
-/** How many incarnations each sender has announced. Keyed by clock, so that simulations do not affect each other. */
+/**
+ * How many `Heartbeats` instances have sent messages so far, for each combination of gpid, node and channel. Kept per
+ * clock, so that simulations do not affect each other.
+ */
 const incarnationCounts = new WeakMap<Clock, Map<string, number>>();
 
 /**
@@ -19,7 +22,11 @@ export class LocalIncarnation {
   readonly #predecessors: number;
   #isUsed = false;
 
-  /** @param sender - the node and the channel, by which monitors tell senders apart */
+  /**
+   * Derives a gpid that no earlier instance of this sender has used.
+   *
+   * @param sender - the node and the channel, by which monitors tell senders apart
+   */
   constructor(gpid: Gpid | string, sender: string, clock: Clock) {
     const text = formatGpid(gpid);
     const fields = parseGpidFields(text);
@@ -30,7 +37,7 @@ export class LocalIncarnation {
     this.gpid = { ...fields, startTimeUs: fields.startTimeUs + this.#predecessors };
   }
 
-  /** Records that a monitor may have seen this incarnation. */
+  /** Records that a message was sent with this gpid, so that the next instance uses a new one. */
   markUsed(): void {
     if (this.#isUsed) return;
     this.#isUsed = true;

@@ -42,7 +42,7 @@ export const MAX_METADATA_ENTRIES = 32;
 /** The maximum total length of the names and values in heartbeat metadata, so that a heartbeat fits in a datagram. */
 export const MAX_METADATA_CHARACTERS = 512;
 
-/** One day. */
+/** The longest heartbeat interval: one day. */
 export const MAX_INTERVAL_MS = 86_400_000;
 /** The maximum uptime that a sender may claim: about 1,000 years. Within it, times are exact to 0.01 ms. */
 const MAX_AGE_MS = 2 ** 45;
@@ -99,14 +99,15 @@ function isMetadata(value: unknown): value is HeartbeatMetadata {
   let characters = 0;
   for (const name in value) {
     const text = (value as Fields)[name];
-    // Safe decoders refuse a whole message that has the key `__proto__`.
+    // Reject the key `__proto__`, because the receiver's decoder would drop the whole heartbeat to prevent prototype
+    // pollution.
     if (typeof text !== 'string' || name === '__proto__' || ++entries > MAX_METADATA_ENTRIES) return false;
     characters += name.length + text.length;
   }
   return characters <= MAX_METADATA_CHARACTERS;
 }
 
-/** Returns a frozen copy. @throws InvalidOptionError */
+/** Validates heartbeat metadata, and returns a frozen copy. @throws InvalidOptionError */
 export function checkMetadata(metadata: HeartbeatMetadata): HeartbeatMetadata {
   if (isMetadata(metadata)) return Object.freeze({ ...metadata });
   for (const [name, text] of Object.entries(metadata ?? {})) {
@@ -116,7 +117,7 @@ export function checkMetadata(metadata: HeartbeatMetadata): HeartbeatMetadata {
   throw new InvalidOptionError('metadata', metadata, `a plain object of strings with at most ${limits}`);
 }
 
-/** @throws InvalidOptionError */
+/** Checks that a reported load is a finite number, and returns it. @throws InvalidOptionError */
 export function checkLoad(load: number): number {
   if (Number.isFinite(load)) return load;
   throw new InvalidOptionError('load', load, 'a finite number');

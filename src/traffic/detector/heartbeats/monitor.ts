@@ -7,9 +7,15 @@ import type { ResolvedHeartbeatOptions } from './options.js';
 import { classifyIncarnation, Peer, startTimeOf } from './peer.js';
 import type { HeartbeatCounters, HeartbeatState, PeerCondition, PeerState } from './state.js';
 
-/** The resolution of the queue. A suspicion comes at most one tick late. */
+/**
+ * The resolution of the deadline queue, in ticks per heartbeat interval. A peer is suspected at most one tick after its
+ * deadline.
+ */
 const TICKS_PER_INTERVAL = 64;
-/** How long a guest (a peer watched only through `watchAll`) is remembered after it is gone: a day, as in serf. */
+/**
+ * How long a guest is remembered after it is suspected or stops: a day, as in HashiCorp's Serf. A guest is a peer that
+ * was added automatically by the option `watchAll`, rather than by `watch`.
+ */
 const GUEST_RETENTION_MS = 86_400_000;
 
 /**
@@ -115,7 +121,10 @@ export class Monitor {
     if (peer !== undefined) peer.lostUntil = Infinity;
   }
 
-  /** Handles the end of a pause of this process. No peer is blamed for that silence. */
+  /**
+   * Called after this process was paused for `ms` milliseconds, as by garbage collection. It could not receive
+   * heartbeats then, so the deadlines of all peers are extended.
+   */
   resume(now: number, ms: number): void {
     const { intervalMs, firstHeartbeatMs } = this.#options;
     this.graceUntil = now + intervalMs;

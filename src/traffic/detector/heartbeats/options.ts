@@ -75,7 +75,7 @@ export interface ResolvedHeartbeatOptions extends Required<Omit<HeartbeatOptions
   readonly run: string;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the options, and applies their defaults. @throws InvalidOptionError */
 export function resolveOptions(options: WithGpidOrText<HeartbeatOptions>): ResolvedHeartbeatOptions {
   const { gpid, intervalMs = 1000, progressTimeoutMs } = checkOptions('options', options, 'an object with a gpid');
   checkNumber('intervalMs', intervalMs, { min: 1, max: MAX_INTERVAL_MS, integer: false });

@@ -9,7 +9,8 @@ import type { PeerCondition, PeerState, RetiredRun } from './state.js';
 /** How many previous incarnations are remembered, to recognise their late messages. */
 const MAX_RETIRED = 4;
 /**
- * How far a sequence number may be off schedule. A minute exceeds usual delays, and limits the harm of a wrong number.
+ * How far a heartbeat's arrival may be from the time that its sequence number implies. A minute exceeds usual network
+ * delays, and limits how long a bogus high number can make real heartbeats look stale.
  */
 const MAX_SKEW_MS = 60_000;
 
@@ -130,7 +131,11 @@ export class Peer {
     this.metadata = null;
   }
 
-  /** Classifies a heartbeat, other than the first of its run, by its sequence number. */
+  /**
+   * Classifies a heartbeat by its sequence number: `next` if it is new, `stale` if it is old or a duplicate, `early` if
+   * the number is implausibly high, and `renumbered` if tracking should restart from it. Not for the first heartbeat of
+   * an incarnation.
+   */
   classify({ sequence }: Heartbeat, now: number): 'next' | 'stale' | 'early' | 'renumbered' {
     const { intervalMs, last, trusted } = this;
     if (sequence > last) {
@@ -242,7 +247,8 @@ export function classifyIncarnation(
   const retired = peer.retired.find((entry) => entry.run === run);
   // An earlier start time means a late message from an old incarnation, or a restart after the clock was set back.
   if (retired === undefined) return isTrusted && startedAt <= startTimeOf(peer.run)! ? 'older' : 'begins';
-  // A retired incarnation that still sends new heartbeats is alive.
+  // An incarnation that was believed to have ended is alive after all, if its sequence number is higher than any that
+  // it could have sent by then.
   if (!isTrusted && message.type === 'beat' && message.sequence! > retired.lastDue) return 'begins';
   return run === peer.run ? 'stale' : 'retired';
 }

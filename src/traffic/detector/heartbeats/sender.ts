@@ -63,7 +63,7 @@ export class Sender {
     this.#targets.delete(peer);
   }
 
-  /** @throws InvalidOptionError */
+  /** Sets the load and metadata that later heartbeats carry. @throws InvalidOptionError */
   report({ load, metadata }: HeartbeatReport): void {
     if (load !== undefined) this.#load = load === null ? null : checkLoad(load);
     if (metadata !== undefined) this.#metadata = metadata === null ? null : checkMetadata(metadata);

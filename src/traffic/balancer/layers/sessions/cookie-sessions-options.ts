@@ -99,7 +99,7 @@ const INSERT_ONLY = [
   ...(['path', 'domain', 'secure', 'httpOnly', 'sameSite'] as const),
 ];
 
-/** @throws InvalidOptionError */
+/** Validates the options of `CookieSessions`. @throws InvalidOptionError */
 export function checkCookieOptions(options: CookieSessionsOptions): void {
   checkOptionKeys('CookieSessions', options, KEYS);
   checkOptions('options', options, 'an object with a name');

@@ -122,7 +122,7 @@ export class CookieSessions<Context = void> {
     this.#tokens = new CookieTokens(`quorate ${mode} ${name}`, dated, signer);
   }
 
-  /** The balancers directly inside. @internal */
+  /** The balancer that this object wraps, for `walkLayers`. @internal */
   get inside(): readonly Balancer<Context>[] {
     return [this.#balancer];
   }
@@ -206,7 +206,10 @@ export class CookieSessions<Context = void> {
     this.#counters[reason]++;
   }
 
-  /** Dates too far in the future count as expired too, since the clock may have been set back. */
+  /**
+   * Whether a session has exceeded its idle time or lifetime. Timestamps that far in the future count as expired too,
+   * since the clock may have been set back.
+   */
   #isExpired({ lastUsed, began }: CookieToken): boolean {
     const now = this.#wall();
     return Math.abs(now - lastUsed * 1000) > this.#maxIdleMs || Math.abs(now - began * 1000) > this.#maxLifeMs;

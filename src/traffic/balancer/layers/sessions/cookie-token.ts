@@ -43,7 +43,11 @@ export class CookieTokens {
     this.#pattern = new RegExp(`^((${OCTETS})${dates})${signature}$`);
   }
 
-  /** @throws InvalidOptionError if the signature is not cookie-safe */
+  /**
+   * Formats a token, and signs it if there is a signer.
+   *
+   * @throws InvalidOptionError if the signature is not cookie-safe
+   */
   format({ id, lastUsed, began }: CookieToken): string {
     const text = this.#hasTimestamps ? `${id}|${lastUsed.toString(36)}|${began.toString(36)}` : id;
     if (this.#signer === undefined) return text;
@@ -142,7 +146,11 @@ export class ServerIdMap {
     this.#createId = createId;
   }
 
-  /** @throws InvalidOptionError if the id is not cookie-safe, or another server has the same id */
+  /**
+   * Returns the id that represents a server in cookies.
+   *
+   * @throws InvalidOptionError if the id is not cookie-safe, or another server has the same id
+   */
   idOf(node: string): string {
     if (!this.#ids.has(node)) this.#refresh();
     return this.#ids.get(node) ?? this.#computeId(node);

@@ -68,13 +68,16 @@ interface StickySession {
   node: string;
   /** When the session was last used. */
   usedAt: number;
-  /** The request that moved the session. Cleared when another request reaches the new server. */
+  /**
+   * Identifies the request that moved the session to its current server, so that the move can be undone if that request
+   * fails. Cleared once another request uses the new server.
+   */
   mover: object | undefined;
   /** The number of open requests; counted only with `keepWhileOpen`. */
   open: number;
 }
 
-/** Limits the memory that one client can consume. */
+/** The longest session key that is stored. Keys come from clients, so this bounds the memory per session. */
 const MAX_KEY_LENGTH = 1024;
 
 /**
@@ -96,7 +99,7 @@ const MAX_EXPIRED_PER_PICK = 2;
  * @typeParam Context - the argument of `pick`, such as a request, from which `key` extracts the key
  */
 export class SessionTable<Context> extends Layer<Context> {
-  /** Spelled out, because minifiers rename classes. @internal */
+  /** The class name as a literal, because minifiers rename classes. @internal */
   static override get name(): string {
     return 'SessionTable';
   }
@@ -291,7 +294,10 @@ function isSuccess(result: RequestResult | undefined): boolean {
   return result?.failed !== true && result?.aborted !== true;
 }
 
-/** Copies a substring, which would otherwise keep its whole header in memory. */
+/**
+ * Makes an independent copy of a string. In V8 a substring points into its parent, so storing a key would otherwise
+ * keep the whole request header in memory.
+ */
 function copyString(key: string): string {
   return key.split('').join('');
 }

@@ -21,7 +21,7 @@ export class SessionUnavailableError extends QuorateError {
   }
 }
 
-/** @throws InvalidOptionError */
+/** Validates the option `whenUnavailable`, and returns it. @throws InvalidOptionError */
 export function checkWhenUnavailable(value: WhenUnavailable): WhenUnavailable {
   if (value === 'another' || value === 'refuse') return value;
   throw new InvalidOptionError('whenUnavailable', value, "'another' or 'refuse'");
