@@ -69,7 +69,10 @@ export interface Part {
   close(): Promise<void>;
 }
 
-/** For the engines of a closing app: the time after which pending writes are awaited only while the engine answers. */
+/**
+ * The shutdown deadline for each engine of a closing app. Past the deadline, `close` keeps waiting for pending writes
+ * only as long as the engine keeps responding.
+ */
 export const flushDeadlines = /* @__PURE__ */ new WeakMap<object, number>();
 
 /**
@@ -123,7 +126,8 @@ export class Link<Engine extends LinkedEngine> {
   }
 
   /**
-   * Merges a part's `onError` and `log` with the link's. A part with its own `log` does not inherit `onError`.
+   * Returns the reporting options of a component, such as a worker, with the link's `onError` and `log` as defaults. A
+   * component with its own `log` does not inherit `onError`.
    *
    * @internal
    */

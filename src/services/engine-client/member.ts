@@ -3,7 +3,10 @@ import type { Replica } from '../../replication/state/replica.js';
 
 type OperatorView = ClusterCalls & Pick<Replica, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'>;
 
-/** The operator's view of an embedded engine's member. It exposes neither the state nor `close`. */
+/**
+ * Returns only the administrative methods of an embedded engine's replica, so that callers can neither access its state
+ * nor close it.
+ */
 export function operatorViewOf(replica: OperatorView): OperatorView {
   const { node, transport, journal } = replica;
   return {

@@ -66,7 +66,7 @@ export function openConnections(
     const extra = open(1);
     return connectOnce({ end: () => extra.close() }, () => () => extra.reserve());
   };
-  // An extra connection is needed only if the user shares the pool, and so can exhaust it.
+  // An overflow connection outside the pool is needed only if application code shares the pool, and so can exhaust it.
   const knownPool = { size: max, share, connect, connectExtra: share < max ? connectExtra : undefined };
   const database = registerPool(client, new Database({ dialect: 'postgres', connect, clock }), knownPool);
   const listeners = new Map<string, PostgresClient>();

@@ -14,7 +14,12 @@ export class SendBuffer {
     this.#maxMib = maxMib;
   }
 
-  /** Throws at once, so that a burst of calls does not keep refused items in memory. @throws OverloadedError */
+  /**
+   * Throws if the buffer is full. It throws synchronously, so that a burst of calls does not keep rejected items in
+   * memory.
+   *
+   * @throws OverloadedError
+   */
   checkCapacity(): void {
     if (this.#items < MAX_ITEMS && this.#bytes < this.#maxMib * 1024 ** 2) return;
     throw new OverloadedError(

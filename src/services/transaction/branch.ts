@@ -62,7 +62,10 @@ export const preparedBranches = new WeakSet<object>();
 /** Contexts of `run` calls for which the coordinator knows that no earlier call took effect. */
 export const firstCalls = new WeakSet<BranchContext>();
 
-/** Contexts of `cancel` calls for which the coordinator knows that `run` wrote a fence row. */
+/**
+ * Contexts of `cancel` calls for which the coordinator knows that `run` was recorded in the fence table, which
+ * deduplicates a branch's operations.
+ */
 export const callsAfterRun = new WeakSet<BranchContext>();
 
 /** A step's work that runs in one database transaction, which the coordinator's own writes can share. */
@@ -101,7 +104,11 @@ export function kindOf(branch: object): BranchKind | undefined {
 
 /** Lets a branch whose work can be lost vote before the coordinator decides. */
 export interface Voter {
-  /** Promises that the branch waits for the decision. @throws QuorateError with code `branch-lost` if it cannot */
+  /**
+   * Votes to commit: guarantees that the branch keeps its work until the decision arrives.
+   *
+   * @throws QuorateError with code `branch-lost` if it cannot
+   */
   vote(transaction: string, branch: string): Promise<void>;
   /** Withdraws the vote when no decision will follow. */
   withdraw(transaction: string, branch: string): void;

@@ -1,7 +1,10 @@
 import { crc32 } from '../../base/core/crc32.js';
 import { encoder } from '../../base/core/utf8.js';
 
-/** A short substitute for a string that is only compared for equality. This is a stored format. */
+/**
+ * Returns the length and CRC-32 of a string, to store in its place when only equality matters. Checksums are persisted,
+ * so the format must not change.
+ */
 export function checksumOf(text: string): string {
   return `${text.length}:${crc32(encoder.encode(text))}`;
 }

@@ -31,7 +31,7 @@ export async function decisionOf(store: DecisionStore, transaction: string, bran
     Array.isArray(steps) ? (steps as TransactionHistory['steps']).find((step) => step.name === name)?.value : undefined;
   const outcome = recordOf(branch);
   if (outcome !== undefined) return isFailure(outcome) ? 'abort' : 'commit';
-  // The step may still fail.
+  // A step that has begun but has no outcome may still fail, so its branch is undecided.
   return found.state === 'committing' && recordOf(BEGIN + branch) !== undefined ? 'open' : 'commit';
 }
 

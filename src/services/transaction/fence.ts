@@ -37,8 +37,8 @@ export interface FenceAnswer<Result> {
 }
 
 /**
- * A fence row is inserted with the previous operation's result as a guess, which often saves an update. Results longer
- * than this are not used as a guess.
+ * The longest result that is reused as a prediction. A fence row is inserted before its operation runs, prefilled with
+ * the previous operation's result; if the actual result is the same, no UPDATE is needed.
  */
 const MAX_PREDICTED_LENGTH = 100;
 
@@ -179,7 +179,11 @@ export class BranchFence {
     return this.#enter(query, operation, this.#insert, null);
   }
 
-  /** @param result - the initial value of the row's `result` column */
+  /**
+   * Inserts the operation's fence row, and returns the verdict on whether to do its work.
+   *
+   * @param result - the initial value of the row's `result` column
+   */
   async #enter(
     query: DriverQuery,
     operation: FencedOperation,

@@ -62,7 +62,7 @@ export const lockTimeoutSql = {
   mysql: {
     begin: (query: Query, ms: number) =>
       query(`SET @quorate_wait = @@innodb_lock_wait_timeout, innodb_lock_wait_timeout = ${Math.ceil(ms / 1000)}`),
-    // The connection may be gone.
+    // Restores the previous timeout. Errors are ignored, because the connection may already be closed.
     end: (query: Query) => query('SET innodb_lock_wait_timeout = @quorate_wait').catch(() => {}),
   },
 } as const;
@@ -84,7 +84,8 @@ export async function endBranch(
   const { clock } = fence.database;
   const deadline = clock.now() + BUSY_MS;
   for (let failures = 1; ; failures++) {
-    // A rolled-back branch must also be fenced, or it could run again.
+    // A commit is complete here. A rollback must also be recorded in the fence table, or a delayed call could run the
+    // branch again.
     if ((await end()) && decision === 'commit') return;
     const isOver = await (decision === 'commit' ? wasCommitted(fence, context) : blockRerun(fence, context));
     if (isOver) return;
@@ -96,7 +97,11 @@ export async function endBranch(
   }
 }
 
-/** @returns `false` while the branch is still open */
+/**
+ * Checks in the fence table that a branch has committed, and throws if it was rolled back.
+ *
+ * @returns `false` while the branch is still open
+ */
 async function wasCommitted(fence: BranchFence, names: BranchNames): Promise<boolean> {
   const verdict = await tryEnterFence(fence, runOf(names), []);
   if (verdict === null || verdict === 'repeated') return verdict !== null;
@@ -114,7 +119,7 @@ async function blockRerun(fence: BranchFence, names: BranchNames): Promise<boole
 }
 
 /**
- * Enters the fence in a transaction of its own.
+ * Tries to insert an operation's fence row in a separate transaction, waiting only briefly for locks.
  *
  * @param commitOn - the verdicts for which the fence row is committed
  * @returns `null` while another transaction holds the row

@@ -6,19 +6,19 @@
 /** The reserved prefix. No step name begins with it. */
 export const MARK = '~';
 
-/** Followed by a step name: the step may have begun. */
+/** The name prefix of the record written before a step runs. The step's name follows. */
 export const BEGIN = `${MARK}begin `;
 
-/** Followed by a claim token: the coordinator released that claim. */
+/** The name prefix of the record written when a coordinator releases its lease. The fencing token follows. */
 export const PAUSE = `${MARK}pause `;
 
-/** Followed by an event name: holds the event's value, or a timeout marker. */
+/** The name prefix of a record that holds an event's value or a timeout marker. The event's name follows. */
 export const EVENT = `${MARK}event `;
 
 /** Holds the data that `continueAsNew` passed on from the previous run. */
 export const RUN = `${MARK}run`;
 
-/** Followed by a claim token: an operator requested a retry during that claim. */
+/** The name prefix of an operator's request to retry a running transaction. The current fencing token follows. */
 export const RETRY = `${MARK}retry `;
 
 /** The name under which the transactions of a saga's version are stored, so that older code does not claim them. */

@@ -22,7 +22,7 @@ export function stringifyValue(value: unknown): string {
   }
 }
 
-/** @throws as `JSON.stringify`, except for a bigint */
+/** Converts a value to a JSON-safe {@link StoredValue}. @throws as `JSON.stringify`, except for a bigint */
 export function storedValue(value: unknown, keepsDates = false): StoredValue {
   const paths = new Map<unknown, Path>();
   const bigints: Path[] = [];

@@ -54,7 +54,7 @@ export async function runJournalCommand(
   if (keys !== null) await readJournalKeys(keys); // fail fast on a bad key file
   await backUpRegularly({
     ...{ directory, target, everyMs, keep, signal: shutdownSignal() },
-    // Read each time, since the journal may get a new key meanwhile.
+    // Test that each backup can be restored. Reread the key file each time, because the key may be rotated.
     check: async (backup) => checkSeed(keys === null ? backup : decryptReplay(backup, await readJournalKeys(keys))),
     onBackup: (report) => {
       const verdict = report.records?.isVerified === false ? UNVERIFIED : 'can be restored';

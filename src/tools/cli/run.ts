@@ -78,7 +78,7 @@ function fail(error: unknown, json: boolean, { out, error: printError }: Streams
   const message = isQuorateError(error) ? `${text} [${code}]` : text;
   const { path, offset } = Object(error) as { path?: unknown; offset?: unknown };
   const location = { path: typeof path === 'string' ? path : null, offset: typeof offset === 'number' ? offset : null };
-  // Indent, so that no value in the message can start a line.
+  // Indent continuation lines, so that a value in the message cannot forge a log line (log injection).
   printError(`quorate: ${message.replace(/\n(?! )/g, '\n  ')}\n`);
   if (json) out(`${JSON.stringify({ ok: false, code, ...location, message })}\n`);
   if (isQuorateError(error)) return meaningOf(error).exit ?? 1;

@@ -19,7 +19,7 @@ export interface Streams {
 /** Prints a result, either as JSON with one object per line, or as text. */
 export type PrintResult = (data: readonly object[], text: string) => void;
 
-/** @param json - whether `--json` was passed */
+/** Creates a printer that writes JSON lines if `json` is set, and text otherwise. */
 export function createPrinter(json: boolean, { out }: Pick<Streams, 'out'>): PrintResult {
   return (data, text) => out(json ? data.map((item) => `${escapeControls(JSON.stringify(item))}\n`).join('') : text);
 }

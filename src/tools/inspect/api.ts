@@ -61,7 +61,11 @@ export class Api {
     this.#deps = deps;
   }
 
-  /** @param isFromPeer - whether another member forwarded the request */
+  /**
+   * Handles an API request, and turns any error into an error response.
+   *
+   * @param isFromPeer - whether another member forwarded the request
+   */
   async answer(request: PeerRequest, isFromPeer = false): Promise<PeerAnswer> {
     try {
       const { status, json } = await this.#route(request, isFromPeer);

@@ -127,7 +127,7 @@ export function clusterViewOf(part: string, ownStatus: LogStatus, others: readon
   const healthy = members
     .filter(({ id, state }) => observer.voters.includes(id) && state === 'well')
     .map(({ id }) => id);
-  const { quorums } = ownStatus; // the same on all members, and remote copies are not validated
+  const { quorums } = ownStatus; // use the local quorum settings: all members share them, and a peer's copy is not validated
   const mayFail =
     leader === null || observer.isChanging ? 0 : faultToleranceOf({ ...observer, quorums }, members, healthy);
   const store = observer.store ?? ownStatus.store;
@@ -165,7 +165,7 @@ function restrictTo({ threshold, parts, weights }: QuorumSystem, healthy: readon
 }
 
 function quorumFaultTolerance(system: QuorumSystem, healthy: readonly NodeId[]): number {
-  // `resilience` throws if the system is too complex to analyse.
+  // Report 0 if `resilience` throws, which it does for a quorum system that is too complex to analyse.
   return tryOrUndefined(() => (isQuorum(system, healthy) ? resilience(restrictTo(system, healthy)) : 0)) ?? 0;
 }
 

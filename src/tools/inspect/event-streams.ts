@@ -86,6 +86,6 @@ function formatServerSentEvent(event: InspectedEvent): string {
 
 /** Closes a stream, unless its reader has already cancelled it. */
 function close(controller: ReadableStreamDefaultController): void {
-  // It throws if the stream is closed already.
+  // `controller.close()` throws if the stream is already closed.
   tryOrUndefined(() => controller.close());
 }

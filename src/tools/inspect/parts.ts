@@ -128,7 +128,11 @@ export class NamedPart {
     });
   }
 
-  /** @throws QuorateError with code `opening`, or the error with which the part failed to open */
+  /**
+   * Returns the part, which must have finished opening.
+   *
+   * @throws QuorateError with code `opening`, or the error with which the part failed to open
+   */
   require(): ExtendedPart {
     if (this.part !== null) return this.part;
     if (this.failure !== null) throw this.failure;
@@ -147,7 +151,10 @@ export function memberOf(part: unknown): Part | undefined {
   return hasMethods<Part>(member, 'status') ? member : undefined;
 }
 
-/** Also compares `node`, because the parts of an app wrap the same member in different objects. */
+/**
+ * Whether two objects represent the same cluster member. Also compares `node`, because the parts of an app wrap the
+ * same member in different objects.
+ */
 function isSameMember(member: object, other: unknown): boolean {
   return other === member || ('node' in member && member.node === (Object(other) as { node?: unknown }).node);
 }

@@ -45,7 +45,7 @@ export class Peers {
     this.#requests = openRequests(transport.channel(CHANNEL), { clock, handler, maxPending: 256, maxServing: 64 });
   }
 
-  /** @throws the same errors as `Requests.request` */
+  /** Forwards a request to another member. @throws the same errors as `Requests.request` */
   async ask(member: NodeId, request: PeerRequest): Promise<PeerAnswer> {
     const timeoutMs = request.method === 'GET' ? STATUS_TIMEOUT_MS : COMMAND_TIMEOUT_MS;
     const { status, body } = Object(

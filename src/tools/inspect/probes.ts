@@ -66,7 +66,10 @@ export class Probes {
   }
 }
 
-/** A part that is still opening counts as alive, because a restart would only make it start over. */
+/**
+ * Runs a part's liveness check. A part that is still opening counts as alive, because a restart would only make it
+ * start over.
+ */
 function checkLive({ part, failure }: NamedPart): void {
   if (failure !== null) throw failure;
   part?.checks.live?.();

@@ -1,2 +1,5 @@
-/** The version of this package, as in `package.json`: a bundle cannot read that file. A test compares the two. */
+/**
+ * The version of this package. It is copied from `package.json`, because bundled code cannot read that file. A test
+ * checks that the two match.
+ */
 export const VERSION = '0.4.0';

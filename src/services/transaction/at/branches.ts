@@ -86,7 +86,7 @@ export class AtBranches {
   /** Creates the tables that all branches share, if they are missing. `install` also creates them. */
   async createTables(): Promise<void> {
     await this.#fence.createTable();
-    // The triggers' helper tables are created in the current schema, and these must be beside them.
+    // Create the shared tables in the current schema, because the triggers' helper tables are created there too.
     for (const table of this.#tables) await prepareTables(this.#database, table.schema);
   }
 
@@ -157,7 +157,10 @@ export class AtBranches {
     );
   }
 
-  /** Tries each undo strategy in its own database transaction, so a failed attempt changes nothing. */
+  /**
+   * Undoes the branch's changes, trying one strategy after another. Each runs in its own database transaction, so a
+   * failed attempt changes nothing.
+   */
   async #cancel(context: BranchContext): Promise<void> {
     if ((await this.#undo(context, 'backward')) === null) return;
     const installFailure = await this.#updateTables(context);
@@ -172,7 +175,11 @@ export class AtBranches {
     throw new QuorateError(refusal.code, message, { cause: refusal.cause });
   }
 
-  /** @returns the reason why this strategy cannot restore the rows, or `null` on success */
+  /**
+   * Tries to restore the branch's rows with one strategy.
+   *
+   * @returns the reason why the strategy failed, or `null` on success
+   */
   async #undo(context: BranchContext, strategy: UndoStrategy): Promise<QuorateError | null> {
     const { transaction, branch } = context;
     const dialect = this.#dialect;
@@ -229,8 +236,8 @@ export class AtBranches {
     try {
       return await work();
     } finally {
-      // These statements are refused once the transaction has ended. MariaDB and MySQL variables outlive the
-      // transaction and would attribute later writes to this branch, so discard the connection.
+      // Clearing the session state fails if the transaction has already ended. In MariaDB and MySQL the variables would
+      // then stay set and attribute later writes to this branch, so discard the connection.
       for (const text of end) await query(text).catch(() => statementsOf(query)?.discardConnection());
     }
   }

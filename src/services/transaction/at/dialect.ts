@@ -127,7 +127,7 @@ export interface Dialect {
   touchedTables(query: Query, names: BranchNames): Promise<readonly TouchedTable[]>;
   /**
    * The installed tables of a schema that have lost a trigger; `null` if this user may not see triggers. Only needed
-   * where {@link touchedTables} misses such migrations.
+   * for databases in which {@link touchedTables} cannot detect that a migration dropped the triggers.
    */
   withoutTriggers?(query: Query, schema: string | null): Promise<readonly TableName[] | null>;
   /**

@@ -9,7 +9,7 @@ import { joinColumns } from './fragments.js';
 import { quoted, type TableName } from './names.js';
 import { isTypeCompatible, matchImages, type TableDescription } from './tracked-table.js';
 
-/** NULL is explicit because MySQL may default a timestamp column to NOT NULL. */
+/** The SQL definition of an image column. NULL is explicit because MySQL may default a timestamp column to NOT NULL. */
 const definition = (name: string, { imageType }: Column): string => `${name} ${imageType} NULL`;
 
 /** The statement that creates the undo table. */

@@ -89,7 +89,11 @@ export class Installer {
     this.warnInexact(name, 'it had no triggers for a moment during install; grant ALTER to avoid that');
   }
 
-  /** Logs each warning. @throws InvalidOptionError instead, with `strict` */
+  /**
+   * Logs each reason why an undo of the table might be inexact.
+   *
+   * @throws InvalidOptionError instead of logging, in `strict` mode
+   */
   refuseOrWarn(name: TableName, warnings: readonly string[]): void {
     if (this.#options.strict && warnings.length > 0) {
       const allowed = `a table that an undo restores exactly, but ${warnings.join('; and ')}`;
@@ -155,15 +159,16 @@ export class Installer {
   async #isOutdated(query: Query, name: TableName): Promise<boolean> {
     const description = await describeTable(this.#dialect, query, name);
     if (this.#dialect.name === 'sqlite') return !(await this.#isCurrent(query, description));
-    // Database servers skip the trigger comparison: an earlier release's triggers also record everything, and the user
-    // may lack permission to read them.
+    // On PostgreSQL and MySQL, do not compare trigger bodies: triggers from an earlier release still record every
+    // change, and this user may lack permission to read them.
     return hasChangedColumns(description) || (await this.#dialect.isUnrecorded?.(query, name)) === true;
   }
 
   /**
-   * Deletes orphaned images and locks, unless they may belong to another log.
+   * Deletes row images and locks that no log row refers to. Skipped if the triggers may write to the log table of
+   * another schema, whose rows are not checked here.
    *
-   * @returns whether the triggers write to another log
+   * @returns whether the triggers write to such another log table
    */
   async #deleteOrphans(query: Query, name: TableName): Promise<boolean> {
     const log = await this.#dialect.logOf(query, name);
@@ -303,8 +308,8 @@ function toInstallError({ text }: TableName, cause: unknown): unknown {
 }
 
 /**
- * MariaDB and MySQL use one error number for all table privileges, but the message names the missing privilege in every
- * language.
+ * Whether an error reports a missing ALTER privilege. MariaDB and MySQL use one error number for all table privileges,
+ * but the message names the missing privilege in every language.
  */
 function lacksAlter(cause: unknown): boolean {
   return hasCode(cause, 1142) && /\bALTER\b/.test(fullReasonOf(cause));

@@ -41,8 +41,8 @@ export interface TableName {
 }
 
 /**
- * The longest suffix that fits in an identifier after `quorate_undo_`, and the longest table name that the log can
- * store.
+ * Length limits: a suffix must fit in an SQL identifier after `quorate_undo_`, and a table name must fit in the log's
+ * `table_name` column.
  */
 export const [MAX_SUFFIX_LENGTH, MAX_TEXT_LENGTH] = [47, 128];
 

@@ -50,7 +50,7 @@ export class SchemaWatch {
   readonly #dialect: Dialect;
   readonly #installer: Installer;
   readonly #isStrict: boolean;
-  /** The last version of each table that needed no further action. */
+  /** The schema version at which each table was last checked. The check is skipped until the version changes. */
   readonly #versions = new Map<string, string>();
   /** The schemas in which an undo looks for lost triggers. `null` is the default one. */
   readonly #schemas = new Set<string | null>([null]);
@@ -123,7 +123,10 @@ export class SchemaWatch {
     return warnings;
   }
 
-  /** Checks all tables, because a write to a table without triggers leaves no trace. */
+  /**
+   * Returns a warning for each installed table whose triggers were dropped. All tables are checked, because the log
+   * cannot show that a branch wrote to a table without triggers.
+   */
   async #lostTriggers(query: Query): Promise<string[]> {
     const warnings: string[] = [];
     for (const schema of this.#schemas) {
@@ -185,7 +188,7 @@ export class SchemaWatch {
     });
   }
 
-  /** @returns whether all the tables are now up to date */
+  /** Reinstalls the given tables, and returns whether all of them are now up to date. */
   async #update(tables: readonly TableName[]): Promise<boolean> {
     let isDone = true;
     for (const table of tables) {

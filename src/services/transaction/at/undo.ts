@@ -64,6 +64,8 @@ export class Undo {
   }
 
   /**
+   * Runs the undo.
+   *
    * @param check - receives the branch's changes, by table, before any is reverted
    * @throws QuorateError with code `row-changed`: others have changed one of the rows since
    * @throws QuorateError with code `undo-refused`: a rule of the database forbids it
@@ -95,7 +97,11 @@ export class Undo {
     return tables.filter((changes) => changes.length > 0);
   }
 
-  /** @returns `null` if an operator has deleted all images of the branch */
+  /**
+   * Loads a table's definition, limited to the recorded columns, and prepares the table for restoring rows.
+   *
+   * @returns `null` if an operator has deleted all of the branch's row images
+   */
   async #loadTable({ name, seqs }: TableLog): Promise<TrackedTable | null> {
     const [dialect, query] = [this.#dialect, this.#query];
     let first: string | undefined;
@@ -203,7 +209,8 @@ export class Undo {
     const refused: RestoreStep[] = [];
     for (const restore of restores) if (!(await this.#try(restore))) refused.push(restore);
     if (refused.length === 0) return refused;
-    // A chain of rows that refer to each other takes two passes at most, if its rows are in order.
+    // Some statements succeeded, so retry the rest in reverse order. A sorted chain of foreign key references then
+    // needs at most two passes, whichever way it points.
     if (refused.length < restores.length) return this.#tryAll(refused.reverse());
     if (!this.#dialect.checksStatements) return refused;
     for (const first of refused) {
@@ -215,7 +222,7 @@ export class Undo {
     return refused;
   }
 
-  /** @returns whether the database accepted the statement */
+  /** Runs one restore step inside a savepoint, and returns whether the database accepted it. */
   async #try(restore: RestoreStep): Promise<boolean> {
     await this.#query('SAVEPOINT quorate_restore');
     let isDone = true;

@@ -1,4 +1,7 @@
-/** The size of one generation. A node retains between one and two generations of finished commits. */
+/**
+ * How many finished commits are collected before the previous batch (generation) is evicted. The history thus retains
+ * up to twice this many.
+ */
 const GENERATION_SIZE = 10_000;
 
 /**

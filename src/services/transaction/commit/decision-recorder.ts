@@ -1,7 +1,10 @@
 import type { DecisionLog, DecisionRecord } from './protocol.js';
 import type { SubmitCommand, BackgroundRetries, ReportProblem } from './background-retries.js';
 
-/** Consecutive failures before one is reported. That takes 3 to 6 seconds, which allows for a leader election. */
+/**
+ * How many consecutive calls to the decision log must fail before the error is reported. With backoff that takes 3 to 6
+ * seconds, so a normal leader election goes unreported.
+ */
 const FAILURES_BEFORE_REPORT = 7;
 
 /** Calls a {@link DecisionLog} on behalf of a protocol machine, retrying until each call succeeds. */

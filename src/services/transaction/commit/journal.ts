@@ -11,7 +11,10 @@ import { parseSettlement, Settlements, type Settlement, type SettlementRecord } 
 /** The number of bytes appended between checkpoints. A checkpoint replaces the records with the open transactions. */
 const CHECKPOINT_EVERY_BYTES = 4 * 1024 * 1024;
 
-/** The names of the built-in protocols. Importing them would put all three into every bundle. */
+/**
+ * The default journal groups, which are named after the built-in protocols. The names are repeated here because
+ * importing the protocols would defeat tree shaking.
+ */
 const DEFAULT_GROUPS = ['two-phase-commit', 'three-phase-commit', 'paxos-commit'];
 
 /** Each record is a MessagePack value. A checkpoint is a list of records that rebuild the current state. */
@@ -102,8 +105,9 @@ async function replayValues(journal: Journal, group: string, replay: (value: unk
 }
 
 /**
- * Refuses a change of protocol while transactions are prepared. Each protocol has its own default group, so the new one
- * would find no vote, and abort a transaction that may be committed.
+ * Throws if a prepared transaction was journaled by a different commit protocol. Each protocol uses its own journal
+ * group, so the new protocol would not find this node's vote, and would abort a transaction that others may have
+ * committed.
  *
  * @throws MalformedError
  */

@@ -41,7 +41,7 @@ export type ResolvedCommitNodeOptions = Required<Omit<CommitNodeOptions, 'member
 
 const KEYS = 'transport journal clock group participant protocol members callTimeoutMs onError log';
 
-/** Without a resource nothing can be committed, and there is nothing to abort. */
+/** The default participant, for a node that only coordinates. It has no resource to commit, so it always votes no. */
 const NOTHING_TO_COMMIT: Participant = { prepare: () => 'no', commit: () => {}, abort: () => {} };
 
 /**

@@ -47,8 +47,8 @@ export type CommitOutput =
   | { readonly type: 'heuristic'; readonly report: HeuristicReport };
 
 /**
- * Additional outputs of a machine created with a journal identity. Each reports that a node may have lost its records
- * of a transaction.
+ * Extra outputs of a protocol machine, which report that a node may have lost its records of a transaction. The loss is
+ * detected through a random id that is stored in each journal.
  */
 export type JournalLost =
   | { readonly type: 'journalLost'; readonly transaction: string; readonly acceptor: NodeId }

@@ -13,7 +13,10 @@ import type { CommittedCommand, StateMachine } from '../../../replication/log/st
 import { decision, participants, transaction } from './names.js';
 import type { DecisionLog, DecisionRecord } from './protocol.js';
 
-/** The size of one generation. The table retains between one and two generations of finished decisions. */
+/**
+ * How many finished decisions are collected before the previous batch (generation) is evicted. The table thus retains
+ * up to twice this many.
+ */
 const GENERATION_SIZE = 100_000;
 
 type Command =

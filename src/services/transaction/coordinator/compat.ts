@@ -9,7 +9,7 @@ import { causesOf } from '../../../base/core/reason.js';
 import type { AnySaga } from './saga.js';
 import type { Registration } from './workers.js';
 
-/** How long a program may take to start. */
+/** How long after a saga is registered the program is assumed to be still initializing. */
 const STARTING_MS = 300_000;
 
 /** Tolerance for stores that round a transaction's age. */

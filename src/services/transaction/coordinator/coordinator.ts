@@ -158,7 +158,7 @@ export class Coordinator implements AsyncDisposable {
     return this.#wait('run', options, (signal) => this.#run(this.#check(definition, id, input), signal));
   }
 
-  /** Keeps the process alive and honours the signal, including during store calls. */
+  /** Runs `wait`, keeping the process alive. Rejects when the caller's signal aborts, even during a store call. */
   #wait(
     call: string,
     options: WaitOptions | undefined,
@@ -210,7 +210,7 @@ export class Coordinator implements AsyncDisposable {
     if (this.#isClosing) throw new ClosedError('the coordinator');
   }
 
-  /** @param onStored - called before the transaction can end */
+  /** Stores a new transaction, and runs it here if there is capacity. Calls `onStored` before it can end. */
   async #begin(request: StartRequest, onStored: () => void): Promise<void> {
     this.#requireOpen();
     const { store, leaseMs } = this.#options;
@@ -395,7 +395,7 @@ export class Coordinator implements AsyncDisposable {
     return this.#options.maxRunning - this.#runs.size - this.#reservedSlots;
   }
 
-  /** Reserves slots while a store call determines how many are needed. */
+  /** Counts `slots` against `maxRunning` while `work` creates or claims transactions in the store. */
   async #reserve<Result>(slots: number, work: () => Promise<Result>): Promise<Result> {
     this.#reservedSlots += slots;
     try {
@@ -429,7 +429,7 @@ export class Coordinator implements AsyncDisposable {
     this.#runs.set(id, { run, saga, ended });
   }
 
-  /** Reports that another claim has replaced this one, unless an operator caused that. */
+  /** Reports that the lease was lost and the transaction claimed again, unless an operator aborted it. */
   async #reportLost({ id, token }: TransactionHistory): Promise<void> {
     const { store, leaseMs, report } = this.#options;
     const record = await store.get(id).catch(() => null); // the poll loop reports store outages
@@ -479,7 +479,7 @@ function initialHistory(transaction: StartRequest & Pick<TransactionRecord, 'own
   return Object.assign({}, transaction, rest);
 }
 
-/** @throws QuorateError with code `id-reused` */
+/** Throws `id-reused` if an existing transaction with this id has a different saga name or input. */
 function requireSame(existing: TransactionRecord | null, { id, name, input }: StartRequest): void {
   if (existing === null) return;
   const hasSameInput = existing.input === input || existing.inputChecksum === checksumOf(input);

@@ -80,8 +80,8 @@ export class DeferredCreation {
 
   #resolveOwnership(existing: TransactionRecord | null): boolean {
     const { owner } = this.#transaction;
-    // An existing record is ours only if an attempt with a lost response may have stored it. Otherwise it belongs to an
-    // earlier call in this process.
+    // An existing record counts as ours only if this is a retry, because our earlier insert may have succeeded although
+    // its response was lost. Otherwise another call with the same id created it.
     const isOurs = existing === null || (this.#insertAttempts > 1 && existing.owner === owner && existing.token === 1);
     this.#stored.resolve(isOurs ? null : existing);
     return (this.#isOurs ??= isOurs);

@@ -226,7 +226,11 @@ function wholeFieldsOf(error: Error): Record<string, unknown> {
   return Object.fromEntries(fields.filter(([, value]) => isJson(value) && isData(value)));
 }
 
-/** @param value - has passed {@link isJson}, so only a `toJSON` can hide a cycle */
+/**
+ * Whether a value consists only of primitives, dates, arrays and plain objects.
+ *
+ * @param value - must have passed {@link isJson}, which rules out cycles other than behind a `toJSON`
+ */
 function isData(value: unknown): boolean {
   if (typeof value !== 'object' || value === null || isDate(value)) return typeof value !== 'function';
   return (Array.isArray(value) || isPlain(value)) && !('toJSON' in value) && Object.values(value).every(isData);

@@ -52,7 +52,8 @@ const CAPACITY_CODES: readonly string[] = ['queue-full', 'stream-full', 'too-man
 /**
  * Returns whether an error of a step is final, so that the step is not retried. Final errors are: codes that the table
  * of errors marks as final, statements that a database would refuse again (such as for a CHECK), and refusals by a
- * service (such as `sold-out`). Also checks the error's `cause`.
+ * service (such as `sold-out`). The last rule applies only where the table cannot tell whether an error is temporary
+ * (its `duration` is `unsure`). Also checks the error's `cause`.
  */
 export function isFinal(error: unknown): boolean {
   if (isPermanent(error)) return true;

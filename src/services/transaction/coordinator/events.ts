@@ -1,6 +1,7 @@
 /*
- * The events of one name form a queue of records in numbered slots. A record is an event, or a marker that a wait timed
- * out first. Records never change, and each writer takes the first empty slot, so the store decides every race.
+ * Events sent to a saga are stored in one queue per event name, as records with consecutive numbers (slots). A record
+ * is either an event, or a marker that the wait timed out before an event arrived. Records are write-once, and each
+ * writer takes the first empty slot, so the first write wins a race between an event and a timeout.
  */
 import { OverloadedError } from '../../../base/core/errors.js';
 import { warn } from '../../../base/core/report.js';
@@ -70,7 +71,8 @@ export async function sendEvent(
 ): Promise<boolean> {
   let answer: boolean | undefined;
   let hasWritten = false;
-  // Only the next read shows which writer won the slot.
+  // A concurrent writer may take the same slot first, and the write does not report that. So after writing, the loop
+  // reads again to check that this event was stored.
   const changeOf = (transaction: TransactionHistory): TransactionChange | null => {
     const { state } = transaction;
     const history = new History(transaction);

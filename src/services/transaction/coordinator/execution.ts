@@ -68,12 +68,12 @@ export class Execution {
   #order: number;
   #lastDelivered: ExecutedStep | undefined;
   #lastCalled: ExecutedStep | undefined;
-  /** Whether the function has called nothing since its last outcome. It may await a computation, such as a hash. */
+  /** True if no step was called since the last outcome: the saga function may be awaiting other async work. */
   #mayBeComputing = false;
   #cancelRelease: Cancel = ignore;
   /**
-   * Stores the most recently delivered failure. This is deferred until the function continues, because after a pivot a
-   * step whose error the function does not catch is retried.
+   * Persists the last step failure once the saga function continues. Past the pivot (the point of no return), an
+   * uncaught failure must stay unrecorded so that the step is retried.
    */
   #storeFailure: () => void = ignore;
   #cancelStoring: Cancel = ignore;
@@ -84,7 +84,7 @@ export class Execution {
   #isOverdue = false;
   #output: string | null = null;
   #interruption: Interruption | null = null;
-  /** The pause of a step, which becomes the interruption when nothing else is left to do. */
+  /** A failing step's request to suspend the saga until its retry. Takes effect once no other step is running. */
   #pendingPause: Interruption | null = null;
   #hasEnded = false;
 
@@ -186,7 +186,7 @@ export class Execution {
     return [...this.#uncalled];
   }
 
-  /** A step that keeps failing must not hold up the steps that follow a parallel wait or timeout. */
+  /** Suspends the saga for a step's retry. Deferred if it has waits or timeouts, whose next steps must still run. */
   #pauseStep(pause: Interruption): void {
     const hasDeadlines = this.#waitSteps.size > 0 || this.steps.some(hasTimeout);
     if (!hasDeadlines || this.#isRewinding) this.interrupt(pause);
@@ -235,7 +235,7 @@ export class Execution {
     else this.#cancelRelease = onDeadline(this.#settings.clock, holdMs, release);
   }
 
-  /** How long the saga waits in memory because of its held branches, which can vote only in this process. */
+  /** How long the saga must stay in memory, because only this process can commit its open database transactions. */
   get #holdMs(): number {
     return this.#ledger.state === 'open' && this.steps.some(isHeld) ? HELD_BRANCH_MS : 0;
   }
@@ -255,7 +255,7 @@ export class Execution {
   #threw(error: unknown): void {
     if (this.#isRewinding) return;
     const mayBeEarly = this.#settings.isStarting === true && storedError(error).step === undefined;
-    // An earlier run got further if there are unseen steps, so then the kind of error does not matter.
+    // Recorded but uncalled steps show that an earlier run got further, so blame any error on incomplete startup.
     if (mayBeEarly && (isUninitialized(error) || (this.#uncalled.size > 0 && this.#replayProblem === undefined))) {
       this.#runner.postpone(error);
       this.#checkEnded();
@@ -329,8 +329,8 @@ export class Execution {
   }
 
   /**
-   * The assumed progress of a step without a record. A claim that stored nothing may have begun the step, unless the
-   * step follows an outcome that such a claim cannot have seen.
+   * Estimates the progress of an unrecorded step. An earlier owner that stored nothing (`hasGaps`) may have run it,
+   * unless it depends on an outcome first produced in this execution.
    */
   #progressWithoutRecord(hasUndo: boolean): StepProgress {
     const { history, attempts } = this.#ledger;

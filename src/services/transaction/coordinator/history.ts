@@ -35,7 +35,7 @@ export interface StoredWait {
 
 /** An event that was sent, or a marker that the wait timed out first. */
 export interface StoredEvent {
-  /** The transaction's age when the event or timeout occurred. */
+  /** When the event or timeout occurred, in milliseconds since the transaction was created. */
   readonly ageMs: number;
   /** The JSON of a {@link StoredResult}; absent if the wait timed out first, and empty if compaction dropped it. */
   readonly result?: string;
@@ -52,7 +52,7 @@ export interface StoredEvent {
 /** One run of a saga's function, from its start or from `continueAsNew`. */
 export interface StoredRun {
   readonly number: number;
-  /** Lower tokens belong to earlier runs. */
+  /** The fencing token of this run's first claim. Records with lower tokens belong to earlier runs. */
   readonly firstToken: number;
   /** Replaces the input of the transaction. */
   readonly input?: string;
@@ -78,10 +78,16 @@ export interface PauseRecord {
   readonly steps: readonly (readonly [label: string, progress: StepProgress])[];
 }
 
-/** Limits the pause records of a transaction that is retried indefinitely. */
+/**
+ * After this many consecutive retries without progress, no more {@link PauseRecord}s are stored, which bounds the size
+ * of the history.
+ */
 const MAX_PAUSES = 100;
 
-/** The records that earlier claims stored for a transaction, and the facts derived from them. */
+/**
+ * A saga's stored records, parsed and indexed for replay. A claim is one period in which a coordinator holds the
+ * transaction's lease; a pause is the orderly release of a claim.
+ */
 export class History {
   readonly run: StoredRun = { number: 1, firstToken: 1, received: [] };
   /** The version of the saga that began this run. */
@@ -94,7 +100,10 @@ export class History {
    * coordinators.
    */
   readonly hasGaps: boolean;
-  /** How many claims in a row ended without progress and without a pause, for example because of a crash. */
+  /**
+   * How many consecutive owners of the transaction neither made progress nor released it, for example because they
+   * crashed.
+   */
   readonly lostClaims: number;
   /**
    * Whether so many consecutive claims made no progress that later claims no longer store a {@link PauseRecord}. Each

@@ -28,7 +28,8 @@ export class Housekeeping {
     if (now - this.#ranAt < INTERVAL_MS) return;
     const { store, keepMs, leaseMs, report, hasList: hasTransactionsOption } = this.#settings;
     this.#ranAt = now;
-    // A process that only starts sagas may not know the workers' keepMs.
+    // Only workers delete old transactions, because a process that only starts sagas may be configured with a different
+    // `keepMs`.
     const shouldClean = hasTransactionsOption || this.#sagas.byName.size > 0;
     if (shouldClean && (await store.clean(keepMs, CLEAN_BATCH_SIZE)) === CLEAN_BATCH_SIZE) {
       this.#ranAt = -Infinity; // there are more: the next poll continues

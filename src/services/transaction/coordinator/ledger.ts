@@ -67,7 +67,10 @@ export class SagaLedger {
   readonly #creation: DeferredCreation | null;
   #records: StepRecord[] = [];
   #state: TransactionState;
-  /** Whether the state must be written even without records. That fails if an operator has decided otherwise. */
+  /**
+   * Forces the next flush to write the state even if no records are buffered. The store rejects that write if an
+   * operator has aborted the transaction, which is how the abort is detected.
+   */
   #mustWriteState = false;
   #lastWrite: Promise<unknown> = Promise.resolve();
   #writes = 0;
@@ -214,7 +217,8 @@ export class SagaLedger {
 
   async #write(requested: TransactionChange, send?: ChangeSender): Promise<void> {
     const steps = [...this.#records.splice(0), ...(requested.steps ?? [])];
-    // Neither a step nor a pause may follow an abort, so each write to an open transaction includes the expected state.
+    // Include the expected state in each write to an open transaction, so that the store rejects the write if the
+    // transaction was aborted meanwhile.
     const includesState = this.#state === 'open' || (this.#mustWriteState && !hasEnded(this.#state));
     const state = includesState ? { state: this.#state } : {};
     // On Node.js 20, adding properties after a leading spread is several times slower than this.
@@ -291,7 +295,8 @@ export class SagaLedger {
    */
   async keepOpen(query: Query, committed: Promise<void>): Promise<void> {
     const change = await new Promise<TransactionChange>((close) => (this.#openStep = { close, committed }));
-    // The fence has the result of the step, and nothing reads the record of a transaction that has committed.
+    // If this write commits the whole saga, omit the step records: a committed saga is never replayed, and the fence
+    // table already stores the step's result.
     await this.writeIn(query, change.state === 'committed' ? { ...change, steps: [] } : change);
   }
 

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { soon } from '../../../base/waiting/index.js';
 
-/** More microtasks than a saga function is expected to need between two steps. */
+/** How many microtasks to yield so that a saga function can reach its next step. A generous estimate. */
 const MICROTASK_COUNT = 32;
 
 /**

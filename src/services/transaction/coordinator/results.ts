@@ -45,6 +45,8 @@ export function encodeEvent(name: string, value: unknown, options: LogOptions): 
 }
 
 /**
+ * Encodes a result as JSON, and checks that it can be stored.
+ *
  * @param outcome - the `outcome` of any error thrown here
  * @returns the encoded result
  * @throws FinalError if JSON cannot represent the value, or it exceeds a million characters

@@ -104,7 +104,7 @@ export class SagaRun {
     await this.#ledger.written;
   }
 
-  /** Never rejects. */
+  /** Runs the transaction until it ends, must wait, or loses its lease. Never rejects. */
   async run(): Promise<RunEnd> {
     const ledger = this.#ledger;
     try {
@@ -239,8 +239,8 @@ export class SagaRun {
     } catch (error) {
       return this.#abort(error);
     }
-    // If the result is stored with the decision, losing the final write only repeats the confirmation of prepared
-    // branches.
+    // If only prepared (XA) branches remain, store the result with the decision. The final write then need not be
+    // durable: losing it only repeats their idempotent confirmations.
     const isTwoPhase = due.every(({ branch }) => preparedBranches.has(branch));
     await ledger.write({ state: 'committing', ...(isTwoPhase && { output }), attempts: 0 });
     return this.#finish('committed', output, true, !isTwoPhase);
@@ -254,7 +254,8 @@ export class SagaRun {
     if (ledger.isResumed || execution.steps.some(mayNeedWork) || ledger.isWriting)
       await ledger.write({ state: 'aborting', output, attempts: 0 });
     await execution.endSteps(GRACE_MS);
-    // Unrecorded steps may follow a step whose result is stored only by its branch. The next claim's rewind finds them.
+    // If an earlier owner stored no records, it may have run further steps after a step whose result only its branch
+    // stores. Retry, so that the next replay recalls that result and finds the steps to compensate.
     const needsRecall = ({ branch, hasOutcome }: ExecutedStep): boolean => branch.recall !== undefined && !hasOutcome;
     if (!isRewound && ledger.history.hasGaps && execution.steps.some(needsRecall)) return this.#retryLater(0, null);
     return this.#finish('aborted', output, false);
@@ -321,7 +322,8 @@ export class SagaRun {
   async #finishEarly(): Promise<FinishResult> {
     const [ledger, { steps, isAtPivot }] = [this.#ledger, this.#execution];
     if (ledger.state === 'open' && !isAtPivot) withdrawVotes(ledger.id, steps);
-    // A confirmation may use the result of a later step, so a retry or a restart alone does not trigger it early.
+    // Confirm early only if the step holds a database transaction open, or the saga is waiting for a sleep or an event.
+    // Otherwise wait for the end, because a confirmation may use the result of a later step.
     const isDue = (step: ExecutedStep): boolean =>
       needsConfirm(step) && (isHeld(step) || this.#execution.waits.areAwaited);
     const confirm = ledger.state === 'committing' ? steps.filter(isDue) : [];
@@ -336,7 +338,11 @@ export class SagaRun {
     return finishSteps({ cancel, confirm, stranded: [] }, ledger, settings);
   }
 
-  /** @param problems - receives a message if a fence cannot be read */
+  /**
+   * Finds completed steps that are recorded only in a `BranchFence` table.
+   *
+   * @param problems - receives a message if such a table cannot be read
+   */
   #findUnrecorded(isCommit: boolean, problems: string[]): Promise<string[]> {
     const store = isCommit ? null : this.#settings.store;
     return unrecordedSteps(this.#ledger.id, this.#stepsToFinish, store).catch((error: unknown) => {
@@ -387,8 +393,8 @@ export class SagaRun {
   }
 
   /**
-   * Caps a delay at the saga's timeout. A claim that began after the timeout was unable to abort, so its delay is not
-   * capped.
+   * Caps a retry delay at the time left until the saga's timeout. There is no cap if the timeout had already passed
+   * when this run began, because the saga evidently cannot abort.
    */
   #capAtTimeout(pauseMs: number): number {
     if (!this.#canTimeOut) return pauseMs;

@@ -48,7 +48,9 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
   }) as VersionedStep;
 }
 
-/** @param begin - if it throws, the call rejects */
+/**
+ * Creates the promise for a step or wait, and passes its resolvers to `begin`. If `begin` throws, the promise rejects.
+ */
 function promiseOf(begin: (call: StepCall) => void): Promise<unknown> {
   let settle!: Omit<StepCall, 'promise'>;
   const promise = new StepPromise((resolve, reject) => (settle = { resolve, reject }));

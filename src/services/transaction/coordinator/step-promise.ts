@@ -23,7 +23,10 @@ export class StepPromise extends Promise<unknown> {
   #awaits = 0;
   #isDeriving = false;
 
-  /** Returns `Promise`, because the engine would otherwise wrap this promise in a native one. */
+  /**
+   * Counts each `await`, which reads this property. Returns `Promise`, because the JavaScript engine would otherwise
+   * wrap this promise in a native one.
+   */
   override get ['constructor'](): typeof Promise | typeof StepPromise {
     if (!(#awaits in this) || this.#isDeriving) return StepPromise;
     this.#awaits++;

@@ -42,7 +42,7 @@ export interface StepRunnerHost {
   hasOneStep(): boolean;
   /** Releases the claim on the transaction until its next attempt. */
   pause(attempts: number, problem: string, isFinal?: boolean): void;
-  /** @param value - the encoded result */
+  /** Reports that a step succeeded. `value` is its encoded result. */
   done(step: ExecutedStep, value: string): void;
   failed(step: ExecutedStep, error: unknown): void;
 }
@@ -103,8 +103,8 @@ export class StepRunner {
         if (host.signal.aborted) return; // the abort may be the only cause of the error
         const isRefusal = isFinal(error) || step.options.isFinal?.(error) === true;
         const effect = effectOfError(error, isRefusal);
-        // A refusal most likely applies to an earlier unanswered attempt too. A pivot needs certainty, so the effect
-        // stays `possible`.
+        // If the service rejected this attempt, it probably also rejected an earlier attempt whose response was lost.
+        // That is not certain enough for a step that cannot be undone, so the effect is only lowered to `possible`.
         step.effect = greaterEffect(isRefusal && previousEffect === 'unanswered' ? 'possible' : previousEffect, effect);
         if (!isRefusal && this.#remainingMs(step) <= 0) return this.#timeOut(step);
         step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
@@ -123,8 +123,8 @@ export class StepRunner {
   }
 
   /**
-   * Whether the backoff must run in memory. A stored pause begins only after parallel steps end, which could use up
-   * this step's timeout.
+   * Whether to wait out the backoff in memory instead of suspending the saga. Suspending first waits for parallel steps
+   * to end, which could use up this step's timeout.
    */
   #mustWaitInMemory(step: ExecutedStep): boolean {
     return hasTimeout(step) && !this.#host.hasOneStep();

@@ -22,8 +22,8 @@ export function mayHaveHappened(effect: Effect): boolean {
 }
 
 /**
- * An obligation that a step imposes when its transaction ends. It is stored, because a later release may no longer have
- * the step.
+ * What a step requires when its transaction ends: a confirmation, a compensation (`cancel`), or no abort at all
+ * (`pivot`). It is stored, because a later version of the saga may no longer contain the step.
  */
 export type StepDuty = 'confirm' | 'cancel' | 'pivot';
 
@@ -107,7 +107,11 @@ export function branchOf(
   throw new InvalidOptionError('a step', action, 'a function, or a branch with run, confirm or cancel');
 }
 
-/** @param operation - `''` for the work of the step itself */
+/**
+ * Builds the context for a call of a step, including its idempotency key.
+ *
+ * @param operation - `confirm`, `cancel`, or `''` for the step's own work
+ */
 export function contextOf(transaction: string, label: string, operation: string, signal: AbortSignal): StepContext {
   return { transaction, branch: label, key: `${transaction}/${label}${operation && `/${operation}`}`, signal };
 }

@@ -33,7 +33,11 @@ export class ResultWaiters {
       throw new OverloadedError('the number of calls that wait for transactions', this.#limit);
   }
 
-  /** @param creation - the transaction's creation; if it rejects, so does this call */
+  /**
+   * Waits for the result of a transaction.
+   *
+   * @param creation - the transaction's creation; if it rejects, so does this call
+   */
   wait(id: string, signal?: AbortSignal, creation?: Promise<void>): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const unwatch = signal && onAbort(signal, () => end(() => reject(signal.reason)));

@@ -147,8 +147,8 @@ export class Waits {
   }
 
   /**
-   * Warns if an event may have been dropped. A user's own promise hides the winner of a race, so the event then counts
-   * as read.
+   * Warns if an event may have been consumed without being handled. If user code wraps a wait in its own promise, we
+   * cannot detect that the wait lost a `Promise.race`, so its event counts as read.
    */
   #warnIfUnread({ name, step, promise, given: delivery }: WaitCall): void {
     if (delivery === undefined || step.effect !== 'done' || step.hasFollower || !promise.isUsed) return;
@@ -159,7 +159,10 @@ export class Waits {
     warn(this.#settings, 'unsafe-setting', `${problem}; ${remedy}`);
   }
 
-  /** The first slot that is empty, has an event that no wait has taken, or has the timeout of this wait. */
+  /**
+   * The position in the event queue that decides this wait: the first that is empty, holds an unconsumed event, or
+   * holds this wait's timeout marker.
+   */
   #slotFor({ name, untilAgeMs }: OpenWait): number {
     const queue = this.#queues.get(name) ?? [];
     const taken = new Set(this.#calls.get(name)!.map(({ step }) => step.effect === 'done' && (step.slot ?? 1)));

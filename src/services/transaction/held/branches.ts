@@ -140,8 +140,8 @@ export class HeldBranches {
   };
 
   /**
-   * A branch that is open in another process counts as lost: that process has promised nothing, and may be shutting
-   * down.
+   * Votes to commit, or throws `branch-lost` if the branch is not open in this process. A branch that is open in
+   * another process cannot be relied on, because that process has not voted and may be shutting down.
    */
   async #vote(names: BranchNames): Promise<void> {
     const limit = { clock: this.#fence.database.clock, timeoutMs: this.#options.maxHoldMs, what: 'the database' };

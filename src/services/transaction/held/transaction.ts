@@ -32,7 +32,8 @@ export class HeldTransaction<Result> {
       end: async (query) => {
         if (this.#outcome === 'abort')
           throw new QuorateError('branch-ended', 'the branch was cancelled during its work');
-        // A deferred constraint would otherwise fail at COMMIT, after the decision.
+        // The check that runs at voting time. It fails on a dead connection or a violated deferred constraint, which
+        // would otherwise surface only at COMMIT, after the decision.
         this.#check = () => query(database.dialect === 'postgres' ? 'SET CONSTRAINTS ALL IMMEDIATE' : 'SELECT 1');
         finished.resolve(result);
         await this.#decided.promise;

@@ -56,7 +56,8 @@ export class CommitOrder {
       (rows) => this.#fence.database.dialect === 'mysql' || rows.length > 0,
       (error: unknown) => (faultOf(error) === 'duplicate' ? false : Promise.reject(error)),
     );
-    // `clean` may have left the stamp of an earlier use of the id. An upsert would always need the UPDATE privilege.
+    // If the id is reused, a stamp row from its earlier use may remain, so overwrite it. An upsert is avoided because
+    // it would require the UPDATE privilege for every call.
     if (!isNew) await this.#update(query, id);
   }
 

@@ -130,7 +130,7 @@ export class MessageTable {
     );
     this.schema = [...this.#table.schema, ...(dialect === 'mysql' ? [] : createIndexes), ...leases.schema];
     const onConflict = order === 'due' && dialect !== 'mysql' ? ' ON CONFLICT DO NOTHING' : '';
-    // PostgreSQL cannot prepare a transaction with NOTIFY.
+    // Skip NOTIFY inside an XA branch, because PostgreSQL rejects PREPARE TRANSACTION after a NOTIFY.
     const notify = `, CASE WHEN current_setting('${IN_XA}', true) = 'on' THEN '' ELSE pg_notify('${channel}', '')::text END`;
     const returned = dialect === 'mysql' ? '' : ` RETURNING id${channel ? notify : ''}`;
     this.#insert = `INSERT INTO ${this.name} (message_id, message_key, key_range, body, added, due${traces ? ', traceparent' : ''})
@@ -148,7 +148,7 @@ export class MessageTable {
     return this.order === 'keys' ? key : id;
   }
 
-  /** @returns false for a duplicate id, which only tables ordered by `due` detect */
+  /** Inserts a message. Returns `false` for a duplicate id, which only tables ordered by `due` detect. */
   async insert(query: DriverQuery, message: NewMessage): Promise<boolean> {
     const { id, key, text, due = 0, traceparent = null } = message;
     const names = [checkName('id', id), checkName('key', key), rangeOf(this.groupOf(message))];
@@ -271,7 +271,7 @@ export class MessageTable {
   async remove(messages: readonly StoredMessage[]): Promise<void> {
     if (this.database.dialect !== 'mysql')
       return this.#write(`DELETE FROM ${this.name} WHERE id IN (${rowIdsOf(messages)})`);
-    // For a DELETE, only a join keeps MySQL from scanning.
+    // Delete through a join, because MySQL might otherwise scan, and so lock, the whole table.
     const rowIds = messages.map(({ place: rowId }) => `SELECT ${rowId} AS place`).join(' UNION ALL ');
     await this.#write(`DELETE ${this.name} FROM (${rowIds}) AS places STRAIGHT_JOIN ${this.#byRowId} ON id = place`);
   }
@@ -307,7 +307,10 @@ export class MessageTable {
     return this.#change(id, (found) => this.remove(found));
   }
 
-  /** Finds the message with a non-locking read first, because MySQL would lock every row that a write scans. */
+  /**
+   * Applies `change` to the failed message with this id. Finds it with a non-locking read first, because MySQL would
+   * lock every row that a write scans.
+   */
   async #change(id: string, change: (found: readonly StoredMessage[]) => Promise<void>): Promise<boolean> {
     const condition = 'WHERE due > 0 AND attempts > 0 AND message_id = $1';
     const found = await this.#select(`SELECT ${COLUMNS} FROM ${this.name} ${condition}`, checkName('id', id));

@@ -35,7 +35,8 @@ export class ReceiverTracker {
     // Divide the slots evenly among the busy receivers, and keep one share free for the others.
     const share = Math.max(Math.floor(this.#concurrency / (this.#calls.size + 1)), 1);
     if ((this.#calls.get(receiver) ?? 0) < share) return 0;
-    // Spread the backlog at the receiver's pace. If it all came due at once, the slots would be idle in between.
+    // Stagger the delayed messages at the rate at which this receiver handles them. If all became due at once, most
+    // would be delayed again, leaving slots idle in between.
     return slow.tookMs / share + (((slow.deferred++ * slow.tookMs) / share) % this.#timeoutMs);
   }
 

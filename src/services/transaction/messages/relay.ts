@@ -285,7 +285,7 @@ export class Relay implements AsyncDisposable {
     if (mayHaveMissed || this.#closing.signal.aborted) this.wake();
   }
 
-  /** @returns whether the next message of its key may follow */
+  /** Sends one message, or reschedules it. Returns whether it was sent, so that the next of its key may follow. */
   async #send(message: StoredMessage, group: MessageGroup): Promise<boolean> {
     try {
       const receiver = this.#work.receiverOf?.(message);
@@ -301,8 +301,8 @@ export class Relay implements AsyncDisposable {
   }
 
   /**
-   * A stuck send fails at once, so that operators see it. Its key is not read again until the send returns or is
-   * abandoned.
+   * Calls the send function with a timeout. A call that ignores the timeout is recorded as failed at once, so that
+   * operators see it. To preserve order, its key stays blocked until the call returns or is abandoned.
    */
   #call(message: StoredMessage, key: string, receiver: string | undefined): Promise<unknown> {
     const attempt = new Attempt();

@@ -7,8 +7,8 @@ import type { Begin, Propose, Roles, Voted } from './messages.js';
 import type { Transaction } from './state.js';
 
 /**
- * Phase 2b of ballot 0. The acceptor answers when it has the votes of all participants: one write and one message for
- * all of them. Until then the votes are neither persisted nor acknowledged.
+ * Accepts a participant's vote (Paxos phase 2b of ballot 0). Votes are buffered until all participants have voted, and
+ * are then persisted in one write and acknowledged in one message.
  */
 export function answerVote(pc: PaxosCommit, from: NodeId, { transaction, roles, vote }: Voted): void {
   const tx = openToAccept(pc, from, transaction, roles);
@@ -24,7 +24,7 @@ export function answerVote(pc: PaxosCommit, from: NodeId, { transaction, roles, 
   sendDurably(pc, tx.roles.leader, { type: 'accepted', transaction, ballot: null, votes });
 }
 
-/** Phase 1b, for the votes of all participants at once. */
+/** Answers a leader's new ballot with a promise (Paxos phase 1b), which covers the votes of all participants. */
 export function answerBegin(pc: PaxosCommit, from: NodeId, { transaction, roles, ballot }: Begin): void {
   const tx = openToAccept(pc, from, transaction, roles);
   if (tx === null || rejectIfStale(pc, from, tx, ballot)) return;
@@ -32,7 +32,7 @@ export function answerBegin(pc: PaxosCommit, from: NodeId, { transaction, roles,
   sendDurably(pc, from, { type: 'promise', transaction, ballot, accepted: tx.accepted });
 }
 
-/** Phase 2b of a higher ballot. */
+/** Accepts the votes that a leader proposes in a ballot above 0 (Paxos phase 2b). */
 export function answerPropose(pc: PaxosCommit, from: NodeId, { transaction, roles, ballot, votes }: Propose): void {
   const tx = openToAccept(pc, from, transaction, roles);
   if (tx === null || votes.length !== tx.roles.participants.length) return;

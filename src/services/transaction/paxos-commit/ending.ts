@@ -27,7 +27,8 @@ export function learn(pc: PaxosCommit, tx: Transaction, decision: CommitDecision
   tx.attempt = null;
   tx.asked = false;
   if (hasCaller) output(pc, { type: 'decided', transaction, decision });
-  // An idle participant has already committed.
+  // A commit needed this participant's vote, so if it has no work (`idle`), it has already finished and forgotten the
+  // transaction.
   const isOver = work === 'ended' || (work === 'idle' && decision === 'committed');
   if (isOver || !roles.participants.includes(pc.id)) return finish(pc, tx, null);
   tx.work = 'ending';
@@ -88,7 +89,7 @@ export function answerEnd(pc: PaxosCommit, from: NodeId, message: End): void {
   const { transaction, roles, decision } = message;
   if (decision === 'aborted') rememberAbort(pc, transaction, roles);
   if (pc.state.transactions[transaction] === undefined && !isRelevant(pc, message)) {
-    // The `forgotten` record may not be durable yet.
+    // The transaction was already forgotten here. Acknowledge only once that journal record is durable.
     return sendDurably(pc, from, { type: 'ended', transaction, heuristic: null });
   }
   const tx = openTransaction(pc, transaction, roles);

@@ -6,9 +6,10 @@ import type { Ended, Roles } from './messages.js';
 import { identityRecord, NO_TRANSACTION, type Transaction } from './state.js';
 
 /*
- * An acceptor that lost its journal has forgotten its votes and promises. As in a replicated log, each journal has an
- * identity. The acceptor is not rejected permanently, because it is safe for later transactions. Instead, each
- * transaction lists the journals that the acceptors had when it began, and only those count towards a majority.
+ * Detects acceptors that have lost their journal, and with it their votes and promises. Each journal has a random
+ * identity, so a changed identity reveals a loss. The acceptor is not rejected permanently, because it is safe for
+ * later transactions. Instead, each transaction lists the journals that the acceptors had when it began, and only those
+ * count towards a majority.
  *
  * Identities travel in fields that version 0.2.0 ignores. Nothing is checked where an identity is unknown.
  */
@@ -93,7 +94,10 @@ export function hasQuorum({ options }: PaxosCommit, { replaced }: Transaction, a
   return intact.length >= majoritySize(length) || answered.length === length;
 }
 
-/** A node that lost its journal continues from a random round, so that it does not reuse a ballot. */
+/**
+ * If this node has lost its journal, returns a random ballot to continue from, because it no longer knows which ballots
+ * it has used. Otherwise returns `null`.
+ */
 export function ballotAfterLoss(pc: PaxosCommit, tx: Transaction): Ballot | null {
   const { journal } = pc.state;
   return isReplaced(pc, tx, pc.id, journal) ? { round: journal!, proposer: pc.id } : null;

@@ -46,7 +46,7 @@ export function vote(pc: PaxosCommit, transaction: string, localVote: Vote): voi
   sendVote(pc, tx, localVote);
 }
 
-/** Phase 2a of ballot 0. */
+/** Proposes the local participant's vote to the acceptors (Paxos phase 2a of ballot 0). */
 function sendVote(pc: PaxosCommit, { name, roles, voteTo }: Transaction, localVote: Vote): void {
   for (const acceptor of voteTo) sendDurably(pc, acceptor, { type: 'vote', transaction: name, roles, vote: localVote });
 }

@@ -83,7 +83,7 @@ export class AmqpSession {
     void this.close();
   };
 
-  /** Never rejects. */
+  /** Closes the channel and the connection. Never rejects. */
   close(): Promise<void> {
     this.#lost.abort(new ClosedError('the channel to RabbitMQ', { outcome: 'unknown' }));
     return (this.#closed ??= Promise.resolve().then(() => this.#close()));

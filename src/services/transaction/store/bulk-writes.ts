@@ -100,7 +100,7 @@ export class BulkWrites {
     this.#steps = steps;
   }
 
-  /** @returns the inserted ids. The other ids may already exist */
+  /** Inserts transactions, and returns the inserted ids. In MySQL, one duplicate id prevents all inserts. */
   async create(query: Query, transactions: readonly NewTransaction[]): Promise<Set<unknown>> {
     const parameters = new Parameters();
     const insert = `INSERT ${intoTransactions(this.#dialect, this.#table, transactions, parameters)}`;

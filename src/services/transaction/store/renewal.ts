@@ -42,7 +42,8 @@ async function extend(dialect: SqlDialect, query: Query, renewal: Renewal): Prom
   const owned = `owner = $1 AND due > 0 AND id IN (${ids.map((_, index) => `$${index + 3}`).join(', ')})`;
   const update = `UPDATE ${table} SET due = ${NOW[dialect]} + $2`;
   if (dialect !== 'postgres' || ids.length === 1) return void (await run(`${update} WHERE ${owned}`));
-  // PostgreSQL takes a second to find a deadlock with a batch of writes, so never wait for a row while holding others.
+  // Renew the unlocked rows first, then wait for one locked row at a time. Waiting for a row while holding others could
+  // deadlock with a batch of writes, which PostgreSQL takes a second to detect.
   const locked = await run(`WITH free AS (SELECT id FROM ${table} WHERE ${owned} FOR UPDATE SKIP LOCKED),
     renewed AS (${update} WHERE id IN (SELECT id FROM free))
     SELECT id FROM ${table} WHERE ${owned} AND id NOT IN (SELECT id FROM free)`);

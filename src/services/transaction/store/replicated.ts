@@ -125,8 +125,9 @@ async function listInPages(calls: PageCalls, stuck: boolean, limit: number): Pro
 }
 
 /**
- * Each history has at least the steps that it had when its record was read. The exception is a `restart` between two
- * pages; the record then has an old token, so no write can be based on it.
+ * Reads transactions page by page. The read is not atomic, but steps are append-only, so none that existed when a
+ * transaction's record was read is missed. Only a `restart` between two pages removes steps; the record then has a
+ * stale token, so the store rejects any write based on it.
  */
 async function readPages(calls: PageCalls, ids: readonly string[], withSteps: boolean): Promise<TransactionHistory[]> {
   const found: (TransactionRecord & { readonly steps: StepRecord[] })[] = [];

@@ -67,7 +67,7 @@ export class SharedWrites {
     }
   }
 
-  /** A single statement needs no explicit transaction, which saves two round trips. */
+  /** Runs one write on its own. A single statement uses autocommit, which saves two round trips. */
   async #runAlone(write: QueuedWrite): Promise<void> {
     const { kind, item } = write;
     const database = this.#database;

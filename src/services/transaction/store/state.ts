@@ -45,13 +45,16 @@ type Writable = CommandState<typeof collections> & {
 };
 type Readable = QueryState<typeof collections>;
 
-/** Limits a claim's result, because the result of a command is retained only if it is small. */
+/**
+ * The maximum number of transactions in one `claim`. The replicated state retains a command's result for retries only
+ * if it is small.
+ */
 const MAX_CLAIMED = 100;
 
 /** The most characters in a page or a claim, unless its first item alone has more. */
 const PAGE_LENGTH = 250_000;
 
-/** About how many characters the names and numbers of a record take. */
+/** The estimated size of a record's field names and numeric values, in characters. */
 const OVERHEAD = 150;
 
 /** The approximate memory used by a transaction, excluding its strings. */

@@ -300,7 +300,7 @@ export class TransactionTable implements TransactionStore {
     return `INTO ${this.#steps.name} (transaction_id, step, value)`;
   }
 
-  /** @param returning - an expression that PostgreSQL evaluates if the row is updated */
+  /** Updates a transaction if its token and state allow that. PostgreSQL then also evaluates `returning`. */
   async #change(query: Query, { id, token, change }: Update, returning = '1'): Promise<boolean> {
     const { dialect } = this.database;
     const { state, steps = [] } = change;

@@ -41,9 +41,9 @@ interface AdmissionRequest {
 const instances = new WeakMap<object, Admission>();
 
 /**
- * Stops branches that wait for row locks from taking all connections of a pool. The lock holder needs a connection for
- * its next branch, for its decision, and to finish. The application may hold a part of the pool permanently, so this
- * probes how many connections are available, until it has seen the pool's full size.
+ * Admission control for XA branches, which prevents a connection pool deadlock: branches that wait for a row lock could
+ * take every connection, while the transaction that holds the lock needs one to continue and commit. The application
+ * may hold part of the pool permanently, so the usable size is probed until the full size has been observed.
  */
 export class Admission {
   readonly #database: Database;
@@ -130,8 +130,9 @@ export class Admission {
   }
 
   /**
-   * The last connection goes only to a branch that outranks all active branches, since they may be waiting for its
-   * transaction.
+   * Admits queued branches while a spare connection remains. The last connection goes only to a branch whose
+   * transaction has prepared more branches (`rank`) than that of any active branch, since those may be waiting for its
+   * locks.
    */
   #admit(): void {
     for (let [first] = this.#queue; first !== undefined; [first] = this.#queue) {

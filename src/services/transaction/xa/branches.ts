@@ -101,7 +101,7 @@ export class XaBranches {
   readonly #coordinator: string;
   readonly #lockTimeoutMs: number;
   readonly #maxKept: number;
-  /** `null` in PostgreSQL, where a prepared branch is detached from its connection. */
+  /** Keeps prepared branches on their MySQL connections. `null` for PostgreSQL, where any connection can end them. */
   readonly #pinned: PinnedConnections | null;
   readonly #admission: Admission;
   readonly #table: string;

@@ -60,7 +60,7 @@ export function mysqlXa(fenceTable: string, format = OWN_FORMAT): XaEngine {
         restore: lockTimeoutSql.mysql.end,
       };
     },
-    // Where autocommit is off, a connection can end only its own branch.
+    // Commits or rolls back a prepared branch. Ending another connection's branch requires autocommit to be on.
     end(query, id, decision, isOwn) {
       const endAs = async (name: string): Promise<boolean> => {
         try {

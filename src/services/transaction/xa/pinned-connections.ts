@@ -33,8 +33,9 @@ export interface BranchBounds extends TransactionBounds {
 const instances = new WeakMap<Database, PinnedConnections>();
 
 /**
- * In MariaDB and MySQL a prepared branch belongs to its connection until that is closed. Most decisions come soon, so a
- * few connections stay pinned until then and can be reused.
+ * Keeps a few connections checked out (pinned) between XA PREPARE and the decision. In MariaDB and MySQL, a connection
+ * with a prepared branch is unusable until it ends that branch, so it would otherwise have to be closed. Most decisions
+ * arrive soon, so pinning saves a reconnect.
  */
 export class PinnedConnections {
   readonly #database: Database;
@@ -88,7 +89,7 @@ export class PinnedConnections {
     });
   }
 
-  /** @returns whether the branch has ended on this connection */
+  /** Holds the connection for up to `PIN_MS`. Resolves with whether the branch ended on it in that time. */
   #pin(key: string, query: Query): Promise<boolean> {
     return new Promise((resolve) => {
       const release = (isEnded: boolean): void => {

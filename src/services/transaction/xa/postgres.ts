@@ -28,7 +28,8 @@ export const postgresXa: XaEngine = {
       indivisible: true,
       async begin(query) {
         await query('BEGIN');
-        // A prepared transaction keeps this lock, too.
+        // An advisory lock on the branch's name detects a duplicate run. It stays held while the transaction is
+        // prepared.
         const isFree = `pg_try_advisory_xact_lock(hashtextextended('${name}', 0))`;
         const lock = `SELECT ${isFree} AS is_free, set_config('lock_timeout', '${lockTimeoutMs}', true), set_config('${IN_XA}', 'on', true)`;
         const [row] = await statement('postgres', lock)(query);
@@ -41,7 +42,7 @@ export const postgresXa: XaEngine = {
           throw explain(error);
         });
         if (commandOf(answer).startsWith('PREPARE')) return;
-        // In a transaction that has ended or failed, PostgreSQL answers ROLLBACK, and no error.
+        // Verify that the branch is prepared: for a failed or ended transaction, PREPARE silently answers ROLLBACK.
         const found = await query(`SELECT 1 FROM pg_prepared_xacts WHERE gid = '${name}'`);
         if (found.length > 0) return;
         throw new QuorateError(

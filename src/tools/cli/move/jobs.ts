@@ -66,7 +66,10 @@ export async function* moveJobs(
     yield await new QueueMove(source, target, to.caps.takesHistory === true, queue, signal).run();
 }
 
-/** Two URLs can point to the same engine. A move would then mistake each job for its own copy, and remove it. */
+/**
+ * Checks with a probe job that source and target are different engines. If two URLs pointed to the same engine, a move
+ * would mistake each job for its own copy, and delete it.
+ */
 async function requireDistinct(source: EngineCaller, target: EngineCaller, queue: string): Promise<void> {
   const id = 'quorate-move-probe';
   const probe = { ...newJobOf({ queue, id, key: null, priority: 0, input: '', meta: '' }, 0), delayMs: MAX_MS };
@@ -90,7 +93,7 @@ class QueueMove {
   readonly #leftBehind = new ItemsByReason();
   readonly #notes = new ItemsByReason();
   readonly #stayingIds = new Set<string>();
-  /** The jobs of a key stay together, so that they keep their order. */
+  /** The keys of jobs that cannot move. All other jobs with these keys stay too, to preserve per-key order. */
   readonly #stayingKeys = new Set<string | null>();
   #mayHaveDuplicates = false;
 
@@ -141,7 +144,8 @@ class QueueMove {
     for (;;) {
       const stalls = await this.#source((engine, options) => ifSupported(engine.stalls?.(this.#queue, options)));
       if (!stalls || (stalls.firstLeaseEndsAt ?? Infinity) > stalls.now) return batches;
-      // While a job is running, this limit keeps waiting jobs from starting.
+      // A job with an expired lease still counts as running, so `concurrency: 1` keeps this claim from taking waiting
+      // jobs.
       const claim = {
         id: systemRandomId(),
         isRepeat: false,
@@ -274,7 +278,10 @@ class QueueMove {
           this.#leftBehind.add(this.#stayingKeys.has(key) ? SAME_KEY : CHANGED_DURING_MOVE, id);
   }
 
-  /** Re-reads the first page until it is empty, so that a schedule that advances meanwhile is moved again. */
+  /**
+   * Moves the queue's schedules, and returns their count. Re-reads the first page until it is empty, so that a schedule
+   * that advances meanwhile is moved again.
+   */
   async #moveSchedules(): Promise<number> {
     const queue = this.#queue;
     const copies = new Map<string, string>();

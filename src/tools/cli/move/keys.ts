@@ -27,7 +27,8 @@ export async function copyKeys(from: Store, to: Store, unsafe: boolean): Promise
   const { entries, revision, owned } = await listUnowned(from);
   for (const key of owned) notes.add(OWNED, key);
   await prepareTarget(from, to, revision, unsafe);
-  // A key that was written after the first listing may have a session that `owned` does not show.
+  // Copy only keys that are unchanged since the first listing. A newer key may belong to a session and yet be missing
+  // from `owned`.
   const stable = entries.filter((entry) => firstListing.get(entry.key) === entry.revision);
   const existing = new Map((await to.list('')).entries.map((entry) => [entry.key, entry]));
   const known = new Set([...entries.map(({ key }) => key), ...((await engineOf(to)?.sessionKeys?.()) ?? [])]);

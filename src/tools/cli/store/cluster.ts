@@ -148,7 +148,7 @@ async function add(
   const role = operation.learner ? 'learner' : 'voter';
   const end = new AbortController();
   const stopProgress = every(systemClock, PROGRESS_MS, async () => {
-    // changeMembers reports any failure.
+    // Ignore errors of this progress check, because `changeMembers` below reports any real failure.
     const status = await cluster.clusterStatus({ signal: end.signal }).catch(() => null);
     const lag = status?.members.find((member) => member.id === id)?.lag;
     const problem = status?.problems.find(({ member }) => member === id)?.message;

@@ -83,7 +83,8 @@ async function runChild(
   log: (message: string) => void,
 ): Promise<number | null> {
   const env = { ...process.env, QUORATE_LOCK: name, QUORATE_TOKEN: String(grant.token) };
-  // A separate process group lets us kill the command's descendants too. But a terminal serves only one group.
+  // Run the command in its own process group, so that its descendants can be killed too. Not on a terminal, though:
+  // only the foreground process group may read from it.
   const ownGroup = process.stdin.isTTY !== true;
   // The lock is renewed every third of its TTL, so it stays held for more than half of the TTL after this process dies.
   // The watchdog must kill the command within that time.

@@ -55,7 +55,8 @@ export async function runMember(args: StartCommand, { out, error }: Streams): Pr
   const token = tokenFile === null ? {} : { token: (await readTextFile(tokenFile)).trim() };
   const accessOptions = { hosts: args.hosts, ...token };
   if (rejoin) error(`quorate: ${id} will ask to rejoin the cluster if its directory is empty\n`);
-  // A rejoin may take long, so let signals kill the process until it is done.
+  // A rejoin may block for a long time, so install the signal handlers only afterwards. Until then, Ctrl-C kills the
+  // process.
   const earlySignal = rejoin ? null : shutdownSignal();
   const address = store.members[id] ?? (await connectionOf(store)).members[id];
   const service = await open(args);

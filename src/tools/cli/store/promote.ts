@@ -32,7 +32,8 @@ export async function promote(
 ): Promise<void> {
   const limit = { clock: systemClock, timeoutMs: PRIMARY_TIMEOUT_MS, what: 'the leader' };
   const status = await withLimit(limit, (signal) => cluster.clusterStatus({ signal })).catch(() => null);
-  // A primary with too few backups needs force to continue alone.
+  // Request a takeover if no leader answers, or if `--force` targets the current primary, which lets it continue
+  // without enough backups.
   const needsTakeOver = status === null || (force && status.leader === id);
   if (needsTakeOver && (await takeOver(connection, id, force))) return;
   const { members } = status ?? (await cluster.clusterStatus());

@@ -42,7 +42,7 @@ async function printOverview(
   only: string | undefined,
   output: PrintResult,
 ): Promise<void> {
-  // Fails sooner if the engine is unavailable.
+  // Make a cheap call first, so that an unavailable engine fails fast instead of after `COUNT_TIMEOUT_MS`.
   await (only === undefined ? streams.streams() : requireStream(streams, only));
   const { engine } = streams;
   const all = await withLimit({ clock: systemClock, what: engine.name, timeoutMs: COUNT_TIMEOUT_MS }, (signal) =>

@@ -60,7 +60,7 @@ export function commandGate(command: readonly string[], cwd: string): Gate {
       throw new Error(`${file} ended with ${status}; a gate must exit with 0, 1 or ${UNKNOWN_CODE}`);
     } catch (error) {
       if (child.pid !== undefined) throw error;
-      // Omit the original error, which contains the arguments.
+      // Do not attach the original error, because it contains the command's arguments, which may be secret.
       const { code } = error as NodeJS.ErrnoException;
       throw new Error(`${file} cannot be started (${code})${code === 'ENOENT' ? ': check its #! line' : ''}`);
     } finally {

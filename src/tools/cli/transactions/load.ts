@@ -40,7 +40,10 @@ export async function requireTable(
   throw new QuorateError('missing-table', `the database has no table ${table}; ${remedy}`);
 }
 
-/** The URL's `?schema=`, if the table is in it. Behind a pooler, that schema is not on the search path. */
+/**
+ * Returns the schema from the URL's `?schema=`, if it contains the table. Callers must qualify the table with it,
+ * because behind a connection pooler that schema is not on the search path.
+ */
 export async function schemaWith({ database, schema }: OpenedDatabase, table: string): Promise<string | undefined> {
   if (schema === undefined || table.includes('.')) return undefined;
   const limit = { clock: database.clock, what: 'the database', ...COMMAND_TIMEOUT };

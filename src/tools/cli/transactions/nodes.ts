@@ -58,7 +58,8 @@ async function settle(
     try {
       await operator.settle(node, id, decision, `${userInfo().username}@${hostname()}: ${reason}`);
     } catch (error) {
-      // If the transaction was listed as in doubt, the real decision has since arrived and may differ. Stop settling.
+      // `not-in-doubt` is expected if the node's truncated list did not show the transaction. If it did, the real
+      // decision has arrived since and may differ, so stop settling.
       if (isQuorateError(error, 'not-in-doubt') && !inDoubt.includes(id)) continue;
       throw error;
     }

@@ -13,7 +13,10 @@ const READ_TIMEOUT_MS = 10_000;
 /** After a slow read, the engine is not queried for this multiple of the read's duration. */
 const COOLDOWN_FACTOR = 4;
 
-/** Counts older than this are left over from an earlier visit to the page, and are not shown. */
+/**
+ * The maximum age of cached counts. Counts are refreshed only while someone views the page, so older ones are stale and
+ * are not shown.
+ */
 const MAX_AGE_MS = (COOLDOWN_FACTOR + 2) * READ_TIMEOUT_MS;
 
 const NOT_YET = 'it has not answered yet';

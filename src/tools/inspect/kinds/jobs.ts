@@ -76,7 +76,10 @@ export interface DeadLetter extends Pick<JobInfo, 'id' | 'key' | 'attempts' | 'f
 
 type JobsData = Omit<JobsView, keyof EngineView>;
 
-/** Uses duck typing, not `instanceof`, because an application may load two copies of the package. */
+/**
+ * Whether a value is a `Jobs` instance. Uses duck typing, not `instanceof`, because an application may load two copies
+ * of the package.
+ */
 export function isJobs(part: unknown): part is Jobs {
   return hasMethods<Jobs>(part, 'queue', 'queues') && hasMethods<Jobs['engine']>(part.engine, 'counts');
 }

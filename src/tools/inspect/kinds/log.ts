@@ -91,7 +91,10 @@ const formatters: EventFormatters = {
   }),
 };
 
-/** As in etcd, liveness uses only local state, and readiness requires a linearizable read. */
+/**
+ * Builds a node's health checks. As in etcd, liveness uses only local state, and readiness requires a linearizable
+ * read.
+ */
 function checksOf(node: LogNode): PartChecks {
   return {
     live: liveUnlessFailed(node),

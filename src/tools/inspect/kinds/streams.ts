@@ -53,7 +53,10 @@ export interface GroupView extends GroupStatus {
 
 type StreamsData = Omit<StreamsView, keyof EngineView>;
 
-/** Uses duck typing, not `instanceof`, because an application may load two copies of the package. */
+/**
+ * Whether a value is a `Streams` instance. Uses duck typing, not `instanceof`, because an application may load two
+ * copies of the package.
+ */
 export function isStreams(part: unknown): part is Streams {
   return hasMethods<Streams>(part, 'stream', 'streams') && hasMethods<Streams['engine']>(part.engine, 'bounds');
 }

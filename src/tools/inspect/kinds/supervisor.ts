@@ -9,7 +9,7 @@ interface SupervisorStatus {
   /** Fleet only: the members that are not ready. */
   readonly missing?: readonly string[];
   readonly rollout: { readonly to: string; readonly phase: string; readonly reason: string | null } | null;
-  /** The last change of the options of programs. */
+  /** The status of the most recent rollout of changed program options. */
   readonly change?: { readonly phase: string } | null;
 }
 

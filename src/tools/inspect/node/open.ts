@@ -68,7 +68,7 @@ export async function openInspection(
     throw new InvalidOptionError('token', token, `set, because other machines can reach the inspection at ${host}`);
   }
   const namedParts = expandApps(parts);
-  // The application's own parts with these names take precedence.
+  // Add the built-in `process` and `disks` sections, unless the application has passed its own under these names.
   const { process = processPart(), disks = disksPart(namedParts) } = namedParts;
   const inspection = inspectParts({ ...namedParts, process, disks }, parts, pickOptions(options, INSPECT_KEYS));
   try {

@@ -88,15 +88,15 @@ const TRIGGER_GRANTEES = `
   WHERE privilege_type = 'TRIGGER'`;
 
 /**
- * An `sql_mode` that accepts any stored date, and a key of 0, unchanged. It preserves the escaping mode that the driver
- * relies on.
+ * An `sql_mode` that lets an undo write back invalid dates and an auto-increment key of 0 unchanged. It preserves the
+ * escaping mode that the driver relies on.
  */
 const LOSSLESS_SQL_MODE = `sql_mode = CONCAT_WS(',', 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES',
   IF(@@sql_mode LIKE '%NO_BACKSLASH_ESCAPES%', 'NO_BACKSLASH_ESCAPES', NULL))`;
 
 /**
- * With `sql_safe_updates`, MariaDB treats a DELETE with a join as a DELETE without a key. MySQL ignores the `M!`
- * comment.
+ * A DELETE keyword that disables `sql_safe_updates`, under which MariaDB rejects a DELETE with a join as having no key.
+ * MySQL ignores the `M!` comment.
  */
 const DELETE = '/*M! SET STATEMENT sql_safe_updates = 0 FOR */ DELETE';
 
@@ -157,8 +157,8 @@ function recordTriggerBody(table: TrackedTable, database: string, sides: readonl
   const [log, logDatabase] =
     table.schema === null ? [LOG, 'DATABASE()'] : [`${quoted('mysql', database)}.${LOG}`, literal(database)];
   const { undo, lock, columns, key } = table;
-  // A writer that only checks the lock also inserts a row. Searching for a missing row would take a gap lock, which
-  // blocks other rows.
+  // Builds the SQL that acquires or checks a row's lock. Even a mere check inserts a temporary lock row, because
+  // searching for a missing row would take an InnoDB gap lock and block writers of other rows.
   const takeLock = (row: Side): string => `
     INSERT INTO ${lock} (${lockColumns(table)})
       VALUES (${joinColumns(key, ({ name }) => `${row}.${name}`)}, IF(is_recorded, tx, ''), IF(is_recorded, @quorate_branch, ''))
@@ -223,8 +223,8 @@ async function createTriggers(query: Query, table: TrackedTable, stamp: string):
 }
 
 /**
- * Copies the image into variables first, because a trigger may not write to a table that the triggering statement
- * reads.
+ * Builds the statements that restore one row. They copy its image from the undo table into variables first, because our
+ * trigger writes to that table, which MySQL forbids if the triggering statement reads it.
  */
 function restore({ table, kind, at, seqs: [seq] }: RestoreStep): readonly string[] {
   const { sql, undo, key } = table;
@@ -250,7 +250,7 @@ const migrate: Dialect['migrate'] = (database, name, work) => {
   const attempt = () =>
     database.connection(async (query, discard) => {
       discard(); // closing the connection drops its settings and locks
-      // A trigger keeps the mode in which it was created.
+      // Set `sql_mode` now, because a trigger always runs in the mode in which it was created.
       await query(`SET SESSION lock_wait_timeout = 1, autocommit = 1, ${LOSSLESS_SQL_MODE}, ${TRANSACTIONAL_ENGINE}`);
       const lockName = `quorate_${digestOf(name.table)}`;
       const [row] = await read(query, `SELECT GET_LOCK('${lockName}', 60) AS is_taken`);
@@ -280,8 +280,9 @@ async function lockTables(query: Query, name: TableName): Promise<void> {
 }
 
 /**
- * Prefers the `names` that the triggers reported, because the log misses a table whose rows changed only in a new
- * column. Falls back to the log, because triggers of an earlier release write only there.
+ * Returns the tables that the branch wrote to. Prefers the `names` that the triggers reported, because the log misses a
+ * table whose rows changed only in a new column. Falls back to the log, because triggers of an earlier release write
+ * only there.
  */
 async function writtenTables(query: Query, { transaction, branch }: BranchNames, names: string[]): Promise<string[]> {
   if (names.length > 0) return names;
@@ -357,7 +358,8 @@ export const mysql: Dialect = {
 
   columns: async (query, { schema, table, suffix }, of) =>
     (await select(query, COLUMNS, schema, of === 'table' ? table : `quorate_${of}_${suffix}`)).map(columnOf),
-  // A row is limited to 65,535 bytes, not counting TEXT and BLOB columns.
+  // The undo table stores each column twice, which could exceed the row limit of 65,535 bytes. TEXT and BLOB columns do
+  // not count toward that limit.
   imageType: ({ type, isKey }) =>
     isKey ? type : type.replace(/^(var)?char\(\d+\)/, 'text').replace(/^varbinary\(\d+\)/, 'blob'),
   targetName: (_, { sql }) => Promise.resolve(sql),
@@ -425,7 +427,7 @@ export const mysql: Dialect = {
     const added = joinColumns(table.key, (column) => `ADD ${column.new} ${column.type} NOT NULL`);
     return [`ALTER TABLE ${table.lock} DROP ${index}, ${dropped}, ${added}, ADD ${keyOf(table)}`];
   },
-  // An insert into a unique index also locks adjacent rows; an insert into a primary key does not.
+  // Replaces the old unique index with a primary key, because an insert into a unique index also locks adjacent rows.
   upgradeLock: (table, before) =>
     before.some(({ isKey }) => isKey)
       ? []
@@ -443,7 +445,8 @@ export const mysql: Dialect = {
   guard,
   suspend: () => null,
   restore,
-  // With IN, a small table would be scanned, even with FORCE INDEX.
+  // Uses a join, because with `seq IN (...)` the optimizer would scan, and so lock, all rows of a small table, even
+  // with FORCE INDEX.
   deleteChanges: (table, seqs) =>
     `${DELETE} d FROM (${seqs.map((seq) => `SELECT ${seq} AS seq`).join(' UNION ALL ')}) s
      STRAIGHT_JOIN ${table} d FORCE INDEX (PRIMARY) ON d.seq = s.seq`,

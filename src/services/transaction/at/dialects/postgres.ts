@@ -18,7 +18,10 @@ const select = (query: Query, text: string, ...values: unknown[]) => statement('
 
 const literal = (text: string): string => `E'${text.replace(/['\\]/g, '$&$&')}'`;
 
-/** `$1` is the table, `$2` its undo table. A domain is replaced by its base type, because it may forbid null. */
+/**
+ * Lists the columns of table `$1`, whose undo table is `$2`. A domain type is reported as its base type, because image
+ * columns must be nullable and a domain may forbid null.
+ */
 const COLUMNS = `
   SELECT attname AS label, attgenerated <> '' AS is_generated, attidentity = 'a' AS is_identity,
     COALESCE(attnum = ANY((indkey::int2[])[0:indnkeyatts - 1]), false) AS is_key,
@@ -37,7 +40,10 @@ const TRIGGERS = `
   FROM pg_trigger JOIN pg_proc p ON p.oid = tgfoid
   WHERE tgrelid = to_regclass($1) AND NOT tgisinternal AND tgparentid = 0 ORDER BY tgname`;
 
-/** Partitions are excluded because they inherit their parent's triggers. */
+/**
+ * Lists the tables that a write to table `$1` can change through cascading foreign keys or inheritance. Partitions are
+ * excluded because they inherit their parent's triggers.
+ */
 const DEPENDENTS = `
   SELECT oid::regclass::text AS name FROM pg_class WHERE oid IN (
     SELECT conrelid FROM pg_constraint WHERE contype = 'f' AND confrelid = to_regclass($1) AND conparentid = 0
@@ -57,8 +63,8 @@ const WARNINGS = `
     FROM pg_class WHERE oid = to_regclass($1) AND relpersistence = 'u'`;
 
 /**
- * Reads the transaction's locks as well as the log. The locks also reveal tables whose triggers are dropped or
- * disabled, and partitions, which do not inherit the TRUNCATE trigger.
+ * Lists the tables that a branch wrote to, using both the log and the transaction's locks. The locks also reveal tables
+ * whose triggers are dropped or disabled, and partitions, which do not inherit the TRUNCATE trigger.
  */
 const TOUCHED_TABLES = `
   SELECT table_name, is_truncated, current_setting('session_replication_role') = 'replica' AND NOT is_logged AS is_off, concat(
@@ -94,12 +100,15 @@ const LOGS = `
 const ENABLED_TRIGGER =
   "SELECT 1 FROM pg_trigger WHERE tgrelid = to_regclass($1) AND tgname = $2 AND tgenabled IN ('O', 'A')";
 
-/** `$1` is the function that records changes of the table called `$2`. */
+/** Finds tables that were renamed from `$2`: they have another name, but still use its trigger function `$1`. */
 const PREDECESSORS = `
   SELECT DISTINCT tgrelid::regclass::text AS name FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid
   WHERE tgfoid = to_regprocedure($1) AND tgparentid = 0 AND relname <> $2`;
 
-/** Without this, nothing can be deleted from a published table that has no primary key. */
+/**
+ * Sets the lock table's replica identity. Under logical replication, PostgreSQL otherwise rejects deletes from a table
+ * without a primary key.
+ */
 const setReplicaIdentity = ({ lock }: TableName): string => `ALTER TABLE ${lock} REPLICA IDENTITY FULL`;
 
 /**
@@ -126,7 +135,8 @@ function recordTriggerBody(table: TrackedTable, log: string): string {
     END IF;
     SELECT transaction_id INTO holder FROM ${lock} WHERE ${isLockOf(table, row)};
     IF holder <> tx THEN RAISE lock_not_available USING MESSAGE = '${LOCKED_BY_BRANCH}', TABLE = TG_TABLE_NAME; END IF;`;
-  // An older snapshot cannot see the lock on a deleted row, but an insert still conflicts with that lock.
+  // Above READ COMMITTED, the writer's snapshot may be too old to see the lock that a branch holds on a deleted row. So
+  // probe with an insert into the lock table, which conflicts even with an invisible lock.
   const probe = `
     IF NOT is_recorded AND current_setting('transaction_isolation') <> 'read committed'
       AND (${joinConditions(key, ({ name }) => `OLD.${name} = NEW.${name}`)}) IS NOT TRUE THEN

@@ -32,7 +32,10 @@ const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 const UNDOING = 'quorate_undoing';
 const CREATE_UNDOING = `CREATE TABLE IF NOT EXISTS ${UNDOING} (seq integer)`;
 
-/** `ANY` preserves a value only in a STRICT table. In other tables, a column without a type has that effect. */
+/**
+ * Lists the columns of table `$1`. A user's `ANY` column is reported without a type: our helper tables are not STRICT,
+ * so only an untyped column stores values there without conversion.
+ */
 const COLUMNS = `
   SELECT c.name AS label, hidden IN (2, 3) AS is_generated, pk > 0 AS is_key,
     CASE upper(type) WHEN 'ANY' THEN CASE WHEN substr($1, 1, 8) = 'quorate_' THEN type ELSE '' END ELSE type END AS type
@@ -48,9 +51,9 @@ const DEPENDENTS = `
     AND (f.on_delete NOT IN ('NO ACTION', 'RESTRICT') OR f.on_update NOT IN ('NO ACTION', 'RESTRICT'))`;
 
 /**
- * Lists the tables that may be installed. A table that a migration rebuilt has lost its triggers, so it is found
- * through the name of its lock table. Long or unusual names are hashed there, so all tables with such names are listed
- * too.
+ * Lists every table on which `install` might have been called; false positives are allowed. It finds tables by our
+ * triggers, and by the names of their lock tables, because a migration that rebuilds a table drops its triggers. Long
+ * or unusual table names are hashed in the lock table's name, so all tables with such names are listed too.
  */
 const INSTALLED = `
   SELECT tbl_name AS name FROM sqlite_master WHERE type = 'trigger' AND substr(name, 1, 10) = 'quorate_i_'
@@ -74,7 +77,10 @@ const UNIQUE_KEYS = `
 const isExactly = (left: string, right: string): string =>
   `${left} COLLATE BINARY IS ${right} AND typeof(${left}) = typeof(${right})`;
 
-/** The table that holds the rows which the running statement may replace. */
+/**
+ * The name of the scratch table that holds copies of the rows which a running REPLACE may delete because of a unique
+ * key conflict.
+ */
 const conflictTableOf = ({ suffix }: TableName): string => `quorate_held_${suffix}`;
 
 /** Extracts the indexed expressions and the WHERE condition from a CREATE INDEX statement. */
@@ -200,7 +206,8 @@ export const sqlite: Dialect = {
   targetName: (_, { sql }) => Promise.resolve(sql),
   async triggers(query, { table }) {
     const triggers = (await select(query, TRIGGERS, table)).map(triggerOf);
-    // Our triggers must see a change before the user's triggers cause another, and the newest trigger fires first.
+    // Report our trigger as disabled, so that it is reinstalled, if a user's trigger is newer. SQLite fires the newest
+    // trigger first, and ours must record a change before a user's trigger causes another.
     return triggers.map((trigger, index) => ({
       ...trigger,
       isEnabled: !isOurs(trigger) || triggers.slice(0, index).every(isOurs),

@@ -54,7 +54,8 @@ export class ThreePhaseParticipant extends Role<
     const { attempt, coordinator } = entry;
     if (vote !== 'no') this.#enterPhase(transaction, entry, 'prepared');
     else {
-      // Keep no record: this may be a late request for a transaction that was already committed and forgotten.
+      // Do not journal the abort: the vote request may be a delayed duplicate for a transaction that has already
+      // committed and been cleaned up.
       delete this.state.joined[transaction];
       this.effects.outputAtOnce({ type: 'end', transaction, decision: 'aborted' });
     }
@@ -73,7 +74,8 @@ export class ThreePhaseParticipant extends Role<
   onDecision({ transaction, attempt, decision }: Attempt & { readonly decision: CommitDecision }): void {
     const entry = this.state.joined[transaction];
     if (entry?.attempt === attempt && !isDecided(entry.phase)) this.#enterPhase(transaction, entry, decision);
-    // There may be work that this node was never asked to prepare.
+    // Abort even an unknown transaction: the local resource may have done work for it although the vote request never
+    // arrived.
     if (entry === undefined && decision === 'aborted')
       this.effects.outputAtOnce({ type: 'end', transaction, decision });
   }

@@ -27,7 +27,8 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   isStoringIdentity = false;
 
   /**
-   * Gives the journal an identity, unless it has one or a decision log keeps the decisions. Must be the first write.
+   * Stores a random id in the journal, so that loss of the journal can be detected later. Skipped if it already has
+   * one, or if a decision log holds the decisions. Must be the first write.
    */
   identify(identity: number): void {
     if (this.state.journal !== undefined || this.options.decisions !== null) return;
@@ -36,7 +37,10 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     this.isStoringIdentity = true;
   }
 
-  /** Stores that this node relies on a decision log, in case a rollback removes the log from its options. */
+  /**
+   * Journals that this node uses a decision log. If the log is later removed from the options, the node then knows not
+   * to presume that unknown transactions were aborted.
+   */
   recordLogUse(): void {
     const { decisions, coordinators } = this.options;
     if (this.state.usedLog === true || (decisions === null && coordinators.length === 0)) return;
@@ -204,7 +208,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     this.#answerCaller(transaction, 'committed');
   }
 
-  /** Participants that voted `no` or `read-only` need no notification. */
+  /** Aborts a transaction and notifies its participants. Those that voted `no` or `read-only` need no notification. */
   #abort(transaction: string, entry: TwoPhaseCoordinatorEntry): void {
     const { attempt, prepared, waiting } = entry;
     if (this.options.decisions !== null) {

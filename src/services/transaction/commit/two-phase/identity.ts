@@ -18,17 +18,20 @@ export function identityRecord(journal: number): TwoPhaseRecord {
 /** The record that says that a node has relied on a decision log. Version 0.3.0 ignores it. */
 export const USED_LOG: TwoPhaseRecord = { type: 'forgotten', transactions: [], usedLog: true };
 
-/** Marks an attempt number with the journal's identity, if there is one. */
+/** Embeds the journal's id, if there is one, in the high bits of an attempt number. */
 export function markAttempt(attempt: number, journal: number | undefined): number {
   return journal === undefined ? attempt : (1 + (journal % MARK_COUNT)) * ATTEMPT_RANGE + (attempt % ATTEMPT_RANGE);
 }
 
-/** Whether an attempt is decided in its coordinator's journal, so that no other node may decide it. */
+/**
+ * Whether an attempt number embeds a journal id. If so, the decision is stored in that coordinator's journal, and no
+ * other node may make it.
+ */
 export function isMarked(attempt: number): boolean {
   return attempt >= ATTEMPT_RANGE;
 }
 
-/** Whether an attempt has the mark of another journal. */
+/** Whether an attempt number embeds the id of a journal other than `journal`. */
 export function isOfAnotherJournal(attempt: number, journal: number | undefined): boolean {
   return isMarked(attempt) && attempt !== markAttempt(attempt, journal);
 }

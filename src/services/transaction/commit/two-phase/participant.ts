@@ -167,8 +167,9 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   }
 
   /**
-   * Refusing is disabled with a decision log: participants then forget transactions earlier, and a coordinator is
-   * always available to ask.
+   * Whether this node may abort a transaction on which it has not voted, when an in-doubt peer asks about it. That is
+   * unsafe if it may have voted and kept no record: after a read-only vote, or with a decision log, where records are
+   * dropped earlier and a coordinator is always available to ask.
    */
   get #mayRefuse(): boolean {
     const { decisions, coordinators } = this.options;
@@ -230,8 +231,8 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     { attempt, coordinator, participants, rounds }: TwoPhaseParticipantEntry,
   ): void {
     const { maxRounds } = this.options;
-    // A marked attempt is decided only in its own coordinator's journal. Do not ask other coordinators: version 0.3.0
-    // would abort it.
+    // If the attempt number embeds a journal id, only the coordinator that owns that journal knows the decision. Do not
+    // ask other coordinators: on version 0.3.0 they would abort the transaction.
     const coordinators = isMarked(attempt) ? [] : this.options.coordinators;
     const others = rounds < maxRounds ? [] : [...participants, ...coordinators];
     const inquiry = { type: 'ask', transaction, attempt, coordinator } as const;
