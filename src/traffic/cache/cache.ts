@@ -20,8 +20,8 @@ import {
 export const TTL_RANGE = { min: -Infinity, max: Infinity, integer: false };
 
 /**
- * After this many uses, the cached time is refreshed in a microtask, because a loop of awaited hits never yields to the
- * event loop.
+ * `CachedTime` rereads the clock in a microtask after this many uses. A loop that awaits only cache hits never yields
+ * to the event loop, so it would otherwise see the same time forever.
  */
 const MAX_CACHED_TIME_USES = 64;
 
@@ -193,7 +193,11 @@ export class Cache<Key, Value> {
     }
   }
 
-  /** @param load - `undefined` if the load never started because of `maxLoads` */
+  /**
+   * Reports a failed load once, however many callers were waiting for it.
+   *
+   * @param load - `undefined` if the load never started because of `maxLoads`
+   */
   #reportOnce(error: unknown, key: Key, load: Load<Key, Value> | undefined): void {
     if (load?.isReported === true) return;
     if (load !== undefined) load.isReported = true;
@@ -233,8 +237,8 @@ export class Cache<Key, Value> {
   }
 
   /**
-   * Evicts entries until a new one fits, and returns it. Reuses the last evicted object, because garbage collection
-   * would dominate the cost.
+   * Evicts entries until `size` more bytes fit, and returns an entry for `key`. Reuses the last evicted entry object,
+   * because garbage collection would otherwise dominate the cost of an insert.
    */
   #allocateEntry(key: Key, size: number): Entry {
     const { maxBytes, maxEntries } = this.#settings;
@@ -286,8 +290,8 @@ function isDueEarly(leftMs: number, loadMs: number, eagerness: number, random: (
 }
 
 /**
- * Caches the time for one event loop turn, if the clock supports `soon`. Reading the system clock would double the cost
- * of a hit.
+ * Reads the clock once per event loop turn, because reading the system clock on every cache hit would double its cost.
+ * This needs the clock's `soon` method, which signals the end of the turn.
  */
 class CachedTime {
   readonly #clock: Clock;
@@ -335,7 +339,7 @@ class Load<Key, Value> implements LoadContext {
     this.began = startedAt;
   }
 
-  /** Created lazily, because many loaders never use it. */
+  /** The loader's abort signal. It is created lazily, because many loaders never use it. */
   get signal(): AbortSignal {
     if (this.#controller === null) {
       this.#controller = new AbortController();

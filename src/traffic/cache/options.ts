@@ -158,7 +158,10 @@ export interface CacheStatus {
   readonly failedLoads: number;
 }
 
-/** Half the maximum size of a `Map`, which needs twice the capacity under constant inserts and deletes. */
+/**
+ * The upper limit of `maxEntries`. It is half the maximum size of a `Map`, because a `Map` with constant inserts and
+ * deletes needs twice the capacity.
+ */
 const MAX_ENTRIES = 2 ** 23;
 const DURATION = { min: 0, max: Infinity, integer: false };
 
@@ -167,7 +170,7 @@ export type CacheSettings<K, V> = Required<
   Omit<CacheOptions<K, V>, 'load' | 'mayExist' | 'onError' | 'log' | 'sizeOf'>
 >;
 
-/** @throws InvalidOptionError */
+/** Validates the cache options, and applies the defaults. @throws InvalidOptionError */
 export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): CacheSettings<Key, Value> {
   const { maxBytes, sizeOf, ttlMs = Infinity, policy = Sieve } = checkOptions('options', options);
   checkOptionKeys('Cache', options, CACHE_KEYS);

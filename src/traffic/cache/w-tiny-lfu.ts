@@ -5,8 +5,9 @@ const [WINDOW, PROBATION, PROTECTED] = [0, 1, 2];
 const WINDOW_SHARE = 0.01;
 const PROTECTED_SHARE = 0.8;
 /**
- * A candidate with at least this frequency is occasionally admitted without beating the victim. Otherwise keys crafted
- * to collide with the victim's counters could block all admissions.
+ * Normally a new entry (the candidate) replaces an old entry (the victim) only if it is used more often. A candidate
+ * with at least this many uses is also admitted at random. Otherwise an attacker could inflate the victim's count
+ * through hash collisions, and block all admissions.
  */
 const RANDOM_ADMIT_MIN_USES = 6;
 const RANDOM_ADMIT_CHANCE = 1 / 128;

@@ -24,7 +24,11 @@ export class AllowedHosts {
     this.#names = new Set(checked);
   }
 
-  /** @param host - the header `Host`, with or without a port */
+  /**
+   * Whether a request for this host is allowed.
+   *
+   * @param host - the `Host` header, with or without a port
+   */
   allow(host: string): boolean {
     const name = hostnameOf(host);
     if (name === null) return false;

@@ -119,7 +119,10 @@ export class HttpAttempts {
     this.#failed.push({ server: server.url, error });
   }
 
-  /** Resolves with undefined if no server becomes free. The caller then gets the errors of the attempts. */
+  /**
+   * Waits in the pool's queue for a server to retry on. Resolves with `undefined` if none becomes free, so that the
+   * request fails with the errors of its earlier attempts.
+   */
   async #waitForServer(signal: AbortSignal | undefined): Promise<ServerLease | undefined> {
     if (!this.#tracker.reserveQueuedRetry()) return undefined;
     const picker = { pick: () => this.#tracker.pickReachable() };

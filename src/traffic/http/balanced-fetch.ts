@@ -79,7 +79,10 @@ export class BalancedFetch implements AsyncDisposable {
   /** Attempts that wait for an answer, each with its timeout in milliseconds. */
   readonly #pending = new Map<FetchAttempt, number>();
   readonly #deadlines: Deadlines<FetchAttempt>;
-  /** The log for the one-time warning about a hidden redirect; `undefined` after that warning. */
+  /**
+   * Where to warn that a custom `fetch` followed a redirect that this class could not track. Set to `undefined` after
+   * the first warning.
+   */
   #redirectWarningLog: LogOptions | undefined;
 
   /** @throws InvalidOptionError */
@@ -164,7 +167,10 @@ export class BalancedFetch implements AsyncDisposable {
     return (this.#fetch === platformFetch || this.#fetch === globalThis.fetch) && mustTrackRedirect(request);
   }
 
-  /** False if a refused connection may belong to a hidden redirect, after the request has had its effect. */
+  /**
+   * Whether a refused connection can be trusted to mean that a retry is safe. It cannot if `fetch` follows redirects
+   * internally: the first server may have processed the request before the redirect target refused the connection.
+   */
   readonly #canDetectOutcome = (request: BalancedRequest): boolean =>
     isRepeatable(request) || !followsRedirects(request) || this.#tracksRedirect(request);
 

@@ -11,8 +11,8 @@ export function isFromBrowser({ headers }: Request): boolean {
 }
 
 /**
- * Rejects a request that `Sec-Fetch-Site` marks as cross-site. Browsers send that header only over HTTPS and on
- * loopback, so also require JSON, or use {@link checkOrigin}.
+ * Prevents CSRF: rejects a request that `Sec-Fetch-Site` marks as cross-site. Browsers send that header only over HTTPS
+ * and on loopback, so also require JSON, or use {@link checkOrigin}.
  *
  * @throws QuorateError with code `cross-site`
  */

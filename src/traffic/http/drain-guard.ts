@@ -2,7 +2,10 @@ import type { Lease } from '../balancer/balancer.js';
 import { Layer } from '../balancer/layers/layer.js';
 import { pickExcept } from '../balancer/layers/pick-except.js';
 
-/** Keeps requests away from drained servers even in panic mode, which overrides `setAvailable`. */
+/**
+ * A balancer layer that never picks a drained server. `setAvailable(false)` is not enough, because a balancer in panic
+ * mode (too few healthy servers) also uses unavailable servers.
+ */
 export class DrainGuard<Context> extends Layer<Context> {
   readonly #drained = new Set<string>();
 

@@ -8,8 +8,8 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 export const ERROR_FIELD = 'quorate-error';
 
 /**
- * The timeouts of RPC calls in milliseconds, which extend the default of `balancedFetch`. The key is the request's
- * signal, because that survives a wrapper around `fetch`.
+ * Passes the timeout of an RPC call, in milliseconds, to `balancedFetch`, whose default timeout would otherwise cut a
+ * longer call short. Keyed by the request's signal, because wrappers around `fetch` pass the signal on unchanged.
  */
 export const callTimeouts = /* @__PURE__ */ new WeakMap<AbortSignal, number>();
 

@@ -4,14 +4,19 @@ import { isRepeatable } from './attempts.js';
 import { inputFor, type BalancedRequest } from './request.js';
 
 const REDIRECTS = [301, 302, 303, 307, 308];
+/** Headers that are removed when a redirect turns the request into a GET. */
 const BODY_FIELDS = ['content-encoding', 'content-language', 'content-length', 'content-location', 'content-type'];
+/** Headers that are removed on a cross-origin redirect, so that credentials do not leak. */
 const ORIGIN_FIELDS = ['authorization', 'cookie', 'host', 'proxy-authorization'];
 
 /** The warning for a custom `fetch` that followed a redirect of a non-idempotent request. */
 export const HIDDEN_REDIRECT_WARNING =
   "the option fetch of balancedFetch hides redirects, so a POST can run twice if its server stops after one; pass redirect: 'manual' with such requests";
 
-/** Whether the message of an error has the URL of another server. Errors of node-fetch name their target only there. */
+/**
+ * Whether an error message contains the URL of a different server, such as a redirect target. node-fetch reports the
+ * failed URL only in the message.
+ */
 export function namesOtherOrigin(error: unknown, server: string): boolean {
   return causesOf(error).some(({ message }) => (/https?:\/\/[^\s/]+/.exec(message)?.[0] ?? server) !== server);
 }
@@ -22,8 +27,9 @@ export function followsRedirects({ init, original }: BalancedRequest): boolean {
 }
 
 /**
- * Whether a request needs {@link fetchTrackingRedirect} and can use it. Browsers (detected by the global `origin`) hide
- * redirects. `canRepeat` means that the body can be sent again, and `isRepeatable` that the method is also idempotent.
+ * Whether to send a request with {@link fetchTrackingRedirect}. That is needed if its body can be resent (`canRepeat`)
+ * but its method is not idempotent, because a retry is then safe only if no server received it. It is impossible in
+ * browsers (detected by the global `origin`), which hide redirect responses.
  */
 export function mustTrackRedirect(request: BalancedRequest): boolean {
   const { canRepeat, init, original } = request;

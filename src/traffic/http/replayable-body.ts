@@ -1,18 +1,25 @@
 import { tryOrUndefined } from '../../base/core/callback-results.js';
 
-/** The replay buffer's limit for a streamed body. One more chunk after this many bytes disables replay. */
+/**
+ * How much of a streamed body is buffered for retries. If more data follows, the buffer is dropped, and the request
+ * cannot be retried.
+ */
 const MAX_STREAM_BYTES = 1024 * 1024;
-/** The replay buffer's limit for a string, form or blob, which may be backed by a large file. */
+/**
+ * How much of a fixed-length body (a string, form or blob) is buffered for retries. A limit is needed because a blob
+ * may be backed by a large file.
+ */
 const MAX_LOADED_BYTES = 64 * MAX_STREAM_BYTES;
 
 /**
- * Takes a request's body unless it was created from a stream. The Fetch standard rejects `no-cors` for such a body, and
- * leaves it unused.
+ * Takes over a request's body, or returns `undefined` if the body was created from a stream. To tell the two apart, it
+ * copies the request in `no-cors` mode: the Fetch standard makes that throw for a streamed body, without consuming it.
  */
 function takeUnlessStreamed(request: Request): ReadableStream<Uint8Array> | undefined {
   return tryOrUndefined(() => new Request(request, { method: 'POST', mode: 'no-cors' }).body!);
 }
 
+/** Whether `takeUnlessStreamed` works on this platform. Tested on first use. */
 let detectsStreams: boolean | undefined;
 
 /** Takes the body of a request if it has a fixed length, and the platform can detect that. */
@@ -55,7 +62,10 @@ export class ReplayableBody {
     return this.#start !== undefined;
   }
 
-  /** Call it before `open`. Until then the request stays unused, so the caller can send it elsewhere. */
+  /**
+   * Takes over the request's body, and buffers it if it has a fixed length. Must be called before `open`. Until then
+   * the `Request` is not consumed, so the caller can still send it elsewhere.
+   */
   prepare(): Promise<void> {
     return (this.#prepared ??= this.#prepare());
   }

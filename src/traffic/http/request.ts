@@ -25,6 +25,8 @@ const NO_HEADERS = {};
 const INVALID_REQUEST_CODES = /^UND_ERR_(?:INVALID_ARG|NOT_SUPPORTED|REQ_CONTENT_LENGTH_MISMATCH)$/;
 
 /**
+ * Validates and normalises the arguments of a `fetch` call.
+ *
  * @param origin - the required origin of full URLs; `undefined` if only paths are allowed
  * @param needsHeaders - whether the balancer reads the headers, which are costly to collect
  * @throws InvalidOptionError unless the input is a path or a URL of `origin`; the signal's reason if it has aborted
@@ -80,9 +82,11 @@ function copyBody(body: Required<RequestInit>['body']): typeof body {
 }
 
 /**
- * Makes a `Request` with a body repeatable. Such a body is always a stream, even if it was created from a string.
+ * Buffers the body of a `Request`, so that a retry can resend it. Such a body is always a single-use stream, even if it
+ * was created from a string.
  *
- * @param isSafe - whether it is possible to determine that a retry of this request is safe
+ * @param isSafe - returns whether, after a failure, the caller can tell if a retry is safe. If not, the request is
+ *   never retried
  */
 export function withReplayableBody(
   request: BalancedRequest,

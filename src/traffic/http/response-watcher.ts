@@ -9,7 +9,10 @@ const UNREAD_MS = 10_000;
 /** The response property that holds its attempt, which ends when the body has been read. */
 const ATTEMPT = Symbol('attempt');
 
-/** The response property that holds a substitute response, which takes over the body once `body` is accessed. */
+/**
+ * The property that holds a second `Response`, created when the caller accesses `body`. Its stream wraps the original
+ * stream, to detect when the body ends.
+ */
 const SUBSTITUTE = Symbol('substitute');
 
 interface WatchedResponse extends Response {
@@ -134,7 +137,10 @@ function beginReading(response: WatchedResponse): FetchAttempt {
   return attempt;
 }
 
-/** Compatibility: callers get the original `Response` from `fetch`, so this prototype detects the end of its body. */
+/**
+ * Creates a prototype that intercepts `body`, `text()` and the other readers, to detect when the body has been read.
+ * Compatibility: callers must get the same `Response` object that `fetch` returned, so it cannot simply be wrapped.
+ */
 function wrapPrototype(original: Response, watcher: ResponseWatcher): object {
   const prototype = {
     get body(): ReadableStream | null {
@@ -151,7 +157,7 @@ function wrapPrototype(original: Response, watcher: ResponseWatcher): object {
     clone(this: WatchedResponse): Response {
       const substitute = this[SUBSTITUTE];
       if (substitute !== undefined) return substitute.clone();
-      // Reading either copy consumes the whole body.
+      // The clone shares the attempt, because reading either copy downloads the whole body.
       return attachAttempt(original.clone.call(this), this[ATTEMPT], prototype);
     },
   };
@@ -164,7 +170,7 @@ function wrapPrototype(original: Response, watcher: ResponseWatcher): object {
       watcher.stopUnreadTimer(attempt);
       value.then(
         () => attempt.end(),
-        // A SyntaxError only says that the body is not JSON.
+        // A SyntaxError means that the body arrived but is not JSON, so it is not a server failure.
         (error: unknown) => attempt.end(error instanceof SyntaxError ? undefined : { error }),
       );
       return value;

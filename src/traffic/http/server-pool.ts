@@ -63,6 +63,7 @@ function defaultTimeoutMs<Context>({
   return Math.max(30_000, ...[attemptTimeoutMs, connectTimeoutMs, queueTimeoutMs].filter(Number.isSafeInteger));
 }
 
+/** The default for the largest fraction of servers that outlier detection may eject. */
 const MAX_EJECTED = 0.5;
 
 export const DURATION_RANGE = { min: 0, max: Infinity, integer: false };
@@ -95,7 +96,10 @@ export class ServerPool<Context = HttpRequest> {
   readonly defaults: DefaultLimits;
   /** The balancer, wrapped in all its layers. */
   readonly balancer: Balancer<Context>;
-  /** The queue of a `ConnectionLimits` among the layers. */
+  /**
+   * The queue in which requests wait for a free server. It exists only if the balancer includes a `ConnectionLimits`
+   * layer.
+   */
   readonly queue: ServerQueue | undefined;
   readonly #name: string;
   readonly #parseName: ParseName;
@@ -139,7 +143,8 @@ export class ServerPool<Context = HttpRequest> {
     this.#warnOnce = createWarnOnce(options);
     this.#name = name;
     this.#parseName = parseName;
-    // A hashing balancer (`placed`) may depend on the order of the servers, so its list is not rotated.
+    // The server list is normally rotated at random, so that clients start on different servers. Disable that for a
+    // hashing balancer (`placed`), whose key mapping may depend on the order.
     this.#random = options.balancer?.weighting === 'placed' ? () => 0 : random;
     const priorityOf = (url: string): number => this.#priorities.get(url) ?? 0;
     let balancer = (options.balancer ?? new ByPriority(() => strategy(clock), priorityOf)) as Balancer<Context>;
@@ -149,7 +154,8 @@ export class ServerPool<Context = HttpRequest> {
       this.#checks = new HealthChecks({ clock, random, onError, log, ...checks });
       balancer = this.#gate = new HealthGate(balancer, { source: this.#checks });
     }
-    // Compatibility: without other layers, a balancer may come with servers, which a layer would refuse.
+    // Keep drained servers out of use in panic mode. Compatibility: the user's balancer may already have servers. It
+    // then gets no guard, because a layer can wrap only an empty balancer.
     if (mayPanic(balancer) && balancer.nodes.length === 0) balancer = new DrainGuard(balancer);
     if (stickyKey !== undefined) balancer = new SessionTable(balancer, { key: stickyKey, now });
     this.balancer = balancer;
@@ -172,7 +178,8 @@ export class ServerPool<Context = HttpRequest> {
     const { signal } = this.#closing;
     const firstList = deferred();
     const lists = Object.assign(this.#endpointsOf(source, onError), { skipInvalid: skipsInvalid(source) });
-    // The list is applied as soon as `onEndpoints` returns.
+    // Resolving in `onEndpoints` is safe: the list is applied right after it returns, before any waiting request
+    // resumes.
     followEndpoints(this.#servers, lists, { signal, onError, onEndpoints: () => firstList.resolve() })
       .catch((error: unknown) => {
         if (!signal.aborted) onError(error);
@@ -205,7 +212,8 @@ export class ServerPool<Context = HttpRequest> {
   /** Records the priorities of a new list, and returns its servers in the order in which to add them. */
   #prepare(list: readonly ListedServer[]): [url: string, weight: number][] {
     this.#priorities = new Map(list.map(({ node, priority }) => [node, priority]));
-    // A standby gets requests only when all preferred servers are out, so all of them must be ejectable.
+    // A lower-priority (standby) server gets requests only when no preferred server is usable. So with standbys,
+    // outlier detection must be allowed to eject every server.
     const hasStandby = this.#usesPriorities && new Set(this.#priorities.values()).size > 1;
     if (this.#hasDefaultEjection) this.#ejection!.outlierDetector.maxEjected = hasStandby ? 1 : MAX_EJECTED;
     return rotate(list, this.#random).map(({ node, weight }) => [node, weight]);

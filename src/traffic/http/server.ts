@@ -171,14 +171,18 @@ export class ServerSet {
     }
   }
 
-  /** @throws InvalidOptionError */
+  /**
+   * Stops new requests to a server, and waits for its open requests, which are aborted after `timeoutMs`.
+   *
+   * @throws InvalidOptionError
+   */
   async drain(url: string, timeoutMs: number): Promise<void> {
     const servers = this.#setDraining(url, true);
     for (const server of servers) server.abortAfter(this.#clock, timeoutMs, 'drain');
     await holdProcessUntil(this.#clock, Promise.all(servers.map((server) => server.whenIdle())));
   }
 
-  /** @throws InvalidOptionError */
+  /** Undoes `drain`. @throws InvalidOptionError */
   resume(url: string): void {
     for (const server of this.#setDraining(url, false)) server.cancelAbort('drain');
   }

@@ -10,7 +10,7 @@ export type Token = string | Readonly<Record<string, string>>;
 /** The name recorded for commands when a single shared token is used. */
 const OPERATOR = 'operator';
 
-/** Long enough that a random token cannot be guessed. */
+/** The minimum token length, so that a random token cannot be guessed. */
 const MIN_LENGTH = 16;
 
 const HMAC = { name: 'HMAC', hash: 'SHA-256' };
@@ -46,7 +46,10 @@ export class Tokens {
     return owners.find((name) => name !== null) ?? null;
   }
 
-  /** Compares by HMAC with a random key, because the platform's `verify` takes constant time. */
+  /**
+   * Compares two tokens in constant time, to prevent timing attacks. It signs one with a random HMAC key and verifies
+   * the other, because Web Crypto's `verify` takes constant time.
+   */
   async #isSame(token: string, presented: string): Promise<boolean> {
     const { subtle } = crypto;
     const key = await (this.#key ??= newKey());

@@ -38,7 +38,11 @@ export interface ApiResponse {
 
 /** All I/O of a client, behind an interface so that tests can fake the server. */
 export interface ApiConnection {
-  /** @param wereRefused - bypass any cache, because the server has just rejected the previous credentials */
+  /**
+   * Returns the current token and CA certificate.
+   *
+   * @param wereRefused - bypass any cache, because the server has just rejected the previous credentials
+   */
   credentials(wereRefused: boolean): Promise<Credentials>;
   send(request: ApiRequest): Promise<ApiResponse>;
   close(): void;

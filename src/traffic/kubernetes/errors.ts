@@ -55,7 +55,10 @@ const REFUSALS: Readonly<Record<number, ErrorCode>> = {
   429: 'rate-limited',
 };
 
-/** The outcome of a 5xx is unknown, because the write may still have reached etcd. */
+/**
+ * Maps an HTTP status to an error code and outcome. The outcome of a 5xx is unknown, because the write may still have
+ * reached etcd.
+ */
 function meaningOfStatus(status: number): [ErrorCode, Outcome] {
   const refusal = REFUSALS[status];
   if (refusal !== undefined) return [refusal, 'failed'];
@@ -93,7 +96,8 @@ function oneLine(text: string): string {
 
 function remedyFor({ verb, resource, namespace }: ApiCall, status: number, serverMessage: string): string {
   if (status === 401) return '; check that the token belongs to this cluster and has not expired';
-  // A quota, or a namespace that is being deleted, also gives 403. No role helps there.
+  // Suggest an RBAC rule only if the message names a denied user. A 403 can also come from a quota, or from a namespace
+  // that is being deleted.
   const [, user] = /User "(.*?)" cannot /.exec(serverMessage) ?? [];
   if (status !== 403 || user === undefined) return '';
   if (user === 'system:anonymous') return '; the token did not arrive or was ignored: check the proxies on the way';

@@ -21,7 +21,10 @@ export interface ListWatchSettings<Cache extends ObjectCache> extends BackOff {
   /** Creates an empty cache. Each list fills a new one, so the old cache stays in use until the list is complete. */
   readonly createCache: () => Cache;
   readonly onChange: (cache: Cache) => void;
-  /** The server is asked to end each watch after one to two times this. */
+  /**
+   * The minimum duration of a watch. The server is asked to end each watch at a random time between this and twice
+   * this.
+   */
   readonly watchMs: number;
   readonly random: () => number;
   readonly report: Report;
@@ -44,7 +47,7 @@ export class ListWatch<Cache extends ObjectCache> {
   readonly #settings: ListWatchSettings<Cache>;
   /** The cache (`copy`) and its `resourceVersion`; `undefined` if a new list is needed. */
   #state: { readonly copy: Cache; version: string } | undefined;
-  /** Rounds since the last stable watch. */
+  /** The number of watch attempts since a watch last stayed open (see `STABLE_MS`). The backoff grows with it. */
   #rounds = 0;
 
   constructor(settings: ListWatchSettings<Cache>) {
@@ -104,7 +107,8 @@ export class ListWatch<Cache extends ObjectCache> {
     const call: ApiCall = { ...selection, verb: 'watch', query };
     let openedAt: number | undefined;
     let events = 0;
-    // Half of `watchMs`, so that a short watch counts as stable if the server ends it on schedule.
+    // The threshold is capped at half of `watchMs`. Otherwise, with a small `watchMs`, a watch that ends on schedule
+    // would count as a failure.
     const isStable = (): boolean =>
       openedAt !== undefined && client.clock.now() - openedAt >= Math.min(STABLE_MS, watchMs / 2);
     try {
@@ -117,8 +121,8 @@ export class ListWatch<Cache extends ObjectCache> {
       });
     } finally {
       if (isStable()) this.#rounds = 0;
-      // List again after a watch with no events: the server sends none for a version from the future, as after an etcd
-      // restore.
+      // List again after a watch with no events. Our `resourceVersion` may be ahead of the server's, as after an etcd
+      // restore, and the server then stays silent.
       if (openedAt !== undefined && events === 0) this.#state = undefined;
     }
     if (isStable()) return;
@@ -141,7 +145,7 @@ export class ListWatch<Cache extends ObjectCache> {
   }
 }
 
-/** @throws MalformedError */
+/** Returns a validated field of an object's `metadata`. @throws MalformedError */
 function metadataOf(call: ApiCall, object: unknown, field: 'name' | 'resourceVersion'): string {
   const value = fieldsOf(fieldsOf(object)['metadata'])[field];
   if (typeof value === 'string' && /^[\x21-\x7e]{1,253}$/.test(value)) return value;

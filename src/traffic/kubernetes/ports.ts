@@ -30,8 +30,8 @@ export function choosePort(
 }
 
 /**
- * The number of the chosen port in one slice. A renamed port reaches the slices one at a time, so it also matches by
- * number.
+ * Finds the number of the chosen port in one EndpointSlice. If the name is not found, it matches by number, because
+ * after a port is renamed some slices still have the old name.
  */
 export function portNumberIn(
   ports: readonly SlicePort[],

@@ -53,14 +53,18 @@ function takeText(collector: ByteCollector): string {
   return decoder.decode(collector.take());
 }
 
-/** @throws MalformedError */
+/** Parses a response body as a JSON object. @throws MalformedError */
 export function parseObject(call: ApiCall, text: string): Record<string, unknown> {
   const value = tryParseJson(text);
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Record<string, unknown>;
   throw malformedAnswer(call, 'is not a JSON object');
 }
 
-/** @param fault - such as `has no items` */
+/**
+ * Creates the error for an invalid API response.
+ *
+ * @param fault - what is wrong with the response, such as `has no items`
+ */
 export function malformedAnswer(call: ApiCall, fault: string): MalformedError {
   const message = `the answer to ${describeCall(call)} ${fault}; check that url names an API server`;
   return new MalformedError(message, { outcome: 'unknown' });

@@ -47,14 +47,17 @@ const NO_SLICES = 'has no EndpointSlices; check its name and its namespace. An E
 export class EndpointSlices implements ObjectCache {
   readonly #selector: ServiceSelector;
   readonly #byName = new Map<string, Slice>();
-  /** The total size of all slices. It is cached, because recomputing it would make a list quadratic. */
+  /**
+   * The number of endpoints in all slices. It is a running total, because recounting on each `put` would take quadratic
+   * time.
+   */
   #size = 0;
 
   constructor(selector: ServiceSelector) {
     this.#selector = selector;
   }
 
-  /** @throws MalformedError; QuorateError with code `too-large` */
+  /** Adds or replaces a slice. @throws MalformedError; QuorateError with code `too-large` */
   put(name: string, object: JsonFields): void {
     const { service, maxNodes } = this.#selector;
     const slice = readSlice(name, object);
@@ -95,14 +98,16 @@ export class EndpointSlices implements ObjectCache {
   }
 }
 
-/** An empty slice counts as 1, so that the number of slices is bounded too. */
+/**
+ * How much a slice counts towards `maxNodes`. An empty slice counts as 1, so that the number of slices is bounded too.
+ */
 function sizeOf(slice: Slice | undefined): number {
   return slice === undefined ? 0 : Math.max(slice.pods.length, 1);
 }
 
 /**
- * Deduplicates pods, which can be in two slices while they move. Pods of different versions may use different numbers
- * for a port, or lack it.
+ * Builds the sorted server list. A pod can briefly be in two slices, so duplicates are removed. The port is looked up
+ * per slice, because pods of different versions may use different numbers for it, or lack it.
  */
 function serversOf(slices: readonly Slice[], portOf: (slice: Slice) => number | undefined): readonly Endpoint[] {
   const byNode = new Map<string, Pod>();
@@ -158,7 +163,7 @@ function readSlice(name: string, object: JsonFields): Slice {
   return { family, ports, pods, hasEndpoints: endpoints.length > 0, fault };
 }
 
-/** The server writes an empty list as `null`. @throws MalformedError */
+/** Reads an array field of a slice. The API server writes an empty array as `null`. @throws MalformedError */
 function listOf(name: string, object: JsonFields, field: string): readonly JsonFields[] {
   const list = object[field] ?? [];
   if (Array.isArray(list)) return list.map(fieldsOf);

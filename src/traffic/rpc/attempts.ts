@@ -66,16 +66,19 @@ const SERVER_WAIT_MS = 5000;
 /** The longest timeout that can be sent: 285,000 years. */
 const MAX_TIMEOUT_MS = Number.MAX_SAFE_INTEGER;
 
-/** The minimum timeout of an attempt. The deadline can pass between two clock readings. */
+/**
+ * The minimum timeout of an attempt. Without it, the timeout could be negative if the deadline passed just after it was
+ * checked.
+ */
 export const MIN_TIMEOUT_MS = 1;
 
 /** The backoff after every server has been tried. */
 const BACKOFF = { backoffMs: 10, maxBackoffMs: 500 };
 
 /**
- * Runs the attempts of one call. Most calls need only one, so this object receives the first result directly, and retry
- * state is created only after a failure. Each extra promise or closure measurably lowers throughput. A streaming call
- * is never retried once `isTaken` marks it as committed to its server.
+ * Sends one RPC call, with retries and hedging. Most calls succeed at once, and each extra promise or closure
+ * measurably lowers throughput. So this object is itself the callback (`Waiter`) of the first attempt, and retry state
+ * is created only after a failure. A streaming call is not retried once it is committed to a server (`call.isTaken`).
  */
 export class Attempts implements Waiter {
   readonly #options: AttemptsOptions;
@@ -139,7 +142,10 @@ export class Attempts implements Waiter {
     }
   }
 
-  /** Retries in a microtask, so that all transport listeners learn of a lost server first. */
+  /**
+   * Handles the failure of the first attempt. The retry starts in a microtask, so that if the server was lost, all
+   * transport listeners learn that before the next server is picked.
+   */
   reject(error: unknown): void {
     const retry = (): Promise<unknown> => {
       const tracker = this.#createTracker(this.#options.maxAttempts);
@@ -165,7 +171,7 @@ export class Attempts implements Waiter {
         return await new Hedge(tracker, { send, delayMs, maxAttempts: 2, mayRetry, mayRepeatThere }).run(lease);
       } catch (error) {
         if (!wasNotAccepted(error)) return tracker.run(this.#retryPlan(), { error });
-        // An attempt that reached no server does not use up the hedge.
+        // No server accepted the call, so pick another server and start again, still with hedging.
         lease = await tracker.acquireRetry(error, this.#retryPlan());
       }
     }
@@ -252,8 +258,8 @@ function noServersError({ service }: OutgoingCall): NoNodeError {
 }
 
 /**
- * Whether a server accepted a call and failed it. A slow or full server is left to the balancer: ejecting it overloads
- * the rest.
+ * Whether an error counts against a server's health: the server accepted the call and then failed it. Timeouts and
+ * overload do not count, because ejecting a busy server would overload the others.
  */
 function isServerFault(error: unknown): boolean {
   if (isQuorateError(error, 'timeout') || isQuorateError(error, 'overloaded')) return false;

@@ -7,26 +7,33 @@ export const BUDGET_BYTES = 256 << 20;
 /** Messages up to this size are not counted: the limit on open calls bounds their memory. */
 export const SMALL_BYTES = 64 << 10;
 
-/** The fraction that one connection may use of the capacity left by the other connections. */
+/** For fairness, one connection may use at most this fraction of the memory that other connections are not using. */
 const MAX_CONNECTION_SHARE = 3 / 4;
 
-/** Responses that are already encoded may use this multiple of the budget, since waiting would free no memory. */
+/**
+ * A response that is already encoded may exceed the budget, up to this multiple of it. Its memory is already allocated,
+ * so making it wait would save nothing.
+ */
 const OVERDRAFT_FACTOR = 4;
 
-/** A message has stalled if less than `PROGRESS_BYTES` of it moved in this time. Readers may pause between items. */
+/**
+ * A message counts as stalled if fewer than `PROGRESS_BYTES` were transferred in this many seconds. Sending gets
+ * longer, because clients may pause between items. `overdrawn` applies when usage is far above the budget.
+ */
 const STALL_SECONDS = { receiving: 5, sending: 60, overdrawn: 5 };
 const PROGRESS_BYTES = 16 << 10;
 
 /**
- * After a backlog, one waiting handler starts per finished call, plus this many per second so that long polls cannot
- * block the rest.
+ * Handlers that waited for memory are started gradually: one for each call that finishes, plus this many per second.
+ * The fixed rate ensures progress when the running calls are long polls, which rarely finish.
  */
 const STARTS_PER_SECOND = 64;
 
 /** A call that reserves memory from a budget, for one message at a time. */
 export interface BudgetHolder {
   /**
-   * The call's connection, or the call itself if that is unknown. In that case all its bytes count against other calls.
+   * The connection to which the call's memory is charged. If it is unknown, this is the call itself, and the
+   * per-connection cap of `#sharedBytes` does not apply.
    */
   readonly connection: object;
   /** Called when the call's message has stalled and other calls need the memory. */
@@ -43,7 +50,10 @@ export class Budget {
   readonly #waiting = new Map<BudgetHolder, { readonly bytes: number; readonly resolve: () => void }>();
   readonly #byConnection = new WeakMap<object, number>();
   #bytes = 0;
-  /** The total with each connection capped at its share, so that one connection's excess does not block the others. */
+  /**
+   * The reserved bytes, counting at most `MAX_CONNECTION_SHARE` of the budget for each connection. Admission uses this
+   * total, so that one connection that is over its share cannot block the others.
+   */
   #sharedBytes = 0;
   #cancelCheck: Cancel | undefined;
 
@@ -62,8 +72,8 @@ export class Budget {
   }
 
   /**
-   * Any free capacity admits a message of any size, so that small messages cannot starve large ones. The oldest call
-   * can always proceed.
+   * Whether a call may reserve memory now. The size of its message is ignored, so that small messages cannot starve
+   * large ones. The call with the oldest reservation is always admitted, which prevents deadlock.
    */
   hasCapacity(call: BudgetHolder): boolean {
     return (
@@ -142,7 +152,12 @@ export class Budget {
     this.#waiting.delete(call);
   }
 
-  /** @param starts - how many handlers may start: all at once would overdraw the budget again */
+  /**
+   * Admits the waiting calls for which there is now enough memory.
+   *
+   * @param starts - the maximum number of waiting handlers to start. If all started at once, their responses would
+   *   exceed the budget again
+   */
   #serveWaiting(starts = 1): void {
     for (const [call, { bytes }] of this.#waiting) {
       if (!this.#admits(call, bytes) || (bytes === 0 && starts-- <= 0)) continue;

@@ -81,7 +81,10 @@ export type SignalledCalls = OpenCalls<ServedCall>;
 /** A deadline this near counts as reached: timers count whole milliseconds, and can fire a few too early. */
 const TIMER_SLACK_MS = 5;
 
-/** A caller's timeout starts before the server's, so it can arrive as a cancellation this long before the deadline. */
+/**
+ * A cancellation that arrives within this time before the deadline is treated as a timeout. The caller's timer starts
+ * before the server's, so it also fires earlier.
+ */
 const MAX_LAG_MS = 250;
 
 type CallTarget = Pick<ServedCall, 'service' | 'method' | 'stream'>;
@@ -160,7 +163,7 @@ export class ServedCall implements CallContext, ObservableCall {
 
   /** Called when middleware returned no output. Warns if that discarded the handler's output or error. */
   warnIfOutputLost(): void {
-    // A lazy thenable, such as a query builder, would run again.
+    // Skip thenables that are not real promises: calling `then` on a query builder would run its query again.
     if (isPromise(this.returned) && !(this.returned instanceof Promise)) return;
     const message = `a middleware dropped the output or error of ${this.service}/${this.method}; return the result of next, or null`;
     const warnOfLoss = (): void => this.warnOnce(message, 'invalid-middleware', () => message);
@@ -201,13 +204,14 @@ export class ServedCall implements CallContext, ObservableCall {
   outlastCaller(graceMs: number, when: 'always' | 'after-timeout'): void {
     this.#graceMs = graceMs;
     this.#alwaysGetsGrace = when === 'always';
-    // Needed to detect the caller's cancellation.
+    // Creating the controller subscribes to the caller's signal, so that we see whether the caller cancels or times
+    // out.
     if (!this.#alwaysGetsGrace && this.#controller === null) this.#createController();
   }
 
   /**
-   * Ends the grace period when the server closes, because no retry can then fetch a response that is only in its
-   * memory.
+   * Called when the server closes. Cancels an `after-timeout` grace period: it only lets a retry collect the result
+   * from this server's memory, which is no longer possible.
    */
   serverCloses(): void {
     if (this.#alwaysGetsGrace) return;
@@ -221,7 +225,10 @@ export class ServedCall implements CallContext, ObservableCall {
     else this.#cancelGrace ??= after(this.#signals.clock, this.#graceMs, () => this.abort(reason));
   }
 
-  /** Created lazily: most handlers never use it, and a signal with a deadline costs more than the rest of a call. */
+  /**
+   * The handler's abort signal. It is created lazily: most handlers never use it, and a signal with a deadline costs
+   * more than the rest of a call.
+   */
   get signal(): AbortSignal {
     return (this.#controller ?? this.#createController()).signal;
   }

@@ -109,7 +109,7 @@ export function encodeMessage(codecs: MethodCodecs, side: 'input' | 'output', va
   return codecs[side].encode(value ?? (codecs.path === undefined ? null : {}));
 }
 
-/** @throws MalformedError */
+/** Decodes a value from {@link encodeValue}. @throws MalformedError */
 export function decodeValue(codec: Codec, value: unknown): unknown {
   if (value === null) return null;
   if (!isBytes(value)) throw new MalformedError('the encoded value is not bytes');

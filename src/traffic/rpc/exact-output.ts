@@ -1,3 +1,8 @@
+/**
+ * Strips the fields that are not in the output schema from a handler's result, for services with `exact: true`. A
+ * Standard Schema does not list its fields, so they are found by watching which fields it reads, and by parsing again
+ * with fields removed.
+ */
 import { isBytes } from '../../base/core/bytes.js';
 import { isDate } from '../../base/core/date.js';
 import { describeIssues, type SchemaResult } from '../../base/core/standard-schema.js';
@@ -7,12 +12,12 @@ import { typeOf } from './json.js';
 type Fields = Record<string, unknown>;
 
 /**
- * The `recordReads` copies of objects whose keys were enumerated, as by a spread. Reading a field of such an object
- * does not show that the schema needs it.
+ * Marks the objects (as copied by `recordReads`) whose keys the schema enumerated, for example with a spread. That
+ * reads every field, so a read does not prove that the schema needs the field.
  */
 const enumerated = /* @__PURE__ */ new WeakSet<object>();
 
-/** The limit on trial parses, each of which parses the whole output. */
+/** The maximum number of fields to test by removing them and parsing the whole output again. */
 const MAX_TRIALS = 500;
 
 const UNKNOWN_FIELDS_MESSAGE =
@@ -44,7 +49,8 @@ function valueOf(result: SchemaResult<unknown>): unknown {
 async function strip(schema: AnySchema, output: unknown, parsed: unknown): Promise<unknown> {
   if (isPlainData(parsed) && (await parsesTo(schema, parsed, parsed))) return parsed;
   const { proxy, read } = recordReads(output);
-  // Include values that the schema passes through, as `z.unknown()` does.
+  // Read the whole parse result, so that values that the schema passes through unread, as `z.unknown()` does, are
+  // recorded too.
   readAll(valueOf(await validate(schema, proxy)));
   const reduced = withKeysOf(parsed, read); // some libraries copy all fields, and then delete the unknown ones
   return withoutUnneeded(schema, (await parsesTo(schema, reduced, parsed)) ? reduced : read, parsed);
@@ -73,8 +79,9 @@ async function withoutUnneeded(schema: AnySchema, read: unknown, parsed: unknown
 }
 
 /**
- * Copies a value, filtering with `keep` each field of an enumerated object that the parsed `model` lacks. Array items
- * of the same shape share their field ids, so a longer array needs no extra trials.
+ * Deep-copies `value`, and asks `keep` about each possibly unneeded field: a field that was read by enumeration, and is
+ * missing from the parse result `model`. `keep` gets an id for the field. Array items of the same shape share ids, so a
+ * longer array needs no extra parses.
  */
 function filterCandidates(model: unknown, value: unknown, keep: (field: string) => boolean, path = ''): unknown {
   const parsed = (model instanceof Map ? Object.fromEntries(model) : isContainer(model) ? model : {}) as Fields;
@@ -98,7 +105,7 @@ async function parsesTo(schema: AnySchema, value: unknown, expected: unknown): P
     const result = await validate(schema, value);
     return result.issues === undefined && isEqual(result.value, expected);
   } catch {
-    return false; // a transform need not accept its own result
+    return false; // a transforming schema may throw when given its own output
   }
 }
 
@@ -151,7 +158,9 @@ function withKeysOf(model: unknown, value: unknown): unknown {
   return reduced;
 }
 
-/** Instances of classes are equal only if they are identical, since they may have private state. */
+/**
+ * Deep equality for plain data and dates. Class instances are compared by identity, since they may have private state.
+ */
 function isEqual(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
   if (isDate(a) && isDate(b)) return Number(a) === Number(b);

@@ -6,7 +6,10 @@ import type { Call } from './middleware.js';
 /** The metadata key, and the only key of a box. */
 const EXACT_MARKER_KEY = 'quorate-exact';
 
-/** The metadata value. It includes the method, because a handler may forward all its metadata to other calls. */
+/**
+ * Builds the metadata value with which a client announces support for boxes. It names the method, so that it has no
+ * effect if a handler forwards its metadata to a different method.
+ */
 function announcement({ service, method }: Call, hasInput: boolean): string {
   return `${service}/${method}${hasInput ? '' : ';no-input'}`;
 }

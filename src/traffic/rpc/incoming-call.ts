@@ -161,11 +161,11 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   }
 
   /**
-   * Resets a call whose client has stopped reading a large message while other calls need the memory. A status cannot
-   * follow a partial message.
+   * Resets a call whose client has stopped reading a large message while other calls need the memory. A reset is the
+   * only option, because an error status cannot be sent in the middle of a message.
    */
   stalled(): void {
-    if (this.writing === undefined) return; // the answer turned out small
+    if (this.writing === undefined) return; // memory was reserved, but no large message is being written
     const reason = buffersFullError(`a client stopped reading a large answer of ${this.path}`);
     this.end(reason);
     this.reset(reason);
@@ -225,8 +225,8 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   }
 
   /**
-   * Sends an item. A large item that must wait for memory is re-encoded afterwards, because streams may share one item
-   * but not its encoded bytes.
+   * Sends a stream item. If a large item must wait for memory, its bytes are dropped, and it is encoded again
+   * afterwards. Many streams may be waiting with the same item, and each would otherwise hold its own encoded copy.
    */
   #sendItem(item: unknown, hasWaited = false): Promise<void> {
     const { sending } = this.#resources.memory;
@@ -243,7 +243,10 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     return (this.writing = this.#writeChunks(this.frame(bytes)));
   }
 
-  /** Writes in chunks, to distinguish a slow client from a stalled one. May never settle if the stream closes. */
+  /**
+   * Writes a large message in chunks, and records progress after each, so that a slow client is not mistaken for a
+   * stalled one. May never settle if the stream closes.
+   */
   async #writeChunks(framing: Uint8Array | Promise<Uint8Array>): Promise<void> {
     const { sending } = this.#resources.memory;
     const frame = await framing;

@@ -65,7 +65,9 @@ export function checkJsonWithBigints(value: unknown): void {
 type Holder = Readonly<Record<string, unknown>>;
 
 /**
- * @param onChange - called for conversions that lose no contents, such as `NaN` to `null`. Without it, they throw too
+ * Like `JSON.stringify`, but throws for values that JSON cannot represent.
+ *
+ * @param onChange - if set, it is called instead of throwing for minor conversions, such as `NaN` to `null`
  */
 function stringify(root: unknown, onChange?: (root: unknown, problem: string) => void, skipsBigints = false): string {
   let fatalProblem: string | undefined;
@@ -106,12 +108,16 @@ function explain(root: unknown, targetProblem: string | undefined, cause?: unkno
       return value;
     });
   } catch {
-    // Expected: the walk stops at the problem, or fails as the first one did.
+    // Expected: the replacer throws to stop at the problem, or `JSON.stringify` fails again for the original reason.
   }
   return error ?? new NotEncodableError('', 'is circular, is nested too deeply, or has a toJSON that throws', cause);
 }
 
-/** @param value - the result of `toJSON`, so an original `Buffer` or `Date` is visible only in `holder` */
+/**
+ * Describes why JSON cannot represent a value, or returns `undefined` if it can.
+ *
+ * @param value - the result of `toJSON`, so an original `Buffer` or `Date` is visible only in `holder`
+ */
 function problemOf(holder: Holder, key: string, value: unknown): string | undefined {
   switch (typeof value) {
     case 'string':

@@ -3,7 +3,10 @@ import type { QuorateError } from '../../base/core/errors.js';
 import { RequestError } from '../../io/requests/request.js';
 import { Budget, type BudgetHolder } from './budget.js';
 
-/** The limit on requests that wait for memory, because each still fills its stream's buffers. */
+/**
+ * The maximum number of requests that may wait for memory. A limit is needed because even a waiting request holds data
+ * in its stream's buffers.
+ */
 const MAX_WAITING = 2048;
 
 /** The memory that the calls of a server share for their large messages. */
@@ -29,7 +32,11 @@ export class InputQuota implements BudgetHolder {
     this.stalled = () => onStalled(buffersFullError('a large request made no progress'));
   }
 
-  /** See `Budget.reserve`. @throws RequestError with code `overloaded` */
+  /**
+   * Grows the reservation to `bytes`. Returns a promise only if the call must wait for memory.
+   *
+   * @throws RequestError with code `overloaded`
+   */
   growTo(bytes: number): Promise<void> | undefined {
     if (this.budget.waiting >= MAX_WAITING && !this.budget.hasCapacity(this))
       throw buffersFullError('too many large messages wait to be read');

@@ -39,7 +39,7 @@ export abstract class MessageReader {
   protected abstract resume(): void;
   /** Tells the source that no more data is needed. */
   protected abstract discard(): void;
-  /** @throws RangeError or QuorateError as soon as the result is too large */
+  /** Decompresses a message. @throws RangeError or QuorateError as soon as the result is too large */
   protected abstract gunzip(bytes: Uint8Array, maxBytes: number): Promise<Uint8Array>;
 
   /** Consumes a chunk. Returns `false` if the source must pause. */
@@ -118,7 +118,7 @@ export abstract class MessageReader {
     if (flags !== COMPRESSED) throw new MalformedError(`a message has the flags ${flags}, which are invalid here`);
     if (this.#encoding !== 'gzip')
       throw new MalformedError(`a message is compressed, but its encoding is ${this.#encoding.slice(0, 40)}; use gzip`);
-    const seemsSmall = !bytes.at(-1) && !bytes.at(-2); // gzip ends with the uncompressed size, which is untrusted
+    const seemsSmall = !bytes.at(-1) && !bytes.at(-2); // gzip's last bytes give the uncompressed size; it is untrusted, so only a hint
     const small = seemsSmall ? await this.#tryGunzip(Math.min(SMALL_BYTES, maxBytes), bytes) : undefined;
     if (small !== undefined) return small;
     // Reserve up front: gunzip cannot wait for memory.

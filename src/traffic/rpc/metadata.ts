@@ -27,8 +27,8 @@ const NAME = /^[a-z0-9][a-z0-9._-]*$/;
 const VALUE = /^[\x20-\x7e]*$/;
 
 /**
- * Copies a caller's metadata without nullish values. Sent as the string `undefined`, a missing key would be shared by
- * all calls.
+ * Copies a caller's metadata, dropping `null` and `undefined` values. Otherwise a missing value, such as an idempotency
+ * key, would be sent as the string `undefined`, and unrelated calls would share it.
  */
 export function copyMetadata(source: Readonly<Record<string, string | null | undefined>>): Metadata {
   const metadata = { ...source };

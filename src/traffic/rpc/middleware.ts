@@ -39,7 +39,7 @@ export function compose<Context extends Call>(
 export function rejectionReporter(middleware: string): (returned: unknown) => void {
   const report = reporter({}, `the callback of ${middleware} failed`);
   return (returned) => {
-    // Native promises only: `then` would run a lazy query builder.
+    // Ignore other thenables: calling `then` on a query builder would execute its query.
     if (returned instanceof Promise) returned.catch(report);
   };
 }
@@ -47,8 +47,8 @@ export function rejectionReporter(middleware: string): (returned: unknown) => vo
 const RECORDS = /* @__PURE__ */ Symbol.for('quorate.rpc.records');
 
 /**
- * Marks middleware that only records calls and never reads their input. Servers also give it the calls that they
- * refuse.
+ * Marks middleware that only observes calls, such as logging, and never reads their input. Servers also run it for
+ * calls that are rejected before they reach the middleware chain.
  */
 export function recorder(middleware: CommonMiddleware): CommonMiddleware {
   return Object.assign(middleware, { [RECORDS]: true });
@@ -67,7 +67,10 @@ export function isRecorder(middleware: object): boolean {
  */
 export type CallEndListener = (code: string, error: unknown) => void;
 
-/** A server's call context, which reports the final result, since only the server knows whether the output was sent. */
+/**
+ * A server-side call context, on which middleware can subscribe to the call's final result. The handler's result is not
+ * final, because sending the output can still fail.
+ */
 export interface ObservableCall {
   /** Registers a callback for the end of the call. Returns `false` if the call has already ended. */
   observe(ended: CallEndListener, isLog: boolean): boolean;

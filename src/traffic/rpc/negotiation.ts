@@ -12,8 +12,8 @@ const REFUSED_MS = 60_000;
 const MAX_REFUSALS = 10_000;
 
 /**
- * The error codes that mean an unsupported codec. A server with no codec support treats the codec's name as part of the
- * method name.
+ * The error codes that mean an unsupported codec. `unknown-method` is one, because a server without codec support reads
+ * the codec's name as part of the method name.
  */
 const REFUSALS: readonly string[] = ['unsupported-type', 'unknown-method'];
 

@@ -71,7 +71,10 @@ export interface Route {
   readonly method: string;
   readonly stream: StreamKind;
   readonly takesInput: boolean;
-  /** The input of a request without a body: `undefined` if the service is exact. */
+  /**
+   * The input that the handler gets for a request without a body: `undefined` if the service has `exact: true`, and
+   * otherwise `null`.
+   */
   readonly noInput: null | undefined;
   /** The handler, wrapped in all middleware. */
   readonly handler: Handler<CallContext>;

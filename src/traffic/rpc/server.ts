@@ -77,12 +77,15 @@ export interface RpcServerStatus {
 /** How long to wait for a client to acknowledge the shutdown notice. */
 const NOTICE_MS = 1000;
 
-/** The shorter wait for peers that have never called. Many are not RPC clients, and never respond. */
+/**
+ * How long to wait for that acknowledgement from a peer that has never made a call. It is shorter, because such peers
+ * are often not RPC clients, and never respond.
+ */
 const IDLE_PEER_NOTICE_MS = 250;
 
 /**
- * The number of extra notice rounds for peers that connect or call during shutdown. It is bounded so that `close`
- * always finishes.
+ * How many more times `close` sends the shutdown notice, to reach peers that connect or call during shutdown. It is
+ * bounded so that `close` always finishes.
  */
 const NOTICE_ROUNDS = 3;
 
@@ -90,17 +93,23 @@ const NOTICE_ROUNDS = 3;
 interface Notice {
   readonly endpoint: Endpoint;
   readonly id: NodeId;
-  /** The peer answered, or the notice did not fit into the send queue. */
+  /**
+   * Whether it is worth notifying this peer again: it acknowledged the notice, or the notice was not sent because the
+   * send queue was full.
+   */
   readonly mayRepeat: boolean;
 }
 
 /** The number of tracked callers at which disconnected callers are pruned. */
 const PRUNE_THRESHOLD = 256;
 
-/** All unknown methods are recorded under one name, so that callers cannot add labels to metrics. */
+/**
+ * Calls to unknown methods are all recorded under this name, so that callers cannot create an unbounded number of
+ * metric labels.
+ */
 const UNKNOWN = { service: 'unknown', method: 'unknown', stream: 'none' } as const;
 
-/** Rejections that cause a warning, because a server option may fix them. */
+/** The server warns when it rejects a call with one of these codes, because the cause may be its own configuration. */
 const WARNED_CODES = ['malformed', 'too-large', 'overloaded'];
 
 const passThrough: Deliver = (output) => output;
@@ -292,13 +301,13 @@ export class RpcServer implements AsyncDisposable {
     let delivered: unknown;
     try {
       if (context.hasExpired) throw context.givenUp();
-      // `bind`, because a closure would retain the output too.
+      // Use `bind`, because a closure would keep `output` in memory until the response is written.
       delivered = redirectWarnings(this.warnOnce, deliver.bind(null, output, call, context));
     } catch (error) {
       return this.#fail(context, error, error as QuorateError);
     }
     if (isPromise(delivered)) {
-      // The client may read the response after `close`, or never.
+      // Do not make `close` wait while a large response is written: the client may read it late, or never.
       if (call.writing !== undefined) this.#stopCounting(context);
       return delivered.then(
         () => this.#end(context, 'ok', undefined),
@@ -314,7 +323,11 @@ export class RpcServer implements AsyncDisposable {
     return this.#fail(context, error, errorForCaller(cause, context.hasBegun));
   }
 
-  /** @param callerError - the error to send to the caller */
+  /**
+   * Ends a failed call, reports the error if it is unexpected, and throws `callerError`.
+   *
+   * @param callerError - the error to send to the caller
+   */
   #fail(context: ServedCall, error: unknown, callerError: QuorateError): never {
     this.#end(context, (context.isGivenUp ? context.givenUp() : callerError).code, error ?? null);
     if (callerError.code === 'internal' && !(this.#warns && context.isLogged)) this.#report(error, context);
@@ -363,8 +376,8 @@ export class RpcServer implements AsyncDisposable {
   /**
    * Sends the shutdown notice to all peers, including any whose first call may still be in transit. Messages are
    * ordered, so an acknowledgement proves that the peer's earlier calls and this server's earlier responses have
-   * arrived. Callers are therefore notified again after their last response, which a closing transport could otherwise
-   * lose.
+   * arrived. So `close` notifies callers once more after their last response, to confirm its delivery before the
+   * transport closes.
    */
   #notifyPeers(): Promise<Notice>[] {
     return [...this.#notified].flatMap(([endpoint, notified]) => {

@@ -53,9 +53,15 @@ export class RpcServerList {
   readonly #clock: Clock;
   readonly #stop = new AbortController();
   readonly #avoided = new Map<NodeId, Cancel>();
-  /** Failures since each server's last success; `undefined` with a user's balancer, which is left alone. */
+  /**
+   * The consecutive failures of each server. `undefined` if the user supplied the balancer, in which case failing
+   * servers are not ejected.
+   */
   readonly #failures: Map<NodeId, number> | undefined;
-  /** Whether servers come from a source whose last list may have no server with a positive weight. */
+  /**
+   * Whether discovery may currently have no usable server: no list has arrived, or no server in it has a positive
+   * weight. Always `false` for a static list.
+   */
   #mayHaveNone = false;
   /** Whether all servers in the last list have weight 0, as draining servers in a registry do. */
   #areDraining = false;
@@ -137,8 +143,9 @@ export class RpcServerList {
   }
 
   /**
-   * Counts a failure. A server that fails fast looks idle and would attract most calls, so it is ejected as long as
-   * half of the servers remain. Once it is restored, one more failure ejects it again.
+   * Counts a failure, and ejects the server after `MAX_FAILURES` in a row, unless fewer than half of the servers would
+   * remain. A server that fails fast looks idle, and would otherwise attract most calls. Once it is restored, one more
+   * failure ejects it again.
    */
   failed(id: NodeId): void {
     if (this.#failures === undefined || this.#stop.signal.aborted || this.#avoided.has(id)) return;

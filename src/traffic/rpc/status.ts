@@ -58,7 +58,10 @@ const CONVENTIONAL_STATUSES = /* @__PURE__ */ new Map([
 
 const [ERROR_INFO, RETRY_INFO, DOMAIN] = ['google.rpc.ErrorInfo', 'google.rpc.RetryInfo', 'quorate'];
 
-/** Longer paths are bogus, and are truncated: Node.js closes the connection if a status is too large to send. */
+/**
+ * The maximum length of the method path that is echoed in an error. A longer path names no real method, and is
+ * truncated because Node.js closes the connection if a status is too large to send.
+ */
 const MAX_PATH_LENGTH = 256;
 
 interface ErrorInfo {
@@ -89,7 +92,7 @@ const retryInfo = /* @__PURE__ */ messageCodec<RetryInfo>({
  * @param maxDetailBytes - larger details are left out, and the message says so
  */
 export function statusOf(error: QuorateError, path: string, maxDetailBytes = Infinity): GrpcStatus {
-  // Untyped handlers may set any value.
+  // Convert to strings, because JavaScript handlers can put any value in these fields.
   const [code, message, { outcome }] = [String(error.code), String(error.message), error];
   const { text, messages, isLeftOut } = writeDetails((error as RequestError).details, maxDetailBytes);
   const fields = {

@@ -45,7 +45,9 @@ export function randomId(digits: number, random: () => number): string {
 const MEMBER = /^[ \t]*([a-z0-9][a-z0-9_*/@-]{0,255}=[ -<>-~]{0,255}[!-<>-~][ \t]*)?$/;
 const MAX_MEMBERS = 32;
 
-/** Half of the metadata size limit. The standard requires at least 512 characters. */
+/**
+ * The maximum length of `tracestate`: half of the metadata size limit. The standard requires at least 512 characters.
+ */
 const MAX_STATE_LENGTH = 4096;
 
 /**

@@ -8,7 +8,10 @@ import { messagePack } from './lone-surrogates.js';
 /** Why a response was not sent, or `null` if it was. */
 export type UnsentReason = DropReason | 'cancelled' | null;
 
-/** A transport has no drain event, so the oldest response for each peer retries with backoff, up to this delay. */
+/**
+ * The maximum delay between attempts to send a waiting response. Transports have no `drain` event, so the oldest
+ * response for each peer polls with backoff.
+ */
 const MAX_BACKOFF_MS = 100;
 
 /** The responses that wait for space in the send queues of a transport. */
@@ -22,7 +25,10 @@ export class WaitingReplies {
     this.#budget = new Budget('sending', clock);
   }
 
-  /** Sends a copy of the output later, since its handler may change the original. */
+  /**
+   * Queues a response until the peer's send queue has space. It keeps a copy of the output, because the handler may
+   * modify the original meanwhile.
+   */
   add(peer: NodeId, output: unknown, send: (output: unknown) => UnsentReason): Promise<UnsentReason> {
     const connection = this.#queues.get(peer) ?? {};
     const holder = { connection, stalled: () => (bytes = undefined) };
@@ -50,6 +56,6 @@ function copyOf(output: unknown): Uint8Array | undefined {
   try {
     return messagePack.encode(output ?? null);
   } catch {
-    return undefined; // only a custom codec of the transport can encode it
+    return undefined; // the value needs the transport's custom codec, so it cannot be copied
   }
 }

@@ -35,7 +35,7 @@ export interface ParsedCall {
   readonly stream: unknown;
 }
 
-/** @throws MalformedError */
+/** Validates and parses a received {@link CallBody}. @throws MalformedError */
 export function parseCall(body: readonly unknown[], caller: RequestContext): ParsedCall {
   const [head, input, timeoutMs, stream] = body;
   if (typeof head !== 'string' || typeof timeoutMs !== 'number' || !(timeoutMs >= 0)) {
@@ -76,7 +76,7 @@ export class CallHead {
     this.#text = `${path}\n`;
   }
 
-  /** @throws InvalidOptionError */
+  /** Returns the head string for a call with this metadata. @throws InvalidOptionError */
   with(metadata: Readonly<Metadata>): string {
     const text = formatMetadata(metadata);
     if (text !== this.#metadata) {

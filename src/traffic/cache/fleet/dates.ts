@@ -3,6 +3,7 @@ import { MalformedError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { dateAt } from '../../../base/core/system.js';
 
+/** The property names and array indexes that lead to a nested value. */
 type Path = readonly (string | number)[];
 
 /**

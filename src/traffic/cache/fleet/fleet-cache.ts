@@ -263,7 +263,10 @@ export class FleetCache<Value> implements AsyncDisposable {
     }
   }
 
-  /** Waits for the owner's answer for as long as the owner answers pings. */
+  /**
+   * Requests a key from its owner. By default, a slow owner is pinged, and the wait continues while it responds, so
+   * that a slow load is not mistaken for a dead owner.
+   */
   async #request(owner: NodeId, key: string, signal: AbortSignal): Promise<unknown> {
     const [requests, timeoutMs] = [this.#requests, this.#pingMs];
     const body = { type: 'fetch', key, readsDates: true };
@@ -321,8 +324,8 @@ export class FleetCache<Value> implements AsyncDisposable {
   }
 
   /**
-   * Tries to send the response as is. If the codec rejects it, returns a copy with packed dates, so only such values
-   * are scanned for dates.
+   * Tries to send the response as is. If the codec rejects it, returns a copy with each `Date` encoded as a string.
+   * Trying first avoids scanning every value for dates.
    */
   #reply(context: RequestContext, answer: OwnerResponse<Value>): object {
     try {
@@ -380,7 +383,7 @@ function isSource(members: unknown): members is Parameters<typeof followEndpoint
   return typeof (Object(members) as Partial<AsyncIterable<unknown>>)[Symbol.asyncIterator] === 'function';
 }
 
-/** @throws InvalidOptionError */
+/** Validates a static `members` option, and converts it to a list. @throws InvalidOptionError */
 function readMembers(
   members: readonly NodeId[] | Readonly<Record<NodeId, string | null>>,
   transport: Transport,
@@ -395,7 +398,7 @@ type FleetRequest =
   | { readonly type: 'fetch'; readonly key: string; readonly readsDates: boolean }
   | { readonly type: 'forget'; readonly keys: readonly string[] | null };
 
-/** @throws MalformedError */
+/** Validates a request from another member. @throws MalformedError */
 function parseRequest(body: unknown): FleetRequest {
   const { type, key, keys, readsDates } = Object(body) as Readonly<Record<string, unknown>>;
   if (type === 'fetch' && typeof key === 'string') return { type, key, readsDates: readsDates === true };
@@ -404,7 +407,7 @@ function parseRequest(body: unknown): FleetRequest {
   throw new MalformedError('the message is not a FleetCache request; give the cache its own channelName');
 }
 
-/** @throws MalformedError */
+/** Validates the response of a key's owner, and restores its dates. @throws MalformedError */
 function parseAnswer(body: unknown): OwnerResponse<unknown> {
   unpackDates(Object(body) as object);
   const { value, leftMs } = Object(body) as OwnerResponse<unknown>;

@@ -78,7 +78,8 @@ export class HotCache<Value> {
   async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {
     const entry = this.cache.entryOf(key);
     const until = (entry?.value as CachedCopy<Value> | undefined)?.until ?? Infinity;
-    // Expire the entry instead of deleting it, so that the caller can join a request in flight.
+    // Past its hard expiry, a copy must not be served. Mark it as expired instead of deleting it: `delete` would also
+    // invalidate a running load, which this caller can join.
     if (until < Infinity && until <= this.#clock.now()) entry!.freshUntil = -Infinity;
     return (await this.cache.fetch(key, options))?.value;
   }

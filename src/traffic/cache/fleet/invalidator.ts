@@ -6,11 +6,17 @@ import { backOffMs } from '../../../base/waiting/index.js';
 
 /** A member that missed more deletes than this clears its whole cache instead. */
 const MAX_KEYS = 1000;
-/** The maximum number of unlisted peers, and of former members, to track. */
+/**
+ * The maximum number of peers to track that are not in the member list. Former members have a separate limit of the
+ * same size.
+ */
 const MAX_UNLISTED = 100;
 /** The shorter timeout for a member that has timed out before. It is enough for a nearby member that has recovered. */
 const UNRESPONSIVE_TIMEOUT_MS = 50;
-/** The backoff is constant, because a recovered member serves deleted values until the next retry. */
+/**
+ * The backoff for resending deletes. It does not grow, because a member that has recovered keeps serving deleted values
+ * until the next retry.
+ */
 const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 1000 };
 
 /** Options of {@link Invalidator}. */
@@ -25,7 +31,7 @@ interface InvalidatorOptions {
 /** Propagates deletes to every member. An unconfirmed delete is retried within a second. */
 export class Invalidator {
   readonly #options: InvalidatorOptions;
-  /** The unconfirmed keys of each member; `null` means all keys. */
+  /** For each member, the keys whose deletion it has not confirmed; `null` means all keys. */
   readonly #missed = new Map<NodeId, Set<string> | null>();
   /** Members that have timed out, and sent nothing since. */
   readonly #unresponsive = new Set<NodeId>();
@@ -35,7 +41,10 @@ export class Invalidator {
   /** The keys that this member deleted most recently. */
   readonly #recent: string[] = [];
   #deleteCount = 0;
-  /** The value of `#deleteCount` when each former member left, if it had confirmed every delete. */
+  /**
+   * The value of `#deleteCount` when each former member left, if it had confirmed every delete. If it rejoins, it needs
+   * only the later deletes.
+   */
   readonly #countAtLeave = new Map<NodeId, number>();
   #cancelRetry: Cancel | null = null;
   #closed = false;

@@ -115,7 +115,8 @@ export class ServerAgent extends Agent {
     socket.on('data', () => {
       if (this.#agents.isIdle(socket)) socket.destroy(); // stray data would be parsed as the next response
     });
-    // Node.js writes the headers of a request with `Expect` in the socket's default encoding.
+    // Header values are Latin-1. For a request with `Expect`, Node.js writes them in the socket's default encoding, so
+    // UTF-8 would corrupt them.
     return socket.setDefaultEncoding('latin1');
   }
 
@@ -123,14 +124,15 @@ export class ServerAgent extends Agent {
     const { host, port } = this.address;
     const socket = new ResetTolerantSocket().setNoDelay();
     if (this.readyEvent === 'connect') return socket.connect({ host, port });
-    // The certificate must name the server, whatever `Host` a client sends.
+    // Verify the certificate against the server's own host name, not against the `Host` header, which the client
+    // controls.
     const name = isIP(host) === 0 && { servername: host };
     const options = { host, port, ...name, ALPNProtocols: ['http/1.1'], ...this.settings.tls };
     const stream = asStream(socket.connect(options as TcpSocketConnectOpts));
     try {
       return connectSecurely({ ...options, socket: stream });
     } catch (error) {
-      stream.destroy(); // it has no error listener
+      stream.destroy(); // nothing listens for its errors, so they would crash the process
       throw error;
     }
   }

@@ -55,7 +55,7 @@ export class Exchange extends ProxiedRequest {
     } else if (this.body) {
       if (request.readableDidRead || request.readableEnded || request.readableEncoding !== null)
         throw new QuorateError('invalid-option', BODY_ALREADY_READ);
-      request.pause(); // until connected, even if the application listens for data
+      request.pause(); // hold the body until a server is connected, even if the application has a `data` listener
       request.on('data', (data: Buffer) => this.#onBodyData(data)).on('end', () => this.#onBodyEnd());
       this.#awaitsContinue = awaitsContinue(response);
       if (this.#awaitsContinue) this.hopFields = ['expect', '100-continue'];

@@ -53,8 +53,8 @@ async function serve(
   const disconnected = new AbortController();
   let reported: unknown;
   /**
-   * A lost request body is reported immediately, because the handler may swallow the error. If the handler rethrows it,
-   * do not report it twice.
+   * If middleware has consumed the request body, the read error is reported at once, because the handler may swallow
+   * it. If the handler rethrows that error, do not report it twice.
    */
   const reportOnce = (error: unknown): void => {
     if (error === undefined || error !== reported) report((reported = error));

@@ -34,8 +34,9 @@ export function toRequest(incoming: IncomingMessage, upload: Upload, signal: Abo
 }
 
 /**
- * Defaults to `localhost`, because HTTP/1.0 may omit the host. Duplicate `Host` headers yield an invalid host, because
- * Node.js and a front proxy may pick different ones.
+ * Returns the request's host, or `localhost` if it has none, as HTTP/1.0 allows. With duplicate `Host` headers it
+ * returns an empty string, so that the request is rejected: Node.js and a front proxy might each use a different
+ * header.
  */
 function hostOf({ headers, rawHeaders }: IncomingMessage): string {
   const names = rawHeaders.filter((name, index) => index % 2 === 0 && name.toLowerCase() === 'host');

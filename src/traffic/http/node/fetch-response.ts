@@ -11,7 +11,9 @@ interface ResponseContext {
   readonly upload: Upload;
   /** Aborts when the client disconnects, or when middleware responds first. */
   readonly disconnected: AbortSignal;
-  /** Whether the handler's answer was ended. */
+  /**
+   * Whether `outgoing.end` was called for the handler's response. After that, a close event is not a client disconnect.
+   */
   isEnded: boolean;
 }
 
@@ -67,8 +69,8 @@ async function sendWhole(response: Response, body: Uint8Array | string, exchange
     ...(mustClose && { connection: 'close' }),
   });
   if (!mustClose) return end(exchange, body);
-  // `end` closes the connection. If the client is still sending, that resets it, and the client may never read the
-  // answer.
+  // Send the response, but drain the request body before calling `end`. Closing while the client is still uploading
+  // would cause a TCP reset, and the client might never read the response.
   outgoing.flushHeaders();
   if (body.length > 0) outgoing.write(body);
   outgoing.flush?.();
@@ -91,7 +93,10 @@ async function sendStream(
   outgoing.on('drain', () => drained?.resolve());
   // Stop waiting for `drain` if the body fails. Otherwise a client that stops reading would keep the buffers alive.
   closed.catch((error: unknown) => drained?.reject(error));
-  /** A separate function, so that an idle stream does not keep its last chunk. Resolves with false at the end. */
+  /**
+   * Writes one chunk, and resolves with `false` at the end of the body. It is a separate function so that the chunk can
+   * be garbage collected while the stream is idle.
+   */
   const writeNext = async (): Promise<boolean> => {
     const { value } = await read();
     if (value === undefined) return false;
@@ -118,7 +123,11 @@ async function end(exchange: ResponseContext, lastChunk: Uint8Array | string): P
   else socket.destroy();
 }
 
-/** @throws before anything is changed, if Node.js refuses the status or a field */
+/**
+ * Copies the status and headers of a fetch `Response` to the Node.js response.
+ *
+ * @throws if Node.js rejects the status or a header; the response is then unchanged
+ */
 function writeHead(
   response: Response,
   { incoming, outgoing }: ResponseContext,

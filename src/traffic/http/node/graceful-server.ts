@@ -54,7 +54,10 @@ export interface GracefulServerStatus {
  */
 export const QUIET_MS = 1000;
 
-/** Twice the default listen backlog. Each event loop turn accepts at least one connection. */
+/**
+ * The maximum number of event loop turns spent on accepting queued connections at shutdown. Each turn accepts at least
+ * one, so this covers twice the default listen backlog.
+ */
 const MAX_ACCEPT_TURNS = 1024;
 
 /**
@@ -155,7 +158,8 @@ export class GracefulServer implements AsyncDisposable {
     server.on('connection', (socket) => {
       this.#accepted++;
       trackSocket(this.#sockets, socket);
-      // These events replace `request` as soon as they have a listener, so listen only if the application does.
+      // If these events have a listener, Node.js emits them instead of `request`. Listen only if the application does
+      // too, or it would never see those requests.
       for (const event of ['checkContinue', 'checkExpectation'])
         if (server.off(event, add).listenerCount(event) > 0) server.prependListener(event, add);
     });
@@ -204,8 +208,8 @@ export class GracefulServer implements AsyncDisposable {
   #sweepLater(): void {
     this.#stopSweeping?.();
     this.#stopSweeping = onDeadline(this.#clock, QUIET_MS, () => {
-      // Node.js treats a connection as idle while the end of its response is still being flushed, and as busy before
-      // its first request.
+      // Work around two flaws of `closeIdleConnections`: it cuts off a response that has ended but is still being
+      // flushed, and it skips connections that have not sent a request yet.
       if (!this.#responses.some(({ writableEnded }) => writableEnded)) this.#server.closeIdleConnections();
       for (const socket of [...this.#sockets, ...this.#secureSockets]) if (socket.bytesRead === 0) socket.destroy();
       this.#sweepLater();

@@ -5,8 +5,9 @@ export interface OpenListItem {
 }
 
 /**
- * An unordered collection of short-lived items, with O(1) add and delete. A `Set` would cost 20 MB, because its
- * discarded hash tables retain every request until the next full garbage collection.
+ * An unordered collection of in-flight items, such as requests, with O(1) add and delete. A `Set` would use 20 MB more:
+ * it often replaces its hash table, and the old tables keep finished requests alive until the next full garbage
+ * collection.
  */
 export class OpenList<Item extends OpenListItem> {
   readonly #items: Item[] = [];

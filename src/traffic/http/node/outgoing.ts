@@ -31,7 +31,8 @@ export function hasDisconnected(response: ServerResponse): boolean {
  * is deferred, because Node.js 20 loops forever if it happens during the reset of another stream with unsent data.
  */
 export function abortResponse(response: ServerResponse, cause?: unknown): void {
-  // In HTTP/1.0, closing is the normal end of a body. Only plain TCP can be reset: other sockets throw.
+  // An HTTP/1.0 client takes a normal close for the end of the body, so send a TCP reset. This throws for sockets other
+  // than plain TCP.
   if (response.req.httpVersion === '1.0') tryOrUndefined(() => response.socket?.resetAndDestroy());
   if (http2StreamOf(response) === undefined) response.destroy();
   else setImmediate(() => response.destroy(new Error('the response was cut off', { cause })));

@@ -44,7 +44,11 @@ export function restoreBody(incoming: ParsedRequest, headers: Headers): Uint8Arr
   return bytes;
 }
 
-/** @param length - the length of the original body in bytes; NaN if unknown */
+/**
+ * Converts a parsed `request.body` back to text. Returns `undefined` if that cannot be done reliably.
+ *
+ * @param length - the length of the original body in bytes; NaN if unknown
+ */
 function textOf({ body, _body: wasParsed }: ParsedRequest, type: string, length: number): string | undefined {
   if (typeof body === 'string') {
     if (Buffer.byteLength(body) === length) return body;
@@ -55,7 +59,8 @@ function textOf({ body, _body: wasParsed }: ParsedRequest, type: string, length:
     return Number.isNaN(length) && isJson(body) ? undefined : JSON.stringify(body);
   }
   const text = JSON_TYPE.test(type) ? jsonOf(body) : FORM_TYPE.test(type) ? formOf(body) : undefined;
-  // Express 4 sets {} without parsing, and something else may have read the body.
+  // Express 4 sets `body` to `{}` even when it parses nothing. Such a placeholder is not the real body, which other
+  // middleware may have consumed.
   const isPlaceholder = wasParsed !== true && (text === '' || (text === '{}' && length > '{}\r\n'.length));
   return isPlaceholder ? undefined : text;
 }

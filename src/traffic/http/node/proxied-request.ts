@@ -18,7 +18,7 @@ import { requestHead, type BodyFraming } from './request.js';
 /** The base class of `Exchange` and `Upgrade`. Handles a proxied request's timeouts, retries and cleanup. */
 export abstract class ProxiedRequest implements RetryableRequest, CallListener, OpenListItem {
   readonly request: IncomingMessage;
-  /** When the current wait times out, by the pool's clock. */
+  /** When the current timeout (for the response headers, or the next body chunk) expires, by the pool's clock. */
   deadline = Infinity;
   index = 0;
   protected readonly host: ProxyHost;

@@ -46,7 +46,10 @@ const COOKIE_KEYS = 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavail
 export class ProxyHost {
   readonly pool: ServerPool;
   readonly sessions: CookieSessions<HttpRequest> | undefined;
-  /** Picks the servers of retries if sessions must not move. */
+  /**
+   * Picks the server for a retry if `sticky.whenUnavailable` is `refuse`, so that a retry cannot move a session to
+   * another server.
+   */
   readonly retryBalancer: Balancer<HttpRequest> | undefined;
   readonly agents: Agents;
   readonly deadlines: Deadlines<ProxiedRequest>;
@@ -61,7 +64,10 @@ export class ProxyHost {
   readonly #clients = new WeakMap<Socket, ProxyClient>();
   readonly #trusted: (address: string) => boolean;
   readonly #page: NonNullable<ReverseProxyOptions['errorPage']>;
-  /** Whether `onError` is set, which also gets errors that any client can cause. */
+  /**
+   * Whether the user set `onError`. Routine errors, which any client can cause, are reported only then, so that they
+   * cannot flood the log.
+   */
   readonly #hasOnError: boolean;
   readonly #unwatch: Cancel | undefined;
   readonly #exchanges = new OpenList<ProxiedRequest>();
@@ -136,7 +142,7 @@ export class ProxyHost {
     let client = this.#clients.get(socket);
     if (client === undefined) {
       const remote = socket.remoteAddress ?? '';
-      const address = canonicalIp(remote.split('%', 1)[0]!) ?? 'unknown'; // as on a UNIX socket
+      const address = canonicalIp(remote.split('%', 1)[0]!) ?? 'unknown'; // a UNIX socket has no remote address
       const proto = (socket as Partial<TLSSocket>).encrypted === true ? 'https' : 'http';
       client = { address, proto, isTrusted: this.#trusted(address) };
       this.#clients.set(socket, client);

@@ -45,7 +45,10 @@ export interface RequestHead {
   readonly hopFields: HeaderFields;
 }
 
-/** The framing of the body, which the proxy writes itself. */
+/**
+ * How the end of a request body is marked: by its `Content-Length`, or by chunked encoding. `undefined` if there is no
+ * body.
+ */
 export type BodyFraming = number | 'chunked' | undefined;
 
 /** Headers that the proxy sets or consumes itself. */
@@ -56,7 +59,10 @@ const MANAGED_HEADERS = [
   ...[':authority', ':method', ':path', ':scheme'],
 ];
 
-/** Headers that name a request's origin. They are dropped unless a trusted proxy sent them. */
+/**
+ * Headers in which a proxy describes the original request. Clients could spoof them, so they are dropped unless a
+ * trusted proxy sent them.
+ */
 const FORWARDING_HEADERS = [
   ...['x-forwarded-port', 'x-forwarded-prefix', 'x-forwarded-server', 'x-forwarded-ssl', 'x-forwarded-scheme'],
   ...['x-real-ip', 'x-client-ip', 'x-original-url', 'x-rewrite-url'],
@@ -68,7 +74,7 @@ const DROPPED: ReadonlyMap<string, boolean> = new Map([
   ...FORWARDING_HEADERS.map((name) => [name, false] as const),
 ]);
 
-/** The characters that are unambiguous in a request target. */
+/** A valid request target: no spaces or ASCII control characters. */
 const TARGET = /^[\x21-\x7e\x80-\xff]+$/;
 
 /** Methods that need no `Content-Length: 0`. For all others, `node:http` would default to chunked encoding. */
@@ -168,7 +174,7 @@ function isDropped(name: string, { isTrusted }: ProxyClient): boolean {
   return isAlwaysDropped !== undefined && (isAlwaysDropped || !isTrusted);
 }
 
-/** Replaces the forwarding headers of an untrusted client. */
+/** Read in place of an untrusted client's headers, so that its `X-Forwarded-*` values are ignored. */
 const NO_HEADERS: IncomingMessage['headers'] = {};
 
 /** Adds the forwarding headers: any values from a trusted proxy, followed by this hop. */

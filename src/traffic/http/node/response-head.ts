@@ -121,7 +121,7 @@ function mergeFields(response: ServerResponse, presetNames: string[], fields: He
     }
     // Avoid `appendHeader`, which would mutate an array that the application may share between responses.
     const existing = response.getHeader(key);
-    // Node.js refuses many repeated fields in HTTP/2.
+    // Skip an exact duplicate in HTTP/2, where Node.js throws if a single-value header is repeated.
     if (existing === fields[i + 1] && http2StreamOf(response)) continue;
     response.setHeader(name, existing === undefined ? fields[i + 1]! : [existing, fields[i + 1]!].flat().map(String));
   }

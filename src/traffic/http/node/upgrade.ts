@@ -61,7 +61,7 @@ export class Upgrade extends ProxiedRequest {
     if (this.#socket.destroyed) return this.#onClose();
     if (this.method !== 'GET' || (bodyFramingOf(this.request) ?? 0) !== 0) throw new MalformedError(ONLY_GET);
     const { upgrade = '' } = this.headers;
-    if (/\bh2c\b/i.test(upgrade)) return; // requests in an HTTP/2 tunnel would bypass the proxy's checks
+    if (/\bh2c\b/i.test(upgrade)) return; // Forward without the upgrade: an h2c tunnel would bypass the proxy's checks.
     const fields = ['connection', 'upgrade'];
     addField(fields, 'upgrade', upgrade, 'request.headers');
     this.hopFields = fields;
@@ -79,7 +79,7 @@ export class Upgrade extends ProxiedRequest {
     for (const data of this.#early.splice(0)) server.write(data);
     client.pipe(server).pipe(client);
     client.on('end', () => {
-      // Some servers never close their side.
+      // The client has finished sending. Start a timeout, because some servers never close their side.
       this.#awaitClient();
       server.on('data', () => this.onProgress());
     });

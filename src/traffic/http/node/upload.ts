@@ -4,8 +4,8 @@ import { deferred, waitAtMost } from '../../../base/waiting/index.js';
 import { restoreBody } from './parsed-body.js';
 
 /**
- * How much of a request body is drained after the response, to keep the connection reusable. Equals the default RPC
- * size limit.
+ * The maximum number of unread request body bytes to discard after the response, so that the connection can be reused.
+ * Equals the default RPC size limit.
  */
 export const MAX_DRAINED_BYTES = 8 << 20;
 

@@ -76,7 +76,8 @@ export class UpstreamCall {
     const { outgoing } = this;
     const { readyEvent, settings } = this.#agent;
     if (!outgoing.reusedSocket) outgoing.once('socket', (socket) => socket.once(readyEvent, () => this.#onReady()));
-    // With `Expect`, Node.js sends the headers immediately, so it is too late to check.
+    // Wait two event loop turns, to notice if the server has closed the connection. With `Expect` this is pointless,
+    // because Node.js has already sent the headers.
     else if (checksFirst && !this.#hopFields.includes('expect'))
       soon(settings.clock, () => soon(settings.clock, () => this.#onReady()));
     else this.#onReady();

@@ -81,7 +81,10 @@ export async function connectKubernetes(options: KubernetesOptions = {}): Promis
   return new KubernetesClient({ url, namespace, connection, timeoutMs, maxAnswerBytes, clock });
 }
 
-/** With a custom `url`, the pod's files are not used by default, so that its token is never sent to another cluster. */
+/**
+ * Returns the service account files to use, if any. With a custom `url`, the pod's files are not used by default, so
+ * that its token is never sent to another cluster.
+ */
 function filesOf(options: KubernetesOptions, clock: Clock): ServiceAccountFiles | undefined {
   const report = reporter(options, 'the credentials for Kubernetes were not renewed');
   const { serviceAccountFolder: folder = options.url === undefined ? POD_FOLDER : undefined } = options;

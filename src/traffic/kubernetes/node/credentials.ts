@@ -27,7 +27,11 @@ export class ServiceAccountFiles {
     this.#report = report;
   }
 
-  /** @throws QuorateError with code `invalid-config`; any error from `check` */
+  /**
+   * Reads a file, and validates its contents with `check`.
+   *
+   * @throws QuorateError with code `invalid-config`; any error from `check`
+   */
   async read(name: string, check: (option: string, text: string) => string): Promise<string> {
     const path = join(this.#folder, name);
     const text = await readTextFile(path, MAX_FILE_BYTES).catch((cause: unknown) => {

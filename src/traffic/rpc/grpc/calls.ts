@@ -43,7 +43,7 @@ export class GrpcServerCalls {
     stream.on('close', () => {
       this.#open.delete(call);
       call.onDisconnect();
-      this.#settings.memory.sending.release(call); // its write may never end
+      this.#settings.memory.sending.release(call); // a pending write may never complete, so free its memory here
     });
     try {
       if (this.#open.size >= this.#maxCalls || this.#running >= this.#maxCalls) throw tooManyCallsError(this.#maxCalls);

@@ -90,7 +90,7 @@ export interface GrpcSettings extends SharedSettings {
   readonly connectTimeoutMs: number;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the gRPC-specific client options, and applies the defaults. @throws InvalidOptionError */
 export function checkGrpcOptions(options: GrpcClientOptions): GrpcSettings {
   const { tls, authority } = options;
   return {
@@ -102,7 +102,7 @@ export function checkGrpcOptions(options: GrpcClientOptions): GrpcSettings {
   };
 }
 
-/** @throws InvalidOptionError */
+/** Creates a TLS context from the client's `tls` option. @throws InvalidOptionError */
 export function secureContextOf(tls: GrpcTlsOptions): SecureContext {
   return createSecureContext(checkGrpcTls(tls, 'client'));
 }

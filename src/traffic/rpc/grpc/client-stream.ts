@@ -51,8 +51,8 @@ export class ClientStream {
   readonly #releaseProcessHold = holdProcess(systemClock); // real sockets need the system clock, even with a custom clock
   readonly #output = deferred<unknown>();
   /**
-   * The caller's async context, for its input iterator and metadata listener. Connection events run in the context of
-   * the call that opened the connection.
+   * The caller's async context (`AsyncLocalStorage`), restored when its input iterator or `onMetadata` is called. They
+   * would otherwise run in the context of whichever call opened the connection.
    */
   readonly #context: AsyncResource | undefined;
   readonly #unwatch: Cancel | undefined;
@@ -176,7 +176,10 @@ export class ClientStream {
     else this.#onStatus(status, trailers);
   }
 
-  /** A status in the response headers is valid only if no data follows them. */
+  /**
+   * Handles a stream that ended without trailers. A `grpc-status` in the response headers is accepted only if no data
+   * followed it; otherwise the call fails.
+   */
   #endedWithoutTrailers(): void {
     if (this.#isEnded) return;
     const [stream, head, { connection }] = [this.#stream!, this.#head, this.#request];
@@ -249,7 +252,10 @@ export class ClientStream {
     this.#output.reject(reason);
   }
 
-  /** Resets the stream unless both sides have ended it: servers close connections with many resets. */
+  /**
+   * Cleans up after the attempt. The stream is reset only if a side has not finished it, because servers close a
+   * connection on which they see too many resets.
+   */
   #release(hasStatus: boolean): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
@@ -263,7 +269,7 @@ export class ClientStream {
   }
 
   /**
-   * Must run in its own event loop turn. Stream events and their listeners run inside nghttp2, where a reset corrupts
+   * Sends RST_STREAM. Must not be called from a stream event listener: those run inside nghttp2, where a reset corrupts
    * memory.
    */
   #resetStream(stream: ClientHttp2Stream): void {

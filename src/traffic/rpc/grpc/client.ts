@@ -148,7 +148,11 @@ export class GrpcClient implements AsyncDisposable {
   }
 }
 
-/** @throws InvalidOptionError */
+/**
+ * Creates the hooks with which the server list validates addresses, and drains connections to removed servers.
+ *
+ * @throws InvalidOptionError
+ */
 function addressesOf(servers: unknown, connections: Connections): ServerAddresses {
   const allowed = "a list of addresses, such as ['stock:50051'], or a source of them";
   if (!isAnyIterable(servers)) throw new InvalidOptionError('servers', servers, allowed);

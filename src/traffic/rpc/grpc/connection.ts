@@ -26,8 +26,8 @@ type ConnectionCall = Pick<ClientStream, 'start' | 'stop'>;
 const MAX_STREAM_ID = 2 ** 31 - 1;
 
 /**
- * A leaky bucket for stream resets: the burst size, and the milliseconds in which one reset drains. Both stay below the
- * limits of Node.js 20.
+ * The rate limit for stream resets, as a leaky bucket: a burst of `MAX_RESETS`, then one per `RESET_MS`. This is below
+ * the rate at which a Node.js 20 server drops the connection.
  */
 const [MAX_RESETS, RESET_MS] = [900, 35];
 
@@ -130,8 +130,9 @@ export class Connection {
   }
 
   /**
-   * Counts a stream reset, and drains the connection at the limit. After too many resets, a Node.js server kills the
-   * connection and all its calls, unless it is already closing, which the GOAWAY triggers.
+   * Counts a stream reset. At the rate limit, sends GOAWAY and drains the connection. A Node.js server kills a
+   * connection with too many resets, along with all its calls, but not if a GOAWAY has already started a graceful
+   * close.
    */
   countReset(): void {
     const now = this.#options.clock.now();

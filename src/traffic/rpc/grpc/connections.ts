@@ -21,7 +21,10 @@ interface ServerState {
   failure?: { readonly error: QuorateError; readonly count: number; readonly retryAt: number } | undefined;
 }
 
-/** The reconnect backoff. It is short, because only calls trigger a reconnect. */
+/**
+ * The reconnect backoff. It can be short, because the client reconnects only when a call needs the server, never in the
+ * background.
+ */
 const BACKOFF = { backoffMs: 100, maxBackoffMs: 2000 };
 
 /**

@@ -48,7 +48,7 @@ export class GrpcCall extends IncomingCall {
     stream.on('aborted', () => this.onDisconnect()); // fires before the input's `end` event
   }
 
-  /** Built lazily, because many handlers never read it. */
+  /** The request metadata. It is built on demand, because many handlers never read it. */
   get metadata(): Metadata {
     return Object.assign(metadataOf(this.#fields), { host: this.#fields[':authority'] ?? this.#fields.host ?? '' });
   }
@@ -62,8 +62,8 @@ export class GrpcCall extends IncomingCall {
   }
 
   /**
-   * Also resets the stream if writes are blocked, because a client that has stopped reading would not receive the
-   * status.
+   * Ends the call at its deadline. Also resets the stream if writes are blocked, because a client that has stopped
+   * reading would not receive the status.
    */
   override expire(): void {
     const isStuck = this.#stream.writableLength > 0 || this.writing !== undefined;
@@ -78,7 +78,10 @@ export class GrpcCall extends IncomingCall {
     this.end(cancelled());
   }
 
-  /** A client that streams both ways may wait for the headers before it sends. */
+  /**
+   * Iterates over the request items. In a bidirectional call, any custom response headers are sent first, because the
+   * client may wait for them before it sends.
+   */
   override [Symbol.asyncIterator](): AsyncGenerator<unknown, void> {
     if (this.kind === 'both' && Object.keys(this.answerMetadata.headers).length > 0) this.sendHeaders();
     return super[Symbol.asyncIterator]();
@@ -167,11 +170,12 @@ export class GrpcCall extends IncomingCall {
 }
 
 /**
- * `endStream` is explicit because Node.js is slow to add it to its copy of the options. gRPC needs no `Date` header.
+ * Options for `stream.respond`. `endStream` is explicit because Node.js is slow to add it to its copy of the options.
+ * gRPC needs no `Date` header.
  */
 const WITH_TRAILERS = { waitForTrailers: true, endStream: false, sendDate: false };
 
-/** @throws RequestError with code `unsupported-type` */
+/** Returns a method's codecs for the request's content type. @throws RequestError with code `unsupported-type` */
 function codecsOf(route: Route, contentType: string): MethodCodecs {
   const type = codecTypeOf(contentType)!;
   const codecs = standardCodecsOf(route, type);

@@ -13,7 +13,10 @@ export class OutgoingItems {
   readonly #items: AsyncIterable<unknown> | Iterable<unknown>;
   readonly #encode: (item: unknown) => Uint8Array;
   readonly #call: OutgoingCall;
-  /** The buffered items. They are promises, because an attempt may end while it waits for an item. */
+  /**
+   * The items kept for retries. They are stored as promises, so that an item that is still pending when an attempt
+   * fails goes to the next attempt.
+   */
   readonly #buffer: Promise<Uint8Array | undefined>[] = [];
   #bufferedBytes = 0;
   /** `undefined` before the first item is asked for, and after the last. */

@@ -55,7 +55,11 @@ class Catalog {
     for (const file of files) for (const { symbol, part } of symbolsOf(file)) this.#symbols.set(symbol, { part, file });
   }
 
-  /** @param sent - the files already sent on this stream */
+  /**
+   * Builds the response to one reflection request.
+   *
+   * @param sent - the files already sent on this stream
+   */
   answer(request: ReflectionRequest, sent: Set<Descriptor>): object {
     const { fileByFilename: name, fileContainingSymbol: symbol, fileContainingExtension: extension } = request;
     const { allExtensionNumbersOfType: extended } = request;

@@ -98,7 +98,7 @@ export const TIMEOUT_RANGE = { min: 1, max: Infinity, integer: false };
 const KEYS =
   'listen tls http maxMessageBytes maxCalls compression reflection keepAliveMs keepAliveTimeoutMs maxConnectionAgeMs delayMs timeoutMs onError log';
 
-/** @throws InvalidOptionError */
+/** Validates the server options, and applies the defaults. @throws InvalidOptionError */
 export function checkServerOptions(options: GrpcServerOptions): ServerSettings {
   const { tls, http } = checkOptions('options', options, 'an object with listen');
   checkProtectedKeys('openGrpcServer', options, KEYS);

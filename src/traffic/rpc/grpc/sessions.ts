@@ -12,13 +12,13 @@ import { keepAlive, TCP_KEEP_ALIVE_MS, type KeepAliveOptions } from './keep-aliv
 export interface Http2SessionsOptions {
   readonly keepAlive: KeepAliveOptions;
   readonly maxAgeMs: number;
-  /** @param from - the caller's identity */
+  /** Handles a gRPC call. @param from - the caller's identity */
   readonly onCall: (stream: ServerHttp2Stream, fields: IncomingHttpHeaders, from: string) => void;
   /** Handles non-gRPC requests. */
   readonly onRequest: (request: Http2ServerRequest, response: Http2ServerResponse) => void;
 }
 
-/** The flow control window of a connection. The default of 64 KiB, like that for streams, is slow between regions. */
+/** The HTTP/2 flow control window of a connection. The default of 64 KiB limits throughput on high-latency links. */
 export const CONNECTION_WINDOW = 8 << 20;
 
 /** The HTTP/2 session options that servers and clients share, merged with one side's settings. */
@@ -55,7 +55,7 @@ export class Http2Sessions {
 
   /** Serves HTTP/2 on a connection. */
   serve(socket: Socket): void {
-    socket.allowHalfOpen = false; // as in servers of node:http2: a session does not notice the end of its input
+    socket.allowHalfOpen = false; // as `node:http2` does: a session would not notice that its peer has half-closed
     this.#server.emit('connection', socket.setKeepAlive(true, TCP_KEEP_ALIVE_MS));
   }
 

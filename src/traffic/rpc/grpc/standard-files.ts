@@ -8,7 +8,7 @@ import {
 } from '../protobuf/descriptors/format.js';
 import type { Fields } from '../protobuf/messages.js';
 
-/** The number of a field, its type, and `repeated` or the name of its oneof. */
+/** A Protobuf field: its number, its type, and optionally `repeated` or the name of the oneof that contains it. */
 type Declaration = readonly [number: number, type: string, kind?: string];
 
 type Messages = Readonly<Record<string, Readonly<Record<string, Declaration>>>>;
@@ -50,7 +50,11 @@ export function reflectionFields(message: string): Fields {
   return Object.fromEntries(fields) as Fields;
 }
 
-/** @param scope - the package, such as `grpc.reflection.v1` */
+/**
+ * Builds the file descriptor of the reflection service.
+ *
+ * @param scope - the package, such as `grpc.reflection.v1`
+ */
 export function reflectionFile(scope: string): Descriptor {
   const info = rpc(scope, 'ServerReflectionInfo', 'ServerReflection');
   const service = { name: 'ServerReflection', method: [{ ...info, clientStreaming: true, serverStreaming: true }] };
@@ -82,7 +86,10 @@ export function healthFile(): Descriptor {
   return { name: 'grpc/health/v1/health.proto', package: scope, syntax: 'proto3', messageType, service };
 }
 
-/** Describes the details that `status.ts` writes. Without them, tools show the code of an error as bytes. */
+/**
+ * Builds the file descriptors of the error details that `status.ts` sends. Without them, tools such as grpcurl show
+ * those details as raw bytes.
+ */
 export function errorDetailsFiles(): Descriptor[] {
   const duration: Descriptor = {
     name: 'google/protobuf/duration.proto',
@@ -103,7 +110,7 @@ export function errorDetailsFiles(): Descriptor[] {
   return [duration, { name, package: scope, dependency: [duration.name], syntax: 'proto3', messageType }];
 }
 
-/** @param stem - the common prefix of the request and response type names */
+/** Builds a method descriptor. @param stem - the common prefix of the request and response type names */
 function rpc(scope: string, name: string, stem: string): { name: string; inputType: string; outputType: string } {
   return { name, inputType: `.${scope}.${stem}Request`, outputType: `.${scope}.${stem}Response` };
 }

@@ -6,8 +6,8 @@ import type { Connection } from './connection.js';
 import { codecTypeOf } from './fields.js';
 
 /**
- * gRPC's mapping from HTTP statuses, which come from proxies, to error codes. None shows whether the call reached the
- * server.
+ * gRPC's standard mapping from HTTP statuses to error codes. Such statuses come from proxies, so it is unknown whether
+ * the call reached the server.
  */
 const HTTP_CODES: Readonly<Record<number, string>> = {
   400: 'internal',

@@ -28,7 +28,11 @@ export interface TlsContext {
   readonly minVersion: 'TLSv1.2';
 }
 
-/** @throws InvalidOptionError, whose message never includes a key */
+/**
+ * Validates the `tls` option, and converts it to Node.js options.
+ *
+ * @throws InvalidOptionError, whose message never includes a key
+ */
 export function checkGrpcTls(tls: GrpcTlsOptions, side: 'server' | 'client'): TlsContext {
   checkOptionKeys('tls', checkOptions('tls', tls, 'an object { cert, key, ca }'), 'cert key ca');
   const identity =

@@ -263,7 +263,7 @@ function linesOf(
   onAbort(controller.signal, stop);
   sendEach(items, sending, (item) => sending.wait(() => lines.write(encodeLine(mapping.toJson(item))))).then(
     () => lines.end(),
-    (error: unknown) => error !== stopped && controller.abort(withUnknownOutcome(error)), // a server that stops reading may still respond
+    (error: unknown) => error !== stopped && controller.abort(withUnknownOutcome(error)), // `stopped` is not a failure: a server that stops reading may still respond
   );
   return lines.body;
 }

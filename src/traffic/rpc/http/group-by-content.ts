@@ -55,7 +55,7 @@ function testsOf({ host, path, headers = {}, language }: ContentRule<unknown>, l
     return (request) => field(request) === value;
   });
   if (path !== undefined) {
-    // The x keeps a prefix such as `/.` from being removed as a dot segment.
+    // Append a dummy `x` while normalising, so that a prefix such as `/.` is not removed as a dot segment.
     const start = normalizePath(`${path}x`).slice(0, -1);
     tests.push((request) => pathOf(request).startsWith(start));
   }
@@ -87,8 +87,8 @@ function normalizePath(path: string): string {
 }
 
 /**
- * A host in the request target overrides the `Host` header (RFC 9112). For a fetch `Request`, whose URL always has a
- * host, the header comes first.
+ * Returns the request's host without the port. A host in the request target overrides the `Host` header (RFC 9112). For
+ * a fetch `Request`, whose URL always has a host, the header comes first.
  */
 function hostOf({ url = '/', headers }: HttpRequest): string {
   const { authority } = splitTarget(url);

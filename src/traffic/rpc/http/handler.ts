@@ -78,6 +78,8 @@ export function httpHandler(
 const NOT_GRPC = 'httpHandler cannot speak gRPC or gRPC-Web; use Connect, or serve gRPC with openGrpcServer';
 
 /**
+ * Detects a request's protocol. `own` is quorate's native HTTP protocol.
+ *
  * @param ownTypes - the content types of the server's codecs. For backward compatibility, they select the native
  *   protocol
  */

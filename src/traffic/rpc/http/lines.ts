@@ -13,8 +13,8 @@ export const LINES_TYPE = 'application/x-ndjson';
 export const MAX_ITEM_BYTES = 8 << 20;
 
 /**
- * The `Accept` value with which `httpClient` announces its item limit, so that the server fails the call itself. Other
- * clients have no limit.
+ * The `Accept` value with which `httpClient` announces its item size limit, so that the server fails the call instead
+ * of sending a larger item. Clients that do not announce a limit get items of any size.
  */
 export const LIMITED_LINES = `${LINES_TYPE}; max-item-bytes=${MAX_ITEM_BYTES}`;
 
@@ -79,7 +79,7 @@ function isBlank(line: Uint8Array): boolean {
   return line.length === 0 || (line.length === 1 && line[0] === 13);
 }
 
-/** @throws MalformedError */
+/** Parses one line of JSON. @throws MalformedError */
 export function parseLine(line: Uint8Array): unknown {
   try {
     return json.decode(line);

@@ -84,7 +84,10 @@ export class PlainCall extends FetchCall {
     }
   }
 
-  /** Does nothing, so that an error thrown before the handler returns its items still gets its own HTTP status. */
+  /**
+   * Does nothing. The headers are sent only once the handler returns its items, so that an earlier error can still set
+   * the HTTP status.
+   */
   sendHeaders(): void {}
 
   override sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: Report): Promise<void> {

@@ -39,7 +39,8 @@ export function pathOf(request: Request, prefix: string): string {
 const UNBUFFERED = { 'x-accel-buffering': 'no', 'cache-control': 'no-transform' };
 
 /**
- * Responses up to this size are not streamed. Streaming would hold just as much in buffers outside the memory budget.
+ * Responses up to this size are sent in one piece. Streaming them would save no memory, because the stream's buffers,
+ * which the memory budget does not count, hold as much.
  */
 const MAX_WHOLE_BYTES = 256 << 10;
 
@@ -112,7 +113,10 @@ export abstract class FetchCall extends IncomingCall {
     return this.#response.promise;
   }
 
-  /** Counts the call until its handler ends. Call it once a refusal can be encoded, before the body is read. */
+  /**
+   * Counts the call towards `maxCalls` until its handler ends. Call this after choosing the codecs, so that an
+   * `overloaded` error can be encoded, but before reading the body.
+   */
   protected admit(): void {
     this.#releaseSlot = this.settings.calls.enter();
   }
@@ -125,7 +129,10 @@ export abstract class FetchCall extends IncomingCall {
     this.#unwatch = watchLimit(limit, () => this.expire(timeoutMs), onDisconnect);
   }
 
-  /** Also reports the error if the application, not the client, is at fault. */
+  /**
+   * Ends the call with an error. An unexpected error, which points to a bug in the application rather than the client,
+   * also goes to `onError`.
+   */
   protected override refuse(error: unknown): void {
     const isDisconnected = this.request.signal.aborted;
     if (!isQuorateError(error) && !isDisconnected && meaningOf(error).kind === 'other') this.settings.report(error);
@@ -133,8 +140,8 @@ export abstract class FetchCall extends IncomingCall {
   }
 
   /**
-   * Responds with `Content-Length`, because nginx proxies over HTTP/1.0, where a truncated body would otherwise look
-   * complete.
+   * Sends a complete response. It sets `Content-Length`, because nginx proxies over HTTP/1.0, where a truncated body
+   * would otherwise look complete.
    */
   protected respond(status: number, bytes: Uint8Array, type: string, fields: HeaderList = []): void {
     const isLarge = status === 200 && bytes.length > MAX_WHOLE_BYTES;

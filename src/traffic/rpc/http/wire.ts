@@ -24,7 +24,7 @@ export interface ErrorBody {
 /** Encodes an error. Omits the details if they cannot be encoded. */
 export function writeError<T>(error: QuorateError, write: (body: ErrorBody) => T): T {
   const { code, outcome, details } = error as RequestError;
-  const message = wellFormed(error.message); // truncated quotes may contain a lone surrogate
+  const message = wellFormed(error.message); // a message that quotes truncated input may contain a lone surrogate
   const body = { code, message, outcome, retryAfterMs: retryAfterOf(error) };
   try {
     return write({ ...body, details });
@@ -43,9 +43,9 @@ export function readError(value: unknown): RequestError | undefined {
 }
 
 /**
- * Builds the error for a failed response. Only an RPC server can state that a call had no effect, and only for the
- * attempt that it saw. {@link ERROR_FIELD} is missing from older servers and hidden from cross-origin pages. Without
- * it, the outcome is trusted only for statuses that a gateway would not generate.
+ * Builds the error for a failed response. The body's outcome `failed` (no effect) covers only the last attempt, and a
+ * proxy may have made others. So it is trusted only if the {@link ERROR_FIELD} header confirms it. If that header is
+ * missing (older servers, cross-origin pages), it is trusted only for statuses that a gateway would not generate.
  */
 export async function errorOf(response: Response, clock: Clock): Promise<unknown> {
   const { status, headers, redirected } = response;

@@ -59,8 +59,9 @@ export function authentication<Identity extends NonNullable<unknown>>(
 }
 
 /**
- * Whether a result of `identify` is an identity. `''` and `false`, as from `token && isValid(token)`, are not. 0 and
- * `[]` are accepted: they may be an id or roles, though also an empty query result.
+ * Whether a result of `identify` authenticates the caller. `''` and `false`, as from `token && isValid(token)`, do not.
+ * `0` and `[]` do, because they can be a valid user id or list of roles, even though a query that found nothing can
+ * return them too.
  */
 function isIdentity(identity: unknown, warnOnce: WarnOnce): boolean {
   const isAmbiguous = identity === 0 || identity === 0n || (Array.isArray(identity) && identity.length === 0);

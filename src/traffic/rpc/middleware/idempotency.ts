@@ -40,12 +40,12 @@ export interface IdempotencyKeysOptions {
   readonly clock?: Clock;
 }
 
-/** How long a call continues without its caller, so that a retry can get its response. */
+/** How long a handler keeps running after its caller has stopped waiting, so that a retry can get its response. */
 const GRACE_MS = 60_000;
 
 /**
- * The default key owner: the caller's user id. Other identity fields are ignored, because a change in them would make a
- * retry run again.
+ * Returns the caller's user id, which scopes idempotency keys by default. Other identity fields are ignored: if one
+ * changed between attempts, the retry would count as a new call and run again.
  */
 function userOf(context: CallContext): string {
   const caller = callers.get(context) ?? '';
@@ -63,7 +63,10 @@ function userOf(context: CallContext): string {
   return String(user ?? '');
 }
 
-/** Compatibility: ids may be unique only within a tenant, so the default owner in memory includes the token. */
+/**
+ * The default scope of idempotency keys when there is no store. Compatibility: it includes the `authorization` token,
+ * because users of different tenants may have the same id.
+ */
 function ownerInMemory(context: CallContext): string {
   return `${context.from} ${context.metadata.authorization ?? ''} ${userOf(context)}`;
 }

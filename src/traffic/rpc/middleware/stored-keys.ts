@@ -194,7 +194,7 @@ export class StoredKeys {
       await pauseInBackground(this.#clock, CLAIM_HEARTBEAT_TTL_MS / 3, ended);
       if (ended.aborted) return;
       const bytes = this.#codec.encode({ ...record, aliveUntil: this.#clock.wall() + CLAIM_HEARTBEAT_TTL_MS });
-      // A missed heartbeat only makes retries stop waiting sooner.
+      // Ignore errors. At worst, a waiting retry concludes too early that this server has stopped.
       await this.#replace(hash, record.claim, bytes).catch(() => {});
     }
   }
@@ -246,7 +246,8 @@ export class StoredKeys {
     const [time, hash = ''] = index.slice(EXPIRY_PREFIX.length).split('-');
     if (Number(time) > this.#clock.wall()) return false;
     const existing = await this.#read(hash);
-    // A later claim of the same key has its own entry in the index.
+    // Delete the record only if it belongs to this index entry. If the key was claimed again, the new record has
+    // another expiry time and its own entry.
     if (existing?.record.expiresAt === Number(time)) {
       if (this.#isRunning(existing.record)) return false;
       if (

@@ -11,10 +11,10 @@ export type StoredResponse =
   | { readonly output: unknown }
   | { readonly code: string; readonly message: string; readonly outcome: Outcome; readonly details: unknown };
 
-/** @throws NotEncodableError */
+/** Converts a handler's output for storage. @throws NotEncodableError */
 export const storedOutput = (output: unknown): StoredResponse => ({ output: pack(output) });
 
-/** @throws NotEncodableError */
+/** Converts a handler's error for storage. @throws NotEncodableError */
 export function storedError({
   code,
   message,

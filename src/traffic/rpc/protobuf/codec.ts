@@ -84,13 +84,13 @@ function resolveAmbiguous(root: ProtobufRoot, name: string, services: readonly S
   return chosen;
 }
 
-/** @throws InvalidOptionError */
+/** Checks that the argument is a `protobufjs` root. @throws InvalidOptionError */
 export function checkRoot(root: ProtobufRoot): void {
   if (typeof (Object(root) as Partial<ProtobufRoot>).lookup !== 'function')
     throw new InvalidOptionError('root', root, 'the root of protobufjs, such as protobuf.parse(text).root');
 }
 
-/** @throws InvalidOptionError */
+/** Validates the decoding options, and applies the defaults. @throws InvalidOptionError */
 export function decodeOptionsOf({ int64 = 'number', keepUnknownFields = false }: ProtobufOptions): ProtoDecodeOptions {
   if (!['number', 'bigint'].includes(int64)) throw new InvalidOptionError('int64', int64, "'number' or 'bigint'");
   return { int64, keepUnknownFields: checkBoolean('keepUnknownFields', keepUnknownFields) };
@@ -119,7 +119,11 @@ function capitalize(name: string): string {
   return name.replace(/[^.]*$/, (last) => last.slice(0, 1).toUpperCase() + last.slice(1));
 }
 
-/** @param onRead - called with each decoded message */
+/**
+ * Creates the binary and ProtoJSON codecs of a method.
+ *
+ * @param onRead - called with each decoded message
+ */
 export function methodCodecs(
   method: ServiceMethod,
   decodeOptions: ProtoDecodeOptions,

@@ -11,8 +11,8 @@ export function isEmptyCollection(value: unknown): boolean {
 }
 
 /**
- * Whether a non-plain value can be encoded as this message. An `Error` may have matching fields; a `Date` has no field
- * of `Timestamp`.
+ * Whether a class instance can be encoded as this message type: it must have at least one of the type's fields. An
+ * `Error` may qualify, but a `Date` is not accepted as a `Timestamp`.
  */
 export function isMessageLike({ fieldsArray }: MessageType, value: unknown): boolean {
   if (/^(Array|Map|Set)$/.test(typeOf(value))) return isEmptyCollection(value);
@@ -71,7 +71,10 @@ function toText(value: unknown): string | undefined {
   return typeof value === 'object' && /\[object |\uFFFD/.test(text) ? undefined : wellFormed(text);
 }
 
-/** Returns `undefined` for a truthy value that means false, such as `'off'`. */
+/**
+ * Converts a value to a boolean by truthiness. Returns `undefined` for a value such as `'off'`, which is truthy but
+ * probably means false.
+ */
 function toBoolean(value: unknown): boolean | undefined {
   const meansFalse = isBytes(value) ? !value.some(Boolean) : /^\s*(0|f|false|n|no|off)\s*$/i.test(toText(value) ?? '');
   return value && meansFalse ? undefined : Boolean(value);
@@ -94,8 +97,8 @@ function toNumber(value: unknown): number | undefined {
 }
 
 /**
- * The largest relative fraction that may be truncated, as from `Date.now() / 1000` or `1.1 * 100`. 19.99 must not
- * become 19.
+ * A number is truncated to an integer only if its fractional part is at most this share of its value. That accepts
+ * `Date.now() / 1000` and `1.1 * 100`, but does not turn 19.99 into 19.
  */
 const NEGLIGIBLE = 1e-8;
 

@@ -22,7 +22,10 @@ export interface FieldInfo extends Pick<Field, 'name' | 'repeated' | 'required'>
   readonly initial: unknown;
   /** The key type, for a map field. */
   readonly key: Scalar | undefined;
-  /** Whether `protobufjs` would round its keys beyond 2^53. */
+  /**
+   * Whether this is a map with 64-bit keys that `protobufjs` would round above 2^53, because the `long` package is
+   * missing.
+   */
   readonly roundsKeys: boolean;
   /** Whether a reader can tell "not set" from the default. */
   readonly hasPresence: boolean;

@@ -45,7 +45,7 @@ function hasOtherKeys(type: MessageType, value: MessageValues): boolean {
   });
 }
 
-/** Whether a key that is not a field holds data. */
+/** Whether a property holds data: it is an own property, and neither `undefined` nor a function. */
 export function holdsData(message: MessageValues, key: string): boolean {
   return Object.hasOwn(message, key) && message[key] !== undefined && typeof message[key] !== 'function';
 }

@@ -16,7 +16,7 @@ export type MessageValues = Record<string, unknown> & { [UNKNOWN_FIELDS]?: Uint8
 /** Options for the representation of decoded values. */
 export interface ProtoDecodeOptions {
   readonly int64: 'number' | 'bigint';
-  /** Whether an optional field of proto2 or of an edition has its default when it is not set. */
+  /** Whether unset optional fields (proto2 and editions) are filled with their default values. */
   readonly fillsOptional?: boolean;
   readonly keepUnknownFields?: boolean;
 }
@@ -35,7 +35,11 @@ export function readMessage(type: MessageType, bytes: Uint8Array, options: Proto
   return readFields(type, wire, options);
 }
 
-/** @param existing - an earlier occurrence of the same field, to merge into */
+/**
+ * Decodes the fields of a message or group.
+ *
+ * @param existing - the value from an earlier occurrence of the same field, which Protobuf requires to be merged
+ */
 function readFields(
   type: MessageType,
   wire: WireReader,
@@ -52,7 +56,10 @@ function readFields(
   return values;
 }
 
-/** A separate function, since a closure in `readFields` would cost every message an allocation. */
+/**
+ * Decodes the fields of a group. It is a separate function, because a closure in `readFields` would cost an allocation
+ * for every message.
+ */
 function readGroup(
   layout: Layout,
   wire: WireReader,
@@ -75,7 +82,10 @@ function defaultsOf({ slots }: Layout, options: ProtoDecodeOptions): MessageValu
   return values;
 }
 
-/** Removes the fields that reading would fill in. A zero stays in a `oneof`, a map or a field with presence. */
+/**
+ * Copies a message without the default values that decoding fills in. A zero is kept where it differs from "not set":
+ * in a `oneof`, a map, or a field with explicit presence.
+ */
 export function withoutDefaults(type: MessageType | undefined, value: unknown, options: ProtoDecodeOptions): unknown {
   if (type === undefined || typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map((item) => withoutDefaults(type, item, options));
@@ -111,7 +121,10 @@ function defaultOf(slot: FieldInfo, options: ProtoDecodeOptions): unknown {
   return typeof initial === 'bigint' ? integerOf(slot, initial, options) : initial;
 }
 
-/** A field with the wrong wire type is an unknown field, as the specification says. */
+/**
+ * Decodes one field into `values`. A field with the wrong wire type is treated as unknown, as the specification
+ * requires.
+ */
 function readField(
   layout: Layout,
   wire: WireReader,

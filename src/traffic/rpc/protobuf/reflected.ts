@@ -144,7 +144,7 @@ export function prepare(type: MessageType): MessageType {
 export function packedType(any: MessageType, url: string): MessageType | undefined {
   let current: ProtoDeclaration | undefined = any;
   while (current.parent !== null) current = current.parent;
-  // Avoid `lookup`, which caches every name that it is given.
+  // Walk the namespaces by hand. `lookup` caches every name, so untrusted URLs would grow its cache without limit.
   for (const part of url.slice(url.lastIndexOf('/') + 1).split('.'))
     current = current?.nestedArray?.find(({ name }) => name === part);
   return current !== undefined && isMessage(current) ? prepare(current) : undefined;

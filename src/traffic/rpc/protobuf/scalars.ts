@@ -62,7 +62,7 @@ const INTEGER_READERS: Readonly<Record<string, Scalar['read']>> = {
   sfixed64: (wire) => wire.fixed(8).getBigInt64(0, true),
 };
 
-/** @param type - such as `int32` */
+/** Returns the decoder and validator of a scalar type. @param type - such as `int32` */
 export function scalarOf(type: string): Scalar {
   return NON_INTEGERS[type] ?? integerScalar(type);
 }
@@ -140,7 +140,7 @@ function isBytesLike(value: unknown): boolean {
   return Array.isArray(value) && value.findIndex((byte) => typeof byte !== 'number' || byte !== (byte & 255)) === -1;
 }
 
-/** A float rounds, but a finite number must stay finite. */
+/** Whether a number fits a 32-bit float. Rounding is allowed, but overflow to infinity is not. */
 function fitsFloat(value: number): boolean {
   return Number.isFinite(Math.fround(value)) === Number.isFinite(value);
 }

@@ -65,7 +65,10 @@ class MessageNormalizer {
     return type.encode(message).finish();
   }
 
-  /** Records a conversion, or refuses the value if it must not be converted. */
+  /**
+   * Records that a value needs type coercion, for a later warning. Throws instead if coercion is impossible, or if the
+   * value did not come from this program.
+   */
   #recordConversion(problem: string, source: ValueOrigin, isPossible = true): void {
     if (source !== 'program' || !isPossible) refuse(problem);
     this.converted ??= { path: this.path, problem };
@@ -224,7 +227,9 @@ class MessageNormalizer {
     return key;
   }
 
-  /** Returns `undefined` for a value that is skipped. */
+  /**
+   * Validates and normalises a single value. Returns `undefined` for an unknown enum value in JSON, which is skipped.
+   */
   #value({ message, scalar, field }: FieldInfo, value: unknown, source: ValueOrigin): unknown {
     if (scalar === undefined) return this.#message(message!, value, source);
     const normalized = scalar.fit(source === 'json' ? scalarFromJson(field, value) : value);

@@ -208,7 +208,10 @@ function lostError(peer: NodeId): QuorateError {
   return new QuorateError('connection-lost', `a part of a stream with ${peer} was lost`, { outcome: 'unknown' });
 }
 
-/** The outcome is unknown, since the handler has begun. */
+/**
+ * The error for a stream item that exceeds the transport's message limit. The outcome is `unknown`, because the handler
+ * has already started.
+ */
 function tooLarge(bytes: number, channel: Channel, peer: NodeId): QuorateError {
   const maxBytes = channel.maxBytesTo?.(peer) ?? channel.supports.maxBytes;
   const problem = `an item of the stream has ${bytes} bytes, but the limit for ${peer} is ${maxBytes}, including the header`;

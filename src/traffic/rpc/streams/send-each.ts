@@ -25,7 +25,8 @@ export async function sendEach(
       await send(value);
     }
   } catch (error) {
-    // Not awaited, because a blocked generator only finishes once it resumes.
+    // Close the source without waiting: if a generator is blocked in an `await`, `return` does not settle until it
+    // resumes.
     new Promise((resolve) => resolve(iterator.return?.())).catch(
       report ?? reporter({}, 'the source of a stream threw an error while closing'),
     );

@@ -17,12 +17,15 @@ import { QUEUE_FULL_RETRY_MS, StreamLink, WINDOW, type LinkOptions } from './lin
 /** The channel for stream items. The streaming calls themselves are ordinary requests. */
 const CHANNEL = 'rpc/streams';
 
-/** Items wait while this much is queued for their peer. The rest of the queue is for calls and other protocols. */
+/**
+ * Stream items are held back while a peer's send queue has this many bytes, which leaves space for ordinary calls and
+ * other protocols.
+ */
 const QUEUED_BYTES = 4 << 20;
 
 /**
- * Limits stream items to their share of each send queue. `status()` lists all peers, so it is sampled rather than read
- * per item.
+ * Returns a function that decides whether a stream item may be queued for a peer, under the `QUEUED_BYTES` limit. Queue
+ * sizes are only sampled, because `transport.status()` lists all peers and is too slow to call for each item.
  */
 function itemLimit(
   transport: Transport,

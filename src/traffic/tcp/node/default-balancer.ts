@@ -5,16 +5,20 @@ import { NginxLeastConnections, type SmoothMember } from '../../balancer/nginx-l
 import { replaceNodes } from '../../balancer/replace-nodes.js';
 import { SmoothWeightedRoundRobin } from '../../balancer/smooth-weighted-round-robin.js';
 
-/** The result of a connection that the server ended before the client did. To other balancers it is a success. */
+/**
+ * The result of a connection that the server closed first. `DefaultTcpBalancer` recognises this object by identity;
+ * other balancers see an ordinary success.
+ */
 export const CLOSED_BY_SERVER: RequestResult = { failed: false, aborted: false };
 
 /** A server counts as "hanging up" if it closes a connection within this time after it was picked. */
 const HANG_UP_MS = 1000;
 
 /**
- * Least connections, except that a server that hangs up while others hold their connections gets only its round robin
- * share. Such a server, like a database that is shutting down, always has the fewest connections, and would get every
- * new client. It is not ejected, since a wrong password makes a healthy server hang up too.
+ * A least-connections balancer that guards against servers that close new connections at once ("hang up"), such as a
+ * database that is shutting down. Such a server always has the fewest connections, and would get every new client. So
+ * while other servers keep their connections open, it gets only its round-robin share. It is not ejected, because a
+ * healthy server also hangs up, for example on a wrong password.
  */
 export class DefaultTcpBalancer extends NginxLeastConnections {
   readonly #clock: Clock;

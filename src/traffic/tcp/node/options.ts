@@ -109,7 +109,7 @@ export type TcpProxySettings = Required<
   >
 >;
 
-/** @throws InvalidOptionError */
+/** Validates the proxy's options, and applies the defaults. @throws InvalidOptionError */
 export function settingsOf(options: TcpProxyOptions): TcpProxySettings {
   checkOptions('options', options, 'an object with servers');
   checkOptionKeys('tcpProxy', options, KEYS);

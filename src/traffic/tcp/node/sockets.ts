@@ -8,7 +8,7 @@ import { formatProxyHeader } from '../../balancer/keys/proxy-header.js';
  */
 const KEEP_ALIVE_MS = 60_000;
 
-/** Prepares either socket of a tunnel. */
+/** Enables half-open connections, `TCP_NODELAY` and keep-alive on a client or server socket. */
 export function prepare(socket: Socket): void {
   socket.allowHalfOpen = true;
   socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
@@ -16,7 +16,8 @@ export function prepare(socket: Socket): void {
 
 /** Closes a socket so that its peer sees an error, and cannot mistake a truncated stream for a complete one. */
 export function reset(socket: Socket): void {
-  // Node.js delays a reset until the socket has connected, and fails to reset one that is sending its FIN.
+  // Use a plain `destroy` where a reset does not work: Node.js delays it while the socket is connecting, and it fails
+  // while the socket is sending its FIN.
   const hasSentAll = socket.writableEnded && socket.writableLength === 0;
   if (socket.destroyed || socket.connecting || hasSentAll) return void socket.destroy();
   try {

@@ -167,7 +167,7 @@ export class Tunnel {
 
   #onClose(socket: Socket, other: Socket | undefined): void {
     if (this.#state !== 'open' || !socket.readableEnded || other!.destroyed) return this.destroy();
-    // The socket sent a complete stream, so the other side still gets the rest of it.
+    // This socket closed cleanly, so flush the data still buffered for the other side before closing that too.
     if (!other!.readableEnded) other!.unpipe().resume();
     other!.destroySoon();
   }

@@ -64,7 +64,11 @@ export class ConnectCall extends FetchCall {
     return streamsInput(this.kind) ? null : readSingleMessage(this.input);
   }
 
-  /** @throws MalformedError; RequestError with code `unsupported-type` */
+  /**
+   * Checks the protocol version, and selects the codecs for the request's content type.
+   *
+   * @throws MalformedError; RequestError with code `unsupported-type`
+   */
   #chooseCodecs(route: Route): void {
     const { request } = this;
     const query = this.#query;
@@ -171,7 +175,7 @@ function unaryFields(headers: Metadata, trailers: Metadata): HeaderList {
   return [...custom, ...fieldsOf(trailers, 'trailer-'), ['accept-encoding', 'gzip']];
 }
 
-/** @throws RequestError with code `internal` for metadata that is not valid */
+/** Converts metadata to headers. @throws RequestError with code `internal` for metadata that is not valid */
 function fieldsOf(metadata: Metadata, prefix = ''): HeaderList {
   const fields = Object.entries(checkedFields({}, metadata));
   return fields.flatMap(([name, values]): HeaderList => [values].flat().map((value) => [prefix + name, value]));

@@ -20,7 +20,10 @@ export function codecNameOf(type: string): string {
   return type === PROTOBUF_TYPE ? 'proto' : type.replace(/^.*\//, '');
 }
 
-/** Whether a method may be called by GET. Being idempotent is not enough: any page can have a browser follow a link. */
+/**
+ * Whether a method may be called by GET. It must have no side effects, not just be idempotent, because any website can
+ * make a browser send a GET (CSRF).
+ */
 export function allowsGet(stream: StreamKind, protobuf: MethodCodecs | undefined): boolean {
   return stream === 'none' && protobuf?.declared?.options?.['idempotency_level'] === 'NO_SIDE_EFFECTS';
 }
@@ -38,7 +41,11 @@ export interface ConnectError {
 /** The size limit for error details, well below the message limits of clients. */
 const MAX_DETAIL_BYTES = 1 << 20;
 
-/** @param path - `service/method` as the caller named it */
+/**
+ * Converts an error to Connect's JSON format.
+ *
+ * @param path - `service/method` as the caller named it
+ */
 export function connectErrorOf(error: QuorateError, path: string): ConnectError {
   const { code, message, details } = statusOf(error, path, MAX_DETAIL_BYTES);
   const encoded = details.map(({ type, value }) => ({ type, value: toBase64(value).replace(/=+$/, '') }));

@@ -127,7 +127,8 @@ interface Convertible {
 }
 
 /**
- * Always converts the schema's input type: outputs too are sent as the handler returned them, and parsed by the client.
+ * Converts a schema to JSON Schema. It always describes what the schema accepts, even for a method's output, because
+ * the output is sent unparsed and the client applies the schema.
  */
 function jsonSchemaOf(schema: AnySchema): object {
   const { jsonSchema, vendor } = schema['~standard'] as AnySchema['~standard'] & Convertible;

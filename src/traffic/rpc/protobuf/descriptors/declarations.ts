@@ -42,7 +42,8 @@ export function ownFields(type: MessageType): Field[] {
 function describeMessage(type: MessageType, syntax: Syntax): Descriptor {
   const fields = ownFields(type);
   const inner = describeAll(type.nestedArray ?? [], syntax);
-  // The synthetic oneofs of `optional` fields must come last.
+  // Protobuf represents each proto3 `optional` field as a synthetic oneof, and requires these to follow the real
+  // oneofs.
   const oneofs = [...new Set(fields.flatMap(({ partOf }) => partOf ?? []))].sort(
     (a, b) => Number(a.isProto3Optional) - Number(b.isProto3Optional),
   );

@@ -3,7 +3,10 @@ import { messageCodec, type Fields } from '../messages.js';
 /** The descriptor fields that list nested declarations. */
 const LISTS = ['extension', 'messageType', 'nestedType', 'field', 'oneofDecl', 'enumType', 'service', 'method'];
 
-/** A `google.protobuf.FileDescriptorProto`, or a declaration in one. The tables below name all members. */
+/**
+ * A `google.protobuf.FileDescriptorProto`, or a declaration inside it. Its other properties are listed in the `Fields`
+ * tables below.
+ */
 export interface Descriptor {
   readonly name: string;
   readonly package?: string | undefined;

@@ -48,8 +48,8 @@ function holdsNull({ repeated, keyType, resolvedType }: Field): boolean {
 }
 
 /**
- * Whether a value that does not fit may come from a newer `.proto` file. It is skipped like an unknown field, with a
- * warning.
+ * Whether an unrecognised JSON value may be an enum value that was added in a newer `.proto` file. If so, this warns,
+ * and the caller skips the value like an unknown field.
  */
 export function isNewEnumValue({ resolvedType }: Field, json: unknown): boolean {
   if (resolvedType === null || !(typeof json === 'string' ? /^[a-z_]\w*$/i.test(json) : isInt32(json))) return false;
