@@ -27,6 +27,7 @@ export function markAsMaintenance(signal: AbortSignal): AbortSignal {
   return signal;
 }
 
+/** Whether {@link markAsMaintenance} has exempted this signal's call from the in-flight limit. */
 export const isMaintenance = (signal: AbortSignal | undefined): boolean =>
   signal !== undefined && maintenanceSignals.has(signal);
 

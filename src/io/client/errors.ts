@@ -12,7 +12,7 @@ export function unavailableError(engine: string, why: string, options?: QuorateE
   return new QuorateError('unavailable', `${engine} is unavailable: ${why}`, { outcome: 'unknown', ...options });
 }
 
-/** The result of a request, or `null` when it is refused with this code. */
+/** Returns the result of a request, or `null` if the request fails with the given error code. */
 export function unlessRefused<Result>(code: ErrorCode, request: Promise<Result>): Promise<Result | null> {
   return request.catch((error: unknown) => {
     if (isQuorateError(error, code)) return null;
@@ -20,7 +20,10 @@ export function unlessRefused<Result>(code: ErrorCode, request: Promise<Result>)
   });
 }
 
-/** How long an outage lasts before it is reported, in milliseconds: longer than an election. */
+/**
+ * How long an outage lasts before it is reported, in milliseconds. This is longer than a leader election, so a routine
+ * failover is not reported.
+ */
 const QUIET_MS = 3000;
 const REPORT_INTERVAL_MS = 60_000;
 
@@ -36,7 +39,10 @@ export function throttleReports(clock: Clock, report: Report, quietMs = QUIET_MS
   };
 }
 
-/** A write that the server has kept, but not replicated. A retry would find it there, and wrongly report success. */
+/**
+ * The error for a write that the server has stored but not replicated. The write must not be retried: the retry would
+ * find the stored value and report success, although a failover could still lose it.
+ */
 export class UnconfirmedError extends QuorateError {
   constructor(message: string) {
     super('unavailable', message, { outcome: 'unknown' });

@@ -3,7 +3,8 @@ import type * as Https from 'node:https';
 import { isBackgroundSignal, onAbort } from '../../base/waiting/index.js';
 
 /**
- * How long an idle connection stays open. Servers wait longer: a write that races their close has an unknown outcome.
+ * How long an idle connection stays open. It is shorter than the servers' idle timeouts, so the client closes first. If
+ * a server closed the connection just as a write was sent, the outcome of that write would be unknown.
  */
 const IDLE_MS = 4000;
 

@@ -28,7 +28,7 @@ export interface ServerSettings {
   readonly report: Report;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkServerOptions(options: ServerOptions): ServerSettings {
   const { callTimeoutMs = 5000, random } = checkOptions('options', options);
   const clock = checkClock(options.clock);

@@ -28,7 +28,11 @@ export type EngineTls = { readonly [Name in keyof EngineTlsOptions]: string } & 
   readonly allowPartialTrustChain?: true;
 };
 
-/** Returns `null` if TLS is off. @throws InvalidOptionError, which never includes a private key */
+/**
+ * Validates the `tls` option. Returns `null` if TLS is off.
+ *
+ * @throws InvalidOptionError, which never includes a private key
+ */
 export function checkEngineTls(tls: boolean | EngineTlsOptions = false): EngineTls | null {
   if (typeof tls === 'boolean') return tls ? {} : null;
   const { ca, cert, key, servername } = checkOptions('tls', tls, 'true, or an object { ca, cert, key }');

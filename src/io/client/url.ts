@@ -3,7 +3,12 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 /** Matches a URL whose password has an unescaped `/` or `?`. A parser would misread `user:password` as `host:port`. */
 const UNESCAPED_PASSWORD = /^[a-z]+:\/\/[^@/?[,:]*:(?!\d*[/?,])[^@/?]*[/?].*@/s;
 
-/** @param schemes - the allowed URL schemes @throws InvalidOptionError, which does not show passwords */
+/**
+ * Validates a server URL and returns it.
+ *
+ * @param schemes - the allowed URL schemes
+ * @throws InvalidOptionError, which does not show passwords
+ */
 export function checkUrl(url: unknown, schemes: readonly string[]): string {
   const hasScheme = typeof url === 'string' && schemes.includes(/^([a-z]+):\/\//.exec(url)?.[1] ?? '');
   if (hasScheme && !UNESCAPED_PASSWORD.test(url)) return url;

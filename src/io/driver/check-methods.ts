@@ -1,7 +1,11 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { isPromise } from '../../base/core/callback-results.js';
 
-/** @throws InvalidOptionError */
+/**
+ * Checks that a user's state machine has `apply`, and both `snapshot` and `restore` if it uses snapshots.
+ *
+ * @throws InvalidOptionError
+ */
 export function checkStateMachine(stateMachine: unknown): void {
   checkMethods('stateMachine', stateMachine, ['apply'], 'an object with the method apply');
   const { apply, snapshot, restore, restoredFromBackup } = stateMachine as Readonly<Record<string, unknown>>;

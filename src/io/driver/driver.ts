@@ -122,7 +122,10 @@ export class Driver<Message, Command, Output, Write, State> {
     this.#scheduled = false;
   };
 
-  /** Continues a turn that paused for one microtask so that its writes could start before its outputs. */
+  /**
+   * Delivers the outputs that `#runEffects` deferred by one microtask to let the writes start first, then continues
+   * processing inputs.
+   */
   readonly #resume = (): void => {
     try {
       this.#release();

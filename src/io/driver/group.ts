@@ -68,8 +68,8 @@ export function maxPayloadBytes(channel: Channel, to: readonly NodeId[] = []): n
 }
 
 /**
- * The target size of batches and chunks for a peer. Falls below the declared limit after a message is refused in
- * transit.
+ * The target size of batches and chunks for a peer. It falls below the peer's declared limit once a message has been
+ * rejected in transit as too large.
  */
 export function advisedPayloadBytes(channel: Channel, to: NodeId): number {
   return Math.min(maxPayloadBytes(channel, [to]), (channel.advisedBytesTo?.(to) ?? Infinity) - ENVELOPE_BYTES);

@@ -21,8 +21,8 @@ export type AddressRedirect = (stored: readonly Member[]) => readonly Member[];
 const redirects = new WeakMap<Transport, AddressRedirect>();
 
 /**
- * Overrides stored addresses on this transport. Call it before a node opens: a copied log still holds the original
- * cluster's addresses.
+ * Overrides the member addresses stored in the log, for all nodes on this transport. Call it before a node opens, or a
+ * node whose log was copied from another cluster would dial that cluster's members.
  */
 export function setRedirect(transport: Transport, redirect: AddressRedirect): void {
   redirects.set(transport, redirect);

@@ -18,8 +18,9 @@ export interface OptionCheck {
 }
 
 /**
- * Warns once if a peer, or an earlier start, had a different `members` option. Messages and records carry a checksum of
- * the ids, in a field that versions up to 0.2.0 ignore. Nothing is refused, since the quorums may still overlap.
+ * Warns once if a peer, or an earlier run of this node, had a different `members` option. Messages and records carry a
+ * checksum of the ids, in a field that versions up to 0.2.0 ignore. Nothing is refused, since the quorums may still
+ * overlap.
  */
 export class MemberListCheck {
   readonly #node: MemberListCheckOptions;
@@ -41,7 +42,10 @@ export class MemberListCheck {
     return this.#ids === '' ? value : { ...(this.#extraCheck?.mark(value) ?? value), $members: this.#checksum };
   }
 
-  /** Compares the checksum of a peer's message, or else of a stored record. */
+  /**
+   * Warns if the checksum on a message or stored record differs from this node's. `source` names its origin in the
+   * warning.
+   */
   compare(value: unknown, source = 'an earlier start'): void {
     this.#extraCheck?.compare(value, source);
     const { $members = this.#checksum } = value as { readonly $members?: unknown };

@@ -128,7 +128,7 @@ export function encodeManifest(files: Iterable<RecordFile>): Uint8Array {
   return bytes;
 }
 
-/** Returns `undefined` if the manifest is damaged or incomplete. */
+/** Decodes the file list of a manifest. Returns `undefined` if the manifest is damaged or incomplete. */
 export function decodeManifest(bytes: Uint8Array): RecordFile[] | undefined {
   if (!hasValidChecksum(bytes, 0, bytes.length, BODY_SEED)) return undefined;
   return JSON.parse(decoder.decode(bytes.subarray(CHECKSUM_BYTES))) as RecordFile[];

@@ -29,7 +29,7 @@ export async function replayGroup(
 /** Checks that `for await` can read what a user's journal has returned. */
 function checkReplay<Items>(items: Items, name = 'the result of journal.replay'): Items {
   if (Symbol.asyncIterator in Object(items) || Symbol.iterator in Object(items)) return items;
-  if (isPromise(items)) items.then(null, () => {}); // the caller gets the error below
+  if (isPromise(items)) items.then(null, () => {}); // avoids an unhandled rejection; the caller gets the error below instead
   throw new InvalidOptionError(name, items, 'an async iterable, as an async generator returns');
 }
 

@@ -49,7 +49,11 @@ const URL_FORMATS = {
   cluster: 'redis+cluster://user:password@host:port,host:port',
 };
 
-/** @throws InvalidOptionError, which shows no password */
+/**
+ * Parses the URL of a single server, a Sentinel setup or a cluster.
+ *
+ * @throws InvalidOptionError, which shows no password
+ */
 export function parseRedisAddress(url: string, credentials: RedisCredentials): RedisAddress {
   const kind = /^rediss?\+(sentinel|cluster):/.exec(url)?.[1] as keyof typeof URL_FORMATS | undefined;
   if (kind !== undefined) return parseMultiHostUrl(url, kind, credentials);

@@ -2,7 +2,7 @@ import { hostOf, type RedisAddress } from './address.js';
 import { withScopedSignal, type Dial } from './connection.js';
 import { allFailedError, redisError, rawMessageOf } from './errors.js';
 
-/** A `MOVED_JOB_COLUMNS` or `ASK` redirection from a cluster node. */
+/** A MOVED or ASK redirection from a cluster node. */
 export interface Redirect {
   readonly host: string;
   /** True for `ASK`: the slot is migrating, and only this call is redirected. */

@@ -12,7 +12,12 @@ import { redisError } from './errors.js';
 /** The client of the package `ioredis`. */
 export type RedisClient = typeof Redis;
 
-/** @param purpose - such as `jobs on Redis` @throws QuorateError with code `missing-package` */
+/**
+ * Imports the optional package `ioredis`.
+ *
+ * @param purpose - the feature that needs it, for the error message, such as `jobs on Redis`
+ * @throws QuorateError with code `missing-package`
+ */
 export async function loadRedis(purpose: string): Promise<RedisClient> {
   try {
     return (await import('ioredis')).default.default; // early versions of ioredis 5 lack the name Redis
@@ -111,7 +116,7 @@ export class Connection {
     try {
       return await unlessAborted(send(), signal);
     } catch (error) {
-      // The connection may have been dropped silently.
+      // A timeout may mean that the connection was dropped silently, so send no new calls on it.
       if (isQuorateError(signal?.reason, 'timeout')) this.#isDraining = true;
       throw redisError(error, 'unknown');
     } finally {
@@ -142,7 +147,10 @@ export interface SubscriptionOptions {
   readonly report: Report;
 }
 
-/** The minimum delay between attempts to subscribe, in milliseconds. */
+/**
+ * The minimum delays before subscribing again: short after a lost connection, long after the server rejected the
+ * subscription.
+ */
 const [RETRY_AFTER_LOSS_MS, RETRY_AFTER_REFUSAL_MS] = [1000, 60_000];
 
 /** A best-effort pub/sub subscription. Its messages only reduce latency, so losing them is safe. */

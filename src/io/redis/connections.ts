@@ -111,7 +111,8 @@ export class RedisConnections {
     try {
       return await connection.run(signal, send);
     } catch (error) {
-      // Even a single URL may point to a new primary by now.
+      // This server is no longer the primary. Reconnect even without Sentinel or Cluster, since the same URL may lead
+      // to the new primary by now.
       if (DEMOTED.test(rawMessageOf(error))) connection.closeWhenIdle();
       const redirect = redirectOf(error, this.#host);
       if (redirect === null || signal.aborted) throw error;
@@ -141,7 +142,11 @@ export class RedisConnections {
     return this.#operations?.acceptsCalls === true ? this.#operations : this.#connect();
   }
 
-  /** @param knownHost - the primary's address, if a server has just reported it */
+  /**
+   * Opens a new connection to the primary, and lets the previous connection finish its calls.
+   *
+   * @param knownHost - the primary's address, if a server has just reported it
+   */
   #connect(knownHost?: string): Connection {
     this.#draining?.close();
     this.#draining = this.#operations;

@@ -47,7 +47,8 @@ export function rawMessageOf(error: unknown): string {
 }
 
 /**
- * Combines the errors of several servers. The result is permanent only if every error is.
+ * Combines the errors of several servers. If any error is temporary, the result is `unavailable`, so the caller may
+ * retry.
  * @param summary - such as `no sentinel answers`
  */
 export function allFailedError(summary: string, errors: readonly unknown[]): unknown {

@@ -20,7 +20,7 @@ export interface ScriptSettings extends ServerSettings {
 /** The names of the Redis connection options. */
 export const SCRIPT_KEYS = `${ACCESS_KEYS} prefix tls`;
 
-/** @throws InvalidOptionError */
+/** Validates the connection options and parses the URL. @throws InvalidOptionError */
 export function checkScriptOptions(
   options: RedisAccess & Omit<ServerOptions, 'callTimeoutMs'> & { readonly prefix?: string },
 ): ScriptSettings {
@@ -40,7 +40,8 @@ export type ScriptArgument = string | number | null | undefined;
 const SUBSCRIPTION_CHECK_MS = 250;
 
 /**
- * Runs the Lua script of the job or stream engine, and subscribes to its messages. Only calls keep the process alive.
+ * Runs the Lua script of the job or stream engine, and subscribes to its messages. A call in flight keeps the process
+ * alive; an idle connection does not.
  */
 export class ScriptClient {
   readonly #clock: Clock;
@@ -69,6 +70,8 @@ export class ScriptClient {
   }
 
   /**
+   * Runs the script with these arguments, and returns its reply.
+   *
    * @throws QuorateError as documented on `CoordinationStore`; with code `unauthorized` if the script replies
    *   `NORIGHT <command>;`
    */
@@ -100,6 +103,8 @@ export class ScriptClient {
   }
 
   /**
+   * Adds a listener for pub/sub messages, and returns a function that removes it.
+   *
    * @param listener - called with each message, and with `null` at the start and whenever messages may have been missed
    */
   listen(listener: (message: string | null) => void): Cancel {

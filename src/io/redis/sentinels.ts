@@ -103,7 +103,11 @@ export class Sentinels {
   }
 }
 
-/** Sentinels may name a primary that has been demoted. @throws QuorateError with code `unavailable` */
+/**
+ * Checks that the server is a primary, since sentinels may report a server that has been demoted.
+ *
+ * @throws QuorateError with code `unavailable`
+ */
 export async function requirePrimary(client: Redis): Promise<void> {
   const fields = await client.call('HELLO').catch((error: unknown) => {
     throw redisError(error, 'failed');

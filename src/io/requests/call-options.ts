@@ -7,7 +7,10 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Warns about unknown options. Checks only plain objects, because a handler's context may be passed for its signal. */
+/**
+ * Warns about unknown options. Class instances are not checked: a handler may pass its whole request context as the
+ * options, just to forward its `signal`.
+ */
 export function checkCallOptions(
   call: string,
   options: CallOptions | undefined,

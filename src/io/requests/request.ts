@@ -106,7 +106,10 @@ export interface RequestsStatus {
   readonly malformed: number;
 }
 
-/** Error codes that a handler may forward from a nested call which may already have taken effect. */
+/**
+ * Error codes that usually mean that a call may have taken effect. A `RequestError` with such a code should state its
+ * `outcome`, or callers may retry unsafely.
+ */
 const UNCERTAIN_CODES = /^(?:timeout|connection-lost|reply-dropped|invalid-output|dependency-failed|internal)$/;
 
 function warnMissingOutcome(code: string): void {
@@ -136,7 +139,8 @@ export class RequestError extends QuorateError {
     super(code, message, options);
     const isCustom = !Object.hasOwn(ERRORS, code);
     if (isCustom) Object.defineProperty(this, CUSTOM_CODE, { value: true });
-    // Compatibility: a subclass with one of our codes must state its outcome, or callers would repeat the call.
+    // Compatibility: a subclass that uses a built-in code but states no `outcome` is not branded as a `RequestError`.
+    // Otherwise callers would assume that the call had no effect, and retry it.
     if (new.target === RequestError || options.outcome !== undefined || isCustom) brand(this, 'RequestError');
     if (new.target !== RequestError && options.outcome === undefined)
       Object.defineProperty(this, UNSTATED_OUTCOME, { value: true });

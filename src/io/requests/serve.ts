@@ -195,7 +195,7 @@ export class RequestServer {
       const reason = this.#options.send(from, envelope);
       if (reason !== 'too-large') return this.#countDrop(reason);
     } catch {
-      // the details cannot be encoded
+      // The error's `details` cannot be encoded, so it is sent without them below.
     }
     const { details: _, ...rest } = envelope;
     this.#send(from, { ...rest, message: rest.message.slice(0, MAX_MESSAGE_LENGTH) });

@@ -96,7 +96,11 @@ export class ServedRequests<Request extends ServedRequest> {
     return found;
   }
 
-  /** @param newest - the requester just added, which is kept although it has no request yet */
+  /**
+   * Removes the requesters that have no request being served.
+   *
+   * @param newest - the requester just added, which is kept although it has no request yet
+   */
   #evictIdle(newest: Requester): void {
     for (const [from, requester] of this.#requesters) {
       if (requester.serving === 0 && requester !== newest) this.#requesters.delete(from);

@@ -14,9 +14,9 @@ export async function withAutocommit<Result>(query: Query, work: () => Promise<R
 }
 
 /**
- * Runs statements that need no transaction, so that a process which freezes between two of them holds no lock on a
- * server. `work` runs again after a conflict. For SQLite it is one transaction, which waits while other processes
- * write.
+ * Runs writes that need no transaction in autocommit mode, so that a process that pauses between two statements holds
+ * no locks on the server. `work` is retried after a conflict. On SQLite, `work` runs in one transaction instead, which
+ * waits for other writing processes.
  */
 export function autocommitWrite<Result>(database: Database, work: (query: Query) => Promise<Result>): Promise<Result> {
   if (database.dialect === 'sqlite') return database.transaction(work);

@@ -21,7 +21,10 @@ const DDL_PATTERNS = {
   column: /^ALTER TABLE (?<table>\S+) ADD COLUMN (?<name>\S+)/,
 } as const;
 
-/** Queries that find a table by its schema (or null) and name, or its index `$3`. They wait for no lock. */
+/**
+ * Catalog queries that check whether a table or index exists, without waiting for locks. `$1` is the schema (or null),
+ * `$2` the table and `$3` the index.
+ */
 const LOOKUPS: Readonly<Record<SqlDialect, { readonly table: string; readonly index?: string }>> = {
   postgres: {
     // A table later in the search path counts only if the user cannot create tables in the current schema.

@@ -89,7 +89,8 @@ export const localBounds = (begin: string): TransactionBounds => ({
 const LOCAL_BOUNDS: Readonly<Record<SqlDialect, TransactionBounds>> = {
   postgres: localBounds('BEGIN'),
   mysql: localBounds('START TRANSACTION'),
-  // A deferred transaction that reads first would fail at once if another connection is writing.
+  // Take the write lock up front. With a plain BEGIN, a transaction that reads and then writes would fail without
+  // waiting if another connection is writing.
   sqlite: localBounds('BEGIN IMMEDIATE'),
 };
 
@@ -100,7 +101,7 @@ const LOCAL_BOUNDS: Readonly<Record<SqlDialect, TransactionBounds>> = {
 export class Database {
   readonly dialect: SqlDialect;
   readonly clock: Clock;
-  /** Has the `log` of the app that opened this database, if any. @internal */
+  /** The logging options of the app that opened this database, if any. @internal */
   ownerLogging: LogOptions = {};
   /**
    * The prefix of our table names if the app's URL names a schema. Needed because a pooler may drop the search path.
@@ -110,7 +111,7 @@ export class Database {
   qualifier = '';
   /** The timeout for BEGIN. Set only for an app's own pool. @internal */
   beginTimeoutMs: number | undefined;
-  /** Set by `registerPool`. @internal */
+  /** Records the driver's pool that this database was created from. Set by `registerPool`. @internal */
   declare readonly poolOrigin?: { readonly pool: object; readonly database: Database };
   readonly #connect: DatabaseOptions['connect'];
   readonly #maxRetries: number;
@@ -238,7 +239,8 @@ export class Database {
   }
 
   /**
-   * Runs a late query on a new connection, because the released connection may now be in another caller's transaction.
+   * Runs a query that was issued after its connection was released. It takes a new connection, because the released
+   * connection may now be in another caller's transaction.
    */
   #runLate(...statement: Parameters<Query>): ReturnType<Query> {
     const message = 'a query was made after its connection was released, so it runs on another connection';
@@ -289,8 +291,8 @@ async function completeTransaction<Result>(
 }
 
 /**
- * With `autocommit` off, even a SELECT opens a transaction. So commit after `work`, unless the server reports no open
- * transaction.
+ * Runs `work` on a MariaDB or MySQL connection and then commits, because with `autocommit` off even a SELECT opens a
+ * transaction. Skips the COMMIT if the server reports no open transaction.
  */
 async function runAndCommit<Result>(
   connection: LeasedConnection,

@@ -9,6 +9,7 @@ import type { Connect, DriverPool } from './pools.js';
 import { Preparer, queryPg, type Unsafe } from './prepared.js';
 import { sqliteQuery, type SqliteHandle } from './sqlite-query.js';
 
+/** How long SQLite's only connection may be held before waiting callers trigger a deadlock warning. */
 const BLOCKED_MS = 3000;
 const BLOCKED_WARNING =
   'calls wait for a transaction that has held the only connection of SQLite for seconds; ' +
@@ -128,7 +129,10 @@ export interface MysqlPool {
   }>;
 }
 
-/** Overrides `completion_type`, which can make COMMIT or ROLLBACK start a new transaction or close the connection. */
+/**
+ * Adds `AND NO CHAIN NO RELEASE` to a COMMIT or ROLLBACK. Otherwise the server setting `completion_type` could make the
+ * statement start a new transaction or close the connection.
+ */
 const withPlainEnd = (text: string): string =>
   text === 'COMMIT' || text === 'ROLLBACK' ? `${text} AND NO CHAIN NO RELEASE` : text;
 

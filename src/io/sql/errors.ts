@@ -73,7 +73,8 @@ const LOST_CODES = /^(08|E?CONN|EPIPE|ETIMEDOUT|PROTOCOL_|ER_SOCKET|ER_CMD_CONNE
 
 /**
  * Connection errors from `pg` and `mysql2` that have no code. Anchored, because user data may appear later in a
- * message. Includes `query_timeout` from `pg`: the statement keeps running, and ROLLBACK may never be sent.
+ * message. A `query_timeout` from `pg` also counts as a lost connection, because the statement keeps running, and
+ * ROLLBACK may never be sent.
  */
 const LOST_MESSAGES =
   /^(connection (terminated|ended|closed|is closed|lost)|client (has encountered|was closed)|query read timeout$|can't .* closed state$)/i;
@@ -81,7 +82,10 @@ const LOST_MESSAGES =
 /** The MariaDB and MySQL error number for a statement that a server option forbids. */
 const OPTION_PREVENTS = 1290;
 
-/** The message that triggers raise for a row that a transaction branch has changed and may still roll back. */
+/**
+ * The message that our triggers raise when a row was changed by a branch of a distributed transaction that may still
+ * roll back.
+ */
 export const LOCKED_BY_BRANCH = 'a distributed transaction has changed this row, and has not ended; try again';
 
 /**
@@ -142,7 +146,10 @@ function classifyDriverError(error: DriverError): SqlFault {
 
 const isSqliteError = ({ code }: DriverError): boolean => /^(SQLITE_|ERR_SQLITE_ERROR$)/.test(String(code));
 
-/** Detects a wrong number of parameters. PgBouncer uses the same code for its own transient errors. */
+/**
+ * Whether PostgreSQL rejected a statement for a wrong number of parameters. PgBouncer uses the same code for transient
+ * errors, but those have no `routine`.
+ */
 const isParameterMismatch = ({ code, routine, severity }: DriverError): boolean =>
   code === '08P01' && routine !== undefined && severity !== 'FATAL';
 
@@ -172,7 +179,7 @@ const SQLITE_PERMANENT_NUMBERS: readonly number[] = [1, 3, 8, 18, 19, 20, 23, 25
 
 /** Whether the statement would keep failing until someone intervenes. */
 export function isPermanent(error: unknown): boolean {
-  if (faultOf(error) === 'conflict') return false; // branch triggers signal conflicts with such codes too
+  if (faultOf(error) === 'conflict') return false; // our row-locking triggers report retryable conflicts with codes that are otherwise permanent
   return errorChainOf(error).some(isPermanentDriverError);
 }
 
@@ -187,7 +194,10 @@ function isPermanentDriverError(error: DriverError): boolean {
   return typeof sqlState === 'string' && (PERMANENT_STATES.test(sqlState) || PERMANENT_CODES.includes(code));
 }
 
-/** SQLite uses one code for all invalid statements, so the message has to be matched. */
+/**
+ * Whether SQLite rejected a nested BEGIN, or a COMMIT or ROLLBACK outside a transaction. It uses one code for all
+ * invalid statements, so the message has to be matched.
+ */
 const isSqliteStateError = ({ message }: DriverError): boolean =>
   /cannot (start a transaction within a transaction|\w+ - no transaction is active)$/.test(String(message));
 
@@ -202,7 +212,8 @@ export function hasCode(error: unknown, ...codes: readonly unknown[]): boolean {
  */
 export function isRefusedLogin(error: unknown): boolean {
   if (isRefusedByPooler(error)) return true;
-  // Without TLS, mysql2 may give up with the second code before MySQL has refused an unknown user or a wrong password.
+  // Without TLS, an unknown user or wrong password can surface in mysql2 as PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED, before
+  // MySQL rejects the login itself.
   return errorChainOf(error).some(({ code, sqlState }) =>
     /^(28...|PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED)$/.test(String(sqlState ?? code)),
   );

@@ -11,11 +11,12 @@ import { statement } from './statement.js';
 import { textOf } from './template.js';
 
 /**
- * The format of the tables that this version reads and writes. A table without a row in `quorate_formats` has format 1.
+ * The version of the table layout that this release reads and writes. Each table's version is recorded in
+ * `quorate_formats`; a table without a row there has version 1.
  */
 const FORMAT = 1;
 
-/** Each database schema has its own table of formats. */
+/** Returns the name of the `quorate_formats` table in the same database schema as `table`. */
 const formatsTableFor = (table: string): string => table.replace(/\w+$/, 'quorate_formats');
 
 /** The key of a table's row, as an SQL literal. Table names contain nothing that needs escaping. */
@@ -48,7 +49,11 @@ export async function locateAndPrepare(
   return location;
 }
 
-/** Refuses tables of a later version. @throws QuorateError with code `unknown-format` */
+/**
+ * Throws if a newer release has stored the tables in a format that this release cannot read.
+ *
+ * @throws QuorateError with code `unknown-format`
+ */
 export function checkFormat(database: Database, schema: readonly string[]): Promise<void> {
   return database.retryConflicts(() => database.connection((query) => checkFormatIn(database.dialect, query, schema)));
 }
@@ -65,7 +70,7 @@ export async function checkFormatIn(dialect: SqlDialect, query: Query, schema: r
   throw new QuorateError('unknown-format', `${problem}; ${remedy}`);
 }
 
-/** Returns no rows if the table is missing, or the user may not read it. */
+/** Runs `select`. Returns no rows if the table is missing, or the user may not read it. */
 async function readIfAllowed(
   dialect: SqlDialect,
   query: Query,

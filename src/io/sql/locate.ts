@@ -5,13 +5,19 @@ import { configuredNameOf } from './pools.js';
 import type { Query, Row } from './query.js';
 import { textOf } from './template.js';
 
-/** Where tables are, or will be created. */
+/** The database schema in which quorate's tables exist or will be created. */
 export interface TableLocation {
   /** The prefix for table names: a quoted schema and a dot, or an empty string. */
   readonly qualifier: string;
-  /** Whether each tenant may have its own tables, so that a user's transaction must use unqualified names. */
+  /**
+   * Whether each tenant may have a copy of the tables in its own schema. Statements in a user's transaction must then
+   * omit the qualifier, so that they reach the current tenant's copy.
+   */
   readonly mayVary: boolean;
-  /** Set if the application picks a tenant by switching its connection: see {@link currentQualifier}. */
+  /**
+   * Set if the application selects a tenant with `SET search_path` or `USE`. The schema must then be looked up on each
+   * connection: see {@link currentQualifier}.
+   */
   readonly followsSession?: true;
 }
 
@@ -19,12 +25,20 @@ const FOLLOWS_SESSION = { followsSession: true } as const;
 
 export const UNQUALIFIED: TableLocation = { qualifier: '', mayVary: false };
 
+/** A SQL expression for where PostgreSQL's `search_path` was set, such as `session`, `client` or `user`. */
 const PATH_SOURCE = "(SELECT source FROM pg_settings WHERE name = 'search_path')";
 
-/** Whether the first schema in the search path was chosen deliberately, to isolate this connection from table `c`. */
+/**
+ * A SQL condition: the search path was set deliberately, on the connection or its role, so the connection should not
+ * share the existing table (`pg_class c`) from a later schema in the path.
+ */
 const IS_ISOLATED = `(${PATH_SOURCE} IN ('client', 'session')
   OR ${PATH_SOURCE} IN ('user', 'database user') AND pg_get_userbyid(relowner) <> current_user AND current_schema() <> current_user)`;
 
+/**
+ * Finds the schemas that have a table named `$1`, and how they relate to the search path. See {@link locate} for the
+ * rules.
+ */
 const POSTGRES_LOOKUP = `SELECT current_schema()::text AS first, has_schema_privilege(current_schema(), 'CREATE') AS writable,
     ${PATH_SOURCE} = 'session' AS switched, bool_and(${IS_ISOLATED}) AS apart,
     min(nspname::text) FILTER (WHERE pg_table_is_visible(c.oid)) AS visible,
@@ -124,7 +138,10 @@ function warnAmbiguousSchema(owner: LogOptions, table: string, schema: unknown, 
   warn(owner, 'unsafe-setting', `the table ${table} in the schema ${String(schema)} is used${detail}; ${remedy}`);
 }
 
-/** Returns `''` for a schema name that would need escaping, so that the connection's own schema applies. */
+/**
+ * Returns the quoted schema name and a dot, to put before a table name. Returns `''` for a name that would need
+ * escaping, so that the connection's default schema applies.
+ */
 export function qualifierIn(dialect: SqlDialect, schema: unknown): string {
   const quote = dialect === 'mysql' ? '`' : '"';
   return typeof schema === 'string' && /^[\p{L}\w-]+$/u.test(schema) ? `${quote}${schema}${quote}.` : '';

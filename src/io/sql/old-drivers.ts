@@ -19,6 +19,7 @@ const identity: Escaper = (values) => values;
 /** The characters that `mysql2` would escape with a backslash. */
 const SPECIAL = /['"\\\p{Cc}]/u;
 
+/** Makes `mysql2` escape strings by doubling quotes instead of adding backslashes. */
 const withoutBackslashes: Escaper = (values) =>
   values.map((value) => {
     if (Array.isArray(value)) return withoutBackslashes(value);

@@ -45,7 +45,7 @@ function overlay(
     get(_, name) {
       const member = target[name];
       const isMethod = typeof member === 'function' && name !== 'constructor';
-      // Private fields and native methods need the target itself.
+      // Call the method on the target: private fields and native methods do not work with a proxy as `this`.
       const call: Method = (...args) => {
         const result: unknown = Reflect.apply(member as Method, target, args);
         return result === target ? proxy : result;
@@ -94,7 +94,10 @@ function createSender(statements: Statements): Send {
   };
 }
 
-/** Guards a `pg`, `mysql2` or `mariadb` connection, with either the promise or the callback API. */
+/**
+ * Wraps a `pg`, `mysql2` or `mariadb` connection so that its statements go through the transaction's queue. Supports
+ * the promise and callback APIs.
+ */
 function guardClient(
   client: Members,
   statements: Statements,
@@ -137,7 +140,8 @@ function guardClient(
 }
 
 /**
- * Guards a `postgres` connection. Its queries run when first awaited, and never if they are fragments of another query.
+ * Wraps a `postgres` connection so that its statements go through the transaction's queue. Its queries run when first
+ * awaited, and never if they are fragments of another query.
  */
 function guardPostgres(sql: Members, statements: Statements): Members {
   const queued =
@@ -156,7 +160,10 @@ function guardPostgres(sql: Members, statements: Statements): Members {
   return overlay(sql, { unsafe: queued, file: withOpenCheck(statements), release: doNothing }, { apply });
 }
 
-/** Guards a SQLite handle, whose statements run synchronously. */
+/**
+ * Wraps a SQLite handle to check that the transaction is open before and after each statement. Statements are
+ * synchronous, so they need no queue.
+ */
 function guardSqlite(handle: Members, statements: Statements): Members {
   const hasEnded = (): boolean => (handle['inTransaction'] ?? handle['isTransaction']) === false;
   const checked =

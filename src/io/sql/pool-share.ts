@@ -57,7 +57,10 @@ export function forCall(database: Database, signal?: AbortSignal): Database {
   return database.through(() => inPool.acquireOr(extra, signal));
 }
 
-/** The database with a separate share of its pool, so that its users and the engines never wait for each other. */
+/**
+ * Returns a copy of the database with its own quota of `share` pool connections, so that its calls do not compete for
+ * the engines' quota.
+ */
 export function withSeparateShare(database: Database, share: number): Database {
   const pool = knownPoolOf(database);
   if (pool === undefined) return database;
@@ -86,7 +89,11 @@ class PoolShare {
     this.#pool = pool;
   }
 
-  /** @param waitSignal - aborts only the wait for a connection */
+  /**
+   * Waits for a free slot, then takes a connection, which is revoked if `signal` aborts.
+   *
+   * @param waitSignal - aborts only the wait for a connection
+   */
   async acquire(signal: AbortSignal | undefined, waitSignal = signal): Promise<RevocableConnection> {
     const tag = await this.#slots.acquire(waitSignal, isMaintenance(signal));
     const connecting =
@@ -111,7 +118,7 @@ class PoolShare {
       const attempts = [primary, fallback.acquire(signal, waitSignal)];
       const first = await Promise.any(attempts).catch(() => primary);
       served.abort();
-      // The losing attempt was aborted.
+      // Release the slower attempt's connection if it still arrives, and ignore its abort error.
       for (const attempt of attempts) attempt.then((lease) => lease === first || lease.release(false)).catch(() => {});
       return first;
     });
@@ -121,7 +128,8 @@ class PoolShare {
   async #watch(lease: RevocableConnection, tag: string, signal: AbortSignal | undefined): Promise<void> {
     if (await this.#isReleasedInTime(lease, signal)) return this.#slots.free(tag);
     const revoking = this.#revoke(lease, tag, isMaintenance(signal) ? RENEWAL_GRACE_MS : GRACE_MS);
-    // A retry must not overtake the first attempt, or pick up the next unresponsive connection.
+    // A call that timed out will be retried. Hold back new calls until its statement is killed, so that the retry
+    // cannot run ahead of that statement or get another unresponsive connection.
     const willRetry = isQuorateError(signal?.reason, 'timeout') && !isMaintenance(signal);
     try {
       let isRunning = await (willRetry ? this.#slots.pauseFor(revoking) : revoking);
@@ -130,7 +138,8 @@ class PoolShare {
         isRunning = await this.#killOnServer(tag);
       }
     } catch {
-      // The server is unavailable, which regular calls report, or it hides its sessions.
+      // Give up on the kill: the server is unavailable (regular calls report that), or does not let us list its
+      // sessions.
     }
     this.#slots.free();
   }
@@ -150,7 +159,7 @@ class PoolShare {
   /** Kills the tagged statement, and closes any unresponsive connections found along the way. */
   async #killOnServer(tag: string): Promise<boolean> {
     for (let attempt = 0; attempt < MAX_KILL_ATTEMPTS; attempt++) {
-      // The application may hold the whole pool, or have closed it.
+      // Fall back to a connection outside the pool, since the application may have exhausted or closed the pool.
       const connection = await this.#connectWithin(CONNECT_TIMEOUT_MS).catch(() =>
         this.#connectWithin(CONNECT_TIMEOUT_MS, this.#pool.connectExtra),
       );

@@ -81,12 +81,16 @@ export const copyPgPool = (pool: DriverPool): DriverPool => copyPool(pool, pool.
 /** Creates an empty `mysql2/promise` pool with the settings of the given inner pool. */
 export function copyMysqlPool(pool: DriverPool): DriverPool {
   const original = pool.config.connectionConfig;
-  // The new pool writes to these settings.
+  // Copy the connection settings, because the new pool modifies them.
   const connectionConfig = Object.create(original, Object.getOwnPropertyDescriptors(original)) as object;
   return copyPool(pool, { config: { ...pool.config, connectionConfig } }, 'connection').promise();
 }
 
-/** @param event - the event for a new connection. Its listeners are copied, because they may set a role */
+/**
+ * Creates an empty pool of the same class.
+ *
+ * @param event - the event for a new connection. Its listeners are copied, because they may set a role
+ */
 function copyPool(pool: DriverPool, options: object, event: string): DriverPool {
   const copy = new pool.constructor(options);
   for (const listener of pool.listeners(event)) copy.on(event, listener);

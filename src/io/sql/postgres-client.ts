@@ -38,7 +38,11 @@ export interface PostgresClientOptions extends ServerSettings {
   readonly prepares?: boolean;
 }
 
-/** @param call - the name of the public function, for the error message */
+/**
+ * Imports the optional package `postgres`.
+ *
+ * @param call - the name of the public function, for the error message
+ */
 export async function loadPostgres(call: string): Promise<Postgres> {
   try {
     return (await import('postgres')).default;

@@ -102,7 +102,8 @@ const MAX_NAME_RACES = 5;
 
 /** Whether a statement failed because of a concurrent statement, and can be retried. */
 export function isCollision(error: unknown, failures = 1): boolean {
-  // A name conflict that persists is not a race with another starting process.
+  // An "already exists" error usually means that another process is creating the same objects. If it keeps recurring,
+  // the name is really taken, so stop retrying.
   if (/^(42P06|42P07|42710)$/.test(codeOf(error))) return failures <= MAX_NAME_RACES;
   return /^(40001|40P01|23505)$/.test(codeOf(error));
 }

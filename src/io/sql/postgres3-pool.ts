@@ -4,7 +4,10 @@ import { Slots } from './slots.js';
 /** A `postgres` client that one caller uses at a time. */
 export interface PooledClient {
   readonly sql: postgres.Sql;
-  /** Set once its connection has closed. The client would reconnect, outside of the caller's transaction. */
+  /**
+   * Set once the connection has closed. The client must not be used after that: it would silently reconnect and run
+   * statements outside the caller's transaction.
+   */
   isLost: boolean;
 }
 

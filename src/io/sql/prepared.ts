@@ -24,7 +24,8 @@ interface PgClient {
 
 /**
  * Marks a statement that PostgreSQL should plan only once on each connection. The plan must suit tables of any size.
- * `Database.transaction` ignores the mark. Never send it in another transaction, which a missing statement would abort.
+ * `Database.transaction` ignores the mark. Never send a marked statement in any other transaction: if a pooler has lost
+ * the prepared statement, the error would abort that transaction.
  */
 export const prepared = (text: string): string => text + MARK;
 
@@ -68,15 +69,15 @@ export type Unsafe<Result> = (text: string, values: never[], options?: { prepare
 type PostgresResult = readonly { readonly pid?: unknown }[] & { readonly state?: { readonly pid?: unknown } };
 
 /**
- * Prepares marked statements on a `postgres` pool, unless the pool connects to a pooler. The driver hides a lost
- * statement by preparing it repeatedly, so a pooler is detected in advance: the process id that it announces is not the
- * backend's.
+ * Prepares marked statements on a `postgres` pool, unless the pool connects to a pooler. When a pooler loses a prepared
+ * statement, the driver silently prepares it again, so no error reveals the pooler. It is detected up front instead:
+ * the process id that it announces at login differs from `pg_backend_pid()`.
  */
 export class Preparer {
   #isDirect: boolean | undefined;
   /**
-   * The statements prepared since the newest connection appeared. The driver does not expose which connection it will
-   * use.
+   * The statements prepared since a new connection was last seen, to enforce `MAX_PREPARED`. They cannot be counted per
+   * connection, because the driver does not expose which connection it will use.
    */
   readonly #preparedTexts = new Set<string>();
   readonly #connections = new WeakSet<object>();

@@ -57,7 +57,10 @@ export class RevocableConnection implements SqlConnection {
     }
   }
 
-  /** Only the first call counts. Rejects running statements, which some drivers would never answer. */
+  /**
+   * Releases the connection; further calls do nothing. Rejects running statements, which some drivers would never
+   * answer.
+   */
   release(isBroken: boolean): void {
     if (this.#isReleased) return;
     this.#isReleased = true;

@@ -19,7 +19,8 @@ export interface TableShape {
 }
 
 /**
- * PostgreSQL queries scan dead rows until autovacuum runs, which by default waits until a fifth of the table is dead.
+ * Makes autovacuum run once 2% of a table's rows are dead, instead of the default 20%. Until it runs, queries have to
+ * scan the dead rows.
  */
 const VACUUM = ' WITH (autovacuum_vacuum_scale_factor = 0.02)';
 

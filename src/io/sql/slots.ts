@@ -2,14 +2,17 @@ import { systemRandomId } from '../../base/core/system.js';
 import { deferred, onAbort } from '../../base/waiting/index.js';
 
 /**
- * Limits how many connections are in use. Session renewals have priority; with three or more slots, one is reserved for
- * them.
+ * A semaphore that limits how many connections are in use. Calls that renew a session go first, so that load cannot
+ * make sessions expire. With three or more slots, one is reserved for renewals.
  */
 export class Slots {
   readonly #size: number;
   readonly #renewals = new Set<() => void>();
   readonly #others = new Set<() => void>();
-  /** Tags are reused, so that the server sees few distinct statement texts. */
+  /**
+   * The statement tags of freed slots (see `acquire`). They are reused, so that the server sees few distinct statement
+   * texts.
+   */
   readonly #freeTags: string[] = [];
   #used = 0;
   #pauses = 0;
@@ -43,7 +46,11 @@ export class Slots {
     return promise;
   }
 
-  /** @param tag - the tag to reuse; omit it if a statement with this tag may still be running */
+  /**
+   * Frees a slot for the next waiter.
+   *
+   * @param tag - the tag to reuse; omit it if a statement with this tag may still be running
+   */
   free(tag?: string): void {
     if (tag !== undefined) this.#freeTags.push(tag);
     this.#used--;

@@ -57,7 +57,8 @@ export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknow
       if (prepared.size > MAX_PREPARED) prepared.delete(prepared.keys().next().value!);
       return result;
     } catch (error) {
-      // Finishing these statements needs an exclusive lock, which every later read would have to wait for.
+      // Remember a statement that libsql left active, to finish it before the next statement. Skip those that need an
+      // exclusive lock to finish, since every later read would have to wait for that lock.
       const needsLock = control === 'commit' || /^\s*(VACUUM|PRAGMA\s+journal_mode)\b/i.test(text);
       if (staysActive(error) && !needsLock) unfinished = run;
       throw error;

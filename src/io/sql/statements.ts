@@ -38,8 +38,8 @@ const SPLIT_MESSAGE =
 const IN_FAILED_TRANSACTION = '25P02';
 
 /**
- * Runs a transaction's statements one at a time. If a statement were in flight when the server aborts the transaction,
- * it would be autocommitted.
+ * Runs a transaction's statements one at a time. Otherwise a statement could already be on its way when an error aborts
+ * the transaction, and would then run outside it and commit by itself.
  */
 export class Statements {
   /** Listeners to call after the commit. */
@@ -110,7 +110,7 @@ export class Statements {
     }
   }
 
-  /** @throws QuorateError with code `transaction-over` */
+  /** Throws if the transaction has finished or been aborted. @throws QuorateError with code `transaction-over` */
   checkOpen(): void {
     if (!this.#isFinished) return this.#checkAlive();
     const message = 'the transaction of this query has ended; await each query inside the function that got it';
@@ -159,7 +159,7 @@ export class Statements {
   }
 
   async #afterFailure(text: string, error: unknown): Promise<void> {
-    if (isQuorateError(error, 'database-unavailable')) return this.fail(error); // some drivers would silently reconnect
+    if (isQuorateError(error, 'database-unavailable')) return this.fail(error); // stop here: some drivers would reconnect and run later statements outside the transaction
     if (this.#state !== 'open' || hasCode(error, IN_FAILED_TRANSACTION)) return;
     const dialect = this.dialect;
     this.#failure = { error, isFinal: false };

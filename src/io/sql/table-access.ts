@@ -28,6 +28,7 @@ const CREATE_TIMEOUT_MS = 10_000;
  */
 const MIN_PACKET_BYTES = 16 * 1024 ** 2;
 
+/** Restores the MySQL session settings that were saved and overridden when the transaction began. */
 const RESET_MYSQL =
   'SET SESSION wait_timeout = @quorate_silence, innodb_lock_wait_timeout = @quorate_row_wait, sql_safe_updates = @quorate_safe';
 
@@ -39,6 +40,10 @@ const sequenceOf =
 
 const IS_ASYNC_COMMIT = "current_setting('synchronous_commit') = 'off'";
 
+/**
+ * The statements that begin and end an engine's transaction on PostgreSQL. `isDurable` turns `synchronous_commit` on if
+ * it is off.
+ */
 const postgresBounds = ({ isDurable = false }): TransactionBounds => ({
   begin: sequenceOf(
     'BEGIN ISOLATION LEVEL READ COMMITTED',
@@ -113,8 +118,8 @@ export class TableAccess<Session> {
   /** The location of the tables for user transactions. Set once the tables are known to exist. */
   #verifiedLocation: TableLocation | undefined;
   /**
-   * Whether statements can run without an explicit transaction. Above READ COMMITTED they would fail after each row
-   * lock wait.
+   * Whether statements can run without an explicit transaction. This needs READ COMMITTED as the default isolation
+   * level: at stricter levels, waiting for a row lock ends in a serialization failure.
    */
   #canAutocommit = false;
   #isClosed = false;
@@ -198,7 +203,8 @@ export class TableAccess<Session> {
     this.#checkOpen();
     if (this.#verifiedLocation === undefined)
       await this.#findTables(async (text, values = []) => rowsOf(await query(text, [...values])));
-    // SQLite allows one writer, which is the user's transaction. With a pool, the user may hold the last connection.
+    // Create the missing tables on a second connection. The wait is limited, because the user may hold the pool's last
+    // connection. SQLite is skipped, because the user's transaction is its only writer.
     if (this.#verifiedLocation === undefined && dialect !== 'sqlite')
       await waitAtMost({ clock, signal, timeoutMs: CREATE_TIMEOUT_MS }, this.#prepareAgain());
     signal?.throwIfAborted();
@@ -239,8 +245,8 @@ export class TableAccess<Session> {
       return cached ?? locate(database, query, lastTable, setsUpConnections(database), this.#connections);
     // `createTables` ties the engine to the current schema, so that each tenant can have an engine on one pool.
     const { qualifier, mayVary } = await locate(database, query, lastTable, true, this.#connections);
-    // An application that creates the tables in several schemas chooses among them by the search path of its
-    // connections.
+    // If the tables now exist in several schemas, leave their names unqualified, so that each connection's search path
+    // selects the schema.
     return cached === undefined || cached.qualifier === qualifier ? { ...cached, qualifier, mayVary } : UNQUALIFIED;
   }
 
@@ -248,7 +254,7 @@ export class TableAccess<Session> {
   async #findTables(query: Query): Promise<void> {
     const { dialect } = this.database;
     const location = await this.#locate(query);
-    // In MySQL, reading a row would begin the snapshot of the user's transaction.
+    // Skip the format check on MySQL: reading a row would fix the read snapshot of the user's transaction too early.
     if (dialect !== 'mysql') await checkFormatIn(dialect, query, qualifyTables(this.schema, location));
     if (await hasTable(dialect, query, location.qualifier + this.#tables.lastTable))
       this.#verifiedLocation ??= location;
@@ -282,7 +288,11 @@ export class TableAccess<Session> {
     this.#canAutocommit = (await database.connection((query) => selectValue(query, `(${condition})::text`))) === 'true';
   }
 
-  /** @param outcomeIfLost - the outcome to report if the connection is lost during `call` */
+  /**
+   * Ensures that the tables exist, runs `call`, and translates its errors.
+   *
+   * @param outcomeIfLost - the outcome to report if the connection is lost during `call`
+   */
   async #guard<Result>(
     signal: AbortSignal | undefined,
     outcomeIfLost: () => Outcome,
@@ -311,8 +321,8 @@ async function selectValue(query: Query, expression: string): Promise<string> {
 }
 
 /**
- * Rejects a server that cannot store every possible result: a worker would retry that write forever and block its other
- * writes.
+ * Rejects a server whose encoding or limits cannot handle every valid value. Otherwise a worker would retry an
+ * impossible write forever, which blocks its other writes.
  */
 async function checkServer(dialect: SqlDialect, query: Query, what: string): Promise<void> {
   if (dialect === 'postgres') {

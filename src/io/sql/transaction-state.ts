@@ -49,7 +49,10 @@ export function endsTransaction(dialect: SqlDialect, error: unknown): boolean | 
   return hasCode(error, 1062) ? false : undefined; // a duplicate key
 }
 
-/** Each dialect has a statement that fails only inside a transaction, or only outside. */
+/**
+ * Functions that detect an open transaction. Each runs a statement that fails only inside a transaction, or only
+ * outside.
+ */
 const PROBES: Readonly<Record<SqlDialect, (query: Query) => Promise<boolean>>> = {
   async postgres(query) {
     if (await failsWith(query('SAVEPOINT quorate_probe'), (error) => hasCode(error, '25P01'))) return false;

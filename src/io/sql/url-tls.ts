@@ -139,7 +139,7 @@ function readTlsFiles({
 
 function readPem(path: string): string {
   try {
-    // Not an import, since the engines also run on a user's pool where there is no file system.
+    // Loaded at run time instead of imported, so that this module also works on platforms without a file system.
     return globalThis.process.getBuiltinModule('node:fs').readFileSync(path, 'utf8');
   } catch (cause) {
     throw new QuorateError('invalid-option', `a TLS file in the URL cannot be read: ${reasonOf(cause)}`, { cause });

@@ -77,7 +77,8 @@ export class WakeNotifier {
   }
 
   /**
-   * Wakes watchers in all processes. Call this after the commit, because commits that include a NOTIFY are serialized.
+   * Wakes watchers in all processes. Call this after the commit, not inside the transaction: PostgreSQL commits
+   * transactions that contain a NOTIFY one at a time.
    */
   announce(...messages: readonly string[]): void {
     for (const message of messages) this.wake(message);
@@ -98,7 +99,7 @@ export class WakeNotifier {
     while (this.#unsent.size > 0) {
       const messages = [...this.#unsent];
       this.#unsent.clear();
-      await channel.send(messages).catch(() => {}); // watchers also poll, and report an unavailable database
+      await channel.send(messages).catch(() => {}); // safe to ignore: watchers also poll, and report an outage themselves
       await pauseInBackground(this.#clock, BATCH_DELAY_MS, this.#closed.signal);
     }
     this.#sending = undefined;

@@ -11,7 +11,7 @@ export function isClusterName(value: unknown): value is string {
   return bytes.length <= MAX_CLUSTER_BYTES && decoder.decode(bytes) === value; // a lone surrogate comes back changed
 }
 
-/** @throws InvalidOptionError */
+/** Validates the `cluster` option. @throws InvalidOptionError */
 export function checkClusterName(value: unknown): string {
   if (isClusterName(value)) return value;
   throw new InvalidOptionError('cluster', value, `a string of 1 to ${MAX_CLUSTER_BYTES} bytes as UTF-8`);

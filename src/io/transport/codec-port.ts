@@ -32,8 +32,9 @@ export class CodecPort extends Port {
   }
 
   /**
-   * Ignores the `codec` option of a channel, and warns unless that codec is only an optimization. Used by transports
-   * whose released versions also ignore the option, and so could not decode its output.
+   * Ignores the `codec` option of a channel, and warns unless that codec is only an optimization. Some transports
+   * ignored the option in earlier releases. They must keep ignoring it, or peers on those releases could not decode the
+   * messages.
    */
   ignoreCodec(codec: Codec | undefined, options: LogOptions): void {
     if (this.#hasWarned || this.#channelCodec !== null || (codec ?? this.#defaultCodec) === this.#defaultCodec) return;

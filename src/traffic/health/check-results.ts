@@ -10,7 +10,8 @@ const UNHEALTHY_WORDS = /^(false|down|unhealthy|error|fail(ed)?)$/i;
 
 /**
  * Returns the failure that a user's check signals through its result instead of by throwing, or `null`. Compatibility:
- * checks may return whatever their last call did, so a result that only looks bad passes with a warning.
+ * existing checks may return an incidental value, so an ambiguous result such as `null`, 0 or "down" counts as healthy
+ * and only causes a warning.
  *
  * @param name - the option that holds the check
  */
@@ -53,7 +54,10 @@ function looksBad(value: unknown): boolean {
   return value === null || value === 0 || typeof value === 'function' || isErrorStatus(value);
 }
 
-/** Validates the `random` option and each of its results, because a delay of NaN would flood the servers. */
+/**
+ * Validates the `random` option, and wraps it to return 0.5 in place of NaN. A delay of NaN would fire at once and
+ * flood the servers with requests.
+ */
 export function checkRandom(option: (() => number) | undefined): () => number {
   const random = numberSource('random', option, systemRandom);
   return () => {

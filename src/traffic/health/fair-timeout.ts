@@ -12,7 +12,7 @@ export function onFairTimeout(clock: Clock, ms: number, expire: () => void): Can
     const startedAt = clock.now();
     return onDeadline(clock, Math.min(remainingMs, ms / 8), (now) => {
       remainingMs -= Math.min(now - startedAt, ms / 4);
-      if (now + remainingMs > now) cancel = wait(); // only if the remainder is above the clock's precision
+      if (now + remainingMs > now) cancel = wait(); // false once the remainder is too small to advance `now`
       else expire();
     });
   };

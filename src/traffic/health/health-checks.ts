@@ -208,7 +208,7 @@ interface ServerState extends ThresholdState {
 export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #check: HealthCheck;
   readonly #report: Report<[node: string]>;
-  /** Servers that were reported, and have not been healthy since. */
+  /** Servers whose current outage has already been reported to `onError` or `log`. */
   readonly #reported = new WeakSet<ServerState>();
   readonly #settings: Settings;
   readonly #random: () => number;

@@ -343,7 +343,7 @@ export interface FailurePercentageOptions {
   readonly minRequests?: number;
 }
 
-/** Which nodes are outliers of an interval, in the order in which they are given. O(nodes). */
+/** Selects the outliers from the servers' request counts for one interval, preserving their order. O(nodes). */
 export type OutlierRule = <Node extends OutlierCounts>(nodes: readonly Node[]) => Node[];
 
 /** A tolerance, so that rounding cannot put equal success rates below their mean. */

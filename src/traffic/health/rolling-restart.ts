@@ -334,7 +334,7 @@ class RestartRunner {
     }
   }
 
-  /** An error or a timeout counts as unhealthy. */
+  /** Calls `isHealthy` once. An error or a timeout counts as unhealthy. */
   async #checkHealth(node: string, withinMs: number): Promise<{ readonly healthy: boolean; readonly cause?: unknown }> {
     try {
       const answer = await this.#withTimeout(withinMs, node, () => this.#actions.isHealthy(node));
@@ -346,7 +346,7 @@ class RestartRunner {
     }
   }
 
-  /** @throws TimeoutError */
+  /** Runs `action` with a timeout. @throws TimeoutError */
   #withTimeout<T>(ms: number, what: string, action: () => T | Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const cancel = onFairTimeout(this.#clock, ms, () => reject(new TimeoutError(what, ms)));

@@ -37,7 +37,8 @@ export function responseFailureOf(result: unknown): ReturnedFailure | undefined 
 
 /**
  * Runs a user's classifier on a {@link ReturnedFailure}. A classifier written for thrown errors may throw, for example
- * on `error.cause.code`. Then there is no verdict, and the caller gets its `Response`.
+ * on `error.cause.code`. In that case this function warns and returns `undefined`, so the caller still gets its
+ * `Response`.
  */
 export function tryClassify<T>(judge: () => T): T | undefined {
   try {
@@ -52,7 +53,7 @@ export function tryClassify<T>(judge: () => T): T | undefined {
 /** Frees the connection of a `Response` that nobody will read. */
 export function discard(response: unknown): void {
   const body = (response as HttpResponse | undefined)?.body;
-  body?.cancel?.().catch(() => {}); // the task may have read it
+  body?.cancel?.().catch(() => {}); // rejects if the task has already read the body
   body?.destroy?.();
 }
 

@@ -147,6 +147,7 @@ export class RequestScheduler implements Policy, AsyncDisposable {
     };
   }
 
+  /** Drops queued requests at a growing rate while the queue delay stays above the target, as in CoDel. */
   #shedIfCongested(): void {
     const now = this.#clock.now();
     if (this.#queue.delayMs <= this.#targetDelayMs) {

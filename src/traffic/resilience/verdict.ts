@@ -51,7 +51,10 @@ export function isFinalError(error: unknown): boolean {
   return quorateError !== undefined && (isWrongCall(quorateError) || parseKeys(REFUSED_CODES).has(quorateError.code));
 }
 
-/** Whether the program has passed an option or a value with which no call can be made. */
+/**
+ * Whether the error is a programming mistake that prevents any attempt: an invalid option, or a value that cannot be
+ * encoded.
+ */
 export function isBadArgument(error: unknown): boolean {
   return isQuorateError(error, 'invalid-option') || isQuorateError(error, 'not-encodable');
 }

@@ -130,7 +130,7 @@ export class WaitingQueue<Request, T> {
     return false;
   }
 
-  /** Call this even for a request that need not wait. @throws ClosedError @internal */
+  /** Throws if the queue is closed. Call it even for a request that need not wait. @throws ClosedError @internal */
   checkOpen(): void {
     if (this.#closed) throw new ClosedError(this.#what);
   }

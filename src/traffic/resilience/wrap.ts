@@ -25,8 +25,8 @@ export class PolicyOrderError extends QuorateError {
 }
 
 /**
- * The required order, outermost first. Breakers and throttles share a rank, because neither counts the other's
- * refusals.
+ * The required nesting order of policies; lower ranks go outside. Breakers and throttles may nest either way, because
+ * neither counts the other's rejections as failures.
  */
 const RANKS: Readonly<Record<PolicyKind, number>> = {
   fallback: 0,
@@ -40,8 +40,8 @@ const RANKS: Readonly<Record<PolicyKind, number>> = {
 };
 
 /**
- * The kinds that a policy may wrap despite its rank. A breaker then counts whole calls, and a limit holds one slot per
- * call.
+ * Exceptions to `RANKS`: the lower-ranked kinds that a policy may still wrap. Around a retry, a breaker counts all
+ * attempts as one call, and a concurrency limit holds one slot across them.
  */
 const MAY_WRAP: Readonly<Partial<Record<PolicyKind, readonly PolicyKind[]>>> = {
   breaker: ['total-time-limit', 'retry'],

@@ -43,7 +43,7 @@ export class CheckpointCipher {
     }
   }
 
-  /** @throws QuorateError with code `journal-key`, `journal-plain` or `journal-damaged` */
+  /** Decrypts a checkpoint. @throws QuorateError with code `journal-key`, `journal-plain` or `journal-damaged` */
   async *open(group: string, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
     const { head, rest } = await splitHeader(chunks);
     if (!this.#needsKey(group, head)) {

@@ -92,7 +92,8 @@ export class EncryptedJournal implements Journal {
   async read(group: string, from: number, to: number, options: ReadOptions = {}): Promise<JournalRecord[]> {
     const { maxBytes, signal } = checkRead(group, from, to, options);
     const records: JournalRecord[] = [];
-    // Ciphertext is longer than plaintext, so a single read returns fewer records than fit into `maxBytes`.
+    // Read in a loop: `maxBytes` limits the plaintext, but the wrapped journal counts the longer ciphertext and so may
+    // return too few records.
     for (let next = from, remainingBytes = maxBytes; remainingBytes >= 0 && (next <= to || records.length === 0);) {
       const stored = await this.#journal.read(group, next, to, { maxBytes: remainingBytes, signal });
       for (const record of stored.map((sealed) => this.#ciphers.records.open(sealed))) {

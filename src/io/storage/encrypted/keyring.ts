@@ -7,10 +7,16 @@ import { checkBoolean, checkList, checkOptions } from '../../../base/core/option
 export const KEY_BYTES = 32;
 /** The size of the key id stored with encrypted data. */
 export const KEY_ID_BYTES = 4;
-/** The size of the salt. Each open of the journal derives a new key from it, so the nonce counter can restart at 0. */
+/**
+ * The size of the salt. Each time the journal is opened, a new key is derived from a fresh salt, so the nonce counter
+ * can safely restart at 0.
+ */
 export const SALT_BYTES = 12;
 
-/** The cache size for derived keys. It exceeds the expected number of restarts between two checkpoints. */
+/**
+ * The cache size for derived keys. Each restart adds a key, so this exceeds the expected number of restarts between two
+ * checkpoints.
+ */
 const MAX_DERIVED = 64;
 
 /** A single-purpose key, derived from a user's key and a salt. */

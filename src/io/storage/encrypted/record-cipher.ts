@@ -65,11 +65,12 @@ export class RecordCipher {
     return { group, index, data: sealed };
   }
 
-  /** @throws QuorateError with code `journal-key`, `journal-plain` or `journal-damaged` */
+  /** Decrypts a record. @throws QuorateError with code `journal-key`, `journal-plain` or `journal-damaged` */
   open(record: JournalRecord): JournalRecord {
     const { group, index, data } = record;
     const what = `record ${index} of group ${group}`;
-    // The counter starts with two zero bytes for the first four billion records after the journal is opened.
+    // This helps to tell ciphertext from plaintext: the counter starts with two zero bytes for the first four billion
+    // records after the journal is opened.
     const fitsLayout = data.length >= RECORD_OVERHEAD && data[COUNTER_OFFSET] === 0 && data[COUNTER_OFFSET + 1] === 0;
     if (!needsKey(data, this.#keys, what, fitsLayout)) return record;
     if (data.length < RECORD_OVERHEAD) throw decryptionError(what);

@@ -28,8 +28,8 @@ export async function openAttachedFiles({ layer, directory }: JournalState): Pro
 }
 
 /**
- * Verifies the records of the last snapshot. Later records are in the journal itself. Returns `false` if there is no
- * manifest to verify them by.
+ * Verifies the checksums of the stream record files that the last snapshot's manifest lists. Later records are in the
+ * journal itself. Returns `false` if there is no manifest to verify them by.
  *
  * @throws JournalError with code `journal-missing-file` or `journal-corrupt`
  */

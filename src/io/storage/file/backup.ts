@@ -60,7 +60,7 @@ export async function backUpTruncated(directory: string, target: string): Promis
     checkDirectory('directory', directory),
     async (store, frozen) => {
       const { metadata, files } = await backupSourceOf(store);
-      const manifests = manifestsIn(frozen.names); // without manifests, record files are not verified
+      const manifests = manifestsIn(frozen.names); // left out, so that damaged record files do not fail verification
       const source = { metadata, files: files.filter(({ name }) => !manifests.includes(name)) };
       return writeBackup(source, (await buildReport(store, frozen)).groups, to, nodeFileLayer);
     },

@@ -106,8 +106,8 @@ export class BatchWriter {
   }
 
   /**
-   * Rejects records, and any further appends to their groups until the caller can see the error. Otherwise a smaller
-   * record that still fits would be stored after a gap.
+   * Rejects records, and also every further append to their groups until the next microtask, when the caller can react
+   * to the error. Otherwise a smaller record that still fits would be stored after a gap.
    */
   #refuse(records: readonly JournalRecord[], error: Error): Error {
     const groups = records.map((record) => this.#store.group(record.group));
@@ -170,7 +170,10 @@ export class BatchWriter {
     return active;
   }
 
-  /** Zero padding never extends beyond `segmentBytes`, so no zeros are left between the frames of two segments. */
+  /**
+   * Writes a batch to a segment, followed by zeros to preallocate space if the file must grow. The zeros never extend
+   * beyond `segmentBytes`, so a full segment has no padding left at its end.
+   */
   #write(segment: Segment, batch: Batch): Promise<void> {
     const offset = segment.offsetOf(batch.start);
     const end = offset + batch.length;
@@ -183,8 +186,8 @@ export class BatchWriter {
   }
 
   /**
-   * Everything before the batch is already durable, so a segment's existence proves that the previous segment is
-   * complete.
+   * Creates a segment file and writes the batch into it durably. All earlier data is already durable, so recovery can
+   * take the file's existence as proof that the previous segment is complete.
    */
   async #beginSegment(path: string, batch: Batch): Promise<Segment> {
     const { layer, directory, metadata, segments } = this.#store;

@@ -40,7 +40,9 @@ export interface CheckpointFooter {
   readonly blocks: readonly number[];
 }
 
-/** The footer as stored in the file. From format 2 on, it includes the format number. */
+/**
+ * The footer as stored in the file. `format` is the version of the journal's file format; it is omitted for version 1.
+ */
 interface StoredFooter extends Omit<CheckpointFooter, 'carry'> {
   readonly format?: number;
   readonly carry: readonly string[];

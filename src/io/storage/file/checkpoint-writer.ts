@@ -69,7 +69,8 @@ export class CheckpointWriter {
       const checkpoint = new CheckpointFile(path, footer, file);
       old = await store.change(() => this.#commit(plan.group, checkpoint, plan.options.keepFrom), path);
     } catch (error) {
-      // Nothing has changed, unless the journal is poisoned. In that case, reopening it reveals the outcome.
+      // Remove the temporary file; the previous checkpoint stays current. After a disk error the journal has failed,
+      // and only reopening it shows which checkpoint is current.
       await Promise.allSettled([file.close(), store.layer.remove(path + TEMPORARY_SUFFIX)]);
       throw error;
     }

@@ -58,7 +58,12 @@ export class FileJournal implements Journal {
     return this.#store.directory;
   }
 
-  /** The groups that hold data. A log with only its first entry has none: any start writes that entry. @internal */
+  /**
+   * The names of the groups that hold data. A log with only its first entry counts as empty, because merely starting a
+   * node writes that entry.
+   *
+   * @internal
+   */
   groupsWithData(): string[] {
     const used = [...this.#store.groups.values()].filter(
       ({ checkpoint, entries, unindexed }) =>
@@ -191,7 +196,8 @@ export class FileJournal implements Journal {
 
   async #release(): Promise<void> {
     await Promise.all([this.#batches.idle(), this.#checkpoints.stop(new ClosedError('The journal'))]);
-    // A full disk must not fail the close. Without the length, the next open recovers as after a crash.
+    // Record the journal's length, but do not fail the close if the disk is full. Without the length, the next open
+    // recovers as after a crash.
     await this.#store.recordEnd().catch(() => undefined);
     await this.#store.closeFiles();
     await this.#unlock();

@@ -1,7 +1,7 @@
 import { JournalError } from './errors.js';
 
 /*
- * All files of a journal share one format number, which `journal.json` also stores. An existing journal keeps its
+ * All files of a journal share one file format version, which `journal.json` also stores. An existing journal keeps its
  * format, so a server can be rolled back to the previous version. See docs/decisions/0012-formats.md.
  */
 

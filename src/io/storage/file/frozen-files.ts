@@ -64,7 +64,8 @@ export async function freeze(directory: string, access: DirectoryAccess = nodeAc
   const files = new Map<string, FileHandle>();
   try {
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
-      // Attached files stay open, since opening thousands may take longer than the interval between checkpoints.
+      // Close the files of the previous attempt, except for stream record files. Reopening thousands of those could
+      // take until the next checkpoint, which would force yet another attempt.
       for (const name of files.keys()) if (!isAttached(name)) await release(files, name);
       // Open the metadata before the listing, so that it cannot refer to a segment that is newer than the list.
       await openAll(directory, new Set([METADATA_NAME]), files, access);
@@ -126,7 +127,10 @@ async function captureFiles(
   return frozenFiles(frozen);
 }
 
-/** Reads pages backwards, so that the copy never includes a write without the writes before it. */
+/**
+ * Copies the end of a file that may be receiving writes. Reads the pages from last to first, so that the copy never
+ * includes a write without the writes before it.
+ */
 async function readTail(handle: FileHandle, size: number): Promise<Buffer> {
   const tail = Buffer.alloc(Math.min(size, PREALLOCATED_BYTES));
   const start = size - tail.length;

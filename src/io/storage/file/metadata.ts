@@ -24,7 +24,10 @@ export interface JournalIdentity {
 /** The contents of a journal's metadata file. */
 export interface Metadata extends JournalIdentity {
   readonly format: number;
-  /** The seed of every checksum, so that record data cannot be mistaken for frames. */
+  /**
+   * A random seed for every frame checksum, so that user data which looks like a frame cannot pass as a real frame
+   * during recovery.
+   */
   readonly salt: number;
   /**
    * For each group, the lowest sequence number that its checkpoint may have. Used to detect a checkpoint that was

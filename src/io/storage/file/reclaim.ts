@@ -6,7 +6,7 @@ import type { JournalState } from './store.js';
 /** A segment is sparse if less than this share of its bytes is still needed. */
 const SPARSE_SHARE = 1 / 4;
 
-/** A group is asked for a checkpoint once it has records in this many sparse segments. */
+/** A group is asked for a checkpoint once its records prevent this many sparse segments from being freed. */
 const MIN_PINNED_SEGMENTS = 4;
 
 /**
@@ -38,6 +38,10 @@ function isSparse(groups: readonly GroupState[], { base, end }: Segment): boolea
   return needed < SPARSE_SHARE * (end - base);
 }
 
+/**
+ * Returns the checkpoint request that would free the sparse segments holding this group's records, or `null` if it
+ * would free too little.
+ */
 function checkpointToFree(group: GroupState, sparse: readonly Segment[]): GroupState['wantedCheckpoint'] {
   const pinned = sparse.filter((segment) => isNeeded([group], segment));
   const bytes = pinned.reduce((sum, segment) => sum + segment.fileBytes, 0);
@@ -45,6 +49,7 @@ function checkpointToFree(group: GroupState, sparse: readonly Segment[]): GroupS
   return { keepFrom: group.entries.first + group.entries.countBefore(pinned.at(-1)!.end) };
 }
 
+/** Returns the runs of adjacent segments that hold no live records. */
 function unneededRuns(store: JournalState): Segment[][] {
   const runs: Segment[][] = [[]];
   for (const segment of store.segments.slice(0, -1)) {
@@ -64,7 +69,8 @@ function isNeeded(groups: Iterable<GroupState>, segment: Segment): boolean {
 }
 
 /**
- * The rename replaces the first segment with the stub. The other segments are removed only once that rename is durable.
+ * Replaces adjacent segments with one stub. The stub is renamed over the first segment, and the other segments are
+ * removed only once that rename is durable.
  */
 async function replaceByStub(store: JournalState, run: readonly Segment[]): Promise<void> {
   const { layer, directory } = store;

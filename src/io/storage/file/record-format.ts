@@ -42,7 +42,10 @@ export function frameSize(record: JournalRecord): number {
   return FRAME_HEADER_BYTES + record.group.length + record.data.length;
 }
 
-/** Headers are built here, because the write methods of a `Buffer` spend most of their time on checking arguments. */
+/**
+ * A scratch buffer for building frame headers with a `DataView`. The write methods of `Buffer` spend most of their time
+ * checking arguments.
+ */
 const headerBuffer = /* @__PURE__ */ new ArrayBuffer(FRAME_HEADER_BYTES);
 const headerBytes = /* @__PURE__ */ new Uint8Array(headerBuffer);
 const headerView = /* @__PURE__ */ new DataView(headerBuffer);

@@ -158,7 +158,8 @@ async function openSegment(store: JournalState, base: number, isLast: boolean): 
 }
 
 /**
- * The last segment may have a torn header. The header is written with the first batch, so that batch is discarded too.
+ * Handles an invalid segment header. If a crash tore the header of the last segment, the segment is emptied, including
+ * the first batch, which was written with the header. Anything else throws as corruption.
  */
 async function dropTornHeader(store: JournalState, segment: Segment, isLast: boolean): Promise<void> {
   const range = { from: segment.base, end: segment.end, salt: store.salt };

@@ -141,8 +141,8 @@ async function removeInterrupted(target: string): Promise<void> {
 }
 
 /**
- * Keeps the newest `keep` backups. An older backup with verified records is removed only if the new backup has them
- * too.
+ * Keeps the newest `keep` backups. An older backup with verified stream record files is removed only if the new backup
+ * also has verified record files, so the last good copy is never lost.
  */
 async function removeOld(target: string, keep: number, { records }: JournalReport): Promise<void> {
   const oldest = (await listCompleteBackups(target)).slice(-keep)[0]!;

@@ -14,7 +14,7 @@ type GroupView = Pick<GroupState, 'boundary' | 'entries' | 'checkpoint'>;
 /** Options of {@link replay}. */
 interface ReplayOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Throws when the journal is closed or poisoned. */
+  /** Throws if the journal is closed or a write has failed. */
   readonly refuse?: () => void;
 }
 

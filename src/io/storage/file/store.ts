@@ -29,12 +29,15 @@ export class JournalState {
     return this.metadata.salt;
   }
 
-  /** The error that poisoned the journal, if any. */
+  /** The write error that made the journal unusable, if any. */
   get failure(): JournalError | undefined {
     return this.#failure;
   }
 
-  /** The error for calls that a failed journal has not started. */
+  /**
+   * The error with which to reject new calls after the journal has failed. Unlike `failure`, it guarantees that the
+   * call stored nothing.
+   */
   get refusal(): JournalError | undefined {
     return this.#failure && alreadyFailedError(this.#failure);
   }
@@ -75,18 +78,26 @@ export class JournalState {
   async recordEnd(): Promise<void> {
     if (this.#failure !== undefined || this.end === (this.metadata.minEnd ?? 0)) return;
     const path = join(this.directory, METADATA_NAME);
-    // The directory may have been moved away, and another journal made in its place.
+    // Compare salts to check that the metadata file is still ours: the directory may have been moved away, and another
+    // journal created at the same path.
     const { salt } = await readMetadata(this.layer, path);
     if (salt === this.salt) await writeMetadata(this.layer, path, this.finalMetadata());
   }
 
-  /** Poisons the journal. Only the first failure is kept. @param path - the file that was being changed */
+  /**
+   * Marks the journal as failed, so that it rejects all further calls. Only the first failure is kept.
+   *
+   * @param path - the file that was being changed
+   */
   fail(cause: unknown, path = this.directory): JournalError {
     this.#failure ??= writeFailure(path, cause);
     return this.#failure;
   }
 
-  /** Runs an operation that changes files. A failure poisons the journal, and its error names `path`. */
+  /**
+   * Runs an operation that changes files. If it throws, the journal is marked as failed, with an error that names
+   * `path`.
+   */
   async change<T>(operation: () => Promise<T>, path = this.directory): Promise<T> {
     if (this.#failure !== undefined) throw this.#failure;
     try {

@@ -67,8 +67,8 @@ const UNEXPLAINED: Explanation = {
 };
 
 /**
- * The error that poisons an open journal. It is unknown which pending writes reached the disk. A {@link JournalError}
- * passes through.
+ * The error for a failed write, after which the journal is unusable. It is unknown which pending writes reached the
+ * disk. A {@link JournalError} passes through.
  *
  * @param path - the file or directory that was being changed
  */

@@ -5,10 +5,13 @@ import { isPromise } from '../../../base/core/callback-results.js';
 import type { PeerProblem } from '../../../base/core/transport.js';
 import { asByteArray, isFormat, type Packet } from './packet.js';
 
-/** How long a problem stays visible while other packets get through. Longer than the interval between elections. */
+/**
+ * How long a delivery problem stays in the status once other packets get through. It exceeds the interval between
+ * elections, so a problem that recurs with each election stays visible.
+ */
 export const RECENT_MS = 3000;
 
-/** How long a problem is remembered if nothing shows that it is over. */
+/** How long a delivery problem stays in the status if no packet has got through since. */
 export const REMEMBERED_MS = 60_000;
 
 /** The kinds of dropped packets, with the codes of their errors. */
@@ -16,7 +19,10 @@ const CODES = { malformed: 'malformed', 'too-large': 'too-large', cluster: 'conn
 
 export type DropKind = keyof typeof CODES;
 
-/** Tracks why incoming packets were recently dropped, and reports the first drop of each series. */
+/**
+ * Tracks why incoming packets were recently dropped. A drop is reported only if there was none of its kind within
+ * `REMEMBERED_MS`.
+ */
 export class DroppedPackets {
   readonly #report: Report;
   readonly #lastDrops = new Map<DropKind, { problem: PeerProblem; at: number; accepted: number }>();
@@ -44,7 +50,10 @@ export class DroppedPackets {
   }
 }
 
-/** `receive` got a value that is not a packet. The message never quotes the value, which may hold secrets. */
+/**
+ * Describes a value passed to `receive` that is not a valid packet. The message never quotes the value, which may hold
+ * secrets.
+ */
 export function damagedProblem(id: NodeId, value: unknown): PeerProblem {
   const [found, remedy] = describeDamage(value);
   return { reason: 'refused', message: `packets reach ${id} damaged: receive got ${found}`, remedy };
@@ -69,19 +78,19 @@ function describeDamage(value: unknown): [found: string, remedy: string] {
   return [`a packet of ${bytes.length} bytes that was cut or changed`, remedy];
 }
 
-/** The codec cannot read the message in a packet. */
+/** Describes a packet whose message the codec cannot decode. */
 export function unreadableProblem({ from, to, channel }: Packet): PeerProblem {
   const message = `packets of ${from} on channel ${channel} reach ${to} damaged, or in another codec`;
   return { reason: 'refused', message, remedy: 'carry packets unchanged, and give all nodes the same codecs' };
 }
 
-/** The sender has a higher size limit than this node. */
+/** Describes a packet that exceeds this node's size limit, because its sender has a higher limit. */
 export function oversizedProblem({ from, to, body }: Packet, maxBytes: number): PeerProblem {
   const message = `${to} drops a message of ${body.length} bytes from ${from}, since its limit is ${maxBytes}`;
   return { reason: 'refused', message, remedy: 'give all nodes the same maxMessageBytes' };
 }
 
-/** The sender belongs to a cluster other than `localCluster`. */
+/** Describes a packet from a cluster other than `localCluster`. */
 export function otherClusterProblem({ from, to, cluster = null }: Packet, localCluster: string | null): PeerProblem {
   const message = `${to} of ${describe(localCluster)} drops packets from ${from} of ${describe(cluster)}`;
   const remedy =

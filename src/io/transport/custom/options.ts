@@ -83,13 +83,13 @@ export interface CheckedOptions
     Codecs,
     Reports<unknown>,
     Required<Pick<CustomTransportOptions, 'id' | 'send' | 'close' | 'maxMessageBytes' | 'maxQueuedBytes'>> {
-  /** The accepted names. The first is sent. */
+  /** The cluster names accepted on incoming packets (`null` for no name). Outgoing packets carry the first name. */
   readonly clusters: readonly (string | null)[];
   readonly address: string | null;
   readonly addresses: ReadonlyMap<NodeId, string>;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkCustomOptions(options: CustomTransportOptions): CheckedOptions {
   const { send, address, close = () => {} } = checkOptions('options', options);
   checkOptionKeys('createTransport', options, KEYS);
@@ -113,7 +113,7 @@ function checkClusters(cluster: unknown): (string | null)[] {
   return names.map((name) => (name === null ? null : checkClusterName(name)));
 }
 
-/** @throws InvalidOptionError */
+/** Validates the address of a node. @throws InvalidOptionError */
 export function checkAddress(option: string, address: unknown): string {
   if (typeof address === 'string' && /^[\x20-\x7e]{1,255}$/.test(address)) return address;
   throw new InvalidOptionError(option, address, '1 to 255 printable ASCII characters that send understands');

@@ -4,8 +4,8 @@ import { RECENT_MS, REMEMBERED_MS } from './dropped-packets.js';
 import type { SendFailure } from './send-failure.js';
 
 /**
- * An HTTP 413 (Content Too Large) for a message below this size sets no size limit, because half of that size would be
- * too small for log entries.
+ * When a peer rejects a message with HTTP 413 (Content Too Large), later batches shrink to as little as half its size.
+ * A 413 for a message below this size sets no limit, because the batches would be too small for log entries.
  */
 const MIN_REFUSED_BYTES = 10_000;
 
@@ -29,7 +29,7 @@ export class Peer {
   replyTo = '';
   /** Whether the last send to the peer failed. */
   isDown = false;
-  /** The last failure of a series, with the smallest size in that series. */
+  /** The most recent failed send. Its `bytes` is the smallest message size that has failed since the problem began. */
   #failure: (FailedSend & { readonly problem: PeerProblem; readonly isReported: boolean }) | null = null;
   /**
    * The inferred size limit: the smallest size refused, a size likely to be accepted, and the count of consecutive
@@ -56,7 +56,10 @@ export class Peer {
     return this.#limit?.advisedBytes ?? Infinity;
   }
 
-  /** Whether this size was refused several times lately. Later it is tried again, in case the limit was raised. */
+  /**
+   * Whether a message of this size should be dropped unsent, because the peer has recently and repeatedly rejected that
+   * size. This expires, in case the peer's limit was raised.
+   */
   refuses(bytes: number): boolean {
     return this.#limit !== null && bytes >= this.#limit.bytes && this.#recentRefusals() >= REFUSALS_FOR_LIMIT;
   }
@@ -72,7 +75,10 @@ export class Peer {
     if (this.#limit !== null && bytes >= this.#limit.bytes) this.#limit = null;
   }
 
-  /** Returns whether to report the failure: it is the first of its series, or the first unexpected one. */
+  /**
+   * Records a failed send. Returns whether to report it, which is true for the first failure of an outage and for its
+   * first unexpected failure.
+   */
   recordFailure(bytes: number, { problem, isExpected, isTooLarge }: SendFailure): boolean {
     const previous = this.problem === undefined ? null : this.#failure;
     const wasReported = previous?.isReported === true;

@@ -43,7 +43,10 @@ export function failureOfError(error: unknown): SendFailure {
   };
 }
 
-/** The failure of a `send` whose result is an HTTP error, whose body is then released; `null` for any other result. */
+/**
+ * Returns the failure if `send` resolved with an HTTP error response, and discards the response body. Returns `null`
+ * for any other result.
+ */
 export function failureOfResult(result: unknown, to: NodeId, packetBytes: number): SendFailure | null {
   const status = responseStatusOf(result);
   if (!(typeof status === 'number' && status >= 300 && status < 600)) return null;

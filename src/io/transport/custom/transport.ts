@@ -40,13 +40,19 @@ export interface CustomTransport extends Transport {
   receive(packet: ArrayBufferLike | ArrayBufferView): void;
 }
 
-/** How many peers are remembered. Packets can name any number of senders. */
+/** The limit on tracked peers. It bounds memory, since incoming packets can claim any number of sender ids. */
 const MAX_PEERS = 4096;
 
-/** The minimum size charged for a queued packet, since each holds a pending `send` call. */
+/**
+ * Each queued packet counts as at least this many bytes against `maxQueuedBytes`, because even a tiny packet holds a
+ * pending `send` call in memory.
+ */
 const MIN_CHARGED_BYTES = 4096;
 
-/** The channels of one node, and its peers. */
+/**
+ * The transport that `createTransport` returns. It sends packets through the user's `send` function, and routes
+ * received packets to channels.
+ */
 export class CustomNode implements CustomTransport, PortHost {
   readonly id: NodeId;
   readonly channels: Channels<CodecPort>;
@@ -128,7 +134,7 @@ export class CustomNode implements CustomTransport, PortHost {
   }
 
   #statusOf({ id, counts, isDown, problem }: Peer): PeerStatus {
-    const isReached = !isDown || problem?.reason === 'refused'; // a route may deliver, and still answer with 404
+    const isReached = !isDown || problem?.reason === 'refused'; // the peer's HTTP handler may have passed the packet on despite replying 404
     return {
       id,
       ...(this.#options.address !== null && { address: this.#addresses.get(id) ?? null }),
@@ -198,7 +204,7 @@ export class CustomNode implements CustomTransport, PortHost {
     if (shouldReport && this.#closing === null) this.#options.reportProblem(failure.error, failure.isExpected);
   }
 
-  /** `undefined` for a node that cannot be reached. */
+  /** Returns the address to pass to `send`, or `undefined` if the node cannot be reached. */
   #addressOf(id: NodeId): string | undefined {
     if (id === this.id || !isNodeId(id)) return undefined;
     const address = this.#addresses.get(id) ?? this.#peers.get(id)?.replyTo ?? '';

@@ -1,10 +1,13 @@
 import type { GossipKeyring } from './keyring.js';
 import { Sealer } from './seal.js';
 
-/** The first byte of each datagram and frame. `quorate/transport/udp` uses 1. */
+/**
+ * The protocol version, which is the first byte of each datagram and frame. Version 1 belongs to
+ * `quorate/transport/udp`.
+ */
 const VERSION = 2;
 
-/** Version and flags. */
+/** The size of the prefix: a version byte, and a flag byte that is 1 for an encrypted packet. */
 const PREFIX_BYTES = 2;
 
 const PLAIN = Uint8Array.of(VERSION, 0);

@@ -7,10 +7,13 @@ import type { Endpoint, Target } from '../udp/target.js';
 
 const NONCE_BYTES = 8;
 
-/** Pads a question to the size of any answer, so that a forged sender address cannot amplify traffic. */
+/**
+ * Pads an identity request to at least the size of its reply. This prevents UDP amplification attacks with a spoofed
+ * sender address.
+ */
 const PADDING_BYTES = 128;
 
-/** The backoff before a question is resent. */
+/** The backoff before an unanswered identity request is resent. */
 const BACK_OFF = { backoffMs: 100, maxBackoffMs: 1000 };
 
 /** Finds out which node is at an address, by sending `question` packets and matching the answers. */

@@ -9,7 +9,10 @@ const MAX_KEYS = 8;
 /** The length of an id in bytes. */
 export const KEY_ID_BYTES = 4;
 
-/** Separates the keys derived here from those of other protocols with the same secret. */
+/**
+ * A domain separation label, so that keys derived here differ from those that other protocols derive from the same
+ * secret.
+ */
 const PURPOSE = 'quorate/transport/gossip 1';
 
 /** The public information about a key. */

@@ -65,7 +65,7 @@ export interface CheckedGossipOptions extends Omit<CheckedOptions, 'secrets'> {
   readonly handshakeTimeoutMs: number;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkGossipOptions(options: GossipTransportOptions): CheckedGossipOptions {
   checkOptionKeys('openGossipTransport', options, GOSSIP_KEYS);
   const { secret, ...others } = checkOptions('options', options, 'an object with an id and a cluster');

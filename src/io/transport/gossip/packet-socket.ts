@@ -65,7 +65,11 @@ export class PacketSocket {
     this.#socket.setTimeout(idleMs);
   }
 
-  /** @param done - called when the OS has accepted the bytes, or with the error */
+  /**
+   * Sends one length-prefixed packet.
+   *
+   * @param done - called when the OS has accepted the bytes, or with the error
+   */
   send(bytes: Buffer, done: (error?: Error | null) => void): void {
     const length = Buffer.allocUnsafe(LENGTH_BYTES);
     length.writeUInt32BE(bytes.length);

@@ -9,7 +9,10 @@ import type { CheckedGossipOptions } from './options.js';
 import { PacketSocket } from './packet-socket.js';
 import type { Packet } from './packet.js';
 
-/** The size limit of a greeting, which bounds the memory that an unidentified peer can occupy. */
+/**
+ * The size limit of a greeting (the first packet on a connection, which names the sender). It bounds the memory that an
+ * unidentified peer can occupy.
+ */
 const MAX_GREETING_BYTES = 1024;
 
 /** How long `close` tries to send what is queued, in milliseconds. */
@@ -166,7 +169,7 @@ export class GossipConnections {
     this.#unidentified.delete(socket);
     socket.peer = from;
     socket.maxFrameBytes = this.#limits.maxFrameBytes;
-    socket.closeAfter(2 * this.#limits.idleTimeoutMs); // the side that dialled closes first
+    socket.closeAfter(2 * this.#limits.idleTimeoutMs); // twice as long, so that the dialing side times out first
     if (socket.canSend) this.#accepted.set(from, socket);
   }
 

@@ -23,7 +23,10 @@ const EARLY_FLUSH_MESSAGES = 32;
 /** The first byte of a control frame, such as a hello or a channel name. */
 const CONTROL = 0;
 
-/** The bodies of the keep-alive frames (feature `ping`). They are encoded as names for the unused channel 0. */
+/**
+ * The bodies of the keep-alive frames (feature `ping`). A control frame normally starts with the number of the channel
+ * that it names. These start with 0, which no channel uses.
+ */
 const PONG = Uint8Array.of(0);
 const PING = Uint8Array.of(0, 0);
 
@@ -321,8 +324,8 @@ export class Connection {
   }
 
   /**
-   * Skips a pong while data is queued: it would arrive no sooner, and a peer that pings without reading could fill
-   * memory.
+   * Sends a ping or a pong. A pong is skipped while data is queued: that data already shows that this side is alive,
+   * and a peer that pings without reading could otherwise fill memory with pongs.
    */
   #sendKeepAlive(isPing: boolean): void {
     if (isPing || this.queuedBytes === 0) this.sendControl(isPing ? PING : PONG);

@@ -19,7 +19,7 @@ export async function keepDialing(
   const options: Options = {
     retries: Number.POSITIVE_INFINITY,
     factor: 1,
-    minTimeout: 0, // p-retry's own backoff has no jitter once it reaches its cap
+    minTimeout: 0, // back off in `onFailedAttempt`: p-retry's own backoff has no jitter at its cap
     onFailedAttempt: ({ attemptNumber }) => pauseInBackground(systemClock, backOffMs(backOff, attemptNumber), signal),
     signal,
   };

@@ -86,7 +86,11 @@ export class FrameParser {
     return end;
   }
 
-  /** @param totalBytes - the frame's full length, as far as it is known */
+  /**
+   * Copies part of a chunk into the buffer of the incomplete frame.
+   *
+   * @param totalBytes - the frame's full length, as far as it is known
+   */
   #append(chunk: Uint8Array, start: number, end: number, totalBytes: number): void {
     const need = this.#bufferedBytes + end - start;
     if (need > this.#partial.length) {

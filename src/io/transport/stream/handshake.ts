@@ -62,7 +62,9 @@ export interface Refusal {
  * The handshake authenticates the peer at connection time. It does not protect later traffic.
  */
 export class Handshake {
-  /** Whether the peer has everything that it needs to accept the connection. */
+  /**
+   * Whether the dialer has sent its last handshake frame, so that the peer may already have accepted the connection.
+   */
   offered = false;
   /** The id that the peer claims, if it is proven or this side has no way to verify it. For logs. */
   claimedId: NodeId | null = null;
@@ -179,7 +181,8 @@ export class Handshake {
   }
 
   /**
-   * A dialer is always sent the reason. An acceptor without a secret has already accepted, so it only sees a hang-up.
+   * Builds the verdict that rejects the peer. By default the reason is sent to the peer, unless this side dialed
+   * without a secret: the peer has then finished its handshake and expects no more handshake frames.
    */
   #refuse(
     reason: RefusalReason,

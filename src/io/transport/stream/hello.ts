@@ -38,7 +38,7 @@ export interface Hello {
   readonly maxFrameBytes: number;
   /** A random per-connection challenge; `null` if the sender has no secret. */
   readonly nonce: Uint8Array | null;
-  /** The sender's features. The first version neither sends nor reads this field. */
+  /** The sender's features. The first release of quorate neither sends nor reads this field. */
   readonly features: readonly string[];
   /** The DNS domain of a pod of a StatefulSet. Other nodes, and versions up to 0.2, send none. */
   readonly domain?: string;

@@ -51,7 +51,8 @@ export class PeerConnections implements ConnectionOwner {
   /** Incoming connections that have not finished their handshake, the oldest first. */
   readonly #unidentified = new Set<Connection>();
   /**
-   * Peers that have gone silent. When any peer connects, the network may have recovered, so these are redialed at once.
+   * Peers that have stopped responding. They are redialed at once when any other peer connects, since that suggests
+   * that the network has recovered.
    */
   readonly #silentPeers = new Set<Peer>();
   #acceptedCount = 0;
@@ -161,7 +162,8 @@ export class PeerConnections implements ConnectionOwner {
     this.#connections.delete(connection);
     const problem = refusal && problemOfRefusal(refusal, connection.handshake.refusal);
     const isUnidentified = connection.dialed === null && connection.hello === null;
-    // Throttle by host if the id is unverified, so that forged ids cannot evict other entries.
+    // Choose the key for log throttling. Use the host if the id is unverified, so that a flood of forged ids cannot
+    // evict real peers from the throttle.
     const source = connection.dialed ?? connection.handshake.claimedId ?? connection.host;
     if (refusal !== null) this.#report(refusal, source, isUnidentified || !isMisconfiguration(problem));
     if (connection.hello !== null) this.#onLost(connection, connection.hello.id);
@@ -254,7 +256,10 @@ export class PeerConnections implements ConnectionOwner {
     throw error;
   }
 
-  /** Reports a dial that throws synchronously. No stream exists to report it, and retries will fail too. */
+  /**
+   * Starts a dial. If the connector throws synchronously, the error is reported here, since there is no stream to
+   * report it and retries will fail too.
+   */
   #beginDial(address: string, id: NodeId): ByteStream {
     try {
       return this.#connector.dial(address, id);
@@ -278,7 +283,10 @@ export class PeerConnections implements ConnectionOwner {
     );
   }
 
-  /** A silent peer without `ping` support is judged by whether its machine answers a new dial. */
+  /**
+   * Handles a failed dial to a connected but silent peer that does not support pings. ECONNREFUSED shows that its
+   * machine is reachable, so the old connection is kept. Any other failure closes that connection.
+   */
   #onUnreachable({ connection }: Peer, error: (Error & { readonly code?: string }) | null): void {
     if (connection === null || connection.supportsPing) return;
     if (error?.code === 'ECONNREFUSED') connection.markReachable();
@@ -332,7 +340,8 @@ export class PeerConnections implements ConnectionOwner {
     this.#logThrottle.connected(connection.host);
     this.#listener.notify(peer.id, true);
     this.#redialSilentPeers(peer);
-    // `ready()` reports the clash for a peer with an address. No call waits for a client, so report its clash here.
+    // Report that two clients (peers without an address) use the same id. For peers with an address `ready()` reports
+    // this, but it does not wait for clients.
     if (isNewClash && peer.address === null)
       this.#options.reportProblem(
         new QuorateError('same-id', `${peer.id}: ${SAME_ID.message}; ${SAME_ID.remedy}`),
@@ -359,7 +368,10 @@ export class PeerConnections implements ConnectionOwner {
     );
   }
 
-  /** Sends the reason only to a dialer. An acceptor without a secret has already accepted, and only sees a hang-up. */
+  /**
+   * Closes the redundant connection after both sides dialed at once. The reason is sent only if the peer dialed this
+   * connection; otherwise the peer has already finished its handshake.
+   */
   #refuseDuplicate(connection: Connection): void {
     const detail = 'both sides dialed at once, and the other connection is kept';
     if (connection.dialed === null) connection.refuseAndNotify('duplicate', detail);

@@ -19,8 +19,8 @@ export interface LivenessListener {
  * Detects a dead connection: data was sent, and nothing has been received since. TCP alone would retransmit for about
  * 15 minutes, with a growing backoff that also delays recovery. Idle connections cost nothing.
  *
- * Peers on the first version do not answer pings, and may simply have nothing to send. They count as silent later, and
- * are never reported as lost.
+ * Peers that run the first release of quorate do not answer pings, and may simply have nothing to send. They count as
+ * silent later, and are never reported as lost.
  */
 export class Liveness implements TickListener {
   readonly #ticker: Ticker;
@@ -53,7 +53,8 @@ export class Liveness implements TickListener {
   /**
    * Records that data arrived.
    *
-   * @param isMidFrame - whether it ends inside a frame, which may be delaying the peer's ping
+   * @param isMidFrame - whether the data ends inside a frame. The peer's ping may be stuck behind that frame, so a
+   *   keep-alive is sent unasked
    */
   received(isMidFrame: boolean): void {
     const wasSilent = this.isSilent;

@@ -6,7 +6,7 @@ const MAX_REMEMBERED = 1024;
  * peer when full.
  */
 export class LogThrottle {
-  /** The reasons are constants, never a peer's text, so each set is small. */
+  /** The reasons already reported, by peer. They are constants, never text from a peer, so each set stays small. */
   readonly #reasons = new Map<string, Set<string>>();
   readonly #limit: number;
 

@@ -142,7 +142,7 @@ type PassThroughOption =
 
 const LONGEST_TIMER_MS = 0x7fff_ffff;
 
-/** @throws InvalidOptionError */
+/** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkStreamOptions(
   options: StreamTransportOptions,
   checkAddress: StreamConnector['checkAddress'],

@@ -5,7 +5,8 @@ import type { Hello } from './hello.js';
 import { SAME_ID } from './problem.js';
 
 /**
- * How long an id clash stays reported. Two processes with the same id replace each other's connection within this time.
+ * How long the status keeps showing that two processes use the same node id. While both run, they displace each other's
+ * connection more often than this.
  */
 const ID_CLASH_MS = 10_000;
 

@@ -48,7 +48,7 @@ export interface CheckedTcpOptions {
   readonly tls: CheckedTls | null;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkTcpOptions(options: TcpTransportOptions): CheckedTcpOptions {
   checkOptionKeys('openTcpTransport', options, TCP_KEYS);
   const stream = checkStreamOptions(options, checkAddress);

@@ -51,6 +51,8 @@ export interface CheckedTls {
 }
 
 /**
+ * Validates the `tls` option, and checks that the certificate names this node.
+ *
  * @param listens - whether others dial this node, which then needs a certificate
  * @throws InvalidOptionError, which never includes a key
  */
@@ -130,7 +132,7 @@ function parseCertificates(option: string, pem: unknown): { readonly text: strin
     const [first] = parts.map((part) => new X509Certificate(part));
     if (first !== undefined) return { text: parts.join('\n'), first };
   } catch {
-    // OpenSSL's message is not helpful
+    // Throw our own error below, because OpenSSL's message is not helpful.
   }
   throw new InvalidOptionError(option, faultOf(text), 'a certificate in PEM form: -----BEGIN CERTIFICATE-----');
 }

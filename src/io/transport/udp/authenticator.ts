@@ -3,12 +3,16 @@ import { systemNow } from '../../../base/core/system.js';
 import { secretVariants } from '../secrets.js';
 import { TAG_BYTES } from './datagram.js';
 
-/** Domain separation for the key, so that these tags are useless in another protocol that shares the secret. */
+/**
+ * A domain separation label for key derivation, so that our authentication tags are useless in another protocol that
+ * shares the secret.
+ */
 const PURPOSE = 'quorate/transport/udp 1';
 
 /**
- * How long to wait before trying the secrets' variants again after none matched. This limits the CPU cost of a flood of
- * invalid datagrams.
+ * A datagram that matches no secret is also checked against each secret's variants (with or without a BOM or trailing
+ * newline). If those fail too, they are skipped for this long. This limits the CPU cost of a flood of invalid
+ * datagrams.
  */
 const TRY_AGAIN_MS = 1000;
 

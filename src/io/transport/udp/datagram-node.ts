@@ -86,7 +86,10 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
     return dropped;
   }
 
-  /** The local limit, since peers do not announce theirs. */
+  /**
+   * Returns this node's own message size limit, since peers do not announce theirs; `undefined` if the peer is
+   * unreachable.
+   */
   maxBytesTo(to: NodeId, port: Port): number | undefined {
     const isReachable = this.isOpen && (this.#peers.get(to)?.endpoint() ?? null) !== null;
     return isReachable ? port.supports.maxBytes : undefined;
@@ -96,7 +99,10 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
 
   protected abstract makePort(name: string): NodePort;
   protected abstract send(port: NodePort, peer: UdpPeer, message: unknown): DropReason | null;
-  /** Must never reply to a rejected datagram, because its source address may be forged. */
+  /**
+   * Handles an incoming datagram. It must never reply to a rejected datagram, because the source address may be
+   * spoofed.
+   */
   protected abstract receive(bytes: Buffer, from: RemoteInfo): void;
 
   protected get isOpen(): boolean {

@@ -5,13 +5,13 @@ import { isChannelName, MAX_CHANNEL_NAME_LENGTH } from '../port.js';
 /** The first byte of each datagram. With any other value, the format of the rest is unknown. */
 const DATAGRAM_VERSION = 1;
 
-/** The length of the tag that ends a datagram when there is a secret. */
+/** The length of the HMAC authentication tag, which is appended to each datagram if a secret is set. */
 export const TAG_BYTES = 16;
 
-/** One length byte for each of the four names. */
+/** The bytes that hold the lengths of the cluster, sender, receiver and channel names: one byte each. */
 const LENGTHS_BYTES = 4;
 
-/** The only flag: a tag ends the datagram. */
+/** The value of the flags byte if the datagram ends with an authentication tag. */
 const TAGGED = 1;
 
 /** The routing fields of a datagram or gossip packet. */

@@ -124,7 +124,7 @@ const LARGEST_DATAGRAM = 65_507;
 /** The minimum payload that `maxDatagramBytes` must leave for the message. */
 export const MIN_MESSAGE_BYTES = 64;
 
-/** @throws InvalidOptionError */
+/** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
   checkOptions('options', options, 'an object with an id and a cluster');
   const id = checkNodeId('id', options.id);

@@ -29,7 +29,7 @@ export async function bindSocket(options: Omit<CheckedOptions, 'secrets'>): Prom
   const ipv6 = isIPv6(host);
   const socket = createSocket({
     type: ipv6 ? 'udp6' : 'udp4',
-    // Only IP addresses get here, never host names.
+    // Skip the DNS lookup on each send: host names have already been resolved to IP addresses.
     lookup: (address, _options, done) => done(null, address, ipv6 ? 6 : 4),
     ...(receiveBufferBytes === null ? {} : { recvBufferSize: receiveBufferBytes }),
   });

@@ -20,7 +20,11 @@ export interface AddressResolver {
   readonly now: () => number;
   /** How long a lookup result is cached. */
   readonly resolveEveryMs: number;
-  /** @param isRepeated - whether the previous lookup failed too */
+  /**
+   * Reports a failed lookup.
+   *
+   * @param isRepeated - whether the previous lookup failed too
+   */
   readonly failed: (error: QuorateError, isRepeated: boolean) => void;
 }
 

@@ -73,7 +73,10 @@ export class UdpNode extends DatagramNode<CodecPort> implements UdpTransport {
     else this.refused.add(refusal);
   }
 
-  /** The cheap checks come first, so that a flood costs little. */
+  /**
+   * Returns why a datagram must be dropped, or `null`. The HMAC is checked last, so that a flood of invalid datagrams
+   * costs little CPU.
+   */
   #findRefusal(bytes: Buffer, datagram: Datagram, { port }: RemoteInfo): DatagramRefusal | null {
     const { id, cluster, maxDatagramBytes } = this.#options;
     if (bytes.length > maxDatagramBytes) return 'too-large';

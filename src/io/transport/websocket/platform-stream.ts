@@ -83,7 +83,10 @@ class PlatformStream implements ByteStream {
     this.#socket.close(1000);
   }
 
-  /** The platform cannot force a WebSocket to close, so it finishes closing by itself. */
+  /**
+   * Starts a normal close and reports the stream as closed without waiting, because the WebSocket API cannot abort a
+   * connection.
+   */
   destroy(): void {
     const listener = this.#detachListener();
     this.#socket.close(1000); // some platforms emit `close` synchronously
@@ -115,7 +118,7 @@ class PlatformStream implements ByteStream {
     this.#detachListener()?.closed(broken, refusal);
   }
 
-  /** The listener gets no calls after this. */
+  /** Removes and returns the listener, so that it gets no further socket events. */
   #detachListener(): ByteStreamListener | null {
     const listener = this.#listener;
     this.#listener = null;
@@ -124,7 +127,7 @@ class PlatformStream implements ByteStream {
   }
 }
 
-/** Also accepts buffers from another realm, as when a test runner loads modules in a separate realm. */
+/** Like `instanceof ArrayBuffer`, but also accepts buffers from another realm, such as a test runner's sandbox. */
 function isArrayBuffer(data: unknown): data is ArrayBuffer {
   return Object.prototype.toString.call(data) === '[object ArrayBuffer]';
 }

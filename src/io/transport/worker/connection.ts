@@ -120,7 +120,7 @@ export class PortConnection {
     }
   }
 
-  /** @throws MalformedError */
+  /** Dispatches a packet by its kind. @throws MalformedError */
   #onPacket(bytes: Uint8Array): void {
     const kind = bytes[0];
     if (kind === PacketKind.hello) this.#onHello(parseHello(bytes.subarray(1)));

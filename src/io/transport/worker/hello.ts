@@ -22,7 +22,7 @@ export interface Hello {
   readonly maxMessageBytes: number;
   /** Whether this hello replies to the peer's hello. */
   readonly answer: boolean;
-  /** The sender's features. The first version neither sends nor reads this field. */
+  /** The sender's features. The first release of quorate neither sends nor reads this field. */
   readonly features: readonly string[];
 }
 
@@ -32,7 +32,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   return codec.encode(hello);
 }
 
-/** @throws MalformedError */
+/** Parses and validates an untrusted hello. @throws MalformedError */
 export function parseHello(bytes: Uint8Array): Hello {
   if (bytes.length > MAX_HELLO_BYTES) throw new MalformedError(`a hello has at most ${MAX_HELLO_BYTES} bytes`);
   const value = codec.decode(bytes);

@@ -67,7 +67,8 @@ export function openPort(port: MessagePortLike, events: PortEvents): OpenPort {
   );
   for (const [name, listener] of listeners) port[isEmitter ? 'on' : 'addEventListener']!(name, listener);
   port.start?.();
-  // Only a MessagePort has both; `close` of the global scope of a worker would end the worker.
+  // Only a MessagePort has both `start` and `close`. A worker's global scope has `close` too, but calling it would
+  // terminate the worker.
   const isMessagePort = port.start !== undefined && port.close !== undefined;
   return {
     post: (bytes) => port.postMessage(bytes, [bytes.buffer]),

@@ -54,7 +54,7 @@ export interface CheckedOptions extends Codecs, Reports, LogOptions {
   readonly maxQueuedBytes: number;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkPortOptions(options: PortTransportOptions): CheckedOptions {
   checkOptions('options', options, 'an object with an id and a cluster');
   checkOptionKeys('openPortTransport', options, KEYS);

@@ -29,7 +29,7 @@ export function createTargetResolver(address: ((node: string) => HostPort) | und
   if (address !== undefined)
     checkFunction('address', address, 'a function that returns { host, port } for the name of a server');
   return (node) => {
-    // Without host and port, Node.js would check port 80 of this machine.
+    // Fall back to parsing the server's name. Without a host and port, Node.js would connect to localhost:80.
     const resolved = checkSync('address', address?.(node)) ?? parseAddress('node', node);
     const { host, port } = typeof resolved === 'string' ? parseAddress('the result of address', resolved) : resolved;
     return { host, port, autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS };

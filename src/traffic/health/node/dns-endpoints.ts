@@ -204,7 +204,10 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     );
   }
 
-  /** One record type with answers is enough. A type whose query failed keeps its last known records. */
+  /**
+   * Publishes the results of a round of queries, and schedules the next round. A round succeeds if any record type has
+   * answers; a type whose query failed keeps its last known records.
+   */
   #onRoundDone(outcomes: readonly DnsOutcome[]): void {
     const now = this.#clock.now();
     const answers = outcomes.filter(
@@ -302,7 +305,7 @@ type DnsWaits = Required<Pick<DnsEndpointsOptions, 'minIntervalMs' | 'maxInterva
 /** The maximum delay that platform timers support. */
 const MAX_MS = 0x7fff_ffff;
 
-/** @throws InvalidOptionError */
+/** Validates the query intervals and fills in the defaults. @throws InvalidOptionError */
 function checkWaits(options: Partial<DnsWaits>): DnsWaits {
   const { minIntervalMs = defaultUpTo(30_000, options.maxIntervalMs), retryMs = 1000 } = options;
   checkNumber('minIntervalMs', minIntervalMs, { min: 1, max: MAX_MS });
@@ -314,7 +317,10 @@ function checkWaits(options: Partial<DnsWaits>): DnsWaits {
   return { minIntervalMs, maxIntervalMs, retryMs: Math.min(retryMs, options.maxIntervalMs ?? Infinity) };
 }
 
-/** Adds up to 10 % of jitter, since cached records expire at the same moment for all clients. */
+/**
+ * Returns the delay until the next query: the TTL within the configured limits, plus up to 10% jitter, since cached
+ * records expire at the same time for all clients.
+ */
 function waitAfterAnswer(ttlMs: number, waits: DnsWaits, random: () => number): number {
   const ms = Math.min(Math.max(ttlMs, waits.minIntervalMs), waits.maxIntervalMs);
   return Math.min(ms * (1 + random() / 10), waits.maxIntervalMs);

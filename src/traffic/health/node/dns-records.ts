@@ -86,7 +86,7 @@ function canonicalHostName(text: unknown): string | undefined {
   return isName && !isIPv4(name) ? name : undefined;
 }
 
-/** @throws InvalidOptionError */
+/** Validates a host name and returns its canonical form. @throws InvalidOptionError */
 export function checkHostName(option: string, text: unknown): string {
   const name = canonicalHostName(text);
   if (name === undefined)

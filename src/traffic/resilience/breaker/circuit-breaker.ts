@@ -81,7 +81,7 @@ export type BreakerSettings = Required<
 const KEYS = `failureRate windowMs windowCalls minCalls openMs maxOpenMs probes probeTimeoutMs slowCallMs judge
   onStateChange random clock`;
 
-/** @throws InvalidOptionError */
+/** Validates the options and fills in the defaults. @throws InvalidOptionError */
 function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
   checkOptions('options', options);
   checkFewKeys('CircuitBreaker', options, KEYS);
@@ -170,7 +170,10 @@ export class CircuitBreaker implements Policy {
   #probesEnded = 0;
   #probesFailed = 0;
   #probesEndAt = 0;
-  /** Shared by calls without a signal or `slowCallMs`, until the state changes. */
+  /**
+   * Cached result handlers, which save an allocation per call. All calls without a signal or `slowCallMs` reuse them
+   * until the state changes.
+   */
   #sharedHandlers: ResultHandlers | undefined;
 
   /** @throws InvalidOptionError */
@@ -218,7 +221,10 @@ export class CircuitBreaker implements Policy {
     }
   }
 
-  /** Avoids `await`, which makes a call a fifth slower. */
+  /**
+   * Runs a task if the circuit allows it, and records the result. Uses `then`, because `await` would make each call 20%
+   * slower.
+   */
   #begin<T>(task: Task<T>, signal: AbortSignal | undefined): Promise<T> {
     const pass = this.enter();
     if (pass === 0)
@@ -316,7 +322,10 @@ export class CircuitBreaker implements Policy {
     this.#enterState('closed');
   }
 
-  /** The epsilon absorbs rounding: 7 of 100 is 7%, although 0.07 * 100 is slightly more than 7. */
+  /**
+   * Whether the share of failed calls is at least `failureRate`. The epsilon absorbs rounding: 7 of 100 is 7%, although
+   * 0.07 * 100 is slightly more than 7.
+   */
   #reachesFailureRate(failures: number, calls: number): boolean {
     return failures >= this.#settings.failureRate * calls - 1e-9;
   }

@@ -31,13 +31,14 @@ export function isSafeToRepeat(error: unknown, rules: RepeatRules): boolean {
 /** Whether a retry is possible and safe. If so, the user's `isRetryable` makes the final decision. */
 export function canRepeat(error: unknown, rules: RepeatRules): boolean {
   if (isBadArgument(error)) return false;
-  // A refused connection alone is not enough: the task may have sent other requests before.
+  // Retry only if the task is idempotent or is known to have had no effect. ECONNREFUSED does not prove that: the task
+  // may have sent other requests before the one that failed.
   return readFlag(rules.idempotent) || quorateCauseOf(error)?.outcome === 'failed' || hadNoEffect(rules, error);
 }
 
 /** Whether a retry might succeed. This is the default rule of `Retry` and `Failover`. */
 export function isWorthRepeating(error: unknown, rules: RepeatRules): boolean {
-  const wrapsFinalError = !isQuorateError(error) && isFinalError(error); // the task caught it and gave up
+  const wrapsFinalError = !isQuorateError(error) && isFinalError(error); // the task rethrew a permanent error as the cause of its own error
   const isFinal = isCallersMistake(error) || (wrapsFinalError && !readFlag(rules.idempotent));
   return !isFinal || hadNoEffect(rules, error);
 }

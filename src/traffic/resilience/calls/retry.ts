@@ -166,8 +166,9 @@ export class Retry implements Policy {
 }
 
 /**
- * Whether a requested wait must not be shortened: a local policy would refuse an earlier attempt, and a returned
- * `Response` can go to the caller instead.
+ * Whether the error's retry delay must be honored even above `maxBackoffMs`, so that `Retry` gives up instead of
+ * retrying early. That applies to a local policy, which would reject the early attempt, and to a returned `Response`,
+ * which the caller can handle itself.
  */
 function isWaitBinding(error: unknown): boolean {
   return error instanceof ReturnedFailure || causesOf(error).some((cause) => cause instanceof RefusedError);

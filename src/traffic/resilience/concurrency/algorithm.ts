@@ -34,7 +34,7 @@ export interface LimitRange {
   readonly max?: number;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the initial, minimum and maximum limit, and fills in the defaults. @throws InvalidOptionError */
 function checkRange(options: LimitRange, defaultMax = 200): Required<LimitRange> {
   const defaultInitial = Math.max(defaultUpTo(20, options.max), checkNumber('min', options.min ?? 1, { min: 1 }));
   const initial = checkNumber('initial', options.initial ?? defaultInitial, { min: 1 });
@@ -141,7 +141,10 @@ export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
   let windows = 0;
   const whenToMeasure = (): number => limit * (MEASURE_AFTER + MEASURE_SPREAD * random());
   let measureAt = whenToMeasure();
-  /** The remaining windows at half the limit: the first drains the queue, and the second is measured. */
+  /**
+   * To measure the unloaded latency, the limit is halved for two windows: the first drains the server's queue, and the
+   * second is measured. This counts those windows down.
+   */
   let measuring = 0;
   return {
     get limit() {
@@ -162,6 +165,7 @@ export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
   };
 }
 
+/** How much to change the limit, based on the server's queue length as estimated from the latency. */
 function vegasDelta(limit: number, shortestMs: number, sample: ConcurrencySample): number {
   const step = Math.max(1, Math.floor(Math.log10(limit)));
   if (sample.dropped) return -step;

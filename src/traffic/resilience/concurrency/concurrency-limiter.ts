@@ -149,6 +149,7 @@ export class ConcurrencyLimiter implements Policy {
 
 const [DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED] = [4, 8];
 
+/** The default `isDrop`: whether an error is a timeout, or shows that the server is overloaded. */
 function isOverload(error: unknown, signal: AbortSignal | undefined): boolean {
   if (signal?.aborted === true) return isOutOfTime(signal);
   const { kind, grpc } = meaningOf(error);

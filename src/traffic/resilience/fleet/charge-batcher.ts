@@ -50,7 +50,9 @@ export class ChargeBatcher {
   readonly #waiting = new Map<string, Map<number, WaitingCharge>>();
   #waitingCharges = 0;
   #isSendScheduled = false;
-  /** Whether the last request had one call, and no other request was open. */
+  /**
+   * Whether the last request carried a single call while no other request was in flight, which indicates light load.
+   */
   #lastRequestWasSingle = false;
   /** The requests in flight. Timed-out requests to a pooled store move to `#hanging` until they finish. */
   readonly #inFlight = new Set<Batch>();
@@ -107,7 +109,8 @@ export class ChargeBatcher {
   }
 
   /**
-   * Each hanging request, such as one blocked on a lock, doubles the backoff, so that retries do not exhaust the pool.
+   * How long to wait before probing an unavailable store. The delay doubles with each timed-out request that still
+   * holds a connection, so that probes do not exhaust the pool.
    */
   #retryMs(): number {
     const { retryMs } = this.#settings;
@@ -163,7 +166,7 @@ export class ChargeBatcher {
   async #request(batch: Batch): Promise<void> {
     const { store, capacity, clock, timeoutMs } = this.#settings;
     const [isProbe, now] = [this.isAway, clock.now()];
-    if (isProbe) this.#triedAt = now; // later calls do not wait for the probe
+    if (isProbe) this.#triedAt = now; // restart the backoff, so that later calls skip the store during this probe
     this.#lastRequestWasSingle = this.#inFlight.size === 0 && batch.length === 1 && batch[0]!.times === 1;
     this.#inFlight.add(batch);
     this.#deadlines.add(batch, now + timeoutMs);

@@ -44,8 +44,8 @@ export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLi
   if (typeof (limiter as Partial<SharedRateLimiter> | undefined)?.reset !== 'function')
     throw new InvalidOptionError('limiter', limiter, 'a RedisRateLimiter or an SqlRateLimiter');
   const { rule, prefix } = limiter;
-  // The middleware also refunds refused requests, until their `resetTime`. They were never counted, so a refund would
-  // let extra requests through.
+  // Tracks each key's rejected requests. The middleware may call `decrement` for those too, until their `resetTime`.
+  // The limiter never counted them, so passing that refund on would let extra requests through.
   const refusals = new KeyedNumbers(2, rule.windowMs, MAX_KEYS);
   const refusalsOf = (key: string): Float64Array => {
     const offset = refusals.offsetOf(key, systemClock.now());

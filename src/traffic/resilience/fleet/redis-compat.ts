@@ -20,16 +20,16 @@ import { parseDebt, DEFAULT_PREFIX, RedisStore } from './redis-store.js';
  * write it.
  */
 
-/** The role of a key that holds a count and needs no marker. */
+/** The digit that tells the script to store a key's count without the marker described above. */
 const UNMARKED_ROLE = '0';
-/** The role of a short key that holds the count itself. */
+/** The marker digit of a short key that holds the authoritative count. */
 const COUNT_ROLE = '1';
-/** The role of a short key that mirrors the count of a long key. */
+/** The marker digit of a short key that only mirrors the count of a long key. */
 const COPY_ROLE = '2';
 
 /**
  * Where a count is kept: under the limiter's own prefix, under the short key, or both. A limiter with default options
- * takes the first layout that its Redis user may write.
+ * tries these in order, and keeps the first whose keys the Redis ACL lets it write.
  */
 const LAYOUTS = ['both', 'own', 'short'] as const;
 type Layout = (typeof LAYOUTS)[number];
@@ -88,7 +88,8 @@ export class UnnamedRedisStore extends RedisStore {
 
   constructor(options: RedisRateLimiterOptions, rule: RateRule) {
     const isVerbatim = options.keyPrefix !== undefined;
-    // No batches by default: a program of version 0.1 may be behind a proxy that shards, which cannot be detected.
+    // The default batch size is 1: a program written for version 0.1 may run behind a sharding proxy, which breaks
+    // multi-key scripts and cannot be detected.
     super(options, isVerbatim ? '' : prefixOf(rule), 1, SCRIPT);
     this.#checksum = crc32(encoder.encode(prefixOf(rule)));
     this.#isVerbatim = isVerbatim;
@@ -150,7 +151,10 @@ export class UnnamedRedisStore extends RedisStore {
   }
 }
 
-/** An invalid name only gets a warning, since version 0.1 ignored the option. */
+/**
+ * Returns the `name` option if it is valid. An invalid name is ignored with a warning instead of throwing, because
+ * version 0.1 accepted any value.
+ */
 export function validNameOf(options: RedisRateLimiterOptions): string | undefined {
   const { name } = options;
   if (name === undefined || isValidName(name)) return name;

@@ -22,7 +22,7 @@ export class RedisScript {
     if (supportsEvalSha(redis))
       sha1(text).then(
         (hash) => (this.#hash = hash),
-        () => {}, // the platform has no SHA-1
+        () => {}, // without SHA-1, the full script is always sent
       );
   }
 
@@ -42,8 +42,8 @@ export class RedisScript {
       const reason = reasonOf(error);
       if (!reason.includes('NOSCRIPT')) {
         const isRefused = REFUSED.test(reason);
-        if (isRefused || !this.#hasRunByHash) this.#hash = undefined; // a proxy may use a different error message
-        if (!isRefused) throw error; // the script may have run
+        if (isRefused || !this.#hasRunByHash) this.#hash = undefined; // stop using EVALSHA; if it never worked, a proxy may be rejecting it in other words
+        if (!isRefused) throw error; // do not resend: the script may already have run
       }
       return redis.eval(this.#text, keys.length, ...keys, ...values);
     }
@@ -51,7 +51,8 @@ export class RedisScript {
 }
 
 /**
- * Whether a client has `eval` and `evalsha` from one class. An `eval` that the user has replaced must get every call.
+ * Whether it is safe to call `evalsha` instead of `eval`: both must come from the client's own class. If the user has
+ * overridden `eval`, calling `evalsha` would bypass that override.
  */
 function supportsEvalSha(redis: object): redis is HashClient {
   let owner: object | null = redis;

@@ -50,7 +50,10 @@ export interface SharedRateLimiterStatus {
   readonly lastError: unknown;
 }
 
-/** How long a refusal is cached locally. It is capped, because another member may refund calls. */
+/**
+ * How long a key's "over the limit" result is cached, to save requests to the store. It is short, because another
+ * process may refund calls meanwhile.
+ */
 const REFUSAL_CACHE_MS = 1000;
 
 /** Offsets in a refused key's state: when the cached refusal expires, and when the bucket will be full. */
@@ -157,7 +160,7 @@ export abstract class SharedRateLimiter implements Policy {
     checkNumber('calls', calls, { min: 0 });
     this.#clearRefusal(key);
     if ((await this.#charge(key, -calls)) === undefined) this.#fallback.refund(key, calls);
-    this.#clearRefusal(key); // a refusal may have been in flight
+    this.#clearRefusal(key); // again, since a concurrent call may have cached a rejection during the await
   }
 
   /** Restores the full limit of a key, like a {@link SharedRateLimiter.refund} of all its calls. */
@@ -201,7 +204,10 @@ export abstract class SharedRateLimiter implements Policy {
     return result;
   }
 
-  /** JavaScript callers may pass numeric keys, and 7 and '7' must be the same key within a request. */
+  /**
+   * Counts calls against a key in the store. The key is converted to a string, because JavaScript callers may pass
+   * numbers, and 7 and '7' must be the same key within a batch.
+   */
   #charge(key: unknown, calls: number, signal?: AbortSignal): Promise<LimitDecision | undefined> {
     return this.#batcher.charge(String(key), calls * this.#callCost, signal);
   }

@@ -13,21 +13,25 @@ import { MAX_NAME_LENGTH, SqlTable } from '../../../io/sql/table.js';
 import { MICROS } from '../../../io/sql/time.js';
 import { debtAfter, escapeKey, type Charge, type LimitStore } from './limit-store.js';
 
-/** Microseconds since the Unix epoch. On PostgreSQL it advances while a statement waits for a lock. */
+/**
+ * A SQL expression for the current time in microseconds since the Unix epoch. On PostgreSQL it keeps advancing while a
+ * statement waits for a lock.
+ */
 const NOW: Readonly<Record<SqlDialect, string>> = {
   ...MICROS,
   postgres: "(date_part('epoch', clock_timestamp()) * 1000000::float8)::bigint",
 };
 
 /**
- * Each sweep scans one page of rows. It runs after `afterCharges` charges, which may each add a row, or after
- * `afterMs`.
+ * Settings of the sweep that deletes expired rows. Each sweep scans `rows` rows. The next runs after `afterCharges`
+ * charges (each may add a row) or after `afterMs`, whichever comes first.
  */
 const SWEEP = { rows: 1000, afterCharges: 500, afterMs: 1000, afterFailureMs: 60_000 };
 
 /**
- * `full_at` is not indexed, because every call would have to update the index. The `debt` column lets a PostgreSQL
- * upsert return the previous debt.
+ * Defines the table of rate limits, with one row per key. `full_at` is the time when the key's token bucket is full
+ * again. It is not indexed, because every call would have to update the index. The `debt` column lets a PostgreSQL
+ * upsert return how far the bucket was from full before the update.
  */
 export function limitTable(database: Database, name: string): SqlTable {
   const debt = (): string[] => (database.dialect === 'postgres' ? ['debt bigint NOT NULL DEFAULT 0'] : []);
@@ -101,7 +105,7 @@ export class SqlStore implements LimitStore {
     });
   }
 
-  /** Resolves with `id` and `debt` of each row. */
+  /** Applies the charges to the table. Resolves with each row's `id` and its `debt` before the charges. */
   #write(database: Database, charges: Charges, capacity: number): Promise<readonly Row[]> {
     if (database.dialect !== 'postgres')
       return database.transaction((query) => this.#readAndWrite(query, charges, capacity));
@@ -134,7 +138,10 @@ export class SqlStore implements LimitStore {
     });
   }
 
-  /** MySQL has no RETURNING, and reads its clock before a statement waits for locks. */
+  /**
+   * Applies the charges on MySQL or SQLite in three statements: lock, read, write. One upsert is not enough, because
+   * MySQL has no RETURNING, and reads its clock before a statement waits for locks.
+   */
   async #readAndWrite(query: Query, charges: Charges, capacity: number): Promise<readonly Row[]> {
     const { name, database } = this.#table;
     const { dialect } = database;
@@ -174,7 +181,8 @@ export class SqlStore implements LimitStore {
     const page = `SELECT id, full_at FROM ${name} WHERE id > $1 ORDER BY id LIMIT ${SWEEP.rows}`;
     const pageStats = `SELECT count(*) AS size, max(id) AS last, min(full_at) - ${NOW[dialect]} AS least FROM (${page}) page`;
     const expiredRows = `FROM ${name} WHERE id > $1 AND id <= $2 AND full_at <= (SELECT ${NOW[dialect]})`;
-    // PostgreSQL may find rows in any order, so it must not wait for their locks.
+    // Skip locked rows on PostgreSQL: it may visit rows in any order, so waiting for their locks could deadlock with a
+    // charge.
     const remove =
       dialect === 'postgres'
         ? `DELETE FROM ${name} WHERE id = ANY(ARRAY(SELECT id ${expiredRows} FOR UPDATE SKIP LOCKED))`
@@ -224,12 +232,19 @@ function debtAfterManySql(debt: string, list: string): string {
 
 /** {@link LimitStore.charge} as a single PostgreSQL statement. */
 interface Upsert {
-  /** Prepared, since planning it takes several times as long as running it. */
+  /**
+   * The variant for use outside a transaction. It is a prepared statement, since planning takes several times as long
+   * as running it.
+   */
   readonly autocommit: Statement;
   readonly inTransaction: Statement;
 }
 
-/** @param newDebt - the SQL expression for an existing row's new debt, in terms of its current debt `owed` */
+/**
+ * Builds the PostgreSQL statement that inserts `newRows`, or updates rows that already exist.
+ *
+ * @param newDebt - the SQL expression for an existing row's new debt, in terms of its current debt `owed`
+ */
 function upsertOf(table: string, newRows: string, newDebt: string): Upsert {
   const text = `INSERT INTO ${table} AS stored (id, full_at) ${newRows}
     ON CONFLICT (id) DO UPDATE SET (debt, full_at) = (
@@ -249,7 +264,10 @@ function singleUpsertOf(table: string): Upsert {
   );
 }
 
-/** `$1` is JSON with a list for each id: cost and times of each charge. */
+/**
+ * The upsert for several charges. `$1` is a JSON object that maps each row id to a flat list:
+ * `[cost, times, cost, times, ...]`.
+ */
 function batchUpsertOf(table: string, afterList: (debt: string, list: string) => string): Upsert {
   const newRows = `SELECT key, ${NOW.postgres} + ${afterList('0', 'value')}
     FROM jsonb_each($1::text::jsonb) ORDER BY key COLLATE "C"`;

@@ -9,7 +9,10 @@ export function gcra(rule: RateRule): LimitAlgorithm {
   return gcraWithDebt(rule, rule.burst);
 }
 
-/** Like {@link gcra}, but a full bucket admits up to `maxCalls` calls at once. Calls beyond `burst` become debt. */
+/**
+ * Like {@link gcra}, but a full bucket admits up to `maxCalls` calls at once. Calls beyond `burst` overdraw the bucket,
+ * so it takes longer to refill.
+ */
 export function gcraWithDebt({ limit, windowMs, burst }: RateRule, maxCalls: number): LimitAlgorithm {
   const intervalMs = windowMs / limit;
   const burstMs = burst * intervalMs;

@@ -59,8 +59,8 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   /** When the next call may pass, for each key with waiting calls. */
   readonly #deadlines: Deadlines<string>;
   /**
-   * Two times per key: when its next call may pass, and until when new calls may use slots that a late timer left
-   * unused.
+   * Two timestamps per key: when its next call may pass, and the end of a short catch-up period. During that period,
+   * new calls may pass faster than the usual pace to make up for a late timer.
    */
   readonly #nextAt: KeyedNumbers;
   /** The FIFO queue of waiting calls for each key. */
@@ -176,7 +176,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     do {
       const waiter = queue.first;
       if (waiter === undefined) {
-        if (hadCalls) numbers[offset + 1] = now + 1; // a caller that awaits each call will call again immediately
+        if (hadCalls) numbers[offset + 1] = now + 1; // allow 1 ms of catch-up, since a sequential caller is about to call again
         return void this.#queues.delete(key);
       }
       numbers[offset] += this.#paceMs;

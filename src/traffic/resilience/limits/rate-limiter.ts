@@ -62,7 +62,7 @@ export class RateLimiter implements Policy {
   #allowed = 0;
   #refused = 0;
   #hasWarned = false;
-  /** The `log` of a limiter that is built on this one. @internal */
+  /** The logger for warnings, set by a limiter that wraps this one. @internal */
   log: LogOptions['log'];
 
   /** @throws InvalidOptionError */
@@ -195,7 +195,7 @@ export class RateLimiter implements Policy {
   }
 }
 
-/** @throws InvalidOptionError */
+/** Extracts and validates `limit`, `windowMs` and `burst`. @throws InvalidOptionError */
 export function ruleOf(options: RateLimiterOptions): RateRule {
   checkOptions('options', options, 'an object with limit and windowMs');
   const limit = checkNumber('limit', options.limit, { min: 1 });

@@ -34,7 +34,7 @@ const seconds = (ms: number): number => Math.max(0, Math.ceil(ms / 1000 - 1e-7))
 export function resultOf(allowed: boolean, state: RateLimitState, paceMs: number): RateLimitResult {
   const { limit, remaining, resetMs } = state;
   const retryAfterMs = allowed ? 0 : state.retryAfterMs;
-  // The IETF draft asks that a refusal give the same time in all fields.
+  // For a rejected request, the IETF RateLimit draft asks that the reset time match `Retry-After`.
   const reset = allowed ? seconds(resetMs) : Math.max(1, seconds(retryAfterMs));
   const headers: Record<string, string> = {
     RateLimit: `"default";r=${remaining};t=${reset}`,

@@ -149,7 +149,10 @@ function makeServer({ tls }: CheckedWebSocketOptions): Server | SecureServer {
   return createSecureServer({ ...tls.context, requestCert: tls.clientCertificates, rejectUnauthorized: false });
 }
 
-/** An upgrade request must have no body, which would be mistaken for the first frames. */
+/**
+ * Whether a request has a body. An upgrade request must have none, because it would be mistaken for the first WebSocket
+ * frames.
+ */
 function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || (headers['content-length'] ?? '0') !== '0';
 }

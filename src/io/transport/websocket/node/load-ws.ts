@@ -21,7 +21,7 @@ export const WS_OPTIONS = { maxPayload: MAX_MESSAGE_BYTES, perMessageDeflate: fa
 export async function loadWs(): Promise<Ws> {
   try {
     const ws = exportsOf(await import('ws'));
-    // Bun has a module of its own under this name.
+    // Skip the version check on Bun, which replaces `ws` with a built-in module.
     if (!('bun' in process.versions) && !limitsPongs(ws)) throw outdatedVersionError('ws', '8.23');
     return ws;
   } catch (cause) {

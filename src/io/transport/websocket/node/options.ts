@@ -73,7 +73,7 @@ export interface CheckedWebSocketOptions {
   readonly WebSocket: WebSocketConstructor | null;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): CheckedWebSocketOptions {
   const { id, listen, tls, WebSocket } = checkOptions('options', options, 'an object with an id and a cluster');
   checkOptionKeys('openWebSocketTransport', options, `${STREAM_KEYS} WebSocket listen origins tls keepAliveMs`);
@@ -123,7 +123,10 @@ function checkOrigins(origins: readonly string[]): readonly string[] {
   return [...checked];
 }
 
-/** `URL` computes an origin only for some schemes, but browsers also send the origins of extensions and apps. */
+/**
+ * Whether a value is a valid entry of `origins`. `URL` computes no origin for the custom schemes of extensions and
+ * apps, so those are matched by a pattern.
+ */
 function isOrigin(origin: unknown): boolean {
   if (origin === '*' || origin === 'null') return true;
   if (typeof origin !== 'string' || !URL.canParse(origin)) return false;

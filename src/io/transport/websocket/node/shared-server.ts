@@ -67,7 +67,8 @@ class SharedServer {
     this.#previousHook!.call(this.#server, request);
 
   /**
-   * Uses `request.socket`, because newer Node.js versions pass a different stream while the request body is incomplete.
+   * Routes an upgrade request to the handler for its path. Ignores the stream argument in favor of `request.socket`,
+   * because newer Node.js versions pass a different stream while the request body is incomplete.
    */
   readonly #upgrade = (request: IncomingMessage, _stream: Duplex, head: Buffer): void => {
     const handler = this.#handlers.get(pathOf(request));
