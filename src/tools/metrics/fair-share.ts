@@ -1,8 +1,9 @@
 import type { MetricFamily } from './family.js';
 
 /**
- * Divides a budget of series among metric families with max-min fairness: first among the groups, then among each
- * group's families. Unused shares are redistributed, so the largest families are truncated, regardless of order.
+ * Decides how many time series each metric family may report, so that the total stays within `budget`. Uses max-min
+ * fairness, first among the groups and then among each group's families: the share that a small family does not need
+ * goes to the others, so only the largest families are truncated, regardless of order.
  */
 export function shareSeries(groups: readonly (readonly MetricFamily[])[], budget: number): Map<MetricFamily, number> {
   const sizeOf = ({ samples }: MetricFamily): number => samples.length;
@@ -10,6 +11,7 @@ export function shareSeries(groups: readonly (readonly MetricFamily[])[], budget
   return new Map(groupShares.flatMap(([group, groupBudget]) => share(group, sizeOf, groupBudget)));
 }
 
+/** Divides `budget` among the items with max-min fairness. No item gets more than its size. */
 function share<Item>(items: readonly Item[], sizeOf: (item: Item) => number, budget: number): [Item, number][] {
   const sized = items.map((item) => [item, sizeOf(item)] as const).sort(([, a], [, b]) => a - b);
   let remaining = budget;

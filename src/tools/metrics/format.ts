@@ -36,15 +36,15 @@ const openMetricsFormat: ExpositionFormat = {
   contentType: 'application/openmetrics-text; version=1.0.0; charset=utf-8',
   headers(all) {
     const reserved = new Set(['', ...all.flatMap(reservedNames)]);
-    // A counter `jobs_total` has the family name `jobs`, which would collide with a gauge `jobs`. Type `unknown` avoids
-    // that and yields the same series.
+    // OpenMetrics strips `_total` from a counter's name in the header, so a counter `jobs_total` would collide with a
+    // gauge `jobs`. Such a counter is declared with its full name and the type `unknown`, which yields the same series.
     return (metric) =>
       metric.type === 'counter' && reserved.has(familyName(metric))
         ? { name: metric.name, type: 'unknown' }
         : { name: familyName(metric), type: metric.type };
   },
   helpText: escapeText,
-  hasSum: ({ limits: [lowest = 0], sum }) => lowest >= 0 && sum >= 0, // OpenMetrics treats `_sum` as a counter
+  hasSum: ({ limits: [lowest = 0], sum }) => lowest >= 0 && sum >= 0, // OpenMetrics forbids a negative `_sum`
   end: '# EOF\n',
 };
 
@@ -70,7 +70,9 @@ export function labelText(name: string, value: string): string {
   return `${name}="${/["\\\n]/.test(text) ? escapeText(text) : text}"`;
 }
 
-/** Escapes backslashes first, so that the backslashes added afterwards are not escaped again. */
+/**
+ * Escapes backslashes, newlines and quotes. Backslashes go first, so that those added afterwards are not escaped again.
+ */
 function escapeText(text: string): string {
   return text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n').replaceAll('"', '\\"');
 }

@@ -168,7 +168,8 @@ export class Metrics {
       kind: collector.metrics[0]?.name,
       families: this.#read(collector, labels),
     }));
-    // Collectors of one kind, such as 1,000 caches, get a single share.
+    // Group collectors by kind (the name of their first metric). Each kind gets one share of `maxSeries`, so that 1,000
+    // caches cannot crowd out the other metrics.
     const kinds = new Map<string | undefined, MetricFamily[]>();
     for (const { kind, families } of readings) {
       if (!kinds.has(kind)) kinds.set(kind, []);
@@ -235,7 +236,11 @@ function checkMetric({ type, name, help, labels }: Metric): void {
   checkLabels(labels);
 }
 
-/** @throws InvalidOptionError */
+/**
+ * Checks that the label names are valid in Prometheus and distinct.
+ *
+ * @throws InvalidOptionError
+ */
 function checkLabels(names: readonly string[]): void {
   for (const name of names) {
     if (!NAME.test(name) || name.startsWith('__') || name === 'le') {

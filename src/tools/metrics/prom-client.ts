@@ -27,7 +27,8 @@ export function registerMetrics(metrics: Metrics, registry: PromClientRegistry):
   if (typeof (registry as Partial<PromClientRegistry> | undefined)?.registerMetric !== 'function')
     throw new InvalidOptionError('registry', registry, 'a Registry of prom-client, such as its export register');
   let scrape: Promise<Scrape> | undefined;
-  // The registry reads all its metrics in the same tick, so they share one collection.
+  // The registry reads each metric separately, but all in the same tick. Caching the result for that tick calls
+  // `collect()` only once per scrape.
   const read = (): Promise<Scrape> =>
     (scrape ??= Promise.resolve().then(() => {
       scrape = undefined;
@@ -63,7 +64,11 @@ interface Scrape {
   readonly headerOf: ReturnType<ExpositionFormat['headers']>;
 }
 
-/** @throws InvalidOptionError */
+/**
+ * Checks that no added metric has a name that collides with another metric in the registry.
+ *
+ * @throws InvalidOptionError
+ */
 function checkNames(added: readonly MetricIdentity[], others: readonly MetricIdentity[]): void {
   const namesOf = (metric: MetricIdentity): string[] => [familyName(metric), ...reservedNames(metric)];
   const taken = new Map(others.flatMap((other) => namesOf(other).map((name) => [name, other.name])));

@@ -10,12 +10,21 @@ interface Timer {
 const ANY_TIME = { min: -Number.MAX_SAFE_INTEGER, integer: false };
 const DURATION = { min: 0, integer: false };
 
-/** The minimum number of microtask turns between two timers. */
+/**
+ * The minimum number of microtask turns (`await`s) that `run` waits between two timers, so that promise chains can
+ * finish.
+ */
 const MIN_TURNS = 32;
-/** How many microtask turns to wait after the last use of the clock. */
+/**
+ * A use of the clock shows that a promise chain is still running. `run` then waits this many more microtask turns
+ * before it fires the next timer.
+ */
 const QUIET_TURNS = 256;
 
-/** Code that is busy for this many turns may be polling for a timer, so the rest of the `run` does not wait for it. */
+/**
+ * The maximum number of microtask turns to wait for promise chains. Code that is still busy then may be spinning until
+ * a timer fires, so the rest of that `run` waits only `MIN_TURNS` between timers.
+ */
 const MAX_TURNS = 250_000;
 
 /**
@@ -104,8 +113,9 @@ export class VirtualClock implements Clock {
   }
 
   /**
-   * Waits for pending promise chains, and returns whether they finished within `maxTurns`. It waits only for
-   * microtasks: a turn of the event loop would report rejections that a test awaits after `run` as unhandled.
+   * Waits for pending promise chains, and returns whether they finished within `maxTurns`. It never yields to the event
+   * loop: if a promise rejects during `run` and the test awaits it only afterwards, Node.js would then report an
+   * unhandled rejection.
    */
   async #settle(maxTurns: number): Promise<boolean> {
     for (let turn = 0, idleAt = MIN_TURNS; turn < idleAt; turn++) {

@@ -47,7 +47,7 @@ export function appMetrics(app: Pick<App, 'store' | 'jobs' | 'streams'>, options
 /** Collects saga metrics. Reports no values until the app first uses `sagas`. */
 function sagaMetrics(parts: AppParts): Collector {
   let delegate = parts.coordinator && transactionMetrics(parts.coordinator);
-  const { metrics } = transactionMetrics(undefined as never) as Collector; // only `read` uses the coordinator
+  const { metrics } = transactionMetrics(undefined as never) as Collector; // the metric definitions need no coordinator
   return collector<unknown>(
     () => (delegate ??= parts.coordinator && transactionMetrics(parts.coordinator))?.read(),
     metrics.map((metric): Metric => ({
@@ -69,7 +69,10 @@ interface Reading<Source> {
   readonly source: Source;
 }
 
-/** One collector for a changing list of parts. The label `number` distinguishes parts whose other labels are equal. */
+/**
+ * Creates one collector for a list of components (workers, consumers or limiters) that can change between scrapes.
+ * Components with identical labels are distinguished by an extra label, `number`, which counts from 1.
+ */
 function collectEach<Source>(
   collectorOf: (part: never) => Collector<Source>,
   labelNames: readonly string[],
@@ -83,7 +86,7 @@ function collectEach<Source>(
       return { labels: [...labels, String(number)], source: collectorOf(part as never).read() };
     });
   };
-  const { metrics } = collectorOf(undefined as never); // only `read` uses the part
+  const { metrics } = collectorOf(undefined as never); // the metric definitions need no component
   return collector(
     read,
     metrics.map((metric) => ({

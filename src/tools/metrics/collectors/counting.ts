@@ -18,7 +18,7 @@ export interface CountingOptions extends ReportOptions {
 
 export const COUNTING_KEYS = 'everyMs signal clock onError log';
 
-/** Describes a count that runs in the background. */
+/** A periodic background query that counts items, such as jobs, for a collector. */
 interface CountingTask<Counts> {
   /** The name of the public function, for errors about its options. */
   readonly call: string;
@@ -33,7 +33,8 @@ interface CountingTask<Counts> {
 const COUNT_TIMEOUT_MS = 20_000;
 
 /**
- * Counts in the background, since a scrape cannot wait for an engine.
+ * Runs `count` periodically in the background and caches the result, because a scrape is synchronous and cannot wait
+ * for a query to the storage engine.
  *
  * @returns a function that returns the latest counts, or `null` if the count failed or is stale
  * @throws InvalidOptionError
@@ -65,7 +66,7 @@ export function countInBackground<Counts>(
   run().catch(() => (lastCount = null));
   return () => {
     const ageMs = lastCount === null ? Infinity : clock.now() - lastCount.at;
-    // Counts only get this old if the process was frozen.
+    // Discard stale counts. Every count finishes or times out sooner than this, unless the process was frozen.
     return ageMs > intervalMs + 2 * COUNT_TIMEOUT_MS ? null : { ...lastCount!.counts, ageMs };
   };
 }

@@ -119,7 +119,10 @@ class SpanFactory {
     return this.#span({ name: `request ${channel}`, kind: 'client', attributes, parent, carrier: request });
   }
 
-  /** A request without a `traceparent` is served in the root context, with no span. */
+  /**
+   * Creates the server span for an incoming request. A request without a `traceparent` is served in the root context,
+   * with no span.
+   */
   serve({ channel, from, traceparent }: TracedService): SpanWrapper | undefined {
     if (channel === RPC) return undefined;
     const parent = this.#extractContext(traceparent);
@@ -129,8 +132,9 @@ class SpanFactory {
   }
 
   /**
-   * Runs the proposal in the root context, because the work that it triggers is shared with other proposals. A batched
-   * log entry therefore gets no second span.
+   * Creates the span for proposing a command to the replicated log. The proposal itself runs in the root context,
+   * because the replication that it triggers serves other proposals too. As a result, a batched command gets no second
+   * span when its batch is proposed.
    */
   propose({ bytes }: TracedProposal): SpanWrapper | undefined {
     const { context, ROOT_CONTEXT } = this.#api;
@@ -196,8 +200,8 @@ class SpanFactory {
   }
 
   /**
-   * Whether the context has a live or remote span. Timers and sockets keep the context in which they were created, so
-   * an ended span is not the cause of their current work.
+   * Whether the context has a span that is still recording or came from another process. An ended span must not become
+   * a parent: timers and sockets inherit the context in which they were created, and keep it for later, unrelated work.
    */
   #hasLiveSpan(context: unknown): boolean {
     const span = this.#api.trace.getSpan(context);

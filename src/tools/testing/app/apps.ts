@@ -19,8 +19,8 @@ export function settingsOf(simProcess: SimulatedProcess, id: NodeId): AppSetting
 }
 
 /**
- * Like `createApp`, but gives rate limiters a clock that includes skipped time, since they use the clock to decide when
- * a cached refusal expires.
+ * Like `createApp`, but gives rate limiters a clock that includes the time that the test has skipped. A limiter caches
+ * "over the limit" results, and uses this clock to expire them.
  */
 export function createSimulatedApp(simProcess: SimulatedProcess, engine: AppEngine, settings: AppSettings): App {
   const clock = { ...simProcess.clock, hold: () => simProcess.world.hold() };

@@ -7,13 +7,16 @@ import type { SimulatedMember } from './member.js';
 import type { AppFaultOptions } from './test-app.js';
 import type { AppWorld } from './world.js';
 
-/** What can happen to a process at a fault point. */
+/** A fault that can be injected into a simulated process at a {@link FaultPoint}. */
 export type PointFault = 'crash' | 'freeze';
 
-/** Decides whether a fault strikes at a point. */
+/** Chooses the fault to inject when a process reaches a point in the user's code; `undefined` for no fault. */
 export type FaultPlan = (point: FaultPoint) => PointFault | undefined;
 
-/** The maximum duration of a fault. It exceeds the default leases of locks, jobs, partitions and sagas. */
+/**
+ * The maximum duration of a fault. It is longer than the default leases of locks, jobs, partitions and sagas, so that a
+ * frozen process loses those leases.
+ */
 const LONGEST_FAULT_MS = 25_000;
 const RESTART_MS = 1000;
 const WORKLOAD_MS = 30 * 60_000;
@@ -25,7 +28,8 @@ const WORKLOAD_MS = 30 * 60_000;
 const [QUIET_MS, MAX_IDLE_WAIT_MS] = [10_000, 120_000];
 
 /**
- * At most `MAX_BURST` random faults are injected per `BURST_MS`. More could make a healthy job look like a poison job.
+ * At most `MAX_BURST` random faults are injected per `BURST_MS`. With more, a correct job could be interrupted so often
+ * that the queue treats it as a poison job (a job that crashes its workers).
  */
 const [MAX_BURST, BURST_MS] = [2, 180_000];
 
@@ -47,7 +51,7 @@ export class EventFaults {
   /** The time by which other processes will have taken over the work that the last fault interrupted. */
   #recoveredAt = 0;
 
-  /** @param plan - replaces all random faults */
+  /** @param plan - decides which faults to inject. If given, no random faults are injected */
   constructor(world: AppWorld, members: Members<SimulatedMember>, plan: FaultPlan | undefined) {
     this.#world = world;
     this.#members = members;
@@ -62,7 +66,7 @@ export class EventFaults {
     const { disturbances = DISTURBANCES, timeoutMs = WORKLOAD_MS } = options;
     const world = this.#world;
     const onFault = ({ type, members: ids }: Fault): void => {
-      // Members log the other faults themselves.
+      // Record only network faults in the trace. Each member records its own crashes, stops and freezes.
       if (['partition', 'isolate', 'heal'].includes(type)) world.record([type, ...ids].join(' '));
       world.expectWork(LONGEST_FAULT_MS);
     };
@@ -82,7 +86,10 @@ export class EventFaults {
     );
   }
 
-  /** Each seed has its own fault rate, so that some runs get faults early in the workload and others late. */
+  /**
+   * Creates a plan that injects faults at random points. The probability depends on the seed, so that some runs get
+   * their faults early in the workload and others late.
+   */
   #randomPlan(): FaultPlan {
     const rate = 0.03 + 0.4 * this.#random() ** 2;
     const faultTimes: number[] = [];
@@ -100,7 +107,7 @@ export class EventFaults {
     const world = this.#world;
     const member = this.#members.running.find(({ id }) => id === simProcess.id);
     if (member === undefined || !simProcess.isAlive || this.#members.isClosed) return false;
-    if (phase !== 'timer') world.expectWork(QUIET_MS); // a polling loop is not work
+    if (phase !== 'timer') world.expectWork(QUIET_MS); // timers alone must not keep the app busy
     const fault = this.#activeFault === undefined ? plan(point) : undefined;
     if (fault === undefined) return false;
     world.history.addFault(

@@ -35,7 +35,7 @@ export interface FaultCoverage {
 interface Visit {
   readonly label: string;
   readonly phase: FaultPhase;
-  /** Counts the visits of the point, from 1. */
+  /** How many times the run has reached this point, including this visit. */
   readonly pass: number;
 }
 
@@ -53,7 +53,10 @@ export const exploration = new AsyncLocalStorage<ExplorationRun>();
 
 const FAULTS = ['crash', 'freeze'] as const;
 
-/** Faults with a lower rank find more bugs, so they are tried first. */
+/**
+ * The priority of each fault, by the phase of the user's code that it interrupts. A lower rank is more likely to find a
+ * bug, and is tried first.
+ */
 const RANKS: Readonly<Record<PointFault, Record<FaultPhase, number>>> = {
   crash: { end: 0, timer: 1, write: 1, committed: 3, start: 4 },
   freeze: { timer: 2, write: 2, start: 4, committed: 5, end: 5 },
@@ -147,6 +150,6 @@ async function runWith(
     for (const app of run.opened) await app.close().catch(() => {}); // the original error is more useful
     throw run.opened.at(-1)?.history.explain(error) ?? error;
   } finally {
-    if (!timedOut.aborted) exploration.disable(); // otherwise the next test may be using it
+    if (!timedOut.aborted) exploration.disable(); // after a timeout, the next test may be using it
   }
 }

@@ -26,18 +26,24 @@ interface RunningActivity extends Activity {
   waits: number;
 }
 
-/** The maximum number of jobs, steps and records for which `#ranOn` tracks the processes. */
+/** The maximum number of jobs, saga steps and stream records that are tracked to report duplicate executions. */
 const MAX_REMEMBERED = 10_000;
 
-/** Tracks the user's code in the members of a test app, and offers each of its fault points to an injector. */
+/**
+ * Tracks the user's code that runs in the members of a test app. Calls `inject` at each point where a fault could
+ * interrupt that code: the start and end of a handler, a timer, or a write.
+ */
 export class FaultPoints {
-  /** Returns whether it crashed or froze the process. */
+  /** Called at each fault point while fault injection is on. Returns whether it crashed or froze the process. */
   inject: ((point: FaultPoint) => boolean) | undefined;
   readonly #context = new AsyncLocalStorage<RunningActivity>();
   readonly #running = new Set<RunningActivity>();
   readonly #ranOn = new Map<string, NodeId[]>();
 
-  /** Whether a handler or step is running. A lock may be held forever, so it does not count. */
+  /**
+   * Whether a handler or saga step is running. Code that runs under a lock does not count, because it may hold the lock
+   * forever.
+   */
   get isBusy(): boolean {
     for (const running of this.#running) if (!running.owner.isAlive) this.#running.delete(running);
     return [...this.#running].some(({ item }) => item !== undefined);
@@ -53,7 +59,10 @@ export class FaultPoints {
       );
   }
 
-  /** Runs a handler, a step, a request or a function under a lock. */
+  /**
+   * Runs user code (a handler, saga step, request or function under a lock), with a fault point before it and another
+   * after it.
+   */
   async run<Result>(simProcess: SimulatedProcess, activity: Activity, work: () => Result): Promise<Awaited<Result>> {
     const running = { ...activity, owner: simProcess, waits: 0 };
     const { code, item } = activity;
@@ -82,7 +91,10 @@ export class FaultPoints {
     };
   }
 
-  /** Adds fault points before a write to the app, and between its commit and its caller. */
+  /**
+   * Performs a write to the app with two fault points: before it is sent, and after it has committed but before the
+   * caller gets the result.
+   */
   write(simProcess: SimulatedProcess, call: string, send: () => Promise<unknown>): Promise<unknown> {
     const pointAt = this.#beginWait(simProcess, call);
     const sent = this.#reach(pointAt('write', `before ${call} was sent`))?.then(send) ?? send();
@@ -97,8 +109,9 @@ export class FaultPoints {
   }
 
   /**
-   * Labels a timer or write. Waits are numbered within their activity, so code outside any activity, such as a polling
-   * loop, gets no number.
+   * Returns a function that creates the fault points of a new timer or write. Inside a handler or other activity, the
+   * label includes a sequence number, which distinguishes the activity's timers and writes. Elsewhere, such as in a
+   * polling loop, it has no number.
    */
   #beginWait(simProcess: SimulatedProcess, wait: string): (phase: FaultPhase, when: string) => FaultPoint {
     const running = this.#context.getStore();

@@ -14,7 +14,11 @@ export interface TearingFiles extends SegmentFiles {
   tear(): Promise<void>;
 }
 
-/** @param delay - waits as long as a sync takes */
+/**
+ * Creates in-memory files that track unsynced writes, so that `tear` can partly undo them.
+ *
+ * @param delay - simulates the latency of a sync
+ */
 export function tearingFiles(random: () => number, delay: () => Promise<void>): TearingFiles {
   const files = memorySegmentFiles();
   const unsynced = new Set<UnsyncedWrite>();

@@ -17,15 +17,18 @@ import type { AppWorld } from './world.js';
 type PlatformFunction = (...args: unknown[]) => unknown;
 
 /**
- * The open worlds: one simulated environment per test app. Code outside any simulated process belongs to the test
- * process of the newest world.
+ * The simulated environments ("worlds") of the open test apps, oldest first. Code that runs outside any simulated
+ * process is treated as test code of the newest app.
  */
 const worlds: AppWorld[] = [];
 const replacements = new Replacements();
 
 const currentProcess = (): SimulatedProcess | undefined => processes.getStore() ?? worlds.at(-1)?.test;
 
-/** Routes the global timers, clocks and randomness to a world, until the returned function is called. */
+/**
+ * Replaces the global timers, clocks and random generators with those of the simulation, until the returned function is
+ * called.
+ */
 export function simulateGlobals(world: AppWorld): Cancel {
   if (worlds.push(world) === 1) {
     replaceTimers();
@@ -48,7 +51,10 @@ export function simulateGlobals(world: AppWorld): Cancel {
   };
 }
 
-/** Replaces a function. Code that keeps the replacement gets the real function again after the test. */
+/**
+ * Replaces `object[name]` with a simulated version. If code keeps a reference to it after the test, its calls fall
+ * through to the real function.
+ */
 function replace<Args extends unknown[]>(
   object: object,
   name: string,
@@ -84,8 +90,8 @@ function replaceTimers(): void {
   );
   replace(promises.scheduler, 'yield', (simProcess) => sleep(simProcess, IMMEDIATE_MS));
   replace(AbortSignal, 'timeout', timeoutSignal);
-  // A hold keeps the process from exiting. A crashed simulated process never releases its holds, so they must not keep
-  // the real process alive.
+  // The real `hold()` keeps Node.js from exiting until it is released. A crashed simulated process never releases its
+  // holds, so simulate them too; otherwise the test run would never exit.
   replacements.set(systemClock, 'hold', () => currentProcess()!.world.hold());
 }
 
@@ -131,15 +137,16 @@ function replaceWebCrypto(): void {
   for (const name of Object.keys(Object.getPrototypeOf(subtle) as object)) {
     const real = (Reflect.get(subtle, name) as PlatformFunction).bind(subtle);
     replace(subtle, name, (simProcess, ...args) => {
-      // Run outside any simulated process, so that the underlying requests are not virtualized twice.
+      // Run the real function outside any simulated process. Otherwise `detectRealIo` would also move its thread pool
+      // request to the virtual clock.
       return virtualizeWork(simProcess, Promise.resolve(processes.run(undefined as never, real, ...args)));
     });
   }
 }
 
 /**
- * Loggers such as pino write to standard output with `fs.write`. That takes no time here, and calls back even after a
- * crash, since other processes may share the logger.
+ * Makes `fs.write` to stdout and stderr synchronous, for loggers such as pino. The callback runs even if the simulated
+ * process has crashed, since other processes may share the logger.
  */
 function replaceOutput(): void {
   const write = fs.write as PlatformFunction;
@@ -151,7 +158,8 @@ function replaceOutput(): void {
       try {
         return process.nextTick(callback, null, (fs.writeSync as PlatformFunction)(...args.slice(0, -1)), data);
       } catch (error) {
-        // Spin while the pipe is full: a retry by the logger would set a timer, and so change the run.
+        // Retry immediately while the pipe is full (EAGAIN). If the logger saw the error, it would set a retry timer,
+        // which would make the run nondeterministic.
         if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') return process.nextTick(callback, error, 0, data);
       }
     }

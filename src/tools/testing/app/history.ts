@@ -8,7 +8,7 @@ const MAX_KEPT = 1000;
 /** How many of the latest events an error message shows. */
 const MAX_SHOWN = 30;
 
-/** How many repeated jobs and steps an error names. */
+/** The maximum number of duplicate executions of jobs and steps that an error message lists. */
 const MAX_REPEATS = 5;
 
 /** A test's trace: a readable log of the latest events, and a hash of all events and messages. */

@@ -4,7 +4,10 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { Replacements } from './replace.js';
 
-/** The minimum size of a pool. A smaller buffer holds the bytes of a single id. */
+/**
+ * nanoid and uuid prefetch random bytes into a buffer, the pool. A buffer below this size holds the bytes of a single
+ * id, and is not a pool.
+ */
 const MIN_POOL_BYTES = 128;
 
 /** Where uuid 9 to 13 keep their copy of the real `randomUUID`. */
@@ -13,7 +16,10 @@ const UUID_COPIES = ['dist', 'dist/cjs', 'dist/esm', 'dist-node'].map((folder) =
 /** The buffers of random bytes that were filled during the test. */
 const pools = new Set<ArrayBufferView>();
 
-/** The last timestamp of each copy of uuid's `v7`, by its file. `v7` never uses an earlier timestamp. */
+/**
+ * The internal state of each loaded copy of uuid's `v7`, by file. `v7` never goes below its last timestamp, `msecs`, so
+ * that must be reset between runs.
+ */
 const timestamps = new Map<string, { msecs?: number }>();
 
 let uuidCopies: object[] | undefined;
@@ -38,7 +44,10 @@ export function trackFill(view: ArrayBufferView): boolean {
   return true;
 }
 
-/** Reads the stack without the source maps of a test runner, which are slow. */
+/**
+ * Returns the file names of the callers of `trackFill`. Bypasses the test runner's stack formatting, because applying
+ * source maps is slow.
+ */
 function callerFiles(): string[] {
   const before = { prepareStackTrace: Reflect.get(Error, 'prepareStackTrace'), stackTraceLimit: Error.stackTraceLimit };
   Error.prepareStackTrace = (_, sites) => sites.map((site) => site.getFileName() ?? '');
@@ -51,7 +60,7 @@ function callerFiles(): string[] {
 }
 
 function reset(): void {
-  // Both packages refill a pool that looks too short.
+  // Fake a length of 0, so that the package considers its pool exhausted and refills it.
   for (const pool of pools) Object.defineProperty(pool, 'length', { value: 0, configurable: true });
   pools.clear();
   for (const timestamp of timestamps.values()) timestamp.msecs = -Infinity;

@@ -28,7 +28,10 @@ const START_TIMEOUT_MS = 120_000;
 /** The delay before a restart after a failure, in milliseconds. */
 const RESTART_MS = 1000;
 
-/** Heartbeats per election timeout. At the real rate, heartbeats would be half of all events in a quiet app. */
+/**
+ * Heartbeats per election timeout. Fewer than in production, where the rate would make heartbeats half of all simulated
+ * events in an idle app.
+ */
 const HEARTBEATS = 4;
 
 /** One incarnation of a member's process, from start to crash or stop. */
@@ -117,7 +120,7 @@ export class SimulatedMember implements Member {
     const { owner: simProcess, app, started, ended } = this.#running;
     const inProcess = async (): Promise<Value> => {
       const result = await started.promise;
-      await pauseInBackground(simProcess.clock, 1); // a frozen or dead process takes no request
+      await pauseInBackground(simProcess.clock, 1); // blocks while the process is frozen or dead
       return this.#world.points.run(simProcess, { code: 'a request' }, () => work(app!, result));
     };
     return unlessAborted(simProcess.enter(inProcess), ended.signal);
@@ -154,7 +157,10 @@ export class SimulatedMember implements Member {
     throw new QuorateError('closed', `member ${this.id} is not running; await its restart first`);
   }
 
-  /** Returns the duration of a write. Also records activity, since an idle app writes nothing. */
+  /**
+   * Returns a random latency for a disk write. Also marks the simulation as busy, since a write means that the app is
+   * not idle.
+   */
   #beginWrite(): number {
     const { timeline, network } = this.#world;
     timeline.recordWork();

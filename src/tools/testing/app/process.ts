@@ -22,15 +22,15 @@ export class SimulatedProcess {
   /** The clock behind the global timers and `Date`. */
   readonly clock: Clock;
   /**
-   * The clock for the app's components. Its `withLeaps` is the clock that also counts the time that the simulation
-   * skips.
+   * The clock for the library's components, which excludes the time that the simulation skips. Its field `withLeaps` is
+   * a clock that includes that time.
    */
   readonly appClock: SimulatedClock;
   #isAlive = true;
   #freezes = 0;
   readonly #queuedCallbacks: (() => void)[] = [];
 
-  /** @param offsetMs - how far its wall clock is ahead */
+  /** @param offsetMs - returns how far the wall clock of this process is ahead of the simulation's */
   constructor(id: NodeId, world: AppWorld, random: () => number, offsetMs = (): number => 0) {
     const { programClock: clock, appClock } = world.timeline;
     const wall = (): number => clock.wall() + offsetMs();
@@ -88,7 +88,10 @@ export class SimulatedProcess {
     };
   }
 
-  /** Wraps a journal or files. A dead process can start no call on them, and gets no result. */
+  /**
+   * Wraps simulated storage (a journal or files), so that its results are delivered through {@link call}. After a
+   * crash, new calls do nothing, and no call ever settles.
+   */
   wrapDevice<Device extends object>(device: Device): Device {
     const forward = (method: () => unknown, args: unknown[]): unknown => {
       if (!this.#isAlive) return new Promise(() => {});

@@ -7,7 +7,7 @@ import type { Replacements } from './replace.js';
 
 const USE_A_FAKE = 'pass a fake to your code instead';
 
-/** The resources of Node.js that take real time, each with its name and remedy. */
+/** The `async_hooks` resource types that indicate real I/O, each with a name and advice for the error message. */
 const RESOURCES: readonly (readonly [type: RegExp, name: string, remedy: string])[] = [
   [/^(FSREQ|FSEVENT|STATWATCHER)/, 'the file system', 'read files and import modules before openTestApp'],
   [/^(TCP|UDP|PIPECONNECT|PIPESERVER)/, 'a socket', USE_A_FAKE],
@@ -27,7 +27,8 @@ export function detectRealIo(replacements: Replacements): void {
   hook.enable();
   replacements.onUndo(() => hook.disable());
 
-  // A connection that was opened before the test, such as a pooled one, creates no new async resource.
+  // Also intercept socket writes. The hook misses connections that were opened before the test, such as pooled ones,
+  // because they create no new async resource.
   const write = new Proxy(Reflect.get(Socket.prototype, 'write'), {
     apply(real, socket: Socket, args): unknown {
       if (socket.remotePort !== undefined) fail(errorOf('a socket', USE_A_FAKE));
@@ -52,7 +53,8 @@ function checkResource(type: string, resource: { ondone?: () => void; readonly c
   const found = RESOURCES.find(([pattern]) => pattern.test(type));
   if (found !== undefined) fail(errorOf(found[1], found[2]));
   if (!/REQUEST$|^ZLIB$/.test(type)) return;
-  // Synchronous calls create these resources too, but without a callback.
+  // Only asynchronous crypto and zlib calls matter, but synchronous calls create the same resources. Distinguish them
+  // in a microtask, by whether a callback has been attached.
   if (!/^RANDOM|^ZLIB$/.test(type))
     return queueMicrotask(() => resource.ondone && virtualizeRequest(simProcess, resource));
   const error = errorOf('the thread pool', 'call the synchronous function of node:crypto or node:zlib');

@@ -24,7 +24,8 @@ export function onTestTimeout(callback: () => void): Cancel {
   const task = (globalThis as { __vitest_worker__?: { current?: VitestTask } }).__vitest_worker__?.current;
   const signal = task?.context?.signal;
   if (task === undefined || signal === undefined) return () => {};
-  // A listener would miss the timeout of a retry, whose signal is aborted from the start.
+  // Check the signal in an `onFinished` hook. When vitest retries a test, the signal is already aborted, so an abort
+  // listener would miss the second timeout.
   const hook = (): void => void (signal.aborted && callback());
   task.onFinished = [...(task.onFinished ?? []), hook];
   return () => void (task.onFinished &&= task.onFinished.filter((other) => other !== hook));

@@ -4,7 +4,10 @@ import { checkFunction } from '../../../base/core/options.js';
 import { onAbort } from '../../../base/waiting/index.js';
 import type { SimulatedProcess } from './process.js';
 
-/** An immediate takes a little time, so that a loop of them does not stop the clock. */
+/**
+ * The virtual delay of `setImmediate`. It is above zero, so that virtual time still advances during an endless chain of
+ * immediates.
+ */
 export const IMMEDIATE_MS = 1 / 64;
 
 /** Normalizes a delay as Node.js does: a value out of range becomes 1 ms. */
@@ -37,7 +40,8 @@ export class VirtualTimer {
     };
     this.#process = simProcess;
     this.#ms = ms;
-    // Keeps the program's own AsyncLocalStorage.
+    // Bind the callback to the current async context, so that the user's `AsyncLocalStorage` values reach it as with a
+    // real timer.
     this.#fire = simProcess.world.points.timer(simProcess, AsyncResource.bind(fire));
     this.refresh();
   }

@@ -28,8 +28,8 @@ interface RealImmediate extends NodeJS.Immediate {
  */
 export function virtualizeTimeout(simProcess: SimulatedProcess, resource: object): void {
   const real = resource as RealTimeout;
-  // Only Node.js's internal timers start unreferenced and without arguments, such as the one that expires its cached
-  // Date header.
+  // Skip Node.js's internal timers, such as the one that expires its cached Date header. They are the only timers that
+  // start unreferenced and without arguments.
   if (!real.hasRef() && real._timerArgs === undefined) return;
   queueMicrotask(() => {
     if (real._destroyed) return;
@@ -45,7 +45,7 @@ export function virtualizeTimeout(simProcess: SimulatedProcess, resource: object
     clearRealTimeout(real);
     for (const name of ['refresh', 'ref', 'unref', 'hasRef', Symbol.toPrimitive] as const)
       Reflect.set(real, name, () => timer[name]());
-    // The real clearTimeout writes this field.
+    // The real `clearTimeout` assigns `_onTimeout`. Intercept that assignment to cancel the virtual timer.
     Object.defineProperty(real, '_onTimeout', { get: () => callback, set: () => void timer.close() });
   });
 }
@@ -59,7 +59,8 @@ export function virtualizeImmediate(simProcess: SimulatedProcess, resource: obje
     const timer = new VirtualTimer(simProcess, IMMEDIATE_MS, callback, real._argv);
     clearRealImmediate(real);
     Reflect.set(real, '_onImmediate', callback); // Node.js 26 does not clear an immediate without a callback
-    // The real clearImmediate reads this field, and does nothing more if it is true.
+    // The real `clearImmediate` first reads `_destroyed`. Intercept that read to cancel the virtual timer, and return
+    // true so that it does nothing else.
     Object.defineProperty(real, '_destroyed', { get: () => Boolean(timer.close()) });
   });
 }

@@ -22,8 +22,8 @@ export class AppWorld extends World {
   /** The app is not idle before this time. */
   workExpectedAt = 0;
   /**
-   * Fills the pools of id packages. It is a separate random stream, so that a refill does not change the rest of the
-   * run.
+   * The random generator for the bytes that nanoid and uuid prefetch. It is separate from the others, so that a
+   * prefetch does not shift the random numbers of the rest of the run.
    */
   readonly poolRandom = this.random('pools');
   readonly clients: App[] = [];
@@ -72,7 +72,8 @@ export class AppWorld extends World {
     this.#failure = { error: this.history.explain(error), wasThrown: false };
     this.driver.rejectAll(error);
     if (this.#pendingCalls > 0) return;
-    // The test may be awaiting a client instead, whose response will never arrive.
+    // No call on the test app is pending that could throw the error. The test may be awaiting a client's response that
+    // will never arrive, so close the clients to unblock it.
     warn(this.settings.options, 'simulation-failed', `all clients close, because ${id} failed: ${reasonOf(error)}`);
     this.test.clock.after(0, () => void this.closeClients().catch(() => {}));
   }
@@ -127,15 +128,17 @@ export class AppWorld extends World {
   }
 
   /**
-   * Advances the clock briefly after the test calls a member directly. A member takes only one hold for all its pending
-   * calls, so the test's call may take no hold of its own, and the clock would otherwise stand still.
+   * Keeps the virtual clock running for `DIRECT_CALL_MS` after the test calls a member's app directly. Normally a
+   * pending call does that with `hold()`. But a member shares one hold among all its pending calls, so the test's call
+   * may not take one, and would hang.
    */
   #onDirectCall(): void {
     queueMicrotask(() => this.#holds === 0 && this.timeline.clock.after(DIRECT_CALL_MS, this.hold()));
   }
 
   async #driveUntil(released: Promise<void>): Promise<void> {
-    // Keep driving even after a failure, since the call with the hold must finish by itself.
+    // Keep advancing the clock even after a failure, because the call that took the hold needs time to pass in order to
+    // settle.
     while (this.test.isAlive && this.#holds > 0 && released === this.#released.promise)
       await this.driver.run(released).catch(() => {});
   }

@@ -139,7 +139,8 @@ function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCas
         seen.push('outer');
       });
       await advance(20);
-      // After a stall, the outer timer and the first wait fire together, so the inner timer needs a second wait.
+      // If the event loop stalled, the outer timer fired just as the first wait ended, and the inner timer is still
+      // pending. So wait again.
       await advance(20);
       same('the order', seen, ['outer', 'inner']);
     }),

@@ -191,7 +191,10 @@ function stringCases(test: JobTest): ConformanceCase[] {
   ];
 }
 
-/** A parent job with these children. The group's name includes the first child's id. */
+/**
+ * Builds a parent job with these children. The name of the child group includes the first child's id, so that a parent
+ * id can be reused with other children.
+ */
 export function parent(f: JobFixture, id: string, ...drafts: Drafts): Pick<NewJob, 'id' | 'children'> {
   const jobs = f.jobs(...drafts);
   return { id, children: { group: `${f.queue}-${id}-${jobs[0]!.id}`, jobs } };

@@ -32,6 +32,7 @@ export function featureCases(test: JobTest): ConformanceCase[] {
 
 const ofKey = (...ids: string[]): Drafts => ids.map((id) => ({ id, key: 'k' }));
 
+/** Builds the jobs for an `upsert` call. The key defaults to `k`, and each job's input is its id. */
 function upserted(f: JobFixture, ifWaiting: UpsertedJob['ifWaiting'], ...drafts: Drafts): UpsertedJob[] {
   return f.jobs(...drafts).map((job) => ({ ...job, key: job.key ?? 'k', input: job.id, ifWaiting }));
 }

@@ -6,7 +6,10 @@ import type { Job } from '../../../services/jobs/run.js';
 import { same, type ConformanceCase } from './case.js';
 import { HOUR, SHORT_MS, type JobTest } from './job-fixture.js';
 
-/** Handlers that exceed their timeout. Each has its own key. */
+/**
+ * Job handlers that exceed their timeout in different ways. The name of each handler is also the key of the jobs that
+ * run it.
+ */
 const MISBEHAVIOURS: Readonly<Record<string, (clock: Clock, signal: AbortSignal) => unknown>> = {
   hangs: (clock, signal) => pause(clock, HOUR, signal),
   // Runs longer than the one second that a worker waits for an aborted handler.

@@ -22,6 +22,7 @@ function inParallel<Value>(f: JobFixture, call: (engine: JobEngine, i: number) =
   return Promise.all(numbers(6).map((_, i) => call(i % 2 === 0 ? f.engine : f.other, i)));
 }
 
+/** Each row has a label, the limits to claim with, and how many of 20 jobs may start under them. */
 const LIMITS: readonly (readonly [string, JobLimits, number])[] = [
   ['no job twice', { keyConcurrency: 20 }, 20],
   ['one job of a key', {}, 1],

@@ -1,4 +1,7 @@
-/** Cases for the capability `roundTrips`: after a change is undone, jobs run as they would have without it. */
+/**
+ * Cases for engines with the capability `roundTrips`, which promises that operator actions are reversible: after a
+ * cancel and a retry, for example, jobs keep their original order and due times.
+ */
 import type { JobEngine } from '../../../services/jobs/engine.js';
 import { same, skipUnless, type ConformanceCase } from './case.js';
 import { HOUR, numbers, type JobFixture, type JobTest } from './job-fixture.js';

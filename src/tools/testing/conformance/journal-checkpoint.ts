@@ -15,8 +15,9 @@ import {
 } from './journal-fixture.js';
 
 /**
- * Cases for writing and reading checkpoints, and for the records that they replace. A checkpoint keeps the log entries
- * from index `keepFrom` on, and stores the unindexed records in `carry` with it.
+ * Cases for writing and reading checkpoints (snapshots of a group's state). A checkpoint replaces the group's log
+ * entries below index `keepFrom`. It also replaces all records with index 0, such as votes, by those in its option
+ * `carry`.
  */
 export function checkpointCases(test: JournalTest): ConformanceCase[] {
   return [

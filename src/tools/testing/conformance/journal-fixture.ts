@@ -93,23 +93,23 @@ export function entries(group: string, from: number, to: number, data?: string):
   return Array.from({ length: to - from + 1 }, (_, i) => entry(group, from + i, data));
 }
 
-/** A record with index 0, which is not a log entry. */
+/** Creates a record with index 0: metadata that is stored beside the log entries, such as a vote. */
 export function unindexed(group: string, data: string): JournalRecord {
   return { group, index: 0, data: encoder.encode(data) };
 }
 
-/** A source of chunks. */
+/** Yields the strings as UTF-8 chunks, to be used as the content of a checkpoint. */
 export async function* source(...chunks: readonly string[]): AsyncIterable<Uint8Array> {
   for (const chunk of chunks) yield encoder.encode(chunk);
 }
 
-/** A source that yields some chunks and then throws. */
+/** Yields the strings as UTF-8 chunks and then throws, to make a checkpoint fail. */
 export async function* failing(error: Error, ...chunks: readonly string[]): AsyncIterable<Uint8Array> {
   yield* source(...chunks);
   throw error;
 }
 
-/** A source that ends only once `open` was called. */
+/** Returns a stream of chunks that does not end until `open` is called, to keep a checkpoint in progress. */
 export function gated(...chunks: readonly string[]): { chunks: AsyncIterable<Uint8Array>; open: () => void } {
   let open = (): void => undefined;
   const opened = new Promise<void>((resolve) => (open = resolve));

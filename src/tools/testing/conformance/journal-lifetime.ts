@@ -14,10 +14,7 @@ import {
   type JournalTest,
 } from './journal-fixture.js';
 
-/**
- * Cases for closing, reopening, opening twice and power loss. A checkpoint's `carry` lists the unindexed records that
- * it preserves.
- */
+/** Conformance cases for closing a journal, reopening it, opening it twice, and power loss. */
 export function lifetimeCases(test: JournalTest, supports: JournalSupports): ConformanceCase[] {
   return [
     ...closeCases(test, supports),

@@ -12,7 +12,7 @@ import {
   type JournalTest,
 } from './journal-fixture.js';
 
-/** Cases for `read` and `replay`. A checkpoint's `carry` lists the unindexed records that it preserves. */
+/** Conformance cases for a journal's `read` and `replay`. */
 export function readCases(test: JournalTest): ConformanceCase[] {
   return [...rangeCases(test), ...edgeCases(test), ...replayCases(test)];
 }
@@ -160,7 +160,10 @@ async function replaysSnapshot(journal: Journal, options: ReplayOptions): Promis
   same('the replayed records', items, ['g=old', 'g0:carried', 'g2:g2', 'g3:g3']);
 }
 
-/** The replay may include other groups, because a journal may ignore the `group` option. */
+/**
+ * Checks that `replay({ group })` yields all items of that group, in order. Items of other groups are tolerated,
+ * because a journal may ignore the option.
+ */
 async function replaysOneGroup(journal: Journal, fixture: JournalFixture): Promise<void> {
   await journal.append([...entries('a', 1, 4), unindexed('a', 'vote'), entry('b', 1), unindexed('c', 'only')]);
   await journal.append([

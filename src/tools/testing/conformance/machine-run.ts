@@ -68,7 +68,10 @@ export function takeAll<Message, Output, Write>(
   return all;
 }
 
-/** Records a run of a machine on random inputs, including the wakes that it requests. */
+/**
+ * Runs a machine on random inputs, and records every step. The inputs include the `wake` (timer) inputs that the
+ * machine requests through `wakeAt`.
+ */
 export function record<Message, Command, Output, Write, State>(
   setup: MachineSetup<Message, Command, Output, Write, State>,
   seed: number,
@@ -91,6 +94,7 @@ export function record<Message, Command, Output, Write, State>(
   return { seed, steps };
 }
 
+/** Picks the next input and its time: either a `wake` at the machine's deadline, or a random input up to 4 ms later. */
 function drawStep<Message, Command, State>(
   machine: Machine<Message, Command, unknown, unknown, State>,
   inputs: Pick<MachineInputs<Message, Command, never, never, State>, 'next'>,

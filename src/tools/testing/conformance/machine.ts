@@ -13,7 +13,10 @@ export interface MachineSupports {
   readonly earlyWakesIdle: boolean;
 }
 
-/** The maximum consecutive wakes that a machine may request for the same time. */
+/**
+ * How many consecutive `wake` inputs a machine may get without advancing its next deadline, `wakeAt`, before it is
+ * considered stuck.
+ */
 const MAX_WAKES = 100;
 
 /**

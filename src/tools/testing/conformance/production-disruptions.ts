@@ -58,6 +58,10 @@ export async function checkDisruption(
   await checkWatch(other, watcher);
 }
 
+/**
+ * Waits for the lock that `owner` holds. A positive `overlapMs` means that the old owner still considered its grant
+ * valid when the new owner got the lock.
+ */
 async function waitBehind(
   owner: Grant,
   store: CoordinationStore,
@@ -72,6 +76,10 @@ async function untilQueued(fixture: StoreFixture, store: CoordinationStore): Pro
   await lockQueue.until(() => lockQueue.state.size >= 2, 'the second process to wait for the lock');
 }
 
+/**
+ * Checks that the next owner has a higher fencing token. After data loss, a token with a different cluster id is
+ * accepted too.
+ */
 function checkTokens(owner: Grant, next: Grant, losesData: boolean): void {
   const seen = [owner, next].map(({ token, cluster }) => ({ token, cluster }));
   const isOtherCluster = owner.cluster !== next.cluster;

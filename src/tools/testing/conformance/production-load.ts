@@ -20,8 +20,8 @@ const CONCURRENCY = 32;
 const DAY_MS = 86_400_000;
 
 /**
- * Checks that a lock handover costs about as many requests with ten times the waiters, which are spread over two
- * clients.
+ * Checks that the number of requests per lock handover stays about the same with ten times as many waiters (no
+ * thundering herd). The waiters are spread over two clients.
  */
 export async function checkHandoverCost(fixture: StoreFixture, storage: CountedPlace, waiters: number): Promise<void> {
   const locks = [await fixture.open(), await fixture.open()].map((store) => mutexOf(store, LONG_TTL_MS));
@@ -84,8 +84,8 @@ async function requestsPerItem(storage: CountedPlace, count: number, action: () 
 }
 
 /**
- * Allows a factor of two, because renewals, polls and races add requests. A cost proportional to the load would be ten
- * times higher.
+ * Asserts that an operation takes about as many requests at full load as at a tenth of the load. Allows a factor of
+ * two, because renewals, polls and races add requests; a cost proportional to the load would be ten times higher.
  */
 function assertConstantCost(operation: string, atTenth: number, atFull: number): void {
   assert(atTenth > 0, 'requests to be counted');

@@ -59,8 +59,8 @@ function expiryCases(test: StoreTest): ConformanceCase[] {
       const session = await store.openSession({ ttlMs });
       await store.put('alive', '1', { session });
       const watcher = await fixture.watch(store, 'clock/');
-      // Wait for two unrenewed sessions to expire in sequence, which takes longer than the live session could last
-      // without renewals.
+      // Use two sessions that are never renewed as a timer. Once both have expired, one after the other, the session
+      // under test would have expired too unless it was renewed.
       for (const key of ['clock/1', 'clock/2']) {
         await silent.put(key, '1', { session: await silent.openSession({ ttlMs: ttlMs + maxExpiryDelayMs / 2 }) });
         await watcher.until(() => watcher.state.has(key), 'a watch to report a key');

@@ -138,7 +138,8 @@ async function keepsOrder(fixture: TransportFixture): Promise<void> {
     await fixture.until(atB, `message ${lastAccepted}`, arrived, () => {
       if (lastAccepted >= 0 && fixture.exact) return true;
       const isAccepted = a.channel('c').send('b', sent);
-      // Any later message counts as its arrival; the newest may always be in flight.
+      // If the whole burst was dropped, wait for the first extra message that `send` accepts. Do not raise the target
+      // after that: with constant resending, the newest message might always be in flight.
       if (isAccepted && lastAccepted < 0) lastAccepted = sent;
       sent++;
       return isAccepted;

@@ -62,10 +62,10 @@ export interface TransportSupports {
   readonly reopens: boolean;
 }
 
-/** The channel on which the kit itself waits for connections. */
+/** The channel that the fixture uses to detect when two transports are connected. */
 const OWN_CHANNEL = 'conformance';
 
-/** The resend interval for a message that was refused or may have been lost. */
+/** The interval between resends of a message for which `send` returned false, or which may have been lost. */
 const REPEAT_MS = 5;
 
 interface OpenTransport {

@@ -78,6 +78,10 @@ export function measureDetector(
   return new Measurement(detector, trace, warmUp).run();
 }
 
+/**
+ * Replays a trace through a detector, and counts its false suspicions ("mistakes"). For each heartbeat, it also
+ * computes the detection time of a hypothetical crash right after that heartbeat was sent.
+ */
 class Measurement {
   readonly #detector: FailureDetector;
   readonly #sentAt: Float64Array;
@@ -88,7 +92,10 @@ class Measurement {
   readonly #end: number;
   /** The time, past or future, from which the process is suspected unless another heartbeat arrives. */
   #suspectedFrom = Infinity;
-  /** The next crash to evaluate. Crashes after all lower sequence numbers have been evaluated. */
+  /**
+   * The sequence number of the next heartbeat after which a hypothetical crash is evaluated. All earlier heartbeats are
+   * done.
+   */
   #nextCrash = 0;
   /** How many heartbeats below `#nextCrash` were not lost. */
   #deliveredCount = 0;
@@ -124,8 +131,11 @@ class Measurement {
   }
 
   /**
-   * Evaluates a crash after each heartbeat below `sequence`, which is the next heartbeat to arrive and the highest so
-   * far.
+   * Records the detection time of a hypothetical crash after each heartbeat from `#nextCrash` up to, but excluding,
+   * `sequence`.
+   *
+   * @param sequence - the heartbeat that arrives next, which is the highest so far
+   * @param index - its position in the arrival order
    */
   #evaluateCrashes(sequence: number, index: number): void {
     const first = this.#nextCrash;
@@ -147,8 +157,9 @@ class Measurement {
   }
 
   /**
-   * Returns when suspicion starts if the process crashes after heartbeat `crash`, and its `late` heartbeats up to
-   * `crash` still arrive.
+   * Returns when the detector would start to suspect a process that crashed after sending heartbeat `crash`. The
+   * heartbeats in `late` that were sent before the crash are still in flight, so they are fed to the detector first.
+   * The detector's state is then restored.
    */
   #suspectedAfter(crash: number, late: readonly number[]): number {
     let from = this.#suspectedFrom;
@@ -223,7 +234,10 @@ export interface Estimate {
   readonly standardError: number;
 }
 
-/** The number of batches per trace: enough to estimate the error to within 7 %, while keeping each batch long. */
+/**
+ * A trace is split into this many equal periods to estimate standard errors (the method of batch means). That is enough
+ * for an estimate within 7 %, and keeps each batch long.
+ */
 const BATCHES = 100;
 
 /**

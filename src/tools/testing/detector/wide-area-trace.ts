@@ -16,7 +16,10 @@ const INTERVAL = 103.5;
 const MIN_DELAY = 135;
 const LOSS_RATE = 0.004;
 const LONGEST_BURST = 1093;
-/** The extra delay above the minimum is the sum of four uniform numbers, each up to one of these scales. */
+/**
+ * The jitter scales of normal, slow and very slow messages, in milliseconds. A delay is `MIN_DELAY` plus the scale
+ * times the sum of four uniform random numbers.
+ */
 const [NORMAL, SLOW, VERY_SLOW] = [1.6, 24, 56];
 /** The fraction of messages that are slow or very slow. */
 const SLOW_SHARE = 0.068;

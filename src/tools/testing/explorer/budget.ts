@@ -2,11 +2,14 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { ExploreOptions, ExploreProgress, StopReason } from './result.js';
 
-/** The number of ticks between progress reports. Slow ticks are reported sooner. */
+/**
+ * The number of ticks (units of search work) between progress reports. If ticks are slow, reports come after fewer of
+ * them.
+ */
 const PERIOD = 4096;
 /**
- * With `maxMs`, the clock is read at least once per this many ticks, since ticks can suddenly become a thousand times
- * slower.
+ * The maximum number of ticks between clock checks when `maxMs` is set. It is low because ticks can suddenly become a
+ * thousand times slower, and the search would overrun its time limit.
  */
 const TIMED_PERIOD = 64;
 

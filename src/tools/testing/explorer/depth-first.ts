@@ -4,7 +4,10 @@ import { FingerprintSet } from './fingerprint-set.js';
 import type { ExploreProgress } from './result.js';
 import type { StateSpace } from './space.js';
 
-/** A state on the search path, with its successors concatenated in one array. */
+/**
+ * A stack frame of the depth-first search: an encoded state, its encoded successors concatenated in one array, and the
+ * offset of the next successor to visit.
+ */
 export interface Frame {
   readonly words: Uint32Array;
   readonly successors: Uint32Array;

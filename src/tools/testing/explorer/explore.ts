@@ -66,7 +66,8 @@ export function search<State>(
   const run: (space: StateSpace<State>, visit: StateVisitor, budget: Budget) => SearchStats =
     order === 'breadth-first' ? breadthFirst : depthFirst;
   const { distinct, generated, depth, bytes, elapsedMs, memory } = run(space, checker.visit, budget);
-  // No state was checked, and that must not look like success.
+  // The model's `within` bound excluded every initial state. Throw, because a search that checked nothing would
+  // otherwise report success.
   if (distinct === 0 && budget.stopped === null)
     throw new InvalidOptionError('within', false, 'true for at least one initial state');
   const results = checker.results(budget.stopped === null);

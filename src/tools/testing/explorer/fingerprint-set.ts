@@ -23,7 +23,7 @@ export class FingerprintSet {
   /** Adds a tuple. Returns false if its fingerprint was already present. */
   add(tuple: Uint32Array): boolean {
     const low = hashWords(tuple, 0, tuple.length, 0);
-    // Both halves being 0 marks an empty slot.
+    // An all-zero fingerprint marks an empty slot, so make `high` nonzero if `low` is 0.
     const high = hashWords(tuple, 0, tuple.length, 0x9747_b28c) | (low === 0 ? 1 : 0);
     if (!insert(this.#low, this.#high, low, high >>> 0)) return false;
     this.#size++;

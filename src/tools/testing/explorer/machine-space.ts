@@ -13,14 +13,15 @@ import { TupleTable } from './tuple-table.js';
 const NO_ENVELOPE = 0xffff_ffff;
 const NO_NETWORK = 0xffff_ffff;
 /**
- * The maximum depth of replies that `#isObsolete` follows. Nodes that reply to each other endlessly count as having an
- * effect.
+ * How far `#isObsolete` follows a chain of replies to decide whether a message has no effect. A longer chain, which may
+ * be endless, is assumed to have an effect.
  */
 const MAX_REPLY_DEPTH = 3;
 
 /**
- * The state space of a cluster of machines. A state is a tuple of the ids of its nodes, network and history, plus the
- * packed counts of crashes, commands, notices, losses and duplications. A step replaces some of these words.
+ * The state space of a cluster of machines. A state is encoded as 32-bit words: one interned id for each node's state,
+ * one for the network and one for the history. A last word packs the counts of crashes, commands, peer notifications,
+ * losses and duplications. A step replaces some of these words.
  */
 export class MachineSpace<Message, Command, Output, Write, State, History> implements StateSpace<
   MachinesState<Message, State, History>
@@ -40,10 +41,10 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
   readonly #networkIndex: number;
   readonly #historyIndex: number;
   readonly #countersIndex: number;
-  /** `null` without symmetry. */
+  /** The permutations of node ids for symmetry reduction; `null` if the model declares no symmetry. */
   readonly #renamings: Renamings<Message, Command, Output, Write, State, History> | null;
   readonly #check: SymmetryCheck | null;
-  /** With symmetry, the value of `successor` before canonicalization. */
+  /** A copy of `successor` from before symmetry reduction replaced it with its canonical form. */
   readonly #actual: Uint32Array<ArrayBuffer>;
   /** Describes the step that led to `successor`. */
   #label: () => string = () => 'start';
@@ -83,7 +84,10 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     this.#startFrom(words, 0, emit);
   }
 
-  /** Starts one node after the other. */
+  /**
+   * Starts the nodes from `nodeIndex` on, recursively, and emits an initial state for each combination of their
+   * outcomes.
+   */
   #startFrom(words: Uint32Array, nodeIndex: number, emit: () => void): void {
     if (nodeIndex === this.#model.nodes.length) {
       this.successor.set(words);
@@ -241,7 +245,10 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     }
   }
 
-  /** Writes into `successor` the result of applying an outcome to `words`, with its network replaced by `network`. */
+  /**
+   * Builds the next state in `successor`: a copy of `words` with the node's new state, `network` plus the messages that
+   * the node sent, and the updated history.
+   */
   #apply(
     words: Uint32Array,
     nodeIndex: number,
@@ -325,8 +332,9 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
   }
 
   /**
-   * Replays `chain` through actual states, so that nodes keep their ids even though `chain` holds symmetry
-   * representatives.
+   * Converts a path of encoded states into readable steps by running them again. Symmetry reduction may have permuted
+   * the node ids of each state in `chain`, so the replay follows the unpermuted states, in which the ids are
+   * consistent.
    */
   replayPath(chain: readonly Uint32Array[]): readonly Step<MachinesState<Message, State, History>>[] {
     let actual: Uint32Array | undefined;

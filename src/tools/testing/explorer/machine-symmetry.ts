@@ -58,7 +58,10 @@ export function renameBy(names: ReadonlyMap<NodeId, NodeId>): Rename {
   return rename as Rename;
 }
 
-/** `after`, or `otherwise` when it has the same items as `before`. */
+/**
+ * Returns `otherwise` if the two arrays have identical items, and `after` if they differ. This lets the caller reuse a
+ * value that renaming did not change.
+ */
 function unlessSame<T>(before: readonly unknown[], after: readonly unknown[], otherwise: T): T | readonly unknown[] {
   return before.every((item, i) => item === after[i]) ? otherwise : after;
 }

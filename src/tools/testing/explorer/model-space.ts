@@ -22,7 +22,7 @@ export class ModelSpace<State, Action> implements StateSpace<State> {
   /** The field names of a state; `null` if states are not plain objects. */
   readonly #names: readonly string[] | null;
   #successorState!: State;
-  /** With symmetry, the last successor before canonicalization. */
+  /** The last successor as the model produced it, before symmetry reduction replaced it with its canonical form. */
   #actual!: State;
 
   constructor(model: Model<State, Action>, freeze: boolean, budget: Budget) {
@@ -67,8 +67,9 @@ export class ModelSpace<State, Action> implements StateSpace<State> {
   }
 
   /**
-   * With symmetry, `chain` holds representatives, and a step may lead to a different member of the next symmetry class.
-   * So the path is replayed through actual states, and parts keep their names.
+   * Converts a path of encoded states into readable steps by running the model again. Symmetry reduction may have
+   * renumbered the interchangeable parts of each state in `chain`, so the replay follows the model's own states, in
+   * which the numbering is consistent.
    */
   replayPath(chain: readonly Uint32Array[]): readonly Step<State>[] {
     const start = this.#model.initial.find((state) => this.#matches(state, chain[0]!))!;

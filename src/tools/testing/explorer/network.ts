@@ -2,9 +2,10 @@ import type { NetworkModel } from './machine-model.js';
 import { TupleTable } from './tuple-table.js';
 
 /**
- * Interns network states, each a list of envelope ids. An unordered network's list is sorted, so that equal multisets
- * (or sets, with duplication) are equal lists. An ordered network's list is grouped by pair of nodes, in send order
- * within each pair.
+ * Assigns an id to each distinct network state, which is the list of the ids of the messages in flight (envelopes). For
+ * an unordered network the list is sorted, so that the send order does not create distinct states; with unlimited
+ * duplication it also has no repeats. For an ordered network it is grouped by sender and receiver, in send order within
+ * each group.
  */
 export class Networks {
   readonly #ordered: boolean;
@@ -13,7 +14,7 @@ export class Networks {
    * state.
    */
   readonly #duplicating: boolean;
-  /** The pair of nodes of each envelope. */
+  /** Returns a number that identifies an envelope's sender and receiver. */
   readonly #pairOf: (envelope: number) => number;
   readonly #lists = new TupleTable();
   #scratch = new Uint32Array(64);

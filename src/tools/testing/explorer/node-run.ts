@@ -11,7 +11,10 @@ import { drawsTaken, IDLE_RANDOM } from './scripted-random.js';
 /** The maximum rounds of effects after one input. Beyond this, the machine is considered to loop forever. */
 const MAX_TURNS = 1000;
 
-/** The normalized deadline of every armed timer in an idle machine: far in the future. */
+/**
+ * A far-future deadline that replaces the real deadline of every armed timer between steps, so that states that differ
+ * only in their deadlines compare equal.
+ */
 const ARMED = 1e15;
 
 /** A message or output that a node emits during a step. */
@@ -19,7 +22,7 @@ export type NodeEvent<Message, Output> =
   | { readonly type: 'sent'; readonly envelope: Envelope<Message> }
   | { readonly type: 'output'; readonly output: Output };
 
-/** An effect that waits for the write numbered `after`. */
+/** A message or output that is held back until write number `after` is durable. */
 export interface DeferredEffect<Message, Output> {
   readonly after: number;
   readonly event: NodeEvent<Message, Output>;
@@ -80,7 +83,7 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
     }
   }
 
-  /** The first wake of an incarnation, which arms its timers. */
+  /** Starts a new or restarted machine with its first `wake` input, on which it arms its timers. */
   start(): void {
     if (this.#machine.wakeAt <= 0) this.input({ type: 'wake' });
     else this.#drain();
@@ -100,7 +103,7 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
     return random === undefined ? 0 : drawsTaken(random);
   }
 
-  /** The node after the step, in its normal form. */
+  /** Returns the node's state after the step, normalized so that equivalent states compare equal. */
   finish(): ExploredNode<State> {
     const state = this.#machine.state();
     const by = this.#renumber(state);
@@ -119,8 +122,8 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
   }
 
   /**
-   * Subtracts the durable writes from the state's write numbers, if the machine supports that. Returns the amount
-   * subtracted.
+   * Rebases the state's write sequence numbers on the last durable write, so that states that differ only in the number
+   * of past writes compare equal. Returns the amount subtracted, or 0 if the machine does not support this.
    */
   #renumber(state: State): number {
     if (this.#stored === 0) return 0;
@@ -213,7 +216,10 @@ function normalizeIdle(state: Conventions | null): void {
   resetRandom(state);
 }
 
-/** Resets a state's random generator in place, since each step starts with a scripted generator. */
+/**
+ * Resets a state's random generator to a constant, in place. Its value is irrelevant, because the explorer supplies the
+ * random numbers of each step.
+ */
 export function resetRandom<State>(state: State): State {
   const conventions = state as Conventions | null;
   if (conventions?.random !== undefined) conventions.random = { ...IDLE_RANDOM };

@@ -33,7 +33,10 @@ export interface StepOutcome<Message, Output> {
   readonly events: readonly NodeEvent<Message, Output>[];
 }
 
-/** The one timer of a machine that does not keep its deadlines in `timers`. */
+/**
+ * The timer name for a machine whose state has no `timers` field. Such a machine is treated as having a single timer,
+ * due at its `wakeAt`.
+ */
 const WAKE = 'wake';
 
 const KINDS = ['message', 'command', 'timer', 'peer', 'store', 'crash', 'start'] as const;

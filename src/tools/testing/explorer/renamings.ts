@@ -6,7 +6,9 @@ import type { Networks } from './network.js';
 import { normalizeEffects, type DeferredEffect } from './node-run.js';
 import type { NodeTable } from './node-table.js';
 
-/** With more permutations, the reduction would cost more time than it saves. */
+/**
+ * The maximum number of node id permutations (7!). With more, symmetry reduction would cost more time than it saves.
+ */
 const MAX_RENAMINGS = 5040;
 
 /** One permutation of node ids, with its cached results by interned id. */
@@ -20,8 +22,9 @@ interface Renaming {
 }
 
 /**
- * All permutations of interchangeable nodes, applied to encoded states. Each node, network and history is renamed once
- * per permutation, and then cached.
+ * Symmetry reduction: applies every permutation of the interchangeable node ids to an encoded state, so that states
+ * that differ only in those ids can be merged. The renamed form of each node, network and history is cached per
+ * permutation.
  */
 export class Renamings<Message, Command, Output, Write, State, History> {
   readonly #model: MachineModel<Message, Command, Output, Write, State, History>;
@@ -179,7 +182,11 @@ function permutations(items: readonly number[]): readonly (readonly number[])[] 
   return items.flatMap((item, i) => permutations(items.toSpliced(i, 1)).map((rest) => [item, ...rest]));
 }
 
-/** @throws InvalidOptionError if a node is unknown or listed twice */
+/**
+ * Validates the groups of interchangeable nodes.
+ *
+ * @throws InvalidOptionError if a node is unknown or listed twice
+ */
 export function checkGroups(groups: readonly (readonly NodeId[])[], nodes: readonly NodeId[]): void {
   const members = groups.flat();
   if (new Set(members).size === members.length && members.every((id) => nodes.includes(id))) return;

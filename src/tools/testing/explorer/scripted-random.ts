@@ -3,12 +3,18 @@ import type { RandomState } from '../../../base/core/random.js';
 /** The inverse of 9 modulo 2^32. */
 const INVERSE_OF_9 = 0x38e3_8e39;
 
-/** The normalized generator state of an idle machine, which retains nothing of earlier draws. */
+/**
+ * The constant generator state that machines get between steps, so that past random draws do not make otherwise equal
+ * states differ.
+ */
 export const IDLE_RANDOM: Readonly<RandomState> = { a: 0, b: 0, c: 0, d: 0 };
 
 /**
- * Builds an sfc32 state whose first two draws are `first` and `second`, both in [0, 1). sfc32 returns a + b + d. With b
- * = 0, it then sets a = 0, b = 9c and d = d + 1. So a is the first draw, and c follows from the second.
+ * Builds a state of the sfc32 random generator whose first two outputs are `first` and `second`, both in [0, 1). This
+ * lets the explorer choose a machine's random numbers.
+ *
+ * sfc32 returns a + b + d, so with b = d = 0 the first output is a. It then sets a = 0, b = 9c and d = 1, so the second
+ * output is 9c + 1, which is solved for c.
  */
 export function scriptedRandom(first: number, second: number): RandomState {
   const [one, two] = [toUint32(first), toUint32(second)];

@@ -2,9 +2,9 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { formatPath } from './format-path.js';
 import type { StateSpace } from './space.js';
 
-/** Every expanded state is checked until this many have been checked. */
+/** The number of states at the start of a search that are all checked for symmetry. */
 const ALWAYS_CHECKED = 1000;
-/** After that, one state in this many is checked. */
+/** After the first `ALWAYS_CHECKED` states, only one state in this many is checked. */
 const SAMPLE_INTERVAL = 64;
 
 /** The part of {@link Renamings} that the check uses. */
@@ -28,7 +28,11 @@ export class SymmetryCheck {
     this.#renamings = renamings;
   }
 
-  /** @throws QuorateError with code `not-symmetric` */
+  /**
+   * Checks that permuting the node ids of an initial state always yields an initial state.
+   *
+   * @throws QuorateError with code `not-symmetric`
+   */
   checkInitial(visitStarts: (emit: () => void) => void): void {
     const starts: Uint32Array[] = [];
     visitStarts(() => starts.push(this.#space.successor.slice()));
@@ -41,7 +45,11 @@ export class SymmetryCheck {
     }
   }
 
-  /** @throws QuorateError with code `not-symmetric` */
+  /**
+   * Checks, for a sample of states, that a state and a copy with permuted node ids have equivalent successors.
+   *
+   * @throws QuorateError with code `not-symmetric`
+   */
   checkSteps(words: Uint32Array, expand: (words: Uint32Array, emit: () => void) => void): void {
     const count = this.#count++;
     if (this.#renamings.count === 0 || (count >= ALWAYS_CHECKED && count % SAMPLE_INTERVAL !== 0)) return;

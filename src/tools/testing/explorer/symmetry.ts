@@ -23,9 +23,15 @@ export interface Symmetry<State> {
   key?(state: State, part: number): unknown;
 }
 
-/** 10!, the number of orders of ten parts with equal keys. With more orders, a search would make no progress. */
+/**
+ * The maximum number of permutations (10!) to try when computing the canonical form of one state. With more, the search
+ * would effectively hang.
+ */
 const MAX_ORDERS = 3_628_800;
-/** With fewer parts than this, trying all orders is faster than finding the equivalent ones. */
+/**
+ * The minimum number of parts with equal keys for which {@link twinsOf} looks for redundant permutations. With fewer
+ * parts, trying all permutations is faster.
+ */
 const MIN_PARTS_FOR_TWINS = 5;
 
 /**

@@ -48,7 +48,10 @@ export type LinearizabilityResult =
     }
   | { readonly verdict: 'unknown'; readonly steps: number; readonly undecided: readonly string[] };
 
-/** The step budget of each partition in the first round. It doubles in each further round. */
+/**
+ * The number of search steps that each partition (an independent part of the history, such as one key) gets at first.
+ * Undecided partitions are then resumed round-robin, with twice as many steps in each round.
+ */
 const FIRST_SLICE = 1000;
 
 /**
@@ -141,8 +144,8 @@ class Check<State, Input, Output> {
   }
 
   /**
-   * Runs the first slice of a partition's search, with the model's pruning hints (`hindsight`), if any. Most partitions
-   * are decided here, so their searches never occupy memory at the same time.
+   * Starts the search of a partition, with the model's pruning hints (`hindsight`) if any, and runs it for
+   * `FIRST_SLICE` steps. That decides most partitions, so their searches can be freed before the next one starts.
    */
   #begin(name: string, operations: readonly number[]): LinearizabilityResult | null {
     if (this.#steps >= this.#maxSteps) {
@@ -254,7 +257,10 @@ function partitionsOf<State, Input, Output>(
   return partitions;
 }
 
-/** All operations of a partition, including those that needed no linearizing. */
+/**
+ * Returns the indexes of all operations of a partition, including those that the search skips: failed operations, and
+ * reads with an unknown outcome.
+ */
 function operationsOf<State, Input, Output>(
   name: string,
   history: History<Input, Output>,

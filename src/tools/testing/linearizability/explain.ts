@@ -38,7 +38,10 @@ export function explain<State, Input, Output>(
   return { order, stuckAt: returned[impossible - 1]!.index, state: stateAfter(order, model, operations) };
 }
 
-/** Returns the model's own key for the state after `order`, since a hindsight key may represent several states. */
+/**
+ * Replays the operations in `order` on the model, and returns the key of the resulting state. The search's own key is
+ * unsuitable for a report, because pruning may merge several states into one key.
+ */
 function stateAfter<State, Input, Output>(
   order: readonly number[],
   model: SequentialModel<State, Input, Output>,

@@ -5,7 +5,8 @@ import type { Hindsight, HindsightOperation, SequentialModel } from './model.js'
 type Operation = HindsightOperation<KeyValueInput, KeyValueOutput>;
 
 /**
- * Represents every string that is not a prefix of any value still to be read. Only a put or a delete leaves this state.
+ * A sentinel state for a value that no remaining read can have seen, even after more appends. All such values are
+ * equivalent, so the search merges them. Only a put or a delete leaves this state.
  */
 const UNOBSERVED: KeyValueState = { found: true, value: '' };
 

@@ -16,9 +16,11 @@ import type { QueueState } from './queue.js';
 type QueueModel = SequentialModel<QueueState, QueueInput, QueueOutput>;
 
 /**
- * Prunes the search for a queue, using the order in which values were dequeued. A dequeue with an unknown result is
- * called blind, and can remove only values that no other dequeue is known to have removed. Values that no dequeue
- * returned are interchangeable.
+ * Builds the pruning hints ("hindsight") for the linearizability search of a FIFO queue, from the order in which values
+ * were dequeued. Returns `null` if the history is certainly not linearizable.
+ *
+ * A dequeue whose result is unknown is called blind. It can only have removed a value that no other dequeue is known to
+ * have removed. Values that no dequeue returned are interchangeable.
  */
 export function queueHindsight(
   operations: readonly QueueOperation[],

@@ -17,7 +17,10 @@ export interface Span {
   until: number;
 }
 
-/** The possible lifetime of a value that is enqueued exactly once and dequeued at most once. */
+/**
+ * The time ranges in which a value can have entered and left the queue. Only for a value that is enqueued exactly once
+ * and dequeued at most once.
+ */
 export interface ValueLifetime {
   /** When the value can be enqueued. The span ends at `Infinity` if the enqueue need not happen. */
   readonly put: Span;

@@ -65,7 +65,7 @@ interface Timed {
 }
 
 function byTime(a: Timed, b: Timed): number {
-  return a.at === b.at ? 0 : a.at - b.at; // both may be infinite
+  return a.at === b.at ? 0 : a.at - b.at; // Infinity - Infinity would be NaN
 }
 
 /**

@@ -32,8 +32,8 @@ interface RecordedOperation<Input, Output> {
 }
 
 /**
- * The increment that separates equal times: far below any clock's resolution, and far above floating-point precision in
- * a long run.
+ * The amount that is added to a timestamp to keep timestamps strictly increasing. It is far below any clock's
+ * resolution, but large enough to survive floating-point rounding in a long run.
  */
 const TICK_MS = 1e-6;
 

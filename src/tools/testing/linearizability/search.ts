@@ -22,7 +22,10 @@ export interface LongestPrefix {
   readonly state: string;
 }
 
-/** Each group of this many open operations costs one extra step, because a memoization key lists them all. */
+/**
+ * The step budget is charged one extra step per this many concurrent operations, because a memoization key lists them
+ * all and so takes longer to build.
+ */
 const OPEN_PER_STEP = 16;
 
 /**
@@ -58,7 +61,10 @@ export class Search<State, Input, Output> {
   #firstReturn: number;
   #next: number;
   #steps = 0;
-  /** The highest rank of a first return so far, and the number of linearized operations at that point. */
+  /**
+   * How far the best order so far got, for the violation report: the position, in time order, of the earliest return
+   * that it left unlinearized. `#bestCount`, the length of that order, breaks ties.
+   */
   #bestRank: number;
   #bestCount = 0;
   #best: LongestPrefix | null = null;
@@ -132,7 +138,10 @@ export class Search<State, Input, Output> {
     else this.#candidates.putBack(operation);
   }
 
-  /** Picks the first candidate. An eager operation that fits is preferred, since then no other needs trying. */
+  /**
+   * Picks the operation to try first. Prefers an eager operation (typically a read) that the model allows now:
+   * linearizing it early never rules out a valid order, so no alternative needs to be tried.
+   */
   #firstToTry(): number {
     if (this.#firstReturn === NONE) return NONE;
     const first = this.#candidates.first(this.#firstReturn);
@@ -143,7 +152,10 @@ export class Search<State, Input, Output> {
     return first;
   }
 
-  /** Whether a predecessor or a twin of `operation` must come first. */
+  /**
+   * Whether another operation must be linearized first: either a required predecessor, or an identical operation that
+   * returns earlier.
+   */
   #mustWait(operation: number): boolean {
     if (!this.#precedence.isReady(operation)) return true;
     const twin = this.#twins[operation]!;

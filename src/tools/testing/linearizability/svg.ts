@@ -80,7 +80,10 @@ function drawTail({ operation, right, row }: Bar, end: number): string {
   return line + head;
 }
 
-/** Draws a line at the culprit's return. A valid order would have to include every operation that ends left of it. */
+/**
+ * Draws a vertical line where the operation that cannot be linearized (the culprit) returns. A valid order would have
+ * to include every operation that ends left of the line.
+ */
 function drawLimit({ bars }: Layout, culprit: number | null, bottom: number): string {
   const bar = bars.find(({ index }) => index === culprit);
   if (bar === undefined) return '';

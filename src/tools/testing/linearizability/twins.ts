@@ -3,10 +3,12 @@ import { canonicalText } from './canonical.js';
 import type { Step } from './states.js';
 
 /**
- * Maps each operation to its twin, or {@link NONE}. A twin has the same input and output, and returns earlier (or, if
- * both outcomes are unknown, was called earlier). While both are candidates only the twin is tried, since the two can
- * be swapped in any order where the twin comes later. So n identical operations have one order instead of n!, and n
- * with unknown outcomes have n + 1 options instead of 2^n.
+ * Finds identical operations, so that the search need not try them in every order. Maps each operation to its twin, or
+ * to {@link NONE}. The twin is the previous operation with the same input and output, by return time (or by call time,
+ * if both outcomes are unknown).
+ *
+ * When either could come next, the search tries only the twin, since swapping the two keeps an order valid. So n
+ * identical operations have one order instead of n!, and n with unknown outcomes have n + 1 options instead of 2^n.
  */
 export function twinsOf(
   operations: readonly Step<unknown, unknown>[],
@@ -25,7 +27,7 @@ export function twinsOf(
 function inOrderOfReturn(windows: readonly Interval[]): number[] {
   const compare = (a: number, b: number): number => {
     const [one, other] = [windows[a]!, windows[b]!];
-    // Both may be infinite.
+    // Test for equality first, because Infinity - Infinity is NaN.
     const byReturn = one.returnedAt === other.returnedAt ? 0 : one.returnedAt - other.returnedAt;
     return byReturn || one.calledAt - other.calledAt || a - b;
   };

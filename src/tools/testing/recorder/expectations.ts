@@ -64,8 +64,8 @@ export class Expectations {
   }
 
   /**
-   * Marks the events from `index` on as not replayed yet. No message may match a response beyond that point, so an
-   * acknowledgement of an unsent message is detected.
+   * Sets the horizon: the index of the first recorded event that has not been replayed yet. Matching never skips ahead
+   * to a response beyond it, so a node that acknowledges a message that it has not received causes a mismatch.
    */
   setHorizon(index: number): void {
     this.#horizon = index;
@@ -115,7 +115,8 @@ export class Expectations {
   }
 
   /**
-   * Skips expected messages that `actual` supersedes, provided that the next expected message is before the horizon.
+   * Skips the expected messages that `actual` makes redundant, as a cumulative acknowledgement does. Skips nothing if
+   * that would reach a part of the recording that has not been replayed yet.
    */
   #skipCovered(expected: ExpectedSequence, actual: unknown): void {
     let next = expected.next;

@@ -3,8 +3,8 @@ import { isBytes } from '../../../base/core/bytes.js';
 import { MalformedError } from '../../../base/core/errors.js';
 
 /**
- * The field that marks encoded bytes. An object that already has this field or {@link ESCAPED} is wrapped in
- * {@link ESCAPED}.
+ * The JSON field that holds base64-encoded bytes. To avoid ambiguity, a user's object that has a `$bytes` or `$object`
+ * field is escaped as `{ $object: ... }`.
  */
 const BYTES = '$bytes';
 const ESCAPED = '$object';

@@ -34,8 +34,11 @@ export function zabReplayRules(group = 'zab'): ReplayRules {
 }
 
 /**
+ * Builds the rules for replaying a follower's recording while ignoring differences that are due to timing.
+ *
  * @param name - the channel's name
- * @param campaigns - the message types that the server's own timers trigger
+ * @param campaigns - the types of election messages, which are not compared because the server's own timers trigger
+ *   them
  * @param unplayed - the peers' message types that are not replayed, in addition to replies
  */
 function followerRules(name: string, campaigns: readonly string[], unplayed: readonly string[]): ReplayRules {
@@ -57,7 +60,7 @@ function followerRules(name: string, campaigns: readonly string[], unplayed: rea
 function toComparable(message: RaftMessage, campaigns: readonly string[]): unknown {
   if (campaigns.includes(message.type) || message.type === 'introduction') return undefined;
   if (message.type !== 'appendEntriesReply' || message.round === 0) return message;
-  const { type, term, round } = message; // a heartbeat reply reports whatever is durable at that instant
+  const { type, term, round } = message; // its other fields depend on disk timing
   return { type, term, round };
 }
 
@@ -66,7 +69,7 @@ function isAnswer({ type }: RaftMessage, others: readonly string[]): boolean {
 }
 
 /**
- * Assigns a message to a stream. Replies of one kind are sent in order, but replies that wait for the disk can be
+ * Classifies a message. Order is compared only within each kind, because replies that wait for a disk write can be
  * overtaken by other kinds.
  */
 function kindOf(message: RaftMessage): string {

@@ -156,7 +156,8 @@ export class SimulatedDisk<Write, Checkpoint> {
     let damage: Damage | null = null;
     for (let index = 0; index < old.length; index++) {
       if (!keep(old[index]!)) continue;
-      // The record no longer counts as last: later records may be gone from this list, but not from the disk.
+      // Track the corrupted record at its new index. It can no longer pass for a torn final write: even if the records
+      // after it are dropped from this list, they would still follow it on a real disk.
       if (index === this.#damage?.index) damage = { index: this.records.length, last: false };
       this.records.push(old[index]!);
     }

@@ -197,7 +197,10 @@ class Nemesis {
     }
   }
 
-  /** Each node loses its disk once at most, and a majority never does. */
+  /**
+   * Schedules faults that destroy a node's disk. Each node loses its disk at most once, and a majority of the nodes
+   * keep theirs.
+   */
   #loseDisks(meanMs: number, fault: (node: NodeId) => Fault): void {
     const majority = (this.#nodes.length >> 1) + 1;
     this.#every(meanMs, () => {
@@ -220,7 +223,10 @@ class Nemesis {
     }
   }
 
-  /** Draws a network partition: an isolated node, a random split, a one-way split, or a bridge. */
+  /**
+   * Draws a network partition: an isolated node, a random split, a one-way split, or a split in which one node (the
+   * bridge) still reaches both sides.
+   */
   #partition(): readonly Link[] {
     const kind = nextRandom(this.#random);
     const chosen = this.#randomNode();
@@ -239,8 +245,8 @@ class Nemesis {
   }
 
   /**
-   * Draws the gap between two faults. It is uniform rather than exponential, because logarithms differ between
-   * JavaScript engine versions.
+   * Draws the gap between two faults. It is uniform rather than exponential, because `Math.log` differs between
+   * JavaScript engine versions, and a seed must give the same faults everywhere.
    */
   #gap(mean: number): number {
     return 2 * mean * nextRandom(this.#random);

@@ -49,7 +49,10 @@ export function resolveConditions(conditions: Partial<Conditions> | undefined, b
   return resolveSettings('conditions', base, conditions, limitsOfCondition);
 }
 
-/** Numeric conditions are fractions. `clockDrift` must stay below 1, or a clock could stop. */
+/**
+ * Returns the valid range of a numeric field of {@link Conditions}. All are fractions from 0 to 1, but `clockDrift`
+ * must stay below 1, or a clock could stop.
+ */
 function limitsOfCondition(name: string): NumberRange {
   return { min: 0, max: name === 'clockDrift' ? 0.99 : 1, integer: false };
 }
@@ -61,9 +64,12 @@ export interface Delivery {
   arrive(): void;
 }
 
-/** Tracks which links are cut, and holds back the messages on clogged links. */
+/**
+ * Simulates faults of one-way links between nodes. A cut link drops its messages, and a clogged link buffers them until
+ * the fault ends.
+ */
 export class SimulatedNetwork {
-  /** The active cuts of each link. */
+  /** For each disconnected link, the active faults that cut it. Faults can overlap. */
   readonly #cut = new Map<string, Set<readonly Link[]>>();
   readonly #clogged = new Map<string, Delivery[]>();
 

@@ -26,7 +26,7 @@ export interface SimulationEnvironment<Message> {
 /** A {@link Fault} of one node. */
 export type NodeFault = Extract<Fault, { readonly node: NodeId | null }>;
 
-/** An effect that waits for a write. */
+/** A message or output that is held back until write number `after` is durable. */
 interface DeferredEffect<Message, Output> {
   readonly after: number;
   /** The message's receiver; `null` for an output. */
@@ -34,7 +34,10 @@ interface DeferredEffect<Message, Output> {
   readonly effect: Message | Output;
 }
 
-/** An action that is deferred by a pause. It runs only if the node is still in the same incarnation. */
+/**
+ * An action that is queued while the node is paused. It is dropped if the node has crashed or restarted in the
+ * meantime.
+ */
 interface Postponed {
   readonly incarnation: number;
   readonly action: () => void;
@@ -82,7 +85,10 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   /** Incremented when a pause starts or ends, so it is odd during a pause. */
   #pauses = 0;
   #postponed: Postponed[] = [];
-  /** Whether more inputs follow in the same turn. Effects are collected only after the last input. */
+  /**
+   * Whether the inputs that were queued during a pause are being processed as a batch. The machine's effects are then
+   * collected once, after the last input.
+   */
   #isBatching = false;
 
   constructor(
@@ -199,7 +205,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     });
   }
 
-  /** Ends a pause. All deferred inputs are processed together, as one turn of the driver. */
+  /** Ends a pause, and processes all queued inputs as one batch, as the real driver would. */
   #resume(): void {
     if (this.#pauses % 2 === 0) return;
     this.#pauses++;
@@ -295,7 +301,8 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   }
 
   #armWake(): void {
-    // Add a nanosecond, so that rounding cannot cause an endless series of early wake-ups.
+    // Convert the deadline from the node's drifting clock to virtual time. Add a nanosecond: otherwise rounding could
+    // wake the node just before its deadline, again and again.
     const due = (this.#machine.wakeAt - this.#clockOffset) / this.#clockRate + 1e-6;
     const at = Math.max(this.#world.now(), due);
     if (!this.up || at >= this.#wakeEventAt) return;

@@ -205,7 +205,8 @@ function runOnce<Message, Command, Output, Write, State>(
   const hosts: SimulatedHost<Command, Write, State, null, unknown>[] = [];
   const simulation = new Simulation({ seed, nodes, conditions, faults }, protocolOf(scenario, model, hosts));
   hosts.push(...simulation.nodes.values());
-  // Clients use a separate generator, so that they send the same commands when a fault is removed.
+  // Clients use their own random generator, so that they send the same commands when shrinking reruns the simulation
+  // with fewer faults.
   const state = seedRandom(seed, 0xc11e);
   const random = (): number => nextRandom(state);
   let commands = 0;

@@ -253,8 +253,8 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
   }
 
   /**
-   * Notifies about half of the other nodes, after a short delay, that a node started or stopped. Such notifications are
-   * only hints.
+   * Notifies about half of the other nodes, after a short delay, that a node started or stopped. The others are skipped
+   * on purpose, because a protocol must not rely on these notifications.
    */
   #notifyPeers(id: NodeId, up: boolean): void {
     if (!this.#peerNotices) return;

@@ -40,7 +40,10 @@ export class SlowJournal extends MemoryJournal {
     return super.close();
   }
 
-  /** Rejects the appends that are not durable, and all later calls. */
+  /**
+   * Simulates a crash. The journal is closed first, so the pending appends reject instead of being stored, as do all
+   * later calls.
+   */
   crash(): void {
     void super.close();
     this.#flush();

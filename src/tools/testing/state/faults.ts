@@ -50,10 +50,13 @@ interface Extension {
 
 const DISTURBANCES: Disturbances = { loss: 0.01, duplication: 0.01, maxDelayMs: 20, maxWriteMs: 10 };
 
-/** In election timeouts: the maximum delay before the first fault, duration of a fault, and gap between faults. */
+/**
+ * Three upper limits, each in multiples of the election timeout: the delay before the first fault, the duration of a
+ * fault, and the gap between two faults.
+ */
 const [MAX_FIRST_DELAY, MAX_DURATION, MAX_GAP] = [0.1, 3, 3];
 
-/** The share of faults that are freezes, where members can freeze. */
+/** The fraction of faults that pause a process. Applies only to members that support `freeze`. */
 const FREEZE_SHARE = 0.2;
 
 /**

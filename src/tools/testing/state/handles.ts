@@ -54,7 +54,7 @@ function functionsOf<Result>(names: object, call: (name: string, args: readonly 
   return Object.freeze(Object.fromEntries(entries)) as Result;
 }
 
-/** Wraps calls so that they move the clock. */
+/** Wraps a state's commands and queries, so that each call advances the virtual clock until it settles. */
 function drivenCalls<State extends AnyState>(
   { driver }: World,
   { commands, queries }: State,

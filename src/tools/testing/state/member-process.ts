@@ -126,7 +126,8 @@ export class MemberProcess implements Member {
     let lastDue: unknown;
     stateMachine.apply = (...args) => {
       const answers = apply(...args);
-      // The timer for a new deadline must fire on time.
+      // A change of the state's next scheduled deadline counts as activity too. Otherwise the timer for that deadline
+      // would be treated as idle maintenance, which may fire late.
       const due = (stateMachine as CollectionMachine).contents.store.scheduler.next?.[0];
       if (!areKeepAlives(answers) || due !== lastDue) timeline.recordActivity();
       lastDue = due;
@@ -152,7 +153,10 @@ export class MemberProcess implements Member {
   }
 }
 
-/** Whether all results of a state machine, including nested batches, are for updates, keep-alives or session ends. */
+/**
+ * Whether the applied commands were only session housekeeping (updates, keep-alives or session ends), which does not
+ * count as activity. Such commands return the type `done`. Batches are checked recursively.
+ */
 function areKeepAlives(answers: unknown): boolean {
   if (Array.isArray(answers)) return answers.every(areKeepAlives);
   return (Object(answers) as { readonly type?: unknown }).type === 'done';

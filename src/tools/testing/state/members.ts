@@ -6,9 +6,9 @@ import type { Replica, ReplicaNode } from '../../../replication/state/replica.js
 import type { World } from './world.js';
 
 /**
- * How long members need, once they have a leader, to announce their state definition and set the session limits, in
- * milliseconds. A session that opened before then would use a keep-alive interval so long that the virtual clock would
- * count each keep-alive as activity.
+ * How long to wait after an election for the members to announce their state definition and set the session limits, in
+ * milliseconds. A session that opened earlier would get a very long keep-alive interval. The virtual clock counts long
+ * timers as activity, so each keep-alive would interrupt its skipping of idle time.
  */
 const ANNOUNCE_MS = 2000;
 
@@ -112,7 +112,11 @@ export class Members<Process extends Member = Member> {
     for (const member of members) if (this.#reachesMajority(member)) await member.replica.ready({ timeoutMs });
   }
 
-  /** @throws QuorateError with code `timeout` */
+  /**
+   * Polls until a majority follows one leader, and returns the leader's id.
+   *
+   * @throws QuorateError with code `timeout`
+   */
   async awaitLeader(): Promise<NodeId> {
     const { settings, timeline } = this.#world;
     for (let poll = 0; poll < MAX_ELECTIONS * POLLS_PER_ELECTION; poll++) {

@@ -144,7 +144,11 @@ export class FaultyNetwork {
     };
   }
 
-  /** @param queue - the in-flight messages that this message must not overtake */
+  /**
+   * Passes a message to `receive`, subject to random loss, duplication and delay.
+   *
+   * @param queue - the in-flight messages that this message must not overtake
+   */
   #deliver(message: unknown, queue: unknown[], receive: (message: unknown) => void): void {
     const { loss, duplication } = this.disturbances;
     const maxDelayMs = Math.max(this.disturbances.maxDelayMs, this.#isLikeTcp ? 1 : 0);

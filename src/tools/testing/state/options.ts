@@ -59,7 +59,12 @@ export interface Settings extends Required<
 const KEYS = `${RAFT_TUNING_KEYS} callTimeoutMs maxWatches replicate onError log onWarning wallMs openNode` as const;
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz';
 
-/** @param call - the public function that takes the options @throws InvalidOptionError */
+/**
+ * Validates the options of a test cluster, and applies the defaults.
+ *
+ * @param call - the name of the public function, for error messages
+ * @throws InvalidOptionError
+ */
 export function checkSettings(call: string, options: TestClusterOptions): Settings {
   checkOptionKeys(call, checkOptions('options', options), KEYS);
   const { members = 3, seed = 1, wallMs = 1_735_689_600_000, electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;

@@ -29,7 +29,7 @@ export interface TestTime {
   run<Value>(work: PromiseLike<Value> | (() => PromiseLike<Value>), options?: RunOptions): Promise<Value>;
 }
 
-/** The {@link TestTime} of a world. */
+/** Creates the public time controls (`clock`, `advance` and `run`) for a test's simulated environment. */
 export function timeOf({ timeline, driver }: World): TestTime {
   return {
     clock: timeline.clock,

@@ -20,7 +20,7 @@ const DELIVERY_MS = 10;
 
 /** A pending operation that keeps the clock advancing. */
 interface Wait {
-  /** A `call` has no deadline here, because it has its own timeout. */
+  /** The method that created the wait. A `call` has no deadline here, because library calls have their own timeouts. */
   readonly kind: 'call' | 'run' | 'advance';
   /** The virtual time at which the wait expires. */
   until: number;
@@ -32,7 +32,10 @@ type Port = InstanceType<typeof MessageChannel>['port2'];
 
 const wake = (port: Port): void => port.postMessage(null);
 
-/** Moves a {@link Timeline} while something waits and nothing else can progress. */
+/**
+ * Advances virtual time automatically. While the test awaits an operation, it lets all pending promise callbacks run,
+ * fires the next timer of the {@link Timeline}, and repeats.
+ */
 export class TimeDriver {
   readonly #timeline: Timeline;
   readonly #waits = new Set<Wait>();
@@ -77,8 +80,8 @@ export class TimeDriver {
   }
 
   /**
-   * Waits passively for a promise. The clock advances only by `DELIVERY_MS`: once now, and once after each call or
-   * `advance`.
+   * Waits for a watch's next result, which may never come, without running the clock indefinitely. The clock advances
+   * only by `DELIVERY_MS`: once now, and once after each call or `advance`.
    */
   follow<Value>(promise: Promise<Value>): Promise<Value> {
     this.#readers++;
@@ -97,7 +100,10 @@ export class TimeDriver {
     if (!this.#isDriving) void this.#drive();
   }
 
-  /** Makes the next step wait for real `work`, which must not reject. Call it from a timer. */
+  /**
+   * Stops virtual time until real asynchronous `work`, such as a thread pool task, has finished. `work` must not
+   * reject. Call this from a virtual timer's callback.
+   */
   pauseUntil(work: Promise<unknown>): void {
     this.#wake = (port) => {
       this.#wake = wake;
@@ -140,8 +146,8 @@ export class TimeDriver {
 
   async #drive(): Promise<void> {
     this.#isDriving = true;
-    // A port message arrives only after the microtask queue has drained, however long the promise chains are. Fake
-    // timers do not affect it.
+    // Yield to the event loop between steps through a `MessageChannel`. Its message arrives only after all pending
+    // promise callbacks have run, and a test runner's fake timers do not affect it.
     const { port1, port2 } = new MessageChannel();
     for (;;) {
       await new Promise((resolve) => {

@@ -11,24 +11,27 @@ interface Timer {
 const MAINTENANCE_MS = 60_000;
 
 /**
- * A cluster is idle after this many election timeouts without activity. An election and its follow-up work take less.
+ * A cluster counts as idle after this many election timeouts without activity. That is long enough for an election to
+ * finish and for the cluster to settle under its new leader.
  */
 const IDLE_AFTER = 5;
 
 /**
- * A leap (a jump of the clock over idle time) is at most this fraction of the preceding idle time, which bounds how
- * late maintenance timers fire.
+ * Limits a leap (a jump of the clock over idle time) to this fraction of the time that the cluster has been idle,
+ * though `MAINTENANCE_MS` is always allowed. Maintenance timers that come due during a leap fire at its end, so this
+ * bounds their delay.
  */
 const LEAP_SHARE = 1 / 16;
 
 /**
- * Apps use longer leaps. Their maintenance timers are paused during a leap, so short leaps would barely advance them.
+ * The value of `LEAP_SHARE` for test apps. An app's maintenance timers are paused during a leap instead of firing late,
+ * so shorter leaps would gain almost no accuracy.
  */
 export const APP_LEAP_SHARE = 1;
 
 /**
- * The virtual time of a test cluster. Unlike `VirtualClock`, it can leap over idle time, since a month has 26 million
- * heartbeats.
+ * The virtual time of a test cluster. Unlike `VirtualClock`, it can skip idle time in one jump, called a leap. Without
+ * leaps, advancing by a month would simulate 26 million heartbeats. The effect of a leap depends on the kind of timer:
  *
  * - Protocol timers (nodes, network, disks) are paused during a leap, as if all machines were suspended.
  * - Maintenance timers (short timers that members and clients set while the cluster is idle) fire late, when the leap
@@ -38,11 +41,11 @@ export const APP_LEAP_SHARE = 1;
  */
 export class Timeline {
   #now = 0;
-  /** The sum of all leaps. */
+  /** The total idle time that has been skipped. */
   #leaptMs = 0;
   #activeAt = 0;
   #lastLeapEnd = 0;
-  /** There is no leap before this time. */
+  /** No idle time may be skipped before this time. */
   #busyUntil = 0;
   readonly #wallMs: number;
   readonly #electionTimeoutMs: number;
@@ -79,8 +82,8 @@ export class Timeline {
   };
 
   /**
-   * The clock for user code in a simulated app. Leaps are held off after each timer, so that the timer's calls arrive
-   * on time.
+   * The clock for user code in a simulated app. After one of its timers fires, no time is skipped for one election
+   * timeout, so that requests made by the callback are not delayed.
    */
   readonly programClock: Clock = {
     ...this.clock,
@@ -96,7 +99,8 @@ export class Timeline {
     ...this.protocolClock,
     after: (ms, callback) => {
       if (ms <= MAINTENANCE_MS) return this.protocolClock.after(ms, callback);
-      // A renewal may still cancel the timer.
+      // Stop skipping time shortly before a long timer is due. That gives the paused short timers a chance to run
+      // first, such as a lease renewal that cancels this timer.
       const cancels = [this.#preventLeapsBefore(ms, MAINTENANCE_MS), this.programClock.after(ms, callback)];
       return () => cancels.forEach((cancel) => cancel());
     },
@@ -126,7 +130,7 @@ export class Timeline {
     this.#busyUntil = Math.max(this.#busyUntil, this.#now + ms);
   }
 
-  /** Prevents leaps during the last `lastMs` of the next `ms`. */
+  /** Prevents skipping time during the last `lastMs` before a deadline that is `ms` from now. */
   #preventLeapsBefore(ms: number, lastMs: number): Cancel {
     return this.clock.after(Math.max(ms - lastMs, 0), () => this.#stayBusy(Math.min(ms, lastMs)));
   }
@@ -148,7 +152,10 @@ export class Timeline {
     return this.#now - this.#activeAt >= IDLE_AFTER * this.#electionTimeoutMs;
   }
 
-  /** Skips idle time if possible. Leaves one election timeout between leaps, so that late maintenance can finish. */
+  /**
+   * Skips idle time if possible. Leaves one election timeout between two skips, so that the maintenance work that the
+   * first one delayed can finish.
+   */
   #leap(limit: number): void {
     const gapMs = this.#electionTimeoutMs;
     if (!this.#isIdle || this.#now <= this.#busyUntil || this.#now - this.#lastLeapEnd < gapMs) return;
@@ -163,8 +170,8 @@ export class Timeline {
 
 function arm(queue: EventQueue<Timer>, now: number, ms: number, callback: () => void): Cancel {
   const timer: Timer = { callback };
-  // Enforce a minimum delay. A tiny delay would not change a large time, so a timer that checks its deadline would
-  // rearm forever.
+  // Enforce a minimum delay. Added to a large `now`, a tiny delay is lost to floating-point rounding, so a callback
+  // that rearms its timer until a deadline has passed would loop forever.
   const delayMs = checkDelay('ms', ms) > 0 ? Math.max(ms, 0.001) : 0;
   queue.add(now + delayMs, timer);
   return () => void (timer.callback = null);

@@ -71,7 +71,7 @@ export class StreamFixture {
     });
   }
 
-  /** Appends once, and returns the result even if it is a refusal. */
+  /** Appends once, and returns the engine's result, even if that is an error (`{ refused }`). */
   async tryAppend(
     stream: Engine.StreamInfo,
     drafts: Drafts,

@@ -58,7 +58,10 @@ type GroupTest = (
   run: (members: GroupMembers, offsets: readonly number[]) => Promise<void>,
 ) => ConformanceCase;
 
-/** Cases on a stream with three records in its first partition. */
+/**
+ * Wraps `test` so that each case gets an empty consumer group on a stream with three records in partition 0, and the
+ * offsets of those records.
+ */
 const inGroup =
   (test: StreamTest): GroupTest =>
   (name, run) =>

@@ -244,7 +244,10 @@ export function raceCases(test: StreamTest): ConformanceCase[] {
   ];
 }
 
-/** Sweeps until retention has removed the first record. */
+/**
+ * Runs retention sweeps until the start offset of partition 0 has moved past `start`, and then until the engine has
+ * nothing left to sweep.
+ */
 async function untilSwept(fixture: StreamFixture, stream: StreamInfo, start: number): Promise<void> {
   await fixture.until('retention to remove records', async () => {
     await fixture.engine.sweep(stream);
