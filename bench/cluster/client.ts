@@ -37,7 +37,7 @@ export interface Run {
   readonly keys?: number;
 }
 
-/** A message to the client process: `run` starts a run, and `deadline` stops it early. */
+/** A message to the client process: `run` starts a run, and `end` stops it early. */
 export type ToClient = { readonly type: 'run'; readonly run: Run } | { readonly type: 'end' };
 
 /** The result of a {@link Run}. */

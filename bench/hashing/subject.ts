@@ -10,7 +10,7 @@ export interface Question {
   readonly subject: string;
   readonly nodes: number;
   /**
-   * `timeLookups`: nanoseconds per lookup. `timeBuild`: milliseconds until the first lookup. `point`: bytes per virtual
+   * `lookup`: nanoseconds per lookup. `build`: milliseconds until the first lookup. `point`: bytes per virtual
    * node.
    */
   readonly what: 'lookup' | 'build' | 'point';

@@ -14,7 +14,7 @@ interface StringSetting {
  * One selector per validation round, which picks the coercion to try from a string's candidates: the first non-list
  * coercion, then the second, then the list. If there is no such coercion, the raw string is used.
  */
-const ROUNDS: readonly ((candidates: readonly unknown[]) => unknown)[] = [
+const CANDIDATE_PICKERS: readonly ((candidates: readonly unknown[]) => unknown)[] = [
   (candidates) => candidates.slice(0, -1)[1] ?? candidates[0],
   (candidates) => candidates.slice(0, -1)[2] ?? candidates[0],
   (candidates) => candidates.at(-1),
@@ -43,7 +43,7 @@ export async function coerceBehindFallbacks<Value>(
     input,
     strings.filter(({ readings: candidates, output }) => candidates[0] !== output),
   );
-  for (const pick of ROUNDS) {
+  for (const pick of CANDIDATE_PICKERS) {
     if (remaining.length === 0) break;
     const trial = await tryValidate(schema, withCandidates(input, remaining, pick));
     if (trial.issues !== undefined) continue;

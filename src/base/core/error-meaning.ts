@@ -127,7 +127,8 @@ function provesNotSent(error: unknown, isRelevant: (cause: PlatformError) => boo
   for (const cause of causesOf(error) as PlatformError[]) {
     const { errors } = cause;
     if (isQuorateError(cause)) {
-      if (cause.outcome === 'unknown') return false; // an earlier attempt may have been sent; the cause describes only the last attempt
+      // An earlier attempt may have been sent; the cause describes only the last attempt.
+      if (cause.outcome === 'unknown') return false;
       if (classifyQuorateError(cause).kind === 'not-taken') return true;
     } else if (Array.isArray(errors) && errors.length > 0) {
       return depth > 0 && errors.every((inner) => provesNotSent(inner, isRelevant, depth - 1));
@@ -155,7 +156,8 @@ function refersToServer(error: PlatformError, server: string): boolean | undefin
   const namedHost = (isIp ? error.address : undefined) ?? error.hostname;
   if (namedHost !== undefined) return namedHost === host;
   if (host === 'localhost' && (error.address === '127.0.0.1' || error.address === '::1')) return true;
-  const attempted = /attempted address: (\S+),/.exec(error.message)?.[1]; // the connect timeout error of `fetch` has the address only in its message
+  // The connect timeout error of `fetch` has the address only in its message.
+  const attempted = /attempted address: (\S+),/.exec(error.message)?.[1];
   return attempted === `${host}:${port}` ? true : undefined;
 }
 

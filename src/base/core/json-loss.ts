@@ -38,7 +38,8 @@ const CHANGES: Readonly<Partial<Record<string, string>>> = {
 export function warnOfJsonChange(label: string, value: unknown, options: LogOptions): void {
   let change: string | undefined;
   JSON.stringify(value, function (this: Record<string, unknown>, key, part: unknown) {
-    change ??= changeOf(this[key], Array.isArray(this)); // inspect the original value, since `toJSON` has already converted `part`
+    // Inspect the original value, since `toJSON` has already converted `part`.
+    change ??= changeOf(this[key], Array.isArray(this));
     return change === undefined && typeof part !== 'bigint' ? part : undefined;
   });
   if (change !== undefined) reportLoss(options, `${label} has ${change}; convert it to plain data`);

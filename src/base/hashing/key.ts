@@ -32,7 +32,7 @@ export type KeyHash = (key: Key, seed?: number) => number;
  */
 export function toUint32(value: number, name = 'the result of hash', remedy = ''): number {
   const bits = refuseBigint(value, name) >>> 0;
-  if (bits === 0) checkZero(value, name, remedy);
+  if (bits === 0) reportAccidentalZero(value, name, remedy);
   return bits;
 }
 
@@ -46,7 +46,7 @@ export function refuseBigint(value: number, name = 'the result of hash'): number
   throw new InvalidOptionError(name, value, 'a number, not a bigint; use Number(BigInt.asUintN(32, value))');
 }
 
-function checkZero(value: number, name: string, remedy: string): void {
+function reportAccidentalZero(value: number, name: string, remedy: string): void {
   if (String(value) === '0') return;
   const allowed = `a whole number from 0 to 2^32 - 1${remedy}`;
   if (typeof value !== 'number' && Number.isNaN(Number(value))) throw new InvalidOptionError(name, value, allowed);
@@ -57,7 +57,7 @@ function checkZero(value: number, name: string, remedy: string): void {
  * Converts a seed to an unsigned 32-bit integer. Compatibility: a non-numeric seed becomes 0 with a warning instead of
  * an error, because users may have stored hashes that were computed that way.
  */
-function checkSeed(seed: number): number {
+function normalizeSeed(seed: number): number {
   return toUint32(Number.isNaN(Number(seed)) ? NaN : seed, 'seed', '; use 0 to keep stored hashes');
 }
 
@@ -77,7 +77,7 @@ const views: Uint8Array[] = [];
  */
 export function hashKey32(key: KeyLike, seed = 0): number {
   const bytes = bytesOf(key);
-  const bits = seed === 0 ? 0 : checkSeed(seed);
+  const bits = seed === 0 ? 0 : normalizeSeed(seed);
   const { inputValidation } = murmur;
   murmur.inputValidation = false; // validation would scan every byte; restored below for other users of the package
   const hash = murmur.x86.hash32(bytes, bits);
@@ -92,7 +92,7 @@ export function hashKey32(key: KeyLike, seed = 0): number {
  * @param seed - a 32-bit integer; each gives a different hash function. Default: 0
  */
 export function hashKey128(key: KeyLike, seed = 0): string {
-  return murmur.x64.hash128(bytesOf(key), checkSeed(seed));
+  return murmur.x64.hash128(bytesOf(key), normalizeSeed(seed));
 }
 
 /** Up to this length, copying characters in a loop is faster than calling the encoder. */

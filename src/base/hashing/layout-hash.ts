@@ -59,7 +59,8 @@ export abstract class LayoutHash implements ConsistentHash {
   }
 
   add(node: string, weight = 1): void {
-    if (this.weightsByNode.get(node) === weight) return; // avoid a rebuild when service discovery resends an unchanged node
+    // Avoid a rebuild when service discovery resends an unchanged node.
+    if (this.weightsByNode.get(node) === weight) return;
     checkNode([node, weight]);
     this.admit(node, weight);
     this.#usedCapacity = this.takenWith(node, weight);

@@ -244,7 +244,7 @@ class GatherCall<Answer> {
     const request = this.#request;
     new Promise<Answer>((answer) => answer(request(member, controller.signal)))
       .then(onAnswer)
-      .catch((error: unknown) => record(isRefusal(error) ? this.#no : this.#unknown, error));
+      .catch((error: unknown) => record(hadNoEffect(error) ? this.#no : this.#unknown, error));
     return !this.#isDecided;
   }
 
@@ -333,7 +333,7 @@ function isVacuous(part: Part): boolean {
 }
 
 /** Whether an error proves that the request had no effect. */
-function isRefusal(error: unknown): boolean {
+function hadNoEffect(error: unknown): boolean {
   return isQuorateError(error) && error.outcome === 'failed';
 }
 

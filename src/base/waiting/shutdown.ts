@@ -174,5 +174,6 @@ function exit(signal: NodeJS.Signals): void {
   // Re-raise the signal, so that the parent process sees it. This runs after the other exit listeners, in which loggers
   // flush.
   process.once('exit', () => process.kill(process.pid, signal));
-  process.exit(128 + constants.signals[signal]); // the conventional exit code, in case the signal has no effect, as for PID 1
+  // The conventional exit code, in case the signal has no effect, as for PID 1.
+  process.exit(128 + constants.signals[signal]);
 }

@@ -108,7 +108,8 @@ export function holdsBody(result: unknown): result is object {
 export function keepLinked(result: unknown, controller: AbortController, signal: AbortSignal | undefined): void {
   if (signal === undefined || !holdsBody(result)) return;
   if (signal.aborted) return controller.abort(signal.reason);
-  if (!retained.has(result)) retained.set(result, controller.signal); // in nested calls, keep the first (innermost) signal, which references the outer ones
+  // In nested calls, keep the first (innermost) signal, which references the outer ones.
+  if (!retained.has(result)) retained.set(result, controller.signal);
   retained.set(controller.signal, [controller, signal]);
   const target = new WeakRef(controller);
   const unlink = onAbort(signal, () => {
@@ -116,7 +117,8 @@ export function keepLinked(result: unknown, controller: AbortController, signal:
     target.deref()?.abort(signal.reason);
   });
   unlinker ??= new FinalizationRegistry((collected) => collected.deref()?.());
-  unlinker.register(controller, new WeakRef(unlink)); // a strong reference could keep the result alive, through other listeners of the signal
+  // A strong reference could keep the result alive, through other listeners of the signal.
+  unlinker.register(controller, new WeakRef(unlink));
 }
 /* eslint-enable no-restricted-globals */
 

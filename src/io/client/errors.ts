@@ -50,14 +50,14 @@ export class UnconfirmedError extends QuorateError {
 }
 
 /** Server errors that the client handles internally, and that have no error code of their own. */
-type Refusal = 'compacted' | 'future-revision' | 'auth-disabled' | 'unknown-node';
+type ServerErrorTag = 'compacted' | 'future-revision' | 'auth-disabled' | 'unknown-node';
 
 /** Tags an error while the server's response is parsed, so that callers need not match the error message. */
-export function tagRefusal(refusal: Refusal | undefined, error: QuorateError): QuorateError {
+export function tagRefusal(refusal: ServerErrorTag | undefined, error: QuorateError): QuorateError {
   return refusal === undefined ? error : Object.assign(error, { refusal });
 }
 
 /** Whether {@link tagRefusal} has tagged the error with `refusal`. */
-export function isRefusal(error: unknown, refusal: Refusal): boolean {
-  return (Object(error) as { readonly refusal?: Refusal }).refusal === refusal;
+export function isRefusal(error: unknown, refusal: ServerErrorTag): boolean {
+  return (Object(error) as { readonly refusal?: ServerErrorTag }).refusal === refusal;
 }

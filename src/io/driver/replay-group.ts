@@ -29,7 +29,8 @@ export async function replayGroup(
 /** Checks that `for await` can read what a user's journal has returned. */
 function checkReplay<Items>(items: Items, name = 'the result of journal.replay'): Items {
   if (Symbol.asyncIterator in Object(items) || Symbol.iterator in Object(items)) return items;
-  if (isPromise(items)) items.then(null, () => {}); // avoids an unhandled rejection; the caller gets the error below instead
+  // Avoids an unhandled rejection; the caller gets the error below instead.
+  if (isPromise(items)) items.then(null, () => {});
   throw new InvalidOptionError(name, items, 'an async iterable, as an async generator returns');
 }
 

@@ -3,7 +3,7 @@ import { isQuorateError, QuorateError, type Outcome } from '../../base/core/erro
 import { reasonOf } from '../../base/core/reason.js';
 
 /** Patterns of error messages, each with its code and remedy. All other errors count as temporary. */
-const KINDS: readonly (readonly [RegExp, string, string])[] = [
+const ERROR_PATTERNS: readonly (readonly [RegExp, string, string])[] = [
   [/^(NOAUTH|WRONGPASS|DENIED|ERR AUTH|ERR invalid password)/, 'unauthorized', 'check user and password'],
   [/^NOPERM|^ERR (The user executing the script|ACL failure)/, 'unauthorized', 'give the user this permission'],
   [/^CROSSSLOT|^ERR SELECT is not allowed/, 'wrong-server', 'use redis+cluster:// for a cluster, without a database'],
@@ -24,7 +24,7 @@ const KINDS: readonly (readonly [RegExp, string, string])[] = [
 ];
 
 /** Errors that a script may raise after it has already written. Redis does not roll back. */
-const IN_SCRIPT = /^(ERR|WRONGTYPE|NOPERM) .*\bscript: /;
+const MID_SCRIPT_ERROR = /^(ERR|WRONGTYPE|NOPERM) .*\bscript: /;
 
 /**
  * Wraps a Redis or driver error with a code and a remedy.
@@ -36,9 +36,13 @@ export function redisError(error: unknown, outcome: Outcome): QuorateError {
   // Strip the command's arguments, which the client attaches and the server may echo: they can include the password.
   const reason = reasonOf(error).replace(/, with args beginning with.*/s, '');
   const cause = 'command' in Object(error) ? new Error(reason) : error;
-  const [, code, remedy] = KINDS.find(([pattern]) => pattern.test(reason)) ?? [null, 'unavailable', 'try again later'];
-  const isRefusal = /^[A-Z]+ /.test(reason) && !IN_SCRIPT.test(reason);
-  return new QuorateError(code, `Redis: ${reason}; ${remedy}`, { cause, outcome: isRefusal ? 'failed' : outcome });
+  const [, code, remedy] = ERROR_PATTERNS.find(([pattern]) => pattern.test(reason)) ?? [
+    null,
+    'unavailable',
+    'try again later',
+  ];
+  const hadNoEffect = /^[A-Z]+ /.test(reason) && !MID_SCRIPT_ERROR.test(reason);
+  return new QuorateError(code, `Redis: ${reason}; ${remedy}`, { cause, outcome: hadNoEffect ? 'failed' : outcome });
 }
 
 /** The original server or client message of an error from {@link redisError}. */

@@ -179,7 +179,8 @@ const SQLITE_PERMANENT_NUMBERS: readonly number[] = [1, 3, 8, 18, 19, 20, 23, 25
 
 /** Whether the statement would keep failing until someone intervenes. */
 export function isPermanent(error: unknown): boolean {
-  if (faultOf(error) === 'conflict') return false; // our row-locking triggers report retryable conflicts with codes that are otherwise permanent
+  // Our row-locking triggers report retryable conflicts with codes that are otherwise permanent.
+  if (faultOf(error) === 'conflict') return false;
   return errorChainOf(error).some(isPermanentDriverError);
 }
 

@@ -6,7 +6,7 @@ import { statementsOf, type Statements } from './statements.js';
 type Method = (...args: unknown[]) => unknown;
 type Members = Record<string | symbol, unknown>;
 
-const guarded = new WeakMap<Statements, unknown>();
+const proxyByTransaction = new WeakMap<Statements, unknown>();
 
 /**
  * Returns a transaction's underlying driver connection, for use with an ORM: a `pg` client, a reserved `postgres`
@@ -26,12 +26,12 @@ export function connectionOf<Connection = unknown>(query: DriverQuery): Connecti
       'the query function that the transaction passed to your callback, not a wrapper; and the connections of the Database must have a driver';
     throw new InvalidOptionError('query', query, allowed);
   }
-  if (!guarded.has(statements)) {
+  if (!proxyByTransaction.has(statements)) {
     const guard =
       statements.dialect === 'sqlite' ? guardSqlite : typeof driver === 'function' ? guardPostgres : guardClient;
-    guarded.set(statements, guard(driver as Members, statements));
+    proxyByTransaction.set(statements, guard(driver as Members, statements));
   }
-  return guarded.get(statements) as Connection;
+  return proxyByTransaction.get(statements) as Connection;
 }
 
 /** A proxy for `target` in which each function in `replacements` wraps the member of the same name. */

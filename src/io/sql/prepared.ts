@@ -4,7 +4,7 @@ import { encoder } from '../../base/core/utf8.js';
 /** The SQLSTATEs for a prepared statement that is missing, or exists already. In both cases nothing was executed. */
 const SESSION_MISMATCH_CODES: readonly unknown[] = ['26000', '42P05'];
 
-const MARK = ' /* prepared */';
+const PREPARE_MARKER = ' /* prepared */';
 
 /**
  * The maximum number of prepared statements per connection, since each takes server memory until the connection ends.
@@ -27,16 +27,16 @@ interface PgClient {
  * `Database.transaction` ignores the mark. Never send a marked statement in any other transaction: if a pooler has lost
  * the prepared statement, the error would abort that transaction.
  */
-export const prepared = (text: string): string => text + MARK;
+export const prepared = (text: string): string => text + PREPARE_MARKER;
 
 /** Undoes {@link prepared}. */
-export const unmarked = (text: string): string => (isMarked(text) ? text.slice(0, -MARK.length) : text);
+export const unmarked = (text: string): string => (isMarked(text) ? text.slice(0, -PREPARE_MARKER.length) : text);
 
 /**
  * Whether {@link prepared} has marked the statement. A JavaScript caller may pass its driver's query object instead of
  * a string.
  */
-export const isMarked = (text: unknown): boolean => typeof text === 'string' && text.endsWith(MARK);
+export const isMarked = (text: unknown): boolean => typeof text === 'string' && text.endsWith(PREPARE_MARKER);
 
 /** Runs a statement on a client of `pg`, under a name if {@link prepared} has marked it. */
 export function queryPg(pool: object, client: PgClient, text: string, values: unknown[]): Promise<unknown> {

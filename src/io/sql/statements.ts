@@ -159,7 +159,8 @@ export class Statements {
   }
 
   async #afterFailure(text: string, error: unknown): Promise<void> {
-    if (isQuorateError(error, 'database-unavailable')) return this.fail(error); // stop here: some drivers would reconnect and run later statements outside the transaction
+    // Stop here: some drivers would reconnect and run later statements outside the transaction.
+    if (isQuorateError(error, 'database-unavailable')) return this.fail(error);
     if (this.#state !== 'open' || hasCode(error, IN_FAILED_TRANSACTION)) return;
     const dialect = this.dialect;
     this.#failure = { error, isFinal: false };

@@ -99,7 +99,8 @@ export class WakeNotifier {
     while (this.#unsent.size > 0) {
       const messages = [...this.#unsent];
       this.#unsent.clear();
-      await channel.send(messages).catch(() => {}); // safe to ignore: watchers also poll, and report an outage themselves
+      // Safe to ignore: watchers also poll, and report an outage themselves.
+      await channel.send(messages).catch(() => {});
       await pauseInBackground(this.#clock, BATCH_DELAY_MS, this.#closed.signal);
     }
     this.#sending = undefined;

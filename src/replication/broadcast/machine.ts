@@ -222,7 +222,8 @@ export class CausalBroadcastMachine extends BaseMachine<
     delete peer.start;
     const skipped = seen[sender] === undefined ? 0 : start.after + 1 - first;
     if (skipped > 0) this.output({ type: 'lost', sender, count: skipped });
-    if (start.after < run!) seen[sender] ??= start.after; // the sender has restarted; this makes `#beginAt` emit `resumed`
+    // The sender has restarted; this makes `#beginAt` emit `resumed`.
+    if (start.after < run!) seen[sender] ??= start.after;
     this.#beginAt(sender, Math.min(first, Math.max(start.after, run!) + 1));
   }
 
@@ -243,7 +244,8 @@ export class CausalBroadcastMachine extends BaseMachine<
     const at = waiting.findLastIndex((other) => other.number <= number) + 1;
     if (waiting[at - 1]?.number === number) return;
     waiting.splice(at, 0, message);
-    if (waiting.length > this.#options.maxKept) waiting.pop(); // buffer full: the dropped value is requested again later
+    // Buffer full: the dropped value is requested again later.
+    if (waiting.length > this.#options.maxKept) waiting.pop();
   }
 
   /** Delivers all buffered values whose causal dependencies are met. */

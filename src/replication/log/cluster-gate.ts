@@ -89,7 +89,8 @@ export class ClusterGate<Message> {
     const { type, entries = [] } = message as { readonly type: string; readonly entries?: readonly unknown[] };
     const isAppend = (type === 'appendEntries' || type === 'accept') && entries.length > 0;
     if (!isAppend) return { $clusterId, ...message };
-    if (contact !== undefined) return message; // The peer is too old to use cluster ids, so omit the id and keep the binary format.
+    // The peer is too old to use cluster ids, so omit the id and keep the binary format.
+    if (contact !== undefined) return message;
     return { $clusterId, ...message, entries: entries.slice(0, MAX_ENTRIES_TO_UNKNOWN) };
   }
 

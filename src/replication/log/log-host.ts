@@ -151,7 +151,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     try {
       this.addresses.add(options.currentMembers());
       this.#offerFirstCommand();
-      this.driver.command({ type: 'leadIfAlone' }); // Elect a sole voter now, so that the first call does not fail with `not-leader`.
+      // Elect a sole voter now, so that the first call does not fail with `not-leader`.
+      this.driver.command({ type: 'leadIfAlone' });
     } catch (error) {
       this.driver.close(); // The constructor throws, so the caller cannot close the node itself.
       throw error;
@@ -343,7 +344,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   /** Restores the state machine from another member's snapshot, which is now durable, and then calls `installed`. */
   install(index: number, installed: () => void): void {
     this.snapshots.install(index, () => {
-      this.witness.keep([]); // Reset the divergence detector: the snapshot may cover a member's removal and re-addition.
+      // Reset the divergence detector: the snapshot may cover a member's removal and re-addition.
+      this.witness.keep([]);
       this.log.installed(index);
       tell(() => this.#options.events.emit('installed', index));
       installed();

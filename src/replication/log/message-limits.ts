@@ -80,9 +80,9 @@ export class MessageLimits {
     if (this.#refusals.size === 0) return declared;
     this.forgetOldRefusals();
     const { isQuorum } = this.#node.standing(0);
-    const sizes = members.map((member) => this.#maxUnrefusedBytes(member));
-    const refusesMore = (size: number): boolean => isQuorum(members.filter((_, i) => sizes[i]! <= size));
-    return Math.min(declared, ...sizes.filter(refusesMore));
+    const memberLimits = members.map((member) => this.#maxUnrefusedBytes(member));
+    const quorumRejectsAbove = (size: number): boolean => isQuorum(members.filter((_, i) => memberLimits[i]! <= size));
+    return Math.min(declared, ...memberLimits.filter(quorumRejectsAbove));
   }
 
   /** Describes the limit that determines {@link largestCommand}, for an error message. */

@@ -219,7 +219,8 @@ export async function restoreWhole(
       pendingRead ??= source.next();
       const next = await pendingRead;
       if (next.done === true) return;
-      if (hasReturned) await new Promise(() => {}); // Suspend a late reader forever. Throwing would cause an unhandled rejection in user code.
+      // Suspend a late reader forever. Throwing would cause an unhandled rejection in user code.
+      if (hasReturned) await new Promise(() => {});
       pendingRead = undefined;
       isWaiting = false;
       yield next.value;

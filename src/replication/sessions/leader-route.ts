@@ -292,7 +292,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     const tick = search?.requestStarted() ?? 0;
     const onAnswer = (value: unknown): unknown => {
       search?.requestEnded(tick, 'answered');
-      if (target === this.#leader && isBytes(body)) this.#confirm(); // Only a successful proposal proves leadership: followers answer other requests too.
+      // Only a successful proposal proves leadership: followers answer other requests too.
+      if (target === this.#leader && isBytes(body)) this.#confirm();
       return value;
     };
     return answer.then(onAnswer, async (error: unknown) => {

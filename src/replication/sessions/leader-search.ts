@@ -164,7 +164,8 @@ export class LeaderSearch {
       } catch (error) {
         known = null;
         route.onFailure(id);
-        if (isQuorateError(error, 'unreachable')) break; // Polling resumes when the member connects, or when another request is late.
+        // Polling resumes when the member connects, or when another request is late.
+        if (isQuorateError(error, 'unreachable')) break;
         if (isTemporary(error)) failures = await backOffUntilWoken(backoff, failures + 1, retrySignal);
         else
           await backOffUntilWoken(

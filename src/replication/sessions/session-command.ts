@@ -143,7 +143,8 @@ function parseOrdered(bytes: Uint8Array, cursor: Cursor): OrderedCommand | null 
   const session = readCount(bytes, cursor);
   const sequence = readCount(bytes, cursor);
   const ahead = readCount(bytes, cursor);
-  if (stampMs < 0 || session < 0 || ahead < 0 || ahead >= sequence) return null; // The last test also catches an unreadable `sequence`, which is -1.
+  // The last test also catches an unreadable `sequence`, which is -1.
+  if (stampMs < 0 || session < 0 || ahead < 0 || ahead >= sequence) return null;
   const payload = bytes.subarray(cursor.at);
   return { type: 'command', stampMs, session, sequence, lowest: sequence - ahead, payload };
 }

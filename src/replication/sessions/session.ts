@@ -473,7 +473,8 @@ class ClientSession<Result> implements Session<Result> {
     this.#idleSince = clock.now();
     this.#armKeepAlive();
     const session = this.number;
-    const lowest = this.#lowest === 1 ? 1 : this.#offset + this.#lowest; // No offset before the first command: a value above 1 would mark the session id as used.
+    // No offset before the first command: a value above 1 would mark the session id as used.
+    const lowest = this.#lowest === 1 ? 1 : this.#offset + this.#lowest;
     const command = { type: 'keepAlive', stampMs: stampMs(clock), session, lowest } as const;
     const answer = await proposeOnce(this.#proposer, command).catch((error: unknown) => {
       if (!isRoutine(error)) this.#options.report(error);

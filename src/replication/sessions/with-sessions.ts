@@ -361,7 +361,8 @@ async function* chain(first: Iterable<Uint8Array>, rest: Chunks): AsyncGenerator
     yield* first;
     isAbandoned = false;
   } finally {
-    if (isAbandoned) await iteratorOf(rest).return?.(); // Close the inner snapshot, which may already have started and hold resources.
+    // Close the inner snapshot, which may already have started and hold resources.
+    if (isAbandoned) await iteratorOf(rest).return?.();
   }
   yield* rest;
 }

@@ -66,7 +66,8 @@ export function valueOf(result: CallResult | null): unknown {
 /** Throws with code `async-function` if a state function returned a promise. */
 export function requireSync(name: string, returned: unknown): void {
   if (typeof (returned as { then?: unknown } | null | undefined)?.then !== 'function') return;
-  (returned as Promise<unknown>).then(undefined, () => {}); // avoid an unhandled rejection; the error below reports the mistake
+  // Avoid an unhandled rejection; the error below reports the mistake.
+  (returned as Promise<unknown>).then(undefined, () => {});
   const remedy = 'do what takes time before the call, and pass the result as an argument';
   throw new QuorateError('async-function', `${name} is async, and functions of a state must not wait; ${remedy}`);
 }

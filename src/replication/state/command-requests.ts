@@ -38,7 +38,8 @@ export class CommandRequests implements Proposer<CallResult> {
 
   propose(command: Uint8Array, options?: CallOptions): Promise<CommandAnswer> {
     if (this.#unbatchedUntil !== null && this.#clock.now() >= this.#unbatchedUntil) this.#unbatchedUntil = null;
-    const isUnbatched = this.#unbatchedUntil !== null || tracesRequests(); // a batch could carry only one command's trace context
+    // A batch could carry only one command's trace context.
+    const isUnbatched = this.#unbatchedUntil !== null || tracesRequests();
     return this.#batcher.propose(command, options ?? (isUnbatched ? {} : undefined));
   }
 

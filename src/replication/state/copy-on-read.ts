@@ -29,7 +29,8 @@ export class CopyOnRead {
   /** Returns the same copy on each read, so that the command sees its own changes. */
   read<V extends object>(stored: V, owner: ValueOwner, position: unknown): V {
     if (!this.#copies.has(stored)) {
-      const stablePosition = Array.isArray(position) ? copyOf(position) : position; // copy a tuple key, which the command may mutate
+      // Copy a tuple key, which the command may mutate.
+      const stablePosition = Array.isArray(position) ? copyOf(position) : position;
       this.#copies.set(stored, { owner, position: stablePosition, copy: copyOf(stored) });
     }
     return this.#copies.get(stored)!.copy as V;

@@ -91,7 +91,8 @@ export class StateService {
   answer(body: unknown, isInternal: boolean, context: Pick<RequestContext, 'from' | 'signal'>): unknown {
     const { commands, machine, dispatcher, peers } = this.#options;
     if (!isInternal && machine.hasParts) this.#refuseParts(body);
-    if (isBytes(body)) return commands.propose(body); // no abort signal: passing one would cost 10 % of the leader's CPU
+    // No abort signal: passing one would cost 10 % of the leader's CPU.
+    if (isBytes(body)) return commands.propose(body);
     if (body === 'members') return this.#members(isInternal);
     if (body === TIME_OF_DAY) return machine.time.localTime();
     if (body === EFFECTS) return machine.effects.all;

@@ -80,7 +80,8 @@ export class Versions {
 
   /** Records that this member's migration threw. It is retried after a restart. */
   recordFailure(message: string): void {
-    this.#failure = wellFormed(message.slice(0, MAX_FAILURE_LENGTH)); // well-formed, so that it still compares equal after encoding
+    // well-formed, so that it still compares equal after encoding.
+    this.#failure = wellFormed(message.slice(0, MAX_FAILURE_LENGTH));
   }
 
   /** The version to which `member` should now migrate or revert the data; `null` if it should do neither. */

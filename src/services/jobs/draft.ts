@@ -149,7 +149,7 @@ export function createDraft(
  * Compatibility: the names that other job libraries use for the delay option. They are rejected, because ignoring them
  * would start the job immediately.
  */
-const FOREIGN_DELAYS = ['delay', 'delaySeconds', 'startAfter', 'run_at'];
+const FOREIGN_DELAY_OPTIONS = ['delay', 'delaySeconds', 'startAfter', 'run_at'];
 
 const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
 
@@ -176,7 +176,9 @@ function runAtOf(options: WithIsoTime<JobOptions>, clock: Clock): number {
   const { runAt, delayMs } = options;
   if (runAt === undefined) {
     const name =
-      delayMs === undefined ? FOREIGN_DELAYS.find((name) => wouldDelay(Reflect.get(options, name), clock)) : undefined;
+      delayMs === undefined
+        ? FOREIGN_DELAY_OPTIONS.find((name) => wouldDelay(Reflect.get(options, name), clock))
+        : undefined;
     if (name === undefined) return 0;
     throw new InvalidOptionError(name, Reflect.get(options, name), 'given as delayMs (in milliseconds) or as runAt');
   }

@@ -94,7 +94,8 @@ function reportLoss(
   const { state } = member;
   const end = endOfEpoch(state, term);
   if (end === undefined && !knowsEpochEnds(state)) return;
-  saveAcknowledged(member); // A redundant write. Its completion runs `trackAcknowledged` again, which clears the marker.
+  // A redundant write. Its completion runs `trackAcknowledged` again, which clears the marker.
+  saveAcknowledged(member);
   state.acknowledged = null;
   if (end === undefined || end >= index) return;
   output<FailoverOutput>(member, { type: 'lostRange', range: { epoch: term, from: end + 1, to: index } });

@@ -17,7 +17,8 @@ export class FallbackContext {
     if (this.#storage === undefined) return work();
     this.#running++;
     try {
-      return await this.#storage.run(fallback, async () => work()); // await inside the context: ORM queries start only when awaited
+      // Await inside the context: ORM queries start only when awaited.
+      return await this.#storage.run(fallback, async () => work());
     } finally {
       if (--this.#running === 0) this.#storage.disable(); // while enabled, it slows all promises of the process
     }

@@ -345,7 +345,8 @@ export class Shards implements AsyncDisposable {
     await agreeOnLayout(store, this.#settings, { signal }); // the store may have lost its data
     const session = await store.openSession({ ttlMs, signal, onError: report });
     if (signal.aborted) return session.close();
-    const term = `${randomLabel(store)}.${checkName(session.id)}`; // the session id keeps it unique even with equal seeds
+    // The session id keeps it unique even with equal seeds.
+    const term = `${randomLabel(store)}.${checkName(session.id)}`;
     this.#term = new MemberTerm(this.#settings, session, { id: this.id, address: this.#address, term });
     await this.#term.run();
   }

@@ -127,7 +127,8 @@ export function clusterViewOf(part: string, ownStatus: LogStatus, others: readon
   const healthy = members
     .filter(({ id, state }) => observer.voters.includes(id) && state === 'well')
     .map(({ id }) => id);
-  const { quorums } = ownStatus; // use the local quorum settings: all members share them, and a peer's copy is not validated
+  // Use the local quorum settings: all members share them, and a peer's copy is not validated.
+  const { quorums } = ownStatus;
   const mayFail =
     leader === null || observer.isChanging ? 0 : faultToleranceOf({ ...observer, quorums }, members, healthy);
   const store = observer.store ?? ownStatus.store;

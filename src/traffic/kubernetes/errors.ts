@@ -43,7 +43,7 @@ export class KubernetesError extends QuorateError {
   }
 }
 
-const REFUSALS: Readonly<Record<number, ErrorCode>> = {
+const CODE_BY_STATUS: Readonly<Record<number, ErrorCode>> = {
   400: 'invalid-input',
   401: 'unauthorized',
   403: 'unauthorized',
@@ -60,8 +60,8 @@ const REFUSALS: Readonly<Record<number, ErrorCode>> = {
  * reached etcd.
  */
 function meaningOfStatus(status: number): [ErrorCode, Outcome] {
-  const refusal = REFUSALS[status];
-  if (refusal !== undefined) return [refusal, 'failed'];
+  const code = CODE_BY_STATUS[status];
+  if (code !== undefined) return [code, 'failed'];
   return [status >= 500 || status === 408 ? 'unavailable' : 'wrong-server', 'unknown'];
 }
 

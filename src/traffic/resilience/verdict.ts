@@ -8,7 +8,7 @@ import { ReturnedFailure, statusOf } from './http-answers.js';
 export type Verdict = 'failed' | 'ignored';
 
 /** The HTTP statuses by which a server refuses the content of a request. */
-const REFUSED_INPUT: readonly (number | undefined)[] = [400, 413, 414, 415, 422];
+const BAD_INPUT_STATUSES: readonly (number | undefined)[] = [400, 413, 414, 415, 422];
 
 // The error codes that mean the call itself is invalid. They are copied from the error table, because importing it
 // would add 6 kB to the bundles of policies. A test checks the copy.
@@ -19,7 +19,7 @@ const WRONG_CALL_CODES = `already-served already-split async-function channel-in
   quorums-disjoint read-only relay-conflict server-not-owned session-in-use too-deep too-large too-many-channels
   transaction-over unknown-option unsupported-type wrong-host wrong-method`;
 /** The error codes that mean a valid call was permanently refused. They are copied from the error table too. */
-const REFUSED_CODES = `aborted-by-operator already-answered already-exists branch-committed branch-ended
+const PERMANENT_CODES = `aborted-by-operator already-answered already-exists branch-committed branch-ended
   branch-lost branch-prepared change-rejected checked-too-early command-unavailable decided empty ended erased
   exhausted failed-precondition final in-fleet job-failed journal-backup leadership-open lease-exists lock-timeout
   migration-failed missing-table no-batches no-fencing no-permission no-rollout no-strategy no-such-version
@@ -48,7 +48,7 @@ function isWrongCall(quorateError: QuorateError): boolean {
  */
 export function isFinalError(error: unknown): boolean {
   const quorateError = quorateCauseOf(error);
-  return quorateError !== undefined && (isWrongCall(quorateError) || parseKeys(REFUSED_CODES).has(quorateError.code));
+  return quorateError !== undefined && (isWrongCall(quorateError) || parseKeys(PERMANENT_CODES).has(quorateError.code));
 }
 
 /**
@@ -92,7 +92,7 @@ export function isCallersMistake(error: unknown): boolean {
   const quorateError = quorateCauseOf(error);
   if (quorateError !== undefined)
     return isSameEverywhere(error) || (quorateError.outcome === 'failed' && CUSTOM_CODE in quorateError);
-  return REFUSED_INPUT.includes(statusOf(error)) && !isShortage(error) && !causesOf(error).some(isInterruption);
+  return BAD_INPUT_STATUSES.includes(statusOf(error)) && !isShortage(error) && !causesOf(error).some(isInterruption);
 }
 
 /**

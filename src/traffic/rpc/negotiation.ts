@@ -15,7 +15,7 @@ const MAX_REFUSALS = 10_000;
  * The error codes that mean an unsupported codec. `unknown-method` is one, because a server without codec support reads
  * the codec's name as part of the method name.
  */
-const REFUSALS: readonly string[] = ['unsupported-type', 'unknown-method'];
+const UNSUPPORTED_CODEC_CODES: readonly string[] = ['unsupported-type', 'unknown-method'];
 
 /** A codec for one method. */
 export interface NegotiatedCodec extends MethodCodecs {
@@ -65,7 +65,8 @@ export class Negotiation {
    * {@link REFUSED_MS}.
    */
   isRefusal(error: unknown, server: string, { service, method }: Call, { type }: NegotiatedCodec): boolean {
-    if (!isQuorateError(error) || error.outcome !== 'failed' || !REFUSALS.includes(error.code)) return false;
+    if (!isQuorateError(error) || error.outcome !== 'failed' || !UNSUPPORTED_CODEC_CODES.includes(error.code))
+      return false;
     this.#refused.set(keyOf(server, service, method, type), this.#clock.now() + REFUSED_MS);
     evictOldest(this.#refused, MAX_REFUSALS);
     return true;

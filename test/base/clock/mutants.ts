@@ -118,7 +118,7 @@ export const clockMutants: readonly Mutant[] = [
     name: 'a broadcast waits for a member that was removed',
     suite: 'test/replication/broadcast/machine.test.ts',
     file: 'replication/broadcast/machine.ts',
-    find: '    this.#deliver(); // values that were waiting for the removed members\n',
+    find: '    this.#deliver(); // buffered values no longer have to wait for values from the removed members\n',
     replace: '',
   },
   {

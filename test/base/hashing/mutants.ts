@@ -153,7 +153,7 @@ export const hashingMutants: readonly Mutant[] = [
     name: 'a hash that returns a non-number places all keys on one node',
     suite: 'test/base/hashing/wrong-functions.test.ts',
     file: 'base/hashing/key.ts',
-    find: 'if (bits === 0) checkZero(value, name, remedy);',
+    find: 'if (bits === 0) reportAccidentalZero(value, name, remedy);',
     replace: '',
   },
   {

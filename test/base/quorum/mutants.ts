@@ -97,7 +97,7 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'gather treats an unknown outcome as a failure',
     suite: 'test/base/quorum/gather.test.ts',
     file: 'base/quorum/gather.ts',
-    find: 'isRefusal(error) ? this.#no : this.#unknown',
+    find: 'hadNoEffect(error) ? this.#no : this.#unknown',
     replace: 'this.#no',
   },
   {

@@ -642,7 +642,7 @@ describe('installing a snapshot', () => {
   });
 });
 
-it('a late `handleSnapshotReceived` for an abandoned snapshot does not advance the next snapshot', () => {
+it('a late `snapshotReceived` for an abandoned snapshot does not advance the next snapshot', () => {
   const server = new Server('b');
   const first = {
     term: 2,

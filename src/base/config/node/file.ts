@@ -189,7 +189,8 @@ export class FileWatcher {
     // A folder created while the watchers were being opened fires no event, so repeat until no new folder appears.
     for (let i = 0; i < MAX_LINKS && !this.#isClosed; i++) {
       const folders = await foldersOf(this.#path);
-      if (i === 0) this.#unwatch(); // reopen all watchers: a recreated folder may reuse the inode number, while its old watcher no longer fires
+      // Reopen all watchers: a recreated folder may reuse the inode number, while its old watcher no longer fires.
+      if (i === 0) this.#unwatch();
       if (!this.#syncWatchers(folders)) return;
     }
   }

@@ -21,7 +21,7 @@ import { replay } from './replay.js';
 import type { JournalState } from './store.js';
 import { copyFailure } from './system-failure.js';
 
-const COPY_BYTES = 1024 * 1024;
+const COPY_CHUNK_BYTES = 1024 * 1024;
 
 /**
  * Copies a journal, open or closed, to a new directory. The copy has everything acknowledged before the call, and
@@ -186,7 +186,7 @@ async function copyFile(layer: FileLayer, from: SourceFile, path: string): Promi
   const { bytes } = from;
   const file = await layer.open(path, 'create');
   try {
-    const chunk = Buffer.allocUnsafeSlow(Math.min(COPY_BYTES, bytes));
+    const chunk = Buffer.allocUnsafeSlow(Math.min(COPY_CHUNK_BYTES, bytes));
     for (let offset = 0; offset < bytes; offset += chunk.length) {
       const part = chunk.subarray(0, bytes - offset);
       if ((await from.read(part, offset)) < part.length)

@@ -50,7 +50,8 @@ export class Batch {
     this.length = 0;
     this.#frames = [];
     this.finished = deferred();
-    this.finished.promise.catch(() => undefined); // no unhandled rejection: an append that spans batches awaits only the last
+    // No unhandled rejection: an append that spans batches awaits only the last.
+    this.finished.promise.catch(() => undefined);
     if (this.#buffer.length > MAX_RETAINED_BYTES) this.#buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);
   }
 

@@ -23,18 +23,18 @@ interface HttpResponse {
 const TOO_LARGE = 413;
 
 /** The statuses of a server that is busy, and of a proxy whose server is down. */
-const TEMPORARY = [408, 429, 502, 503, 504];
+const TEMPORARY_STATUSES = [408, 429, 502, 503, 504];
 
-const CHECK_PEER = 'check that it runs and that its address is correct';
-const CHECK_ROUTE = 'check its address, and that its route accepts this node and passes the raw body to receive';
-const DECLARE_LIMIT = 'set maxMessageBytes of createTransport 1000 bytes below the body limit, or raise that limit';
+const PEER_REMEDY = 'check that it runs and that its address is correct';
+const ROUTE_REMEDY = 'check its address, and that its route accepts this node and passes the raw body to receive';
+const SIZE_REMEDY = 'set maxMessageBytes of createTransport 1000 bytes below the body limit, or raise that limit';
 
 /** The failure of a `send` that threw or rejected. Clients such as axios and got put the response into their error. */
 export function failureOfError(error: unknown): SendFailure {
   const isTooLarge = responseStatusOf((error as { readonly response?: unknown } | null)?.response) === TOO_LARGE;
   const isExpected = isTemporary(error);
-  const defaultRemedy = isExpected ? CHECK_PEER : `${CHECK_PEER}; if only large packets fail, set maxMessageBytes`;
-  const remedy = isTooLarge ? DECLARE_LIMIT : defaultRemedy;
+  const defaultRemedy = isExpected ? PEER_REMEDY : `${PEER_REMEDY}; if only large packets fail, set maxMessageBytes`;
+  const remedy = isTooLarge ? SIZE_REMEDY : defaultRemedy;
   return {
     error,
     problem: { reason: 'unreachable', message: reasonWithCauses(error), remedy },
@@ -50,12 +50,12 @@ export function failureOfError(error: unknown): SendFailure {
 export function failureOfResult(result: unknown, to: NodeId, packetBytes: number): SendFailure | null {
   const status = responseStatusOf(result);
   if (!(typeof status === 'number' && status >= 300 && status < 600)) return null;
-  release(result as HttpResponse).catch(() => {}); // rejects if `send` has already read the body
+  discardBody(result as HttpResponse).catch(() => {}); // rejects if `send` has already read the body
   const isTooLarge = status === TOO_LARGE;
-  const isExpected = TEMPORARY.includes(status);
+  const isExpected = TEMPORARY_STATUSES.includes(status);
   const message = `a packet of ${packetBytes} bytes for ${to} was refused with HTTP status ${status}`;
-  const defaultRemedy = isExpected ? CHECK_PEER : CHECK_ROUTE;
-  const remedy = isTooLarge ? DECLARE_LIMIT : defaultRemedy;
+  const defaultRemedy = isExpected ? PEER_REMEDY : ROUTE_REMEDY;
+  const remedy = isTooLarge ? SIZE_REMEDY : defaultRemedy;
   const error = new QuorateError(isTooLarge ? 'too-large' : 'unreachable', `${message}; ${remedy}`);
   return {
     error,
@@ -66,6 +66,6 @@ export function failureOfResult(result: unknown, to: NodeId, packetBytes: number
 }
 
 /** Discards the response body, because an unread body keeps its connection busy. */
-async function release(response: HttpResponse): Promise<void> {
+async function discardBody(response: HttpResponse): Promise<void> {
   await (response.body?.cancel?.() ?? response.body?.dump?.() ?? response.resume?.());
 }

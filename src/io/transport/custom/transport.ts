@@ -134,7 +134,8 @@ export class CustomNode implements CustomTransport, PortHost {
   }
 
   #statusOf({ id, counts, isDown, problem }: Peer): PeerStatus {
-    const isReached = !isDown || problem?.reason === 'refused'; // the peer's HTTP handler may have passed the packet on despite replying 404
+    // The peer's HTTP handler may have passed the packet on despite replying 404.
+    const isReached = !isDown || problem?.reason === 'refused';
     return {
       id,
       ...(this.#options.address !== null && { address: this.#addresses.get(id) ?? null }),

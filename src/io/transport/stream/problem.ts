@@ -20,10 +20,10 @@ const REMEDIES: Readonly<Record<PeerProblemReason, string>> = {
   refused: 'see what onConnectionProblem reports on that node',
 };
 
-type Meaning = readonly [PeerProblemReason, string];
+type ProblemDescription = readonly [PeerProblemReason, string];
 
 /** Maps each refusal reason to a problem, and to the message shown when the peer refused and sent only the reason. */
-const REFUSALS: ReadonlyMap<string, Meaning> = new Map<RefusalReason, Meaning>([
+const PROBLEMS_BY_REASON: ReadonlyMap<string, ProblemDescription> = new Map<RefusalReason, ProblemDescription>([
   ['malformed', ['other-program', 'it does not understand this node']],
   ['bad-frame-length', ['other-program', 'it does not understand this node']],
   ['version', ['other-version', 'it speaks another version of the protocol']],
@@ -64,7 +64,7 @@ export function problemOfRefusal(
   peerReason: string | null,
 ): PeerProblem | null {
   if ((peerReason ?? reason) === 'duplicate') return null;
-  const [kind, meaning] = REFUSALS.get(peerReason ?? reason) ?? ['refused', detail];
+  const [kind, meaning] = PROBLEMS_BY_REASON.get(peerReason ?? reason) ?? ['refused', detail];
   return problem(kind, peerReason === null ? detail : meaning);
 }
 

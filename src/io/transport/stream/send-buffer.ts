@@ -43,7 +43,8 @@ export class SendBuffer {
     this.#used += length;
     if (this.#used > this.#bytes.length) {
       let size = 2 * this.#bytes.length;
-      while (size < this.#used) size *= 2; // powers of two, so that a size within MAX_RETAINED_BYTES is not rounded up past it
+      // Powers of two, so that a size within MAX_RETAINED_BYTES is not rounded up past it.
+      while (size < this.#used) size *= 2;
       const grown = new Uint8Array(size);
       grown.set(this.#bytes.subarray(0, at));
       this.#bytes = grown;

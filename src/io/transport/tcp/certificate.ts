@@ -40,13 +40,13 @@ export function peerCertificate(socket: TLSSocket): PeerCertificate {
 }
 
 /** The OpenSSL error codes for rejected certificates. */
-const PROBLEM =
+const CERTIFICATE_ERROR_CODE =
   /^(CERT_|CRL_|DEPTH_ZERO_|SELF_SIGNED_|UNABLE_TO_|ERROR_IN_CERT|INVALID_CA|INVALID_PURPOSE|PATH_LENGTH)/;
 
 /** Converts a TLS error into a refusal. Returns `undefined` for other errors. */
 export function refusalByTls(error: NodeJS.ErrnoException | null): StreamRefusal | undefined {
   const code = error?.code ?? '';
-  if (PROBLEM.test(code)) return { reason: 'certificate', detail: describeProblem(code) };
+  if (CERTIFICATE_ERROR_CODE.test(code)) return { reason: 'certificate', detail: describeProblem(code) };
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     return { reason: 'certificate', detail: `its certificate is for another host (${code})` };
   }

@@ -14,7 +14,7 @@ const PURPOSE = 'quorate/transport/udp 1';
  * newline). If those fail too, they are skipped for this long. This limits the CPU cost of a flood of invalid
  * datagrams.
  */
-const TRY_AGAIN_MS = 1000;
+const VARIANT_RETRY_MS = 1000;
 
 /**
  * Tags datagrams with HMAC-SHA256 (RFC 2104) over all preceding bytes, truncated to 16 bytes to leave more space for
@@ -53,7 +53,7 @@ export class Authenticator {
   #tryVariants(matches: (key: KeyObject) => boolean): boolean {
     if (this.#now() < this.#tryAt) return false;
     const found = this.#variantKeys.findIndex(matches);
-    if (found < 0) this.#tryAt = this.#now() + TRY_AGAIN_MS;
+    if (found < 0) this.#tryAt = this.#now() + VARIANT_RETRY_MS;
     else this.#keys.push(...this.#variantKeys.splice(found, 1));
     return found >= 0;
   }

@@ -45,7 +45,8 @@ export function introduceTo(server: Server, id: NodeId): void {
 
 /** Stores the first journal identity that a member announces, and replies with that identity once it is durable. */
 export function handleIntroduction(server: Server, from: NodeId, { identity }: Introduction): void {
-  if (!memberIds(server).includes(from)) return; // Learners are accepted too, because an initial member may have been demoted.
+  // Learners are accepted too, because an initial member may have been demoted.
+  if (!memberIds(server).includes(from)) return;
   const hasNewJournal = (server.state.acquaintances[from] ?? identity) !== identity;
   if (hasNewJournal && mayRejoin(server, from)) return allowRejoin(server, from, identity);
   const persist = (): number => write(server, { type: 'introduced', member: from, identity });

@@ -77,7 +77,8 @@ export class IncomingSnapshot {
     // The local log does not contain the snapshot's last entry, so the whole log is discarded (figure 13, rule 7).
     const options = { keepFrom: Infinity, carry: encodeRecords(group, retainedRecords, protocol) };
     this.stored = checkpoint(journal, group, this.#validatedChunks(check), options);
-    this.stored.catch(() => {}); // Avoids an unhandled rejection. The node attaches its handler after adding the first chunk.
+    // Avoids an unhandled rejection. The node attaches its handler after adding the first chunk.
+    this.stored.catch(() => {});
   }
 
   /** Adds the next chunk. Calls `onConsumed` once the journal has consumed the chunk. */

@@ -75,7 +75,8 @@ function acknowledge(server: Server, to: NodeId, message: AppendEntries, lastNew
   if (message.round > 0) {
     accept(server, to, Math.min(lastNew, state.storedIndex), message.round);
   } else if (message.entries.length > 0) {
-    const before = turn.ack?.term === state.currentTerm ? turn.ack.matchIndex : 0; // The same term implies the same leader, so the two acknowledgements can be merged.
+    // The same term implies the same leader, so the two acknowledgements can be merged.
+    const before = turn.ack?.term === state.currentTerm ? turn.ack.matchIndex : 0;
     turn.ack = { to, term: state.currentTerm, matchIndex: Math.max(lastNew, before) };
   }
 }

@@ -17,7 +17,8 @@ export function becomeLeader(server: Server): void {
   state.round = 0;
   state.leaseRevoked = false;
   state.snapshotAsked = false;
-  if (state.transfer !== null) transferTimeout(server); // A leadership transfer still pending from an earlier term has failed.
+  // A leadership transfer still pending from an earlier term has failed.
+  if (state.transfer !== null) transferTimeout(server);
   resetBacklog(state);
   state.timers.election = Infinity;
   state.timers.quorum = server.now + electionTimeoutMs;

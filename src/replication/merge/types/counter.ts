@@ -174,7 +174,8 @@ function parse(entry: Entry): CounterPart | null {
   if (typeof total !== 'number' || !Number.isSafeInteger(total)) return null;
   if (isCount(run)) {
     const taken = Array.isArray(last) ? last.filter(isAbsorbedShare) : [];
-    if (run === 0 || (last !== undefined && !Array.isArray(last))) return null; // not a counter entry: this is the layout of a register
+    // Not a counter entry: this is the layout of a register.
+    if (run === 0 || (last !== undefined && !Array.isArray(last))) return null;
     return { entry, owner: entry.actor, total, run, count: entry.count, taken };
   }
   return isNodeId(run) && isCount(last) ? { entry, owner: run, total, run: null, count: last, taken: [] } : null;

@@ -98,7 +98,8 @@ export class ClientTable {
       const value = this.#replies.get(client);
       valueBytes += value === current ? 0 : sizeOf(value);
       otherBytes += REPLY_BYTES + client.length;
-      const isLatest = replies.length === 0 && value === current; // Always kept: a reply equal to the register's value stores only the client's name.
+      // Always kept: a reply equal to the register's value stores only the client's name.
+      const isLatest = replies.length === 0 && value === current;
       if (!isLatest && (valueBytes > MAX_REPLY_BYTES || valueBytes + otherBytes > maxBytes)) break;
       replies.push(value === current ? { client } : { client, value });
     }

@@ -89,7 +89,8 @@ function reproposeAccepted({ state }: PaxosContext): void {
  */
 function startAttempt(paxos: PaxosContext): void {
   const { state, options, rules, now } = paxos;
-  const isDiskStalled = state.toSelf.length > 0; // Messages to self still wait for earlier writes, so do not queue more.
+  // Messages to self still wait for earlier writes, so do not queue more.
+  const isDiskStalled = state.toSelf.length > 0;
   if (!isDiskStalled) state.attempts++;
   state.timers.attempt = now + attemptTimeoutMs(paxos);
   if (isDiskStalled) return;

@@ -55,7 +55,8 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     this.changes.requireOpen();
     const checked = checkStateKey(key);
     const copy = copyForStorage(value);
-    if (this.#expired?.replace(checked) === true) this.discard(checked); // drop the expired entry, so the key moves to the end
+    // Drop the expired entry, so the key moves to the end.
+    if (this.#expired?.replace(checked) === true) this.discard(checked);
     if (this.expiries?.set(checked, expiry) === false) this.discard(checked);
     else this.put(checked, copy);
   }

@@ -141,7 +141,8 @@ export class LeaseKeeper {
    * @throws NotLeaderError; any error of `node.read`
    */
   async renew(ids: readonly string[]): Promise<number[]> {
-    const now = this.#clock.now(); // read before confirming leadership, so that the renewed lease cannot outlast the TTL that a later leader starts
+    // Read before confirming leadership, so that the renewed lease cannot outlast the TTL that a later leader starts.
+    const now = this.#clock.now();
     await this.#confirmLeadership();
     return this.#replica.local.ttls(ids).map((ttlMs, index) => {
       const id = ids[index]!;

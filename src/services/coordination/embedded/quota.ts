@@ -136,7 +136,8 @@ export class StoreQuota {
       return new QuorateError('store-full', `${problem}; delete keys, or raise maxBytes and the heap of the members`);
     }
     if (growth > 0 && bytes + this.#reservedBytes + growth > maxBytes) return overloadedError(maxBytes - bytes);
-    return Math.min(growthOfAll(EMPTY_STORE, calls), estimate); // reserve as if every key were new, since earlier commands may delete the rows that this command overwrites
+    // Reserve as if every key were new, since earlier commands may delete the rows that this command overwrites.
+    return Math.min(growthOfAll(EMPTY_STORE, calls), estimate);
   }
 }
 

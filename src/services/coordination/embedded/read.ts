@@ -92,7 +92,8 @@ export function rowsBefore(state: ReadableStore, after: number, lastRevision: nu
     if (changes === undefined) return null;
     if (changes.length === 2) rows.push(changes[1] as Row | null);
     else {
-      const first = new Map(reversedChanges(changes)); // a key can change twice in one revision (put, then delete), so use the row before its first change
+      // A key can change twice in one revision (put, then delete), so use the row before its first change.
+      const first = new Map(reversedChanges(changes));
       for (let at = 0; at < changes.length; at += 2) rows.push(first.get(changes[at] as string) ?? null);
     }
   }

@@ -126,7 +126,8 @@ export class StoreService {
     if (request === 'status') return this.#status();
     if ('renew' in request) return this.#leaseKeeper.renew(request.renew);
     if ('left' in request) return this.#leaseKeeper.remainingMs(request.left);
-    this.#requireLeader(); // only the leader serves remote watches, because a partitioned follower would silently miss changes
+    // Only the leader serves remote watches, because a partitioned follower would silently miss changes.
+    this.#requireLeader();
     return this.watch(request.watch, signal).then((answer) => {
       const page = pageOfChanges(answer, request.skip, request.roomBytes);
       return minBytesOf(page, LARGE_BYTES) > LARGE_BYTES ? this.#nextTurn().then(() => page) : page;
@@ -193,7 +194,8 @@ export class StoreService {
 
   /** Waits for changes that this member applies. */
   async watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer> {
-    if (this.#hasFailed) await this.#replica.node.read(); // this read throws, so the watch fails instead of waiting on a member that receives no more changes
+    // This read throws, so the watch fails instead of waiting on a member that receives no more changes.
+    if (this.#hasFailed) await this.#replica.node.read();
     // If the watch is ahead of this member, catch up first. If it is still ahead afterwards, the store has lost data.
     if (request.after > this.#replica.local.head().revision) await this.#replica.node.read({ signal });
     return this.#watchHub.changes(request, signal);

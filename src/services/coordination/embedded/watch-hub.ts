@@ -75,7 +75,8 @@ export class WatchHub {
   /** Resolves with the changes of a range after a revision, as soon as there are some. */
   async changes({ after, ...range }: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer> {
     signal?.throwIfAborted();
-    this.onApplied(); // catch up explicitly, because a stopping member still applies commands but no longer calls onApplied
+    // Catch up explicitly, because a stopping member still applies commands but no longer calls onApplied.
+    this.onApplied();
     const { revision } = this.#local.head();
     const changes = after > revision ? null : this.#local.changesAfter(after, range);
     if (changes === null || changes.length > 0 || revision - after > PROGRESS_REVISIONS) return { changes, revision };

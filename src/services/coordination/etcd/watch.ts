@@ -67,7 +67,8 @@ async function follow(
   const reopen = (): Promise<Stream> => {
     const reportFailure = throttleReports(clock, watch.report);
     const attempt = async (): Promise<Stream> => {
-      checkpoint = await verifyCheckpoint(watch, checkpoint, signal); // this read also ensures that the server is not partitioned from the cluster
+      // This read also ensures that the server is not partitioned from the cluster.
+      checkpoint = await verifyCheckpoint(watch, checkpoint, signal);
       return open(watch, revision, signal);
     };
     const mayRetry = (error: unknown): boolean => isTemporary(error) && (reportFailure(error), true);

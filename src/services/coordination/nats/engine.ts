@@ -115,7 +115,8 @@ export class NatsEngine implements StoreEngine {
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
     const { sessions } = this.#entries;
     const session = await this.#calls.run(signal, async (callSignal) => {
-      const { config } = await this.#entries.open(callSignal); // recreate the bucket if needed: its loss may be why a new session is being opened
+      // Recreate the bucket if needed: its loss may be why a new session is being opened.
+      const { config } = await this.#entries.open(callSignal);
       const opened = await sessions.open(callSignal, ttlMs);
       this.#warnOfRisks(risksOf(opened.config, config.num_replicas));
       return opened;
@@ -240,7 +241,8 @@ export class NatsEngine implements StoreEngine {
   }
 
   async untilGone(key: string, signal: AbortSignal): Promise<void> {
-    this.#listen(); // subscribe before reading, or a deletion just after the read would go unnoticed until the next poll
+    // Subscribe before reading, or a deletion just after the read would go unnoticed until the next poll.
+    this.#listen();
     for (let entry = await this.get(key, signal); entry !== null; entry = await this.get(key, signal)) {
       await this.changed(key, { entries: [entry], revision: entry.revision }, signal, true);
     }

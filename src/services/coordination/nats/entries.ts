@@ -237,7 +237,8 @@ export class NatsEntries {
   /** Removes a key's tombstone in the background. Queue keys are never reused, so tombstones would pile up. */
   #removeTombstone(key: string, sequence: number): void {
     this.#options.inBackground(async (signal) => {
-      const { config } = await this.state(signal); // read the current settings: an operator may have enabled per-key history, which changes how to remove it
+      // Read the current settings: an operator may have enabled per-key history, which changes how to remove it.
+      const { config } = await this.state(signal);
       await this.#bucket.remove(signal, { key: encodeKey(key), sequence }, config);
     });
   }

@@ -99,7 +99,8 @@ export class PostgresEngine implements StoreEngine {
 
   async sessionKeys(): Promise<readonly string[]> {
     const keys = `SELECT key FROM "${this.#settings.schema}".entries WHERE session IS NOT NULL`;
-    const rows = await this.#tables.select('write', `SELECT * FROM (${keys}) AS owned`, []); // treated as a write, because planning can block on a table lock
+    // Treated as a write, because planning can block on a table lock.
+    const rows = await this.#tables.select('write', `SELECT * FROM (${keys}) AS owned`, []);
     return rows.flatMap((row) => (row['key'] as string | null) ?? []);
   }
 

@@ -36,7 +36,8 @@ export function listeningPool(
   let listening: Promise<() => Promise<unknown>> | undefined;
   let isOpen = true;
   const stop = (): void => {
-    listening?.then((end) => end()).catch(() => {}); // safe to ignore: other calls report that the server is unreachable
+    // Safe to ignore: other calls report that the server is unreachable.
+    listening?.then((end) => end()).catch(() => {});
     listening = undefined;
   };
   return {

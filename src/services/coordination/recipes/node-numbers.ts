@@ -90,7 +90,8 @@ export class NodeNumbers {
   async #takeWith(session: Session, signal: AbortSignal): Promise<NodeNumber> {
     const [store, prefix] = [this.#store, this.#prefix];
     const owner = { store, session, report: this.#report };
-    const attempt = uniqueName(session); // a unique value, so that this call can recognize its own key if the response to the write is lost
+    // A unique value, so that this call can recognize its own key if the response to the write is lost.
+    const attempt = uniqueName(session);
     const value = `${this.#owner} ${attempt}`.trimStart();
     const kind = { isShared: true, abortsOnRelease: false, waits: true, line: undefined };
     const ticketOptions = { ...owner, ...kind, prefix, name: `${WAITER_PREFIX}${attempt}.`, owner: value };

@@ -80,11 +80,11 @@ async function addInOneStatement(
 async function addInSteps(session: JobSession, all: readonly Addition[], context: AddContext): Promise<Set<string>> {
   let additions = all;
   const { now, sizes } = await readSizes(session, additions, context);
-  if (session.dialect !== 'postgres' || overflowOf(additions, sizes) !== undefined) {
+  if (session.dialect !== 'postgres' || firstOverLimit(additions, sizes) !== undefined) {
     const existing = await session.find([...new Set(all.map(({ root }) => root))]);
     additions = additions.filter(({ root }) => !existing.has(root));
   }
-  const overflow = overflowOf(additions, sizes)?.job;
+  const overflow = firstOverLimit(additions, sizes)?.job;
   if (overflow !== undefined) throw queueFull(overflow.queue, overflow.maxJobs);
   const inserted = await insert(session, additions, now, context);
   await linkChildren(session, additions, inserted);
@@ -129,7 +129,7 @@ async function readSizes(
 }
 
 /** The first job that would exceed its queue's `maxJobs`. */
-function overflowOf(additions: readonly Addition[], before: ReadonlyMap<string, number>): Addition | undefined {
+function firstOverLimit(additions: readonly Addition[], before: ReadonlyMap<string, number>): Addition | undefined {
   const sizes = new Map(before);
   return additions.find(({ job }) => sizes.set(job.queue, sizes.get(job.queue)! + 1).get(job.queue)! > job.maxJobs);
 }

@@ -21,8 +21,8 @@ import { newSeekOf, resume, type ResumePoint, type EnginePosition } from './resu
  * handled record (decision 35).
  */
 const OWNER_WIDTH = 64;
-const OWNED = `name = $1 AND substr(owner, 1, ${OWNER_WIDTH}) = $2`;
-const LAST = `substr(owner, ${OWNER_WIDTH + 1})`;
+const IS_OWNED_SQL = `name = $1 AND substr(owner, 1, ${OWNER_WIDTH}) = $2`;
+const FINGERPRINT_SQL = `substr(owner, ${OWNER_WIDTH + 1})`;
 
 /**
  * Identifies a partition's row in the position table, and the consumer that may write to it. `owner` is a fresh id at
@@ -102,12 +102,16 @@ export class PositionTable {
     if (!this.#exists) await this.prepare(claim.name);
     const table = this.#table;
     this.#exists = false; // until the statements below succeed
-    const owner = database.dialect === 'mysql' ? `CONCAT($2, ${LAST})` : `$2 || ${LAST}`;
+    const owner = database.dialect === 'mysql' ? `CONCAT($2, ${FINGERPRINT_SQL})` : `$2 || ${FINGERPRINT_SQL}`;
     const takeOwnership = async (query: Query): Promise<Row | undefined> => {
       await this.#run(query, `UPDATE ${table} SET owner = ${owner} WHERE name = $1`, claim);
       assignment.requireValid(); // a late claim would apply an outdated seek
       return (
-        await this.#run(query, `SELECT place, seek, death, ${LAST} AS fingerprint FROM ${table} WHERE ${OWNED}`, claim)
+        await this.#run(
+          query,
+          `SELECT place, seek, death, ${FINGERPRINT_SQL} AS fingerprint FROM ${table} WHERE ${IS_OWNED_SQL}`,
+          claim,
+        )
       )[0];
     };
     const found = await autocommitWrite(database, takeOwnership);
@@ -132,13 +136,13 @@ export class PositionTable {
     const move = async (query: Query): Promise<void> => {
       await this.#run(
         query,
-        `UPDATE ${table} SET place = $3, seek = $4, death = NULL, owner = $5 WHERE ${OWNED}`,
+        `UPDATE ${table} SET place = $3, seek = $4, death = NULL, owner = $5 WHERE ${IS_OWNED_SQL}`,
         claim,
         next.offset,
         seek,
         ownerText(claim, last),
       );
-      if ((await this.#run(query, `SELECT 1 AS held FROM ${table} WHERE ${OWNED}`, claim)).length === 0)
+      if ((await this.#run(query, `SELECT 1 AS held FROM ${table} WHERE ${IS_OWNED_SQL}`, claim)).length === 0)
         throw notOwnerError(claim);
     };
     if (moves) await autocommitWrite(database, move);
@@ -177,7 +181,7 @@ export class PositionTable {
    */
   async write(query: Query, claim: PositionClaim, { offset, death, last }: StoredOffset, from: number): Promise<void> {
     const table = this.#table;
-    const update = `UPDATE ${table} SET place = $3, death = $4, owner = $6 WHERE place = $5 AND ${OWNED}`;
+    const update = `UPDATE ${table} SET place = $3, death = $4, owner = $6 WHERE place = $5 AND ${IS_OWNED_SQL}`;
     const isMysql = this.database.dialect === 'mysql';
     // Without an idle timeout, a process that freezes here would keep the row locked against the next owner.
     const held = this.database.dialect === 'postgres' ? SET_IDLE_TIMEOUT : '1';
@@ -193,7 +197,7 @@ export class PositionTable {
     if (isMysql)
       rows = await this.#run(
         query,
-        `SELECT 1 AS held FROM ${table} WHERE place = $3 AND ${OWNED} FOR UPDATE`,
+        `SELECT 1 AS held FROM ${table} WHERE place = $3 AND ${IS_OWNED_SQL} FOR UPDATE`,
         claim,
         offset,
       );

@@ -4,7 +4,7 @@ import { checkLabel } from '../../engine-client/strings.js';
 import type { StreamInfo } from '../engine.js';
 
 /** `STREAM.GROUP`. Group names have no dot, so no two pairs of stream and group give the same string. */
-const PAIR = /^([\w.-]+)\.([\w-]{1,48})$/;
+const STREAM_AND_GROUP = /^([\w.-]+)\.([\w-]{1,48})$/;
 
 /** Maps groups to the ids that they have in Kafka, and back. */
 export class GroupIds {
@@ -17,7 +17,7 @@ export class GroupIds {
       throw new InvalidOptionError('groupIds', overrides, 'a plain object');
     for (const [pair, id] of Object.entries(overrides)) {
       const option = `groupIds['${pair}']`;
-      if (!PAIR.test(pair))
+      if (!STREAM_AND_GROUP.test(pair))
         throw new InvalidOptionError('a key of groupIds', pair, 'STREAM.GROUP, such as orders.billing');
       // Two streams cannot share a group id. kafkajs assigns only the topics that the group's leader subscribes to, so
       // the other stream would not be consumed.
@@ -35,7 +35,7 @@ export class GroupIds {
 
   /** `undefined` if the id does not belong to a group of this stream. */
   groupOf(stream: StreamInfo, id: string): string | undefined {
-    const group = PAIR.exec(this.#pairs.get(id) ?? id)?.[2];
+    const group = STREAM_AND_GROUP.exec(this.#pairs.get(id) ?? id)?.[2];
     return group !== undefined && this.idOf(stream, group) === id ? group : undefined;
   }
 }

@@ -208,7 +208,7 @@ export class RedisStreamEngine implements Engine.StreamEngine {
     try {
       return (await this.#client.run(args, options?.signal, keys)) as Reply;
     } catch (error) {
-      throw refusalOf(stream, error) ?? layoutErrorOf(error) ?? error;
+      throw toStreamError(stream, error) ?? layoutErrorOf(error) ?? error;
     }
   }
 }
@@ -223,7 +223,7 @@ function slicesOf(stream: Engine.StreamInfo, size: number): number[][] {
 }
 
 /** Translates a script error into the matching `StreamEngine` error. */
-function refusalOf(stream: Engine.StreamInfo, error: unknown): QuorateError | undefined {
+function toStreamError(stream: Engine.StreamInfo, error: unknown): QuorateError | undefined {
   const [code, ...rest] = rawMessageOf(error).split(/[ ;]/);
   if (code === 'DELETED') return streamDeleted(stream);
   if (code === 'TRIMMED') return trimmed(stream, Number(rest[0]), Number(rest[1]), Number(rest[2]));

@@ -16,7 +16,7 @@ import type { StreamSession } from './tables.js';
  * must not run in them.
  */
 
-const usingStreams = new WeakSet<DriverQuery>();
+const streamTransactions = new WeakSet<DriverQuery>();
 /**
  * The query functions created for borrowed reads. Their use does not count as the transaction accessing the stream
  * tables.
@@ -25,7 +25,7 @@ const borrowedQueries = new WeakSet<DriverQuery>();
 
 /** Records that the open transaction uses the stream tables. Call it for each session on those tables. */
 export function trackSession({ openTransaction }: Database, query: DriverQuery): void {
-  if (openTransaction !== undefined && !borrowedQueries.has(query)) usingStreams.add(openTransaction);
+  if (openTransaction !== undefined && !borrowedQueries.has(query)) streamTransactions.add(openTransaction);
 }
 
 /**
@@ -38,12 +38,12 @@ export async function readInOpenTransaction<Result>(
   read: (session: StreamSession) => Promise<Result>,
 ): Promise<Result | undefined> {
   const transaction = access.database.openTransaction;
-  if (transaction === undefined || usingStreams.has(transaction)) return undefined;
+  if (transaction === undefined || streamTransactions.has(transaction)) return undefined;
   const query: DriverQuery = (text, values) => transaction(text, values);
   borrowedQueries.add(query);
   try {
     const result = await access.inUserTransaction(query, signal, read);
-    return usingStreams.has(transaction) ? undefined : result;
+    return streamTransactions.has(transaction) ? undefined : result;
   } catch (error) {
     if (isQuorateError(error, 'erased') || isQuorateError(error, 'stream-deleted')) throw error;
     return undefined; // the transaction may have ended

@@ -78,13 +78,13 @@ export function mysqlXa(fenceTable: string, format = OWN_FORMAT): XaEngine {
       return isOwn ? end() : withAutocommit(query, end);
     },
     async list(query) {
-      if (format === OWN_FORMAT) await warnOfLosses(query);
+      if (format === OWN_FORMAT) await warnOfCrashRollback(query);
       return withAutocommit(query, () => list(query, fenceTable));
     },
   };
 }
 
-async function warnOfLosses(query: Query): Promise<void> {
+async function warnOfCrashRollback(query: Query): Promise<void> {
   const [row] = await query('SELECT VERSION() AS version, @@log_bin AS has_log');
   const version = String(row?.['version']);
   if (version.includes('MariaDB') || parseInt(version, 10) < 9 || Number(row?.['has_log']) !== 1) return;

@@ -6,12 +6,12 @@ import { parseCounter, skipAfterRestore } from '../../../services/coordination/r
 import type { CoordinationStore as Store } from '../../../services/coordination/store.js';
 import { ItemsByReason, sameEngineError, tokenRollbackError, type MoveReport } from './report.js';
 
-const OWNED = 'held by a session, so not copied; stop the owner before you use the new store';
-const CHANGED = 'changed during the copy; stop all writers, and copy again';
-const DIFFERS = 'the new store keeps its own value; to replace that, delete the key there and copy again';
-const EXTRA = 'only the new store has it; if it was deleted since an earlier copy, delete it there too';
-const RAISED = 'the new store had a lower counter; if it has issued ids already, check them for duplicates';
-const SKIPPED = 'the counter jumps over the ids that a restore may have lost';
+const OWNED_BY_SESSION = 'held by a session, so not copied; stop the owner before you use the new store';
+const CHANGED_DURING_COPY = 'changed during the copy; stop all writers, and copy again';
+const VALUE_DIFFERS = 'the new store keeps its own value; to replace that, delete the key there and copy again';
+const ONLY_IN_TARGET = 'only the new store has it; if it was deleted since an earlier copy, delete it there too';
+const COUNTER_RAISED = 'the new store had a lower counter; if it has issued ids already, check them for duplicates';
+const IDS_SKIPPED = 'the counter jumps over the ids that a restore may have lost';
 
 /**
  * Copies the keys that belong to no session, in the order in which they were written. It never overwrites a value,
@@ -25,14 +25,15 @@ export async function copyKeys(from: Store, to: Store, unsafe: boolean): Promise
   const notes = new ItemsByReason();
   const firstListing = revisionsOf((await from.list('')).entries);
   const { entries, revision, owned } = await listUnowned(from);
-  for (const key of owned) notes.add(OWNED, key);
+  for (const key of owned) notes.add(OWNED_BY_SESSION, key);
   await prepareTarget(from, to, revision, unsafe);
   // Copy only keys that are unchanged since the first listing. A newer key may belong to a session and yet be missing
   // from `owned`.
   const stable = entries.filter((entry) => firstListing.get(entry.key) === entry.revision);
   const existing = new Map((await to.list('')).entries.map((entry) => [entry.key, entry]));
   const known = new Set([...entries.map(({ key }) => key), ...((await engineOf(to)?.sessionKeys?.()) ?? [])]);
-  for (const [key, entry] of existing) if (!known.has(key) && parseCounter(entry) === null) unresolved.add(EXTRA, key);
+  for (const [key, entry] of existing)
+    if (!known.has(key) && parseCounter(entry) === null) unresolved.add(ONLY_IN_TARGET, key);
   let copied = 0;
   for (const entry of stable.sort((a, b) => Number(a.revision - b.revision))) {
     const targetEntry = existing.get(entry.key);
@@ -47,7 +48,7 @@ export async function copyKeys(from: Store, to: Store, unsafe: boolean): Promise
   const before = revisionsOf(stable);
   const after = revisionsOf((await listUnowned(from)).entries);
   for (const key of new Set([...before.keys(), ...after.keys()]))
-    if (before.get(key) !== after.get(key)) unresolved.add(CHANGED, key);
+    if (before.get(key) !== after.get(key)) unresolved.add(CHANGED_DURING_COPY, key);
   const keys = stable.length;
   return { counts: { copied, keys }, summary: `copied ${copied} of ${keys} keys`, left: unresolved, notes };
 }
@@ -89,11 +90,11 @@ function valueToWrite(
   const targetCounter = targetEntry === undefined ? -1 : parseCounter(targetEntry);
   if (counter === null || targetCounter === null) {
     if (targetEntry === undefined) return entry.bytes;
-    if (Buffer.compare(entry.bytes, targetEntry.bytes) !== 0) unresolved.add(DIFFERS, entry.key);
+    if (Buffer.compare(entry.bytes, targetEntry.bytes) !== 0) unresolved.add(VALUE_DIFFERS, entry.key);
     return null;
   }
   if (targetCounter >= counter + skip) return null;
-  if (targetEntry !== undefined) notes.add(RAISED, entry.key);
-  if (skip > 0) notes.add(SKIPPED, entry.key);
+  if (targetEntry !== undefined) notes.add(COUNTER_RAISED, entry.key);
+  if (skip > 0) notes.add(IDS_SKIPPED, entry.key);
   return String(counter + skip);
 }

@@ -147,7 +147,7 @@ interface Watchdog {
  * Reads the target, then waits for a second line that dismisses it. If this process dies, the pipe closes first, and
  * the script kills the target.
  */
-const SCRIPT = `read target && [ -n "$target" ] && ! read _ && kill -s TERM -- "$target" && { sleep "$1"; kill -s KILL -- "$target"; }`;
+const WATCHDOG_SCRIPT = `read target && [ -n "$target" ] && ! read _ && kill -s TERM -- "$target" && { sleep "$1"; kill -s KILL -- "$target"; }`;
 
 /**
  * Starts a shell as a watchdog, in a separate process group, so that it survives a signal to this process's group.
@@ -155,7 +155,7 @@ const SCRIPT = `read target && [ -n "$target" ] && ! read _ && kill -s TERM -- "
  * @param graceMs - the time between SIGTERM and SIGKILL
  */
 function startWatchdog(graceMs: number, onError: (error: Error) => void): Watchdog {
-  const args = ['-c', SCRIPT, 'quorate-watchdog', (graceMs / 1000).toFixed(3)];
+  const args = ['-c', WATCHDOG_SCRIPT, 'quorate-watchdog', (graceMs / 1000).toFixed(3)];
   const shell = spawn('/bin/sh', args, { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
   shell.on('error', onError);
   shell.stdin.on('error', () => {}); // the shell failed to start, or was killed

@@ -106,7 +106,8 @@ export class Run {
   async #endAll(): Promise<void> {
     let sentTerm = false;
     for (let polls = 0; ; polls++) {
-      const wasStarting = this.#isStarting; // read this before listing the processes, or a program that starts in between would be missed
+      // Read this before listing the processes, or a program that starts in between would be missed.
+      const wasStarting = this.#isStarting;
       const mustKill = this.#clock.now() >= this.#killAt;
       const isWaiting: boolean = sentTerm && !mustKill && this.id !== null && isAlive(this.id);
       const processes: ReturnType<typeof processTreeOf> = isWaiting ? [] : this.#processes();

@@ -18,8 +18,8 @@ export type FaultPlan = (point: FaultPoint) => PointFault | undefined;
  * frozen process loses those leases.
  */
 const LONGEST_FAULT_MS = 25_000;
-const RESTART_MS = 1000;
-const WORKLOAD_MS = 30 * 60_000;
+const RESTART_DELAY_MS = 1000;
+const WORKLOAD_TIMEOUT_MS = 30 * 60_000;
 
 /**
  * An app is idle after `QUIET_MS` without work. The wait for an app that never idles, such as one with a frequent
@@ -63,7 +63,7 @@ export class EventFaults {
   async during<Value>(workload: () => Value | PromiseLike<Value>, options: AppFaultOptions = {}): Promise<Value> {
     checkFunction('workload', workload);
     checkOptionKeys('withFaults', checkOptions('options', options), 'definitionFor disturbances timeoutMs');
-    const { disturbances = DISTURBANCES, timeoutMs = WORKLOAD_MS } = options;
+    const { disturbances = DISTURBANCES, timeoutMs = WORKLOAD_TIMEOUT_MS } = options;
     const world = this.#world;
     const onFault = ({ type, members: ids }: Fault): void => {
       // Record only network faults in the trace. Each member records its own crashes, stops and freezes.
@@ -126,7 +126,7 @@ export class EventFaults {
     this.#recoveredAt = clock.now() + LONGEST_FAULT_MS + (fault === 'freeze' ? QUIET_MS : 0);
     if (fault === 'freeze') return member.freeze(LONGEST_FAULT_MS);
     await member.crash();
-    await pauseInBackground(clock, RESTART_MS);
+    await pauseInBackground(clock, RESTART_DELAY_MS);
     await this.#timedFaults.restart(member);
   }
 

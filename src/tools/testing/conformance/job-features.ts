@@ -30,19 +30,19 @@ export function featureCases(test: JobTest): ConformanceCase[] {
   );
 }
 
-const ofKey = (...ids: string[]): Drafts => ids.map((id) => ({ id, key: 'k' }));
+const withSameKey = (...ids: string[]): Drafts => ids.map((id) => ({ id, key: 'k' }));
 
 /** Builds the jobs for an `upsert` call. The key defaults to `k`, and each job's input is its id. */
-function upserted(f: JobFixture, ifWaiting: UpsertedJob['ifWaiting'], ...drafts: Drafts): UpsertedJob[] {
+function jobsToUpsert(f: JobFixture, ifWaiting: UpsertedJob['ifWaiting'], ...drafts: Drafts): UpsertedJob[] {
   return f.jobs(...drafts).map((job) => ({ ...job, key: job.key ?? 'k', input: job.id, ifWaiting }));
 }
 
 function upsertCases(test: FeatureTest): ConformanceCase[] {
   return [
     test('upsert', 'replaces or keeps the last unstarted job of a key', async (f, engine) => {
-      const replace = (...drafts: Drafts) => engine.upsert(f.queue, upserted(f, 'replace', ...drafts));
+      const replace = (...drafts: Drafts) => engine.upsert(f.queue, jobsToUpsert(f, 'replace', ...drafts));
       same('ids', await replace('a', 'b', { id: 'c', delayMs: HOUR, priority: 3, meta: 'm' }), ['a', 'a', 'a']);
-      same('a kept job', await engine.upsert(f.queue, upserted(f, 'keep', 'd')), ['a']);
+      same('a kept job', await engine.upsert(f.queue, jobsToUpsert(f, 'keep', 'd')), ['a']);
       same('a repeat', await replace('a'), ['a']);
       await f.assertJob('a', { input: 'c', priority: 3, meta: 'm' });
       await f.assertNone();
@@ -53,16 +53,16 @@ function upsertCases(test: FeatureTest): ConformanceCase[] {
       await f.assertNone();
     }),
     test('upsert', 'drops the checkpoint of a job whose input it replaces', async (f, engine) => {
-      await f.add(...ofKey('a'));
+      await f.add(...withSameKey('a'));
       await f.settle(await f.claimNext('a'), { type: 'dead', checkpoint: 'half' });
       await engine.retry(f.queue, ['a']);
-      const [id] = await engine.upsert(f.queue, upserted(f, 'replace', 'b'));
+      const [id] = await engine.upsert(f.queue, jobsToUpsert(f, 'replace', 'b'));
       await f.assertJob(id!, { input: 'b', checkpoint: null });
     }),
     test('upsert', 'delays a replaced job by at most maxDelayMs, and then keeps its turn', async (f, engine) => {
       skipUnless(engine.caps.maxDelay === true, 'maxDelay');
       const replace = (id: string) =>
-        engine.upsert(f.queue, [{ ...upserted(f, 'replace', { id, delayMs: HOUR })[0]!, maxDelayMs: SHORT_MS }]);
+        engine.upsert(f.queue, [{ ...jobsToUpsert(f, 'replace', { id, delayMs: HOUR })[0]!, maxDelayMs: SHORT_MS }]);
       for (const input of ['a', 'b', 'c']) {
         await replace(input);
         const { addedAt, runAt } = await f.assertJob('a', { input });
@@ -75,7 +75,7 @@ function upsertCases(test: FeatureTest): ConformanceCase[] {
     }),
     test('upsert', 'adds one job for concurrent upserts', async (f, engine) => {
       const calls = numbers(6).map((id, index) =>
-        (index % 2 ? engine : f.other).upsert!(f.queue, upserted(f, 'keep', id)),
+        (index % 2 ? engine : f.other).upsert!(f.queue, jobsToUpsert(f, 'keep', id)),
       );
       same('the number of ids', new Set((await Promise.all(calls)).flat()).size, 1);
       assertFields('counts', await engine.counts(f.queue), { waiting: 1 });
@@ -88,7 +88,7 @@ function cancelCases(test: FeatureTest): ConformanceCase[] {
     test('cancel', `holds the key of a running job that is to end as ${mode}`, async (f, engine) => {
       const renew = async ({ id, claim }: ClaimedTestJob) =>
         (await engine.exchange(f.queue, [{ id, claim, type: 'renew', ttlMs: 1 }], null)).answers;
-      await f.add(...ofKey('a', 'b'));
+      await f.add(...withSameKey('a', 'b'));
       const first = await f.claimNext('a');
       same('answers', await engine.cancel(f.queue, ['a', 'nobody'], mode), ['marked', false]);
       await f.assertNone();
@@ -144,7 +144,7 @@ function cancelCases(test: FeatureTest): ConformanceCase[] {
 function exchangeAndRunNowCases(test: FeatureTest): ConformanceCase[] {
   return [
     test('exchange', 'ends a job and claims the next of its key in one call', async (f, engine) => {
-      await f.add(...ofKey('a', 'b', 'c'));
+      await f.add(...withSameKey('a', 'b', 'c'));
       const { claim } = await f.claimNext('a');
       const ends = ['a', 'c'].map((id) => ({ id, claim, type: 'done' as const }));
       for (const isRepeat of [false, true]) {
@@ -171,7 +171,7 @@ function exchangeAndRunNowCases(test: FeatureTest): ConformanceCase[] {
 function diagnosticCases(test: FeatureTest): ConformanceCase[] {
   return [
     test('listKey', 'lists the jobs of a key in their order', async (f, engine) => {
-      await f.add(...ofKey('z', '9', '10', 'a'), { id: 'other', key: 'kk', delayMs: HOUR });
+      await f.add(...withSameKey('z', '9', '10', 'a'), { id: 'other', key: 'kk', delayMs: HOUR });
       await f.settle(await f.claimNext('z'), { type: 'retry', delayMs: HOUR });
       const first = await engine.listKey(f.queue, { key: 'k', after: null, limit: 2 });
       const second = await engine.listKey(f.queue, { key: 'k', after: first.next, limit: 2 });

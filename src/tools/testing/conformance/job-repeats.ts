@@ -4,10 +4,10 @@ import { parent } from './job-data.js';
 
 /** Cases for rules that must also hold at a job's later attempts, and in more than one queue. */
 export function repeatCases(test: JobTest): ConformanceCase[] {
-  return [...laterAttempts(test), ...severalQueues(test)];
+  return [...retryCases(test), ...multiQueueCases(test)];
 }
 
-function laterAttempts(test: JobTest): ConformanceCase[] {
+function retryCases(test: JobTest): ConformanceCase[] {
   return [
     test('keeps the priority of a job that is retried, or has waited for its key or its children', async (f) => {
       const otherQueue = f.withQueue('x');
@@ -51,7 +51,7 @@ function laterAttempts(test: JobTest): ConformanceCase[] {
   ];
 }
 
-function severalQueues(test: JobTest): ConformanceCase[] {
+function multiQueueCases(test: JobTest): ConformanceCase[] {
   return [
     test('keeps the keys, limits, pauses and sweeps of queues apart', async (f) => {
       const queues = [f, f.withQueue('x'), f.withQueue('xx')];

@@ -19,10 +19,10 @@ export function roundTripCases(test: JobTest): ConformanceCase[] {
       for (const method of ['cancel', 'upsert'] as const) skipUnless(f.engine[method] !== undefined, method);
       await run(f, f.engine as Required<JobEngine>);
     });
-  return [singleJobs, trees].flatMap((cases) => cases(ifCapable));
+  return [singleJobCases, jobTreeCases].flatMap((cases) => cases(ifCapable));
 }
 
-function singleJobs(test: TripTest): ConformanceCase[] {
+function singleJobCases(test: TripTest): ConformanceCase[] {
   return [
     test('keeps due times and key order through pause, cancel, retry and resume', async (f, engine) => {
       await f.add('postponed', 'failed');
@@ -70,7 +70,7 @@ function singleJobs(test: TripTest): ConformanceCase[] {
   ];
 }
 
-function trees(test: TripTest): ConformanceCase[] {
+function jobTreeCases(test: TripTest): ConformanceCase[] {
   const keys = { 'no key': [null, null], 'one key': ['k', 'k'], 'a key at both ends': ['k', null] } as const;
   return [
     ...Object.entries(keys).map(([name, [key, middleKey]]) =>

@@ -2,13 +2,13 @@ import { trySend, type PeerStatus, type Transport } from '../../../base/core/tra
 import { assert, same, throws, type ConformanceCase } from './case.js';
 import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.js';
 
-const QUEUED_BYTES = 64 * 1024;
+const QUEUED_MESSAGE_BYTES = 64 * 1024;
 
 /** The largest message tested. Larger messages would use too much memory. */
-const LARGEST_TRIED = 64 * 1024 * 1024;
+const MAX_TESTED_BYTES = 64 * 1024 * 1024;
 
 /** The maximum encoding overhead of a message, in bytes. */
-const ENVELOPE = 64;
+const MAX_OVERHEAD_BYTES = 64;
 
 /** Cases for limits, dropped messages and counters. */
 export function limitCases(test: TransportTest, supports: TransportSupports): ConformanceCase[] {
@@ -67,9 +67,9 @@ async function oversized(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
   const atB = fixture.watch(b, 'c');
   const { maxBytes } = a.channel('c').supports;
-  const size = Math.min(maxBytes, 1024 * 1024) - ENVELOPE;
+  const size = Math.min(maxBytes, 1024 * 1024) - MAX_OVERHEAD_BYTES;
   await fixture.deliver(a, 'c', atB, 'b', new Uint8Array(size).fill(1));
-  if (maxBytes > LARGEST_TRIED) return;
+  if (maxBytes > MAX_TESTED_BYTES) return;
   const before = peerOf(a, 'b').dropped;
   assert(
     !a.channel('c').send('b', new Uint8Array(maxBytes + 1)),
@@ -99,7 +99,7 @@ async function reportsDropReasons(fixture: TransportFixture): Promise<void> {
   if (channel.trySend === undefined) return;
   same('trySend to a connected peer', channel.trySend('b', 1), null);
   same('trySend to a peer that nobody knows', channel.trySend('nobody', 1), 'unreachable');
-  if (maxBytes <= LARGEST_TRIED) {
+  if (maxBytes <= MAX_TESTED_BYTES) {
     const tooLarge = new Uint8Array(maxBytes + 1);
     same('trySend of more than supports.maxBytes', channel.trySend('b', tooLarge), 'too-large');
   }
@@ -137,13 +137,13 @@ async function boundsQueue(fixture: TransportFixture): Promise<void> {
   const attempts = fixture.supports.queuedMessages! + 1;
   const accepted: number[] = [];
   for (let i = 0; i < attempts; i++) {
-    const bytes = new Uint8Array(QUEUED_BYTES).fill(i & 0xff);
+    const bytes = new Uint8Array(QUEUED_MESSAGE_BYTES).fill(i & 0xff);
     if (a.channel('c').send('b', { number: i, bytes })) accepted.push(i);
   }
   assert(accepted.length > 0, 'some of the messages to be taken');
   assert(accepted.length < attempts, `at most ${attempts - 1} messages to be taken in one go`, accepted.length);
   same('the number of dropped messages', peerOf(a, 'b').dropped - before, attempts - accepted.length);
-  const reason = trySend(a.channel('c'), 'b', { number: attempts, bytes: new Uint8Array(QUEUED_BYTES) });
+  const reason = trySend(a.channel('c'), 'b', { number: attempts, bytes: new Uint8Array(QUEUED_MESSAGE_BYTES) });
   assert(reason === 'queue-full' || reason === 'dropped', 'trySend into a full queue to say queue-full', reason);
   const { queuedBytes } = peerOf(a, 'b');
   assert(queuedBytes >= 0 && Number.isFinite(queuedBytes), 'queuedBytes to be a number of bytes', queuedBytes);

@@ -6,12 +6,12 @@ import type { ExploreOptions, ExploreProgress, StopReason } from './result.js';
  * The number of ticks (units of search work) between progress reports. If ticks are slow, reports come after fewer of
  * them.
  */
-const PERIOD = 4096;
+const TICKS_PER_REPORT = 4096;
 /**
  * The maximum number of ticks between clock checks when `maxMs` is set. It is low because ticks can suddenly become a
  * thousand times slower, and the search would overrun its time limit.
  */
-const TIMED_PERIOD = 64;
+const MAX_TICKS_PER_CHECK = 64;
 
 /** The resource limits of a search, and the reason why it stopped. */
 export class Budget {
@@ -46,7 +46,7 @@ export class Budget {
     if (this.#maxMs < Infinity && options.now === undefined) {
       throw new InvalidOptionError('now', undefined, 'a clock when maxMs is set');
     }
-    this.#longestPeriod = this.#maxMs < Infinity ? TIMED_PERIOD : PERIOD;
+    this.#longestPeriod = this.#maxMs < Infinity ? MAX_TICKS_PER_CHECK : TICKS_PER_REPORT;
     this.#now = options.now ?? ((): number => 0);
     this.#onProgress = options.onProgress;
     this.#memory = options.memory;
@@ -83,7 +83,7 @@ export class Budget {
     const { elapsedMs } = this;
     if (elapsedMs >= this.#maxMs) this.stop('maxMs');
     this.#ticksSinceReport += this.#period;
-    if (this.#ticksSinceReport >= PERIOD || elapsedMs - this.#reportedAt >= 1) {
+    if (this.#ticksSinceReport >= TICKS_PER_REPORT || elapsedMs - this.#reportedAt >= 1) {
       this.#ticksSinceReport = 0;
       this.#reportedAt = elapsedMs;
       this.#onProgress?.({ ...this.progress(), elapsedMs });

@@ -15,7 +15,7 @@ const MAX_TURNS = 1000;
  * A far-future deadline that replaces the real deadline of every armed timer between steps, so that states that differ
  * only in their deadlines compare equal.
  */
-const ARMED = 1e15;
+const ARMED_DEADLINE = 1e15;
 
 /** A message or output that a node emits during a step. */
 export type NodeEvent<Message, Output> =
@@ -29,7 +29,7 @@ export interface DeferredEffect<Message, Output> {
 }
 
 /** The fields that machines keep in their state by convention. */
-interface Conventions {
+interface StandardFields {
   timers?: Record<string, number>;
   random?: RandomState;
 }
@@ -62,7 +62,7 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
     this.#model = model;
     this.#id = id;
     const state = clonePlain(node.state);
-    const conventions = state as Conventions | null;
+    const conventions = state as StandardFields | null;
     if (conventions?.random !== undefined) conventions.random = random;
     this.#machine = model.create(id, state);
     this.#durable = clonePlain(node.durable);
@@ -99,7 +99,7 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
 
   /** How many random numbers the machine drew. */
   drawCount(): number {
-    const random = (this.#machine.state() as Conventions | null)?.random;
+    const random = (this.#machine.state() as StandardFields | null)?.random;
     return random === undefined ? 0 : drawsTaken(random);
   }
 
@@ -107,7 +107,7 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
   finish(): ExploredNode<State> {
     const state = this.#machine.state();
     const by = this.#renumber(state);
-    normalizeIdle(state as Conventions);
+    normalizeIdle(state as StandardFields);
     this.#model.normalize?.(state);
     const deferred =
       by === 0 ? this.#deferred : this.#deferred.map(({ after, event }) => ({ after: after - by, event }));
@@ -196,22 +196,22 @@ export function normalizeEffects<Message, Output>(
 
 /** Returns a copy of the state in which `timer` is due. */
 export function makeDue<State>(state: State, timer: string): State {
-  const { timers } = state as Conventions;
+  const { timers } = state as StandardFields;
   return { ...state, timers: { ...timers, [timer]: 0 } };
 }
 
 /** The armed timers of a state; `undefined` when it does not keep its deadlines in `timers`. */
 export function armedTimers(state: unknown): readonly string[] | undefined {
-  const timers = (state as Conventions | null)?.timers;
+  const timers = (state as StandardFields | null)?.timers;
   return timers === undefined ? undefined : Object.keys(timers).filter((name) => timers[name]! < Infinity);
 }
 
 /** Normalizes an idle machine's state: timers record only whether they are armed, and the random generator is reset. */
-function normalizeIdle(state: Conventions | null): void {
+function normalizeIdle(state: StandardFields | null): void {
   if (typeof state !== 'object' || state === null) return;
   const { timers } = state;
   if (timers !== undefined) {
-    for (const name of Object.keys(timers)) if (timers[name]! < Infinity) timers[name] = ARMED;
+    for (const name of Object.keys(timers)) if (timers[name]! < Infinity) timers[name] = ARMED_DEADLINE;
   }
   resetRandom(state);
 }
@@ -221,7 +221,7 @@ function normalizeIdle(state: Conventions | null): void {
  * random numbers of each step.
  */
 export function resetRandom<State>(state: State): State {
-  const conventions = state as Conventions | null;
+  const conventions = state as StandardFields | null;
   if (conventions?.random !== undefined) conventions.random = { ...IDLE_RANDOM };
   return state;
 }

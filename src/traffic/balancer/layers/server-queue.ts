@@ -59,7 +59,8 @@ export class ServerQueue {
     const free = this.length === 0 ? pickIfFree(pick) : undefined;
     if (free) return free;
     const waiting = this.#waiting.wait(pick, options) as Promise<T>;
-    waiting.catch(() => this.serveSoon()); // the request that left the queue may have been a retry that avoided a free server, which the next request can use
+    // The request that left the queue may have been a retry that avoided a free server, which the next request can use.
+    waiting.catch(() => this.serveSoon());
     this.#poll();
     return await waiting;
   }

@@ -119,7 +119,7 @@ export class FleetCache<Value> implements AsyncDisposable {
   readonly #invalidator: Invalidator;
   readonly #shutdown = new AbortController();
   readonly #clock: Clock;
-  readonly #warnsOnly: boolean;
+  readonly #reportsAsWarning: boolean;
   /** When each unreachable owner first failed to respond. */
   readonly #unreachableSince = new Map<NodeId, number>();
   readonly #onError: (error: unknown) => void;
@@ -144,7 +144,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     this.#id = transport.id;
     this.#onError = onError;
     this.#clock = clock;
-    this.#warnsOnly = !resolveOnError(options) && options.log === undefined;
+    this.#reportsAsWarning = !resolveOnError(options) && options.log === undefined;
     this.#options = { ...pickOptions(options, CACHE_KEYS), onError };
     this.#main = new Cache(this.#options);
     const fetchFromOwner = this.#fetchFromOwner.bind(this);
@@ -258,7 +258,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     } catch (error) {
       if (signal.aborted || isQuorateError(error, 'load-failed')) throw error;
       this.#ownerFailures++;
-      if (!(this.#warnsOnly && this.#mayBeRestarting(owner, error))) this.#onError(error);
+      if (!(this.#reportsAsWarning && this.#mayBeRestarting(owner, error))) this.#onError(error);
       return this.#fetchLocal(key, signal);
     }
   }

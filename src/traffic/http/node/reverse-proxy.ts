@@ -87,7 +87,7 @@ export interface ReverseProxy extends AsyncDisposable {
  * - **Mount paths**: servers get `request.url`. With `app.use('/api', proxy)`, Express turns `/api/users` into
  *   `/users`. To keep the whole path, set `request.url = request.originalUrl` in a middleware of the same `app.use`.
  * - **Headers that middleware has set**, as `cors()` does, win over the server's. Lists such as `Set-Cookie`, `Vary`
- *   and `Cache-Control` get both values. `Content-*`, `ETag`, `Last-Modified` and `TableLocation` are the server's.
+ *   and `Cache-Control` get both values. `Content-*`, `ETag`, `Last-Modified` and `Location` are the server's.
  *
  * **Limits:**
  *

@@ -38,7 +38,8 @@ export function canRepeat(error: unknown, rules: RepeatRules): boolean {
 
 /** Whether a retry might succeed. This is the default rule of `Retry` and `Failover`. */
 export function isWorthRepeating(error: unknown, rules: RepeatRules): boolean {
-  const wrapsFinalError = !isQuorateError(error) && isFinalError(error); // the task rethrew a permanent error as the cause of its own error
+  // The task rethrew a permanent error as the cause of its own error.
+  const wrapsFinalError = !isQuorateError(error) && isFinalError(error);
   const isFinal = isCallersMistake(error) || (wrapsFinalError && !readFlag(rules.idempotent));
   return !isFinal || hadNoEffect(rules, error);
 }

@@ -5,7 +5,7 @@ import type { NodeRedisClient, ScriptClient } from './redis-rate-limiter.js';
 type HashClient = ScriptClient & { readonly evalsha: ScriptClient['eval'] };
 
 /** The errors with which ACLs, servers and proxies reject a command without running it. */
-const REFUSED = /^NOPERM .*evalsha|^(ERR )?(unknown|unsupported) command|^ERR .*evalsha/i;
+const COMMAND_REJECTED = /^NOPERM .*evalsha|^(ERR )?(unknown|unsupported) command|^ERR .*evalsha/i;
 
 /**
  * A Lua script on the user's client. It is sent by its hash where client and server allow that, and otherwise in full.
@@ -41,8 +41,9 @@ export class RedisScript {
     } catch (error) {
       const reason = reasonOf(error);
       if (!reason.includes('NOSCRIPT')) {
-        const isRefused = REFUSED.test(reason);
-        if (isRefused || !this.#hasRunByHash) this.#hash = undefined; // stop using EVALSHA; if it never worked, a proxy may be rejecting it in other words
+        const isRefused = COMMAND_REJECTED.test(reason);
+        // Stop using EVALSHA; if it never worked, a proxy may be rejecting it in other words.
+        if (isRefused || !this.#hasRunByHash) this.#hash = undefined;
         if (!isRefused) throw error; // do not resend: the script may already have run
       }
       return redis.eval(this.#text, keys.length, ...keys, ...values);

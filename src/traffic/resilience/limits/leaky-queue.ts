@@ -176,7 +176,8 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     do {
       const waiter = queue.first;
       if (waiter === undefined) {
-        if (hadCalls) numbers[offset + 1] = now + 1; // allow 1 ms of catch-up, since a sequential caller is about to call again
+        // Allow 1 ms of catch-up, since a sequential caller is about to call again.
+        if (hadCalls) numbers[offset + 1] = now + 1;
         return void this.#queues.delete(key);
       }
       numbers[offset] += this.#paceMs;

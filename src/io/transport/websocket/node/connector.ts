@@ -10,7 +10,7 @@ import { checkSecureUrl, type CheckedWebSocketOptions } from './options.js';
 import { WsStream } from './ws-stream.js';
 
 /** Skips the host name check: addresses change, so the handshake checks the certificate against the node id. */
-const ID_ONLY = { rejectUnauthorized: true, checkServerIdentity: () => undefined };
+const SKIP_HOSTNAME_CHECK = { rejectUnauthorized: true, checkServerIdentity: () => undefined };
 
 /** Dials with the `ws` package, and accepts connections through an {@link Acceptor}. */
 export class WebSocketConnector implements SecureConnector {
@@ -42,7 +42,7 @@ export class WebSocketConnector implements SecureConnector {
     const { WebSocket, keepAliveMs, stream } = this.#options;
     const tls = this.#tls;
     if (WebSocket !== null) return dialPlatform(WebSocket, url);
-    const secured = tls === null ? {} : { ...tls.context, ...ID_ONLY };
+    const secured = tls === null ? {} : { ...tls.context, ...SKIP_HOSTNAME_CHECK };
     const ws = new this.#ws.WebSocket(url, {
       ...WS_OPTIONS,
       ...attemptTimeoutOption(stream.handshakeTimeoutMs),

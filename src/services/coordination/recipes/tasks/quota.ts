@@ -47,7 +47,8 @@ export class TaskQuota {
   }
 
   async #count(): Promise<void> {
-    await Promise.all(this.#pendingAdds); // wait for pending writes, or the count would miss them and overestimate the free slots
+    // Wait for pending writes, or the count would miss them and overestimate the free slots.
+    await Promise.all(this.#pendingAdds);
     const freeSlots = this.#maxTasks - (await this.#table.count(this.#maxTasks));
     this.#addsUntilRecount = Math.ceil(freeSlots / 10);
     if (freeSlots <= 0) this.#fullUntil = this.#table.store.clock.now() + RECOUNT_MS;

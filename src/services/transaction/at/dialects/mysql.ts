@@ -66,7 +66,7 @@ const FOREIGN_KEY = `
   SELECT column_name AS own, referenced_column_name AS referenced FROM information_schema.key_column_usage
   WHERE table_schema = $1 AND table_name = $2 AND constraint_name = $3 AND referenced_column_name IS NOT NULL`;
 
-const WITHOUT_TRANSACTIONS = `
+const NON_TRANSACTIONAL_ENGINE = `
   SELECT t.engine AS name FROM information_schema.tables t JOIN information_schema.engines e ON e.engine = t.engine
   WHERE table_schema = ${SCHEMA} AND table_name = $2 AND e.transactions <> 'YES'`;
 
@@ -78,7 +78,7 @@ const RECORDED_TABLES = `
   WHERE event_object_schema = ${SCHEMA} AND LEFT(trigger_name, 10) IN ('quorate_i_', 'quorate_u_', 'quorate_d_')
   GROUP BY event_object_table, CAST(event_object_table AS BINARY) HAVING COUNT(*) >= ${EVENTS.length}`;
 
-const PREDECESSORS = `
+const TABLES_WITH_TRIGGER = `
   SELECT event_object_table AS name FROM information_schema.triggers WHERE event_object_schema = ${SCHEMA} AND trigger_name = $2`;
 
 /** Lists the users with the TRIGGER privilege. Triggers are invisible to all other users. */
@@ -385,7 +385,7 @@ export const mysql: Dialect = {
       ...(await select(query, elsewhere, schema, table)).map(
         (row) => `a foreign key in another database cascades, which runs no triggers; ${restrictAdvice(row)}`,
       ),
-      ...(await select(query, WITHOUT_TRANSACTIONS, schema, table)).map(
+      ...(await select(query, NON_TRANSACTIONAL_ENGINE, schema, table)).map(
         (row) => `its engine ${String(row['name'])} has no transactions; run ALTER TABLE ... ENGINE = InnoDB`,
       ),
     ];
@@ -411,7 +411,7 @@ export const mysql: Dialect = {
   withoutTriggers,
   logOf,
   predecessors: async (query, { schema, table, suffix }) =>
-    namesOf(await select(query, PREDECESSORS, schema, `quorate_i_${suffix}`), schema).filter(
+    namesOf(await select(query, TABLES_WITH_TRIGGER, schema, `quorate_i_${suffix}`), schema).filter(
       (other) => other.table.toLowerCase() !== table.toLowerCase(),
     ),
 

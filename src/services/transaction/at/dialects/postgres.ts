@@ -101,7 +101,7 @@ const ENABLED_TRIGGER =
   "SELECT 1 FROM pg_trigger WHERE tgrelid = to_regclass($1) AND tgname = $2 AND tgenabled IN ('O', 'A')";
 
 /** Finds tables that were renamed from `$2`: they have another name, but still use its trigger function `$1`. */
-const PREDECESSORS = `
+const RENAMED_TABLES = `
   SELECT DISTINCT tgrelid::regclass::text AS name FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid
   WHERE tgfoid = to_regprocedure($1) AND tgparentid = 0 AND relname <> $2`;
 
@@ -276,7 +276,7 @@ export const postgres: Dialect = {
     if (log === undefined) return 'unknown';
     return isTrue(log['is_own']) ? 'own' : 'other';
   },
-  predecessors: (query, { undo, table }) => namesOf(query, PREDECESSORS, `${undo}()`, table),
+  predecessors: (query, { undo, table }) => namesOf(query, RENAMED_TABLES, `${undo}()`, table),
 
   migrate: (database, { sql, suffix }, work) =>
     database.transaction(async (query) => {
@@ -299,7 +299,7 @@ export const postgres: Dialect = {
   upgradeLock: (table) => [setReplicaIdentity(table)],
   retype(table, column, type) {
     // Casting to a type with a length would truncate values.
-    const target = /^(character|bit)/.test(type) ? widest(type) : type;
+    const target = /^(character|bit)/.test(type) ? unboundedType(type) : type;
     const alter = `ALTER TABLE ${table} ALTER ${column} TYPE ${type} USING ${column}`;
     const block = `BEGIN ${alter}::${target}; EXCEPTION WHEN cannot_coerce THEN ${alter}::text::${target}; END`;
     return [`DO ${literal(block)}`];
@@ -325,6 +325,6 @@ export const postgres: Dialect = {
   deleteLocks: ({ lock }) => `DELETE FROM ${lock}`,
 };
 
-function widest(type: string): string {
+function unboundedType(type: string): string {
   return `${type.startsWith('bit') ? 'varbit' : 'text'}${type.includes('[]') ? '[]' : ''}`;
 }

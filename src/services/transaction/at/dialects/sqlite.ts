@@ -55,18 +55,18 @@ const DEPENDENTS = `
  * triggers, and by the names of their lock tables, because a migration that rebuilds a table drops its triggers. Long
  * or unusual table names are hashed in the lock table's name, so all tables with such names are listed too.
  */
-const INSTALLED = `
+const POSSIBLY_INSTALLED_TABLES = `
   SELECT tbl_name AS name FROM sqlite_master WHERE type = 'trigger' AND substr(name, 1, 10) = 'quorate_i_'
   UNION SELECT substr(name, 14) FROM sqlite_master WHERE type = 'table' AND substr(name, 1, 13) = 'quorate_lock_'
   UNION SELECT name FROM sqlite_master WHERE type = 'table' AND length(name) BETWEEN 1 AND 100
     AND (name GLOB '*[^a-zA-Z0-9_]*' OR name GLOB '[0-9]*' OR length(name) > ${MAX_SUFFIX_LENGTH})`;
 
-const TOUCHED = `
+const TOUCHED_TABLES = `
   SELECT name, is_written, schema_version FROM pragma_schema_version, (
-    SELECT name, 0 AS is_written FROM (${INSTALLED})
+    SELECT name, 0 AS is_written FROM (${POSSIBLY_INSTALLED_TABLES})
     UNION SELECT table_name, 1 FROM ${LOG} WHERE transaction_id = $1 AND branch = $2)`;
 
-const PREDECESSORS = `
+const RENAMED_TABLES = `
   SELECT tbl_name AS name FROM sqlite_master
   WHERE type = 'trigger' AND name = $1 COLLATE NOCASE AND tbl_name <> $2 COLLATE NOCASE`;
 
@@ -217,15 +217,15 @@ export const sqlite: Dialect = {
   unmetRequirement: () => Promise.resolve(undefined),
   warnings: () => Promise.resolve([]),
   hidesRows: () => Promise.resolve(false),
-  installedTables: async (query) => namesOf(await read(query, INSTALLED)),
+  installedTables: async (query) => namesOf(await read(query, POSSIBLY_INSTALLED_TABLES)),
   touchedTables: async (query, { transaction, branch }) =>
-    (await select(query, TOUCHED, transaction, branch)).map((row) => {
+    (await select(query, TOUCHED_TABLES, transaction, branch)).map((row) => {
       const [name, isWritten] = [String(row['name']), isTrue(row['is_written'])];
       return { table: isWritten ? name : quoted('sqlite', name), version: String(row['schema_version']), isWritten };
     }),
   logOf: () => Promise.resolve('own'),
   predecessors: async (query, { table, suffix }) =>
-    namesOf(await select(query, PREDECESSORS, `quorate_i_${suffix}`, table)),
+    namesOf(await select(query, RENAMED_TABLES, `quorate_i_${suffix}`, table)),
 
   migrate: (database, _, work) => database.transaction((query) => work(query, () => Promise.resolve())),
   createLock: (table) => createLock('sqlite', table),

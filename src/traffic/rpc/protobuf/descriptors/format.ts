@@ -1,7 +1,16 @@
 import { messageCodec, type Fields } from '../messages.js';
 
 /** The descriptor fields that list nested declarations. */
-const LISTS = ['extension', 'messageType', 'nestedType', 'field', 'oneofDecl', 'enumType', 'service', 'method'];
+const NESTED_DECLARATION_KEYS = [
+  'extension',
+  'messageType',
+  'nestedType',
+  'field',
+  'oneofDecl',
+  'enumType',
+  'service',
+  'method',
+];
 
 /**
  * A `google.protobuf.FileDescriptorProto`, or a declaration inside it. Its other properties are listed in the `Fields`
@@ -104,7 +113,7 @@ export const fileDescriptorCodec = /* @__PURE__ */ messageCodec<Descriptor>({
 /** Lists all nested declarations with their full names. Enum values are scoped as siblings of their enum. */
 export function symbolsOf(parent: Descriptor, scope = parent.package): { symbol: string; part: Descriptor }[] {
   const listOf = (owner: Descriptor, key: string) => (owner[key] ?? []) as readonly Descriptor[];
-  const parts = LISTS.flatMap((key) => listOf(parent, key));
+  const parts = NESTED_DECLARATION_KEYS.flatMap((key) => listOf(parent, key));
   return [...parts.flatMap((part) => listOf(part, 'value')), ...parts].flatMap((part) => {
     const symbol = scope === undefined ? part.name : `${scope}.${part.name}`;
     return [{ symbol, part }, ...symbolsOf(part, symbol)];
