@@ -53,7 +53,7 @@ it.each(services)('a %s data directory cannot be opened by another service, grou
 });
 
 it.each(services)(
-  'a used %s directory accepts a new group name only from the same service, except streams',
+  'a %s directory reopens under a new group name only for the same service (never for streams)',
   async (part, open) => {
     const directory = await temporaryDirectory();
     const { group: _, ...unnamed } = optionsFor(directory);

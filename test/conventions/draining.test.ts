@@ -202,7 +202,7 @@ it('an app finishes draining even if its saga store does not respond', async () 
   expect(await endsWithin(1500, drainApp(parts))).toBe(true);
 });
 
-it('a saga step that ignores its abort signal delays shutdown only once, by 9 s', async () => {
+it('a saga step that ignores its abort signal delays closing two services by 9 s in total', async () => {
   const { clock, parts, handle, begin, endsWithin } = openParts();
   handle.mockImplementation(() => pause(clock, 15_000));
   await endsWithin(100, begin.step());

@@ -36,7 +36,7 @@ it('a server is not penalised for a request that began before it was replaced', 
   expect(balancer.pick().node).toBe('a');
 });
 
-it('leases from before a node was removed do not change the load bound', () => {
+it('`BoundedLoads` ignores the release of leases acquired before their node was re-added', () => {
   const [used, fresh] = [new BoundedLoads(['a', 'b', 'c']), new BoundedLoads(['a', 'b', 'c'])];
   const acquire = (nodes: BoundedLoads) => Array.from({ length: 20 }, () => nodes.acquire('hot')!);
   const old = acquire(used);

@@ -30,7 +30,7 @@ it('a Kafka fetch names a partition once, limits its size, and asks only for com
   );
 });
 
-it('a request for Kafka offsets counts open transactions, as the admin client does', async () => {
+it('Kafka `listOffsets` requests use the read-uncommitted isolation level, like the admin client', async () => {
   const { cluster, leaders } = kafkaReader();
   const broker = await cluster.findBroker({ nodeId: '1' });
   const sent: unknown[] = [];

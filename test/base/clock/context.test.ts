@@ -119,13 +119,13 @@ it.each([
   ['a', 1, 1.5],
   ['a', 5, 4],
   ['a', 2 ** 53 - 2, 2 ** 53],
-])('encodeContext rejects undecodable events: node %j, counts %d to %d', (node, first, last) => {
+])('`encodeContext` rejects an invalid node id or count range: node %j, counts %d to %d', (node, first, last) => {
   const context = emptyContext();
   addDots(context, node, first, last);
   expect(() => encodeContext(context)).toThrow(expect.objectContaining({ code: 'invalid-option' }));
 });
 
-it('encodeContext rejects ranges that addDots could not have produced', () => {
+it('`encodeContext` rejects malformed count ranges in `beyond`', () => {
   for (const a of [[], [1, 1], [3], [3, 4, 5, 6]])
     expect(() => encodeContext({ vector: {}, beyond: { a } })).toThrow('beyond.a');
 });

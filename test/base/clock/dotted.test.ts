@@ -90,7 +90,7 @@ class ReferenceModel {
   }
 }
 
-it('writeDotted refuses a vector that would make the versions invalid', () => {
+it('`writeDotted` rejects a version vector with an invalid node id or a fractional count', () => {
   for (const read of [{ 'a b': 1 }, { a: 0.5 }])
     expect(() => writeDotted({}, 'a', 'x', read as never)).toThrow('read is');
 });
@@ -101,6 +101,6 @@ it('merging with an older state does not resurrect a replaced value', () => {
   expect([mergeDotted(older, newer), mergeDotted(newer, older)]).toEqual([newer, newer]);
 });
 
-it.each([1.5, '1', Infinity])('versions with the count %o are not valid', (count) => {
+it.each([1.5, '1', Infinity])('`isDottedVersions` returns false for the invalid count %o', (count) => {
   expect(isDottedVersions({ a: { count, values: [] } })).toBe(false);
 });

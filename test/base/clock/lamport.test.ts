@@ -39,7 +39,7 @@ describe('compareLamportTimestamps', () => {
   });
 });
 
-it('timestamps with equal times are ordered by node id', () => {
+it('`compareLamportTimestamps` orders timestamps with equal times by node id', () => {
   const orders = [...'abc'].map((node) => compareLamportTimestamps({ time: 1, node }, { time: 1, node: 'b' }));
   expect(orders).toEqual([-1, 0, 1]);
 });

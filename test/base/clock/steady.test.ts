@@ -21,7 +21,7 @@ function readingErrors(offsets: Record<number, number>, make = steadyWall): numb
 }
 
 describe('a steady wall clock', () => {
-  it('follows steps of up to one second, however large their sum', () => {
+  it('accepts repeated clock jumps of up to one second each without delay', () => {
     expect(readingErrors({ 1: 1000, 2: 2000, 3: 3000 })).toEqual([1000, 2000, 3000]);
   });
 
@@ -33,11 +33,11 @@ describe('a steady wall clock', () => {
     expect(readingErrors({ 10: 9000, 4000: 3000, 8999: 3000, 9000: 3000 })).toEqual([0, 0, 0, 3000]);
   });
 
-  it('restarts the 5 s wait when the same wrong reading recurs', () => {
+  it('restarts the 5 s wait when a clock jump is reverted and later recurs', () => {
     expect(readingErrors({ 10: 9000, 20: 0, 8000: 9000 })).toEqual([0, 0, 0]);
   });
 });
 
-it('the clock for due times follows a backward jump immediately, but not a forward jump', () => {
+it('`wallForDueTimes` accepts a backward clock jump immediately, but not a forward jump', () => {
   expect(readingErrors({ 10: 9000, 20: -9000 }, wallForDueTimes)).toEqual([0, -9000]);
 });

@@ -94,7 +94,7 @@ describe('decoding untrusted bytes', () => {
     );
   });
 
-  it('bounds the number of values', () => {
+  it('rejects input that contains more than 2^20 values', () => {
     const maps = new Uint8Array(1 << 21).fill(0x80);
     maps.set([0xdd, 0, 0x1f, 0xff, 0xfb]);
     expect(() => codec.decode(maps)).toThrow('more than 1048576 values');

@@ -27,7 +27,7 @@ describe('messagePackCodec', () => {
     expect(all.findIndex(differs)).toBe(-1);
   });
 
-  it('matches the reference library at whichever offset the buffer has to grow', () => {
+  it('encodes like the reference library when the buffer grows at any point in a message', () => {
     const fields = Object.fromEntries(Array.from({ length: 16 }, (_, i) => [`k${i}`, '語'.repeat(11)]));
     for (let before = 1300; before < 2060; before++) {
       const sent = [new Uint8Array(before), { ...fields, x: 0.1, y: 0.1, z: 0.1 }, 2 ** 40];

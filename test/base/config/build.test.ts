@@ -173,7 +173,7 @@ describe('name matching and type coercion', () => {
     await expect(read(schema, { maxSize: text })).rejects.toThrow(message);
   });
 
-  it('lists settings that the schema ignores in `status().ignored`', async () => {
+  it('`status().ignored` lists the settings that the schema does not declare', async () => {
     const sources = [
       defaults({ maxSize: 1, labels: { a: 'b' }, servers: [{ port: 1 }] }),
       defaults({ maxSice: 2 }, 'shop.json'),
@@ -267,7 +267,7 @@ describe('a secret', () => {
   });
 });
 
-it('coerces a decimal string when the schema reports path segments as objects', async () => {
+it('a config coerces a decimal string when the schema reports path segments as objects', async () => {
   const validate = (value: unknown) =>
     typeof (value as ConfigValues)['ratio'] === 'number'
       ? { value }
@@ -277,7 +277,7 @@ it('coerces a decimal string when the schema reports path segments as objects', 
   });
 });
 
-it('coerces strings in each of several unions', async () => {
+it('a config coerces strings in every entry of a record whose values are unions', async () => {
   const server = z.union([z.object({ port: z.number() }), z.object({ isLocal: z.boolean() })]);
   const given = { a: { port: '1' }, b: { isLocal: 'yes' }, c: { port: '3' } };
   expect(await read(z.record(z.string(), server), given)).toEqual({
@@ -287,24 +287,24 @@ it('coerces strings in each of several unions', async () => {
   });
 });
 
-it('keeps `maxSize` and `max_size` separate when the schema declares both', async () => {
+it('a config keeps `maxSize` and `max_size` separate when the schema declares both', async () => {
   const given = { maxSize: 1, max_size: 2 };
   expect(await read(z.object({ maxSize: z.number(), max_size: z.number() }), given)).toEqual(given);
 });
 
-it('redacts every item of a rejected list from the error message', async () => {
+it('a config redacts every item of a rejected list from the error message', async () => {
   const schema = rejectingSchema(() => 'got hunter2, 1234', ['keys']);
   await expect(read(schema, { keys: ['', 'hunter2', 1234n] })).rejects.toThrow(/: got …, …$/);
 });
 
-it('detects a secret that is not the first string of a referenced group', async () => {
+it('a config rejects a reference to a group whose second field is a secret', async () => {
   const schema = z.object({ a: z.object({ key: z.string().transform(secret) }), b: z.unknown() });
   await expect(read(schema, { a: { host: 'h', key: 'k' }, b: '${a}' })).rejects.toThrow('contains the secret a.key');
 });
 
 const anyRecord = z.record(z.string(), z.unknown());
 
-it('200 references in one string do not count as a reference chain', async () => {
+it('a config expands 200 references in one string without hitting the reference depth limit', async () => {
   await using config = await openConfig({ schema: anyRecord, sources: [defaults({ a: 'x', b: '${a}'.repeat(200) })] });
   expect(config.value.b).toBe('x'.repeat(200));
 });

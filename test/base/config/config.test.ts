@@ -189,7 +189,7 @@ describe('a config', () => {
 });
 
 describe('config edge cases', () => {
-  it('reports each distinct error, and repeats an error after valid settings in between', async () => {
+  it('reports each distinct error, and reports it again if it recurs after a valid change', async () => {
     const source = new ChangingSource({ port: 1 });
     const { config, clock, errors } = await open([source]);
     for (const port of [70_000, 'x', 2, 'x']) {
@@ -248,7 +248,7 @@ it('a config lists a newly added unknown setting without incrementing its versio
   expect(config.status()).toMatchObject({ version: 1, ignored: ['prot (changing)'] });
 });
 
-it('a config repeats a warning only after the warning has cleared', async () => {
+it("a config logs a source's warning again only if the warning clears and then recurs", async () => {
   let warnings = ['a'];
   const logged: string[] = [];
   const source = { name: 'file', read: () => ({ values: { port: 1 }, warnings }) };
@@ -274,15 +274,18 @@ it.each([
   [{ prot: 2 }, ['prot (changing): is not a setting, and is ignored; did you mean port?']],
   [{ prot: 2, port: 1 }, []],
   [{ reporting: true }, []],
-])('a config warns only of a typo that leaves a setting at its default: %j', async (values, expected) => {
-  const logged: string[] = [];
-  await using _ = await openConfig({
-    schema: z.object({ port: z.number().default(80) }),
-    sources: [new ChangingSource(values)],
-    log: (_level, message) => logged.push(message),
-  });
-  expect(logged).toEqual(expected);
-});
+])(
+  'a config warns of a misspelled name only if the intended setting keeps its default: %j',
+  async (values, expected) => {
+    const logged: string[] = [];
+    await using _ = await openConfig({
+      schema: z.object({ port: z.number().default(80) }),
+      sources: [new ChangingSource(values)],
+      log: (_level, message) => logged.push(message),
+    });
+    expect(logged).toEqual(expected);
+  },
+);
 
 const anyRecord = z.record(z.string(), z.unknown());
 

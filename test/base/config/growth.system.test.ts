@@ -27,7 +27,7 @@ describe('scaling with the number of settings', () => {
     expect(await countEnumeratedKeys(200, sourceOf)).toBeLessThan(12 * (await countEnumeratedKeys(20, sourceOf)));
   });
 
-  it('does not validate more often for more settings whose preprocessing throws on non-strings', async () => {
+  it('bounds the number of validation passes when `z.preprocess` throws for many settings', async () => {
     const checksOf = async (count: number): Promise<number> => {
       let checks = 0;
       const trimmed = z.preprocess((text: string) => text.trim(), z.string());

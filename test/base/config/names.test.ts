@@ -52,7 +52,7 @@ describe('the keys of a record', () => {
   const tenants = z.record(z.string(), limits);
   const variable = variables({ S_A__BIG_CORP__MAX_SIZE: '5' });
 
-  it('an environment variable matches a key from a higher or a lower source', async () => {
+  it('an environment variable matches a key from another source, regardless of source order', async () => {
     const written = defaults({ a: { 'big-corp': {} } });
     expect(await read(tenants, written, variable)).toEqual([{ 'big-corp': { maxSize: 5 } }, []]);
     expect(await read(tenants, variable, written)).toEqual([{ 'big-corp': { maxSize: 5 } }, []]);
@@ -65,7 +65,7 @@ describe('the keys of a record', () => {
   });
 });
 
-it('coerces a `.catch` setting that follows 100 settings whose preprocessing throws on non-strings', async () => {
+it('a config coerces a `.catch` setting even if `z.preprocess` throws for 100 earlier settings', async () => {
   const names = z.array(z.preprocess((text: string) => text.trim(), z.string()));
   const a = { names: Array(100).fill(' x'), port: '9000' };
   const [value] = await read(z.object({ names, port: z.number().catch(80) }), defaults({ a }));

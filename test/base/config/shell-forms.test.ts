@@ -131,7 +131,7 @@ describe('a .env file', () => {
     expect(Object.values(lower.value)).toEqual(Object.values(wanted));
   });
 
-  it('extends a variable again when an earlier file has an identical line', async () => {
+  it('appends to a variable twice when two files contain the same self-referencing line', async () => {
     const sources = [shell, dotenv('SET=${SET}:x'), file(write('.env.local', 'SET=${SET}:x'))];
     expect((await read(...sources)).value).toEqual({ set: 'v:x:x' });
   });
@@ -178,7 +178,7 @@ describe('secret leak detection', () => {
     ['supplies the secret', () => defaults({ url: 'pg://${SET}@db', password: '${SET}' }), 1],
     ['supplies only part of the secret', () => defaults({ url: 'pg://${SET}', password: 'x${SET}' }), 0],
     ['is only tested for presence', () => defaults({ url: '${SET:+a}${password:+b}', password: '${SET}' }), 0],
-  ])('warns only of a real leak when a referenced variable %s', async (_, source, count) => {
+  ])('warns only if a secret is exposed, given a referenced variable that %s', async (_, source, count) => {
     const warnings: string[] = [];
     await using _config = await openConfig({
       schema,
@@ -229,7 +229,7 @@ it.each([
   ['${MY-HOST}', 'h'],
   ['${MY-PORT:80}', '80'],
   ['${offset:+5}', 3],
-])('expands %s to %j without treating the sign as a shell operator', async (a, wanted) => {
+])('a config expands %s to %j without treating the sign as a shell operator', async (a, wanted) => {
   const { value } = await read(defaults({ a, offset: 3 }), environment({ variables: { 'MY-HOST': 'h' } }));
   expect(value['a']).toBe(wanted);
 });

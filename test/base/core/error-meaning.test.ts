@@ -84,7 +84,9 @@ describe('error classification', () => {
     ['calling a follower', quorateError('not-leader'), 'neither'],
     ['a failed dependency of the server', quorateError('dependency-failed'), 'neither'],
     ['a custom handler error', quorateError('sold-out'), 'neither'],
-  ])('attributes the fault for %s to the right side', (_, error, fault) => expect(meaningOf(error).fault).toBe(fault));
+  ])('`meaningOf` reports which party is at fault for %s', (_, error, fault) =>
+    expect(meaningOf(error).fault).toBe(fault),
+  );
 
   it.each([
     [wrapped(refused), 'not-taken', 'failed'],
@@ -185,7 +187,7 @@ describe('wasNotSent', () => {
   });
 });
 
-it('a dropped answer is temporary only if the send queue was full', () => {
+it('`isTemporary` is true for a `reply-dropped` error only if the send queue was full', () => {
   const dropped = (details: unknown) => Object.assign(quorateError('reply-dropped', 'unknown'), { details });
   const errors = [{ reason: 'queue-full' }, { reason: 'too-large' }, undefined].map(dropped);
   expect(errors.map(isTemporary)).toEqual([true, false, false]);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { isErrorStatus, isUnavailable, responseStatusOf } from '../../../src/base/core/http-status.js';
 
-it('`status` takes precedence over `statusCode`', () => {
+it('`responseStatusOf` prefers `status` to `statusCode`', () => {
   expect([{ status: 200, statusCode: 500 }, { statusCode: 500 }, null].map(responseStatusOf)).toEqual([
     200,
     500,
@@ -9,7 +9,7 @@ it('`status` takes precedence over `statusCode`', () => {
   ]);
 });
 
-it('error statuses are the numbers from 400 to 599', () => {
+it('`isErrorStatus` is true only for the numbers from 400 to 599', () => {
   expect([399, 400, '500', 599, 600].filter(isErrorStatus)).toEqual([400, 599]);
 });
 

@@ -72,13 +72,13 @@ describe('checkOptionKeys', () => {
     },
   );
 
-  it('only warns about a near miss if the real security option is also set', () => {
+  it('warns instead of throwing for `secretName` when `secret` is also set', () => {
     const warnings = catchWarnings();
     checkProtected({ secret: 'swordfish', secretName: 'fish' });
     expect(warnings).toHaveLength(1);
   });
 
-  it('only warns about a security-like key if the function has no matching option', () => {
+  it('warns instead of throwing for `passwort` when no similar security option exists', () => {
     const warnings = catchWarnings();
     checkProtected({ passwort: 'a' });
     expect(warnings).toHaveLength(1);
@@ -120,7 +120,7 @@ it('checkProtectedKeys rejects `encrypted` and suggests `encryption`', () => {
   );
 });
 
-it('checkFewKeys lists the options once for each unknown key that has a value', () => {
+it('`checkFewKeys` warns once per unknown key that has a value, and lists the valid options', () => {
   const warnings = catchWarnings();
   const options = { size: 1, sead: 'swordfish', colour: undefined, hsah: null };
   for (let i = 0; i < 3; i++) checkFewKeys('Small', options, 'size seed hash' as never);

@@ -4,7 +4,7 @@ import { exportsOf, missingPackageError } from '../../../src/base/core/optional-
 const errorFor = (message: string) => missingPackageError('yaml', 'a file in YAML', new Error(message));
 
 it.each(["Cannot find package 'yaml' imported from /app/main.js", "Cannot find module 'yaml'"])(
-  'suggests `npm install` when loading a package fails with: %s',
+  'the error suggests `npm install` when an optional package fails to load with: %s',
   (message) =>
     expect(errorFor(message)).toMatchObject({
       code: 'missing-package',
@@ -19,7 +19,7 @@ it.each([
   expect(errorFor(message).message).toContain(`loading it failed: ${message}`),
 );
 
-it('unwraps a module that a bundler exposes only as a default export', () => {
+it('`exportsOf` unwraps a module that a bundler exposes only as a default export', () => {
   const exports = { parse: JSON.parse };
   expect(exportsOf({ default: exports })).toBe(exports);
 });

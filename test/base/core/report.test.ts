@@ -39,7 +39,7 @@ describe('reporter', () => {
     expect(warnings.map(({ code }) => code)).toEqual([undefined, 'timeout', undefined, 'timeout']);
   });
 
-  it('warns about the first `isDead` failure despite a similar retry failure, and counts repeats', () => {
+  it('throttles warnings separately for final (`isDead`) and retried failures, and counts repeats', () => {
     const warnings = catchWarnings();
     const clock = new VirtualClock();
     const report = reporter({ clock }, 'it failed', (isDead: boolean) => ({ isDead }));
@@ -109,7 +109,7 @@ it('each `warner` instance logs each kind of warning once', () => {
   expect(log.mock.calls.map(([, message]) => String(message)).join('')).toBe('abab');
 });
 
-it('warnings are redirected only for the duration of the call, even if it throws', () => {
+it('`redirectWarnings` stops redirecting when its callback throws', () => {
   const [warnings, owner] = [catchWarnings(), vi.fn()];
   const call = () => {
     warnOnce('inside', 'odd', () => 'inside');

@@ -298,7 +298,7 @@ it.each(algorithms)('$name hashing is unaffected by nodes that were removed and 
   }
 });
 
-it('a state with a negative bucket is refused', () => {
+it('`checkBucketState` rejects a saved state that lists a negative bucket as removed', () => {
   const state = { algorithm: 'anchor', buckets: 3, nodes: ['a', 'b'], removed: [-1] };
   expect(() => checkBucketState(state, 'anchor')).toThrow('a removed bucket does not exist');
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { TurnSchedule } from '../../../src/base/hashing/maglev.js';
 
-it('TurnSchedule reads the weight of a light node only on turns when the node takes a slot', () => {
+it('`TurnSchedule` does not read the weights of low-weight nodes on turns that skip them', () => {
   let reads = 0;
   const weights = new Proxy([1000, ...new Array<number>(999).fill(1)], {
     get: (target, name, receiver): unknown => {

@@ -34,6 +34,6 @@ it('assignEach throws a helpful error when its callback does not return an array
   );
 });
 
-it('refuses a hash that is not a function', () => {
+it('`HashRing` rejects a `hash` option that is not a function', () => {
   expect(() => new HashRing([], { hash: 'md5' as never })).toThrow('hash is "md5"; it must be a function');
 });

@@ -16,7 +16,7 @@ it('each process gets a different gpid, and the later process counts as a restar
 });
 
 it.each([false, true])(
-  'a worker thread warns that its message ids repeat, unless it has a nonce: %s',
+  'a worker thread warns of duplicate message ids unless it has a nonce (nonce: %s)',
   async (nonce) => {
     const { stderr } = new Worker(program('thread-ids'), { workerData: nonce, stderr: true, execArgv: [] });
     expect((await text(stderr)).includes('message ids repeat')).toBe(!nonce);

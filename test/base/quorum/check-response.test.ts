@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { checkResponse } from '../../../src/base/core/check-response.js';
 import { catchWarnings } from '../../support/warnings.js';
 
-it.each([302, 400, 422])('a write with status %i succeeds with a warning', (status) => {
+it.each([302, 400, 422])('`checkResponse` warns but does not throw when a write returns HTTP status %i', (status) => {
   const warnings = catchWarnings();
   checkResponse('write', new Response(null, { status }));
   expect(warnings).toHaveLength(1);

@@ -51,7 +51,7 @@ describe('disjointQuorums', () => {
   it.each([
     [and(or('a', 'b'), 'c'), or('a', 'c')],
     [choose(2, 'a', 'b', 'c'), or('a', and('b', 'c'))],
-  ])('does not prune a search state that repeats in only one of the two systems (%#)', (first, second) => {
+  ])('finds disjoint quorums when a search state repeats in only one of the two systems (%#)', (first, second) => {
     expect(disjointQuorums(first, second)).toEqual([['b', 'c'], ['a']]);
     expect(disjointQuorums(second, first)).toEqual([['a'], ['b', 'c']]);
   });

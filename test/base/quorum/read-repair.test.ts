@@ -160,13 +160,16 @@ it('readRepair orders versions with `compare`, not as strings', async () => {
   expect([result.value, versions]).toEqual([100, { a: 100, b: 100, c: 100 }]);
 });
 
-it.each(['a', 'b'])('repairs a key that is missing on %s', async (missing) => {
-  const system = majority(['a', 'b']);
-  const result = await readRepair<number | undefined>({
-    systems: { read: system, write: system },
-    read: async (member) => (member === missing ? undefined : 7),
-    write: async () => {},
-    compare: (a = 0, b = 0) => a - b,
-  });
-  expect(result).toEqual({ value: 7, repaired: [missing] });
-});
+it.each(['a', 'b'])(
+  '`readRepair` writes the value back to member %s when that member lacks the key',
+  async (missing) => {
+    const system = majority(['a', 'b']);
+    const result = await readRepair<number | undefined>({
+      systems: { read: system, write: system },
+      read: async (member) => (member === missing ? undefined : 7),
+      write: async () => {},
+      compare: (a = 0, b = 0) => a - b,
+    });
+    expect(result).toEqual({ value: 7, repaired: [missing] });
+  },
+);

@@ -129,7 +129,7 @@ describe('sloppyQuorum', () => {
     }
   });
 
-  it('leaves a quorum of home nodes stale until the hints are handed off', async () => {
+  it('a write reaches unavailable home nodes only when their hints are handed off', async () => {
     const stores = new Map(['a', 'b', 'c', 'x', 'y'].map((id): [NodeId, Set<number>] => [id, new Set()]));
     const hints = new Hints<number>();
     const down = new Set(['b', 'c']);

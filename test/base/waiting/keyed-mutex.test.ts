@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { deferred, KeyedMutex, pause } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 
-it('aborting a queued call does not let later calls start early', async () => {
+it('`KeyedMutex` does not start later calls early when a queued call is aborted', async () => {
   const clock = new VirtualClock();
   const turns = new KeyedMutex('calls');
   const caller = new AbortController();
@@ -13,7 +13,7 @@ it('aborting a queued call does not let later calls start early', async () => {
   expect(await Promise.all(ends)).toEqual([10, 'left', 20, 30]);
 });
 
-it('a call aborted just as it acquires the key passes the key to the next call', async () => {
+it('`KeyedMutex` runs the next call when a call is aborted just as it acquires the lock', async () => {
   const clock = new VirtualClock();
   const turns = new KeyedMutex('calls');
   const caller = new AbortController();
@@ -27,7 +27,7 @@ it('a call aborted just as it acquires the key passes the key to the next call',
   expect((await ends).map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'fulfilled']);
 });
 
-it('a call that times out while queued has the outcome `failed`', async () => {
+it('`KeyedMutex` reports the outcome `failed` for a call that times out in the queue', async () => {
   const clock = new VirtualClock();
   const turns = new KeyedMutex('calls');
   const ends = Promise.allSettled(
@@ -37,7 +37,7 @@ it('a call that times out while queued has the outcome `failed`', async () => {
   expect((await ends)[2]).toMatchObject({ reason: { code: 'timeout', outcome: 'failed' } });
 });
 
-it('a third call for a key waits for the second, even after the first has finished', async () => {
+it('`KeyedMutex` queues a new call behind a running call that was itself queued', async () => {
   const clock = new VirtualClock();
   const turns = new KeyedMutex('calls');
   const first = turns.run('t', undefined, async () => {});
@@ -49,13 +49,13 @@ it('a third call for a key waits for the second, even after the first has finish
   expect(await third).toBe(10);
 });
 
-it('rejects with `overloaded` when too many calls are queued for one key', async () => {
+it('`KeyedMutex` rejects with `overloaded` when too many calls are queued for one key', async () => {
   const turns = new KeyedMutex('calls', 2);
   const ends = Array.from('aaaab', (key) => turns.run(key, undefined, async () => key).catch(({ code }) => code));
   expect(await Promise.all(ends)).toEqual(['a', 'a', 'a', 'overloaded', 'b']);
 });
 
-it('does not start the work if the signal is already aborted', async () => {
+it('`KeyedMutex` does not run a call whose signal is already aborted', async () => {
   let runs = 0;
   await expect(new KeyedMutex('calls').run('k', AbortSignal.abort('no'), async () => runs++)).rejects.toBe('no');
   expect(runs).toBe(0);

@@ -16,7 +16,7 @@ it('Runner starts handlers in order, and yields to the event loop every 10 ms', 
   expect(events).toEqual([1, 2, 'turn', 3, 4, 'turn', 5]);
 });
 
-it('the limit for a stuck handler defaults to ten timeouts, and at least ten minutes', () => {
+it('`maxStuckMs` defaults to ten times the handler timeout, with a minimum of ten minutes', () => {
   expect([1, 70_000, Infinity].map((ms) => checkMaxStuck(undefined, ms))).toEqual([600_000, 700_000, Infinity]);
 });
 

@@ -94,7 +94,7 @@ describe('a process without a signal handler of its own', () => {
     expect(await exitsWithin(1)).toBe(true);
   });
 
-  it('drains work before an engine closes only if a stop function is closing it', async () => {
+  it('`closeAfterDrain` waits for running work only when called from a `stopOnSignals` callback', async () => {
     const { stopOnSignals, terminate, exitsWithin, stopSlowly } = await mockProcess();
     const seen: string[] = [];
     const close = (name: string) => closeAfterDrain(null, async () => void seen.push(name));
@@ -115,7 +115,7 @@ describe('a process without a signal handler of its own', () => {
     expect(exit).toHaveBeenCalledOnce();
   });
 
-  it('keeps its listener until the last registration is cancelled, despite a double cancel', async () => {
+  it('listens for SIGTERM until every registration is cancelled, ignoring repeated cancels', async () => {
     const { stopOnSignals, events } = await mockProcess();
     const cancels = [0, 1, 2].map(() => stopOnSignals(() => {}));
     expect([0, 0, 1, 2].map((at) => (cancels[at]!(), events.listenerCount('SIGTERM')))).toEqual([1, 1, 1, 0]);

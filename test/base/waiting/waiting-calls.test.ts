@@ -5,7 +5,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 
 const clock = new VirtualClock();
 
-it('a finished wait removes its abort listener', async () => {
+it('`WaitingCalls.until` removes its abort listener once the condition is met', async () => {
   const { signal } = new AbortController();
   const waiters = new WaitingCalls();
   const waiting = waiters.until({ clock, signal }, () => true);

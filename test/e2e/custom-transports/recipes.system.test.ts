@@ -71,32 +71,35 @@ it.each([
   ['express', 'HTTP status 401'],
   ['ioredis', 'WRONGPASS'],
   ['socket.io', 'check the secret'],
-])('the %s recipe lets a member catch up only if it has the right secret', async (library, refusal) => {
-  const folder = await createProject(library);
-  const members = ['a', 'b', 'c'].map((id) => start(folder, id));
-  for (const member of members) await member.said('ready with 0 lines');
-  // Restart `a` too: it becomes ready only once a leader is elected without `c`.
-  await members[2]!.kill();
-  await members[0]!.kill();
-  const a = start(folder, 'a');
-  await a.said('ready');
+])(
+  'with the %s transport recipe, a restarted member catches up only with the correct secret',
+  async (library, refusal) => {
+    const folder = await createProject(library);
+    const members = ['a', 'b', 'c'].map((id) => start(folder, id));
+    for (const member of members) await member.said('ready with 0 lines');
+    // Restart `a` too: it becomes ready only once a leader is elected without `c`.
+    await members[2]!.kill();
+    await members[0]!.kill();
+    const a = start(folder, 'a');
+    await a.said('ready');
 
-  const large = `${'x'.repeat(60_000)}\n`.repeat(20); // exceeds the message size limit of every recipe
-  a.type(large);
-  await a.said('line 20\n');
-  const byLog = start(folder, 'c');
-  await byLog.said('ready with 20 lines');
-  expect(byLog.printed()).not.toContain('got a snapshot');
-  await byLog.kill();
+    const large = `${'x'.repeat(60_000)}\n`.repeat(20); // exceeds the message size limit of every recipe
+    a.type(large);
+    await a.said('line 20\n');
+    const byLog = start(folder, 'c');
+    await byLog.said('ready with 20 lines');
+    expect(byLog.printed()).not.toContain('got a snapshot');
+    await byLog.kill();
 
-  const unauthorized = start(folder, 'c', 'another secret');
-  await unauthorized.said(refusal);
-  expect(unauthorized.printed()).not.toContain('ready with');
-  await unauthorized.kill();
+    const unauthorized = start(folder, 'c', 'another secret');
+    await unauthorized.said(refusal);
+    expect(unauthorized.printed()).not.toContain('ready with');
+    await unauthorized.kill();
 
-  a.type('short\n'.repeat(30));
-  await a.said('line 50\n');
-  const bySnapshot = start(folder, 'c');
-  await bySnapshot.said('ready with 50 lines');
-  expect(bySnapshot.printed()).toContain('got a snapshot');
-});
+    a.type('short\n'.repeat(30));
+    await a.said('line 50\n');
+    const bySnapshot = start(folder, 'c');
+    await bySnapshot.said('ready with 50 lines');
+    expect(bySnapshot.printed()).toContain('got a snapshot');
+  },
+);

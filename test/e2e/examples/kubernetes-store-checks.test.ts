@@ -42,7 +42,7 @@ describe('the checker of the kubernetes-store example', () => {
     expect(verdictOf(writes, stored, [], { watches: new Map() }).kinds).toEqual(Array(lost).fill('lost'));
   });
 
-  it('counts a write as lost once, and names the lists that lack it', () => {
+  it('reports a write missing from several lists as one loss, and names those lists', () => {
     const lists = new Map(Object.entries({ a: [FIRST], b: [SECOND], c: [FIRST] }));
     const { findings } = verdictOf(TWO_WRITES, [SECOND], [FIRST, SECOND], { lists });
     expect(findings).toEqual([{ kind: 'lost', text: 'write 2 of x is not in a, c' }]);

@@ -53,7 +53,7 @@ describe('KvStateMachine', () => {
     expect(machine.page(100, 1)).toEqual({ entries: [], next: null });
   });
 
-  it('returns a problem for a malformed command', () => {
+  it('`apply` returns a result with a `problem` message for a malformed command', () => {
     const [result] = machineWithEntries(0).apply([{ index: 1, data: Uint8Array.of(0xc0) }]);
     expect(result).toMatchObject({ problem: expect.any(String) });
   });
@@ -229,7 +229,7 @@ describe('the plan of a run', () => {
     }
   });
 
-  it('reuses the records under new keys', () => {
+  it('`Workload` repeats its records under unique keys when it needs more writes than records', () => {
     const { records } = mimeRecords();
     expect(records.length).toBeGreaterThan(2000);
     const workload = new Workload(records, 3 * records.length);
@@ -238,7 +238,7 @@ describe('the plan of a run', () => {
     expect(workload.at(records.length)).toEqual([`${records[0]![0]}#2`, records[0]![1]]);
   });
 
-  it('blocks writes at the limit until the limit is raised', async () => {
+  it('`Progress.admitted` blocks a write at the limit until the limit is raised', async () => {
     const progress = new Progress(10);
     progress.limit(3);
     await progress.admitted(() => 2);

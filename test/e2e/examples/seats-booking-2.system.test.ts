@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { booking2 } from '../../../examples/seats/booking-2.js';
 import { booking } from '../../../examples/seats/booking.js';
 
-it('release 2 refuses a hold beyond two seats per user, but keeps existing holds', async () => {
+it('version 2 of the seats example limits each user to two seats, but keeps existing holds', async () => {
   await using seats = await openTestState(booking);
   for (const seat of ['A1', 'A2', 'A3']) await seats.state.hold(seat, 'ann', 60_000);
   const next = await seats.restart(booking2);

@@ -2,7 +2,7 @@ import { openTestState } from 'quorate/state/testing';
 import { expect, it } from 'vitest';
 import { booking } from '../../../examples/seats/booking.js';
 
-it('a seat is held once, and the hold expires unless it is bought', async () => {
+it('the seats example refuses to hold a taken seat, and releases an unsold seat on expiry', async () => {
   await using seats = await openTestState(booking);
   await seats.state.hold('A1', 'ann', 60_000);
   await seats.state.hold('A2', 'ann', 60_000);

@@ -16,7 +16,7 @@ async function pauseOwner(fenced: boolean, pausedMs = 6000): Promise<Sale> {
   return sale;
 }
 
-it("loses sales if the lock's owner is paused and fencing tokens are not checked", async () => {
+it('the sale demo loses a sale if the lock owner is paused and fencing tokens are not checked', async () => {
   const sale = await pauseOwner(false);
   expect(sale.writes.filter(({ overwrote }) => overwrote)).toHaveLength(1);
   expect(sale.left).toBeGreaterThan(sale.shouldBeLeft);
@@ -24,7 +24,7 @@ it("loses sales if the lock's owner is paused and fencing tokens are not checked
 
 // Depending on the pause, the other seller has acquired the lock, has read but not yet written, or has already written.
 it.each([2500, 3000, 3500, 4000, 6000])(
-  'loses no sale when tokens are checked, after a pause of %i ms',
+  'the sale demo loses no sale after a pause of %i ms if fencing tokens are checked',
   async (pausedMs) => {
     const sale = await pauseOwner(true, pausedMs);
     expect(sale.writes.filter(({ left }) => left === null)).toHaveLength(1);

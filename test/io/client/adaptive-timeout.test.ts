@@ -8,14 +8,14 @@ function setUp() {
   return (ms: number) => timeout.measure(async (limitMs) => ((now += ms), limitMs));
 }
 
-it('keeps the timeout raised while requests stay slow', async () => {
+it('an adaptive timeout stays raised while requests remain slow', async () => {
   const request = setUp();
   await request(5000);
   await request(8000);
   for (let count = 0; count < 20; count++) expect(await request(7000)).toBe(16_000);
 });
 
-it('at most doubles the timeout after a long process pause', async () => {
+it('an adaptive timeout at most doubles after a long process pause', async () => {
   const request = setUp();
   expect([await request(900_000), await request(1), await request(1)]).toEqual([5000, 10_000, 10_000]);
 });

@@ -32,7 +32,7 @@ describe('EngineCalls', () => {
     expect(passed!.reason).toBe(reason);
   });
 
-  it("propagates the maintenance mark of the caller's signal", async () => {
+  it("passes a call a signal for which `isMaintenance` matches that of the caller's signal", async () => {
     const { calls } = start();
     const signals = [undefined, markAsMaintenance(new AbortController().signal), new AbortController().signal];
     const marks = signals.map((given) => calls.run(given, async (signal) => isMaintenance(signal)));

@@ -3,7 +3,7 @@ import { QuorateError } from '../../../src/base/core/errors.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { checkServerOptions } from '../../../src/io/client/settings.js';
 
-it('reports data loss even while repeated connection errors are suppressed', () => {
+it('`onError` receives a data loss error even while repeated connection errors are suppressed', () => {
   const errors: unknown[] = [];
   const { report } = checkServerOptions({ clock: new VirtualClock(), onError: (error) => void errors.push(error) });
   for (const code of ['unavailable', 'unavailable', 'went-back'] as const) report(new QuorateError(code, ''));

@@ -18,15 +18,15 @@ async function append(...sizes: readonly number[]): Promise<{ pieces: number[]; 
   return { pieces: journal.appended.map(({ length }) => length), told };
 }
 
-it('appends small records in a single batch', async () => {
+it('small records are appended to the journal in a single batch', async () => {
   expect(await append(1, 2, 3)).toEqual({ pieces: [3], told: [] });
 });
 
-it('splits a large append into batches, and reports progress between them', async () => {
+it('a large append is split into batches, with a progress report between batches', async () => {
   expect(await append(600, 400, 30, 5000, 1, 1023, 1)).toEqual({ pieces: [2, 1, 1, 2, 1], told: [2, 3, 4, 6] });
 });
 
-it('rejects if any batch fails', async () => {
+it('a multi-batch append rejects if any batch fails', async () => {
   const journal = new WatchedJournal();
   journal.beforeAppend = async () => {
     if (journal.appended.length === 1) throw new Error('no space');
@@ -35,7 +35,7 @@ it('rejects if any batch fails', async () => {
   await expect(appendRecords(journal, loose, () => {})).rejects.toThrow('no space');
 });
 
-it('reports progress in order when batches become durable out of order', async () => {
+it('a multi-batch append reports progress in order when batches become durable out of order', async () => {
   const journal = new WatchedJournal();
   const ends: (() => void)[] = [];
   journal.append = () => new Promise((resolve) => ends.push(resolve));

@@ -13,11 +13,11 @@ async function read(all: Uint8Array, chunkBytes: number): Promise<string[]> {
   return found;
 }
 
-it('decodes blocks, including empty blocks, from chunks of any size', async () => {
+it('a stream of blocks, including empty blocks, is decoded from chunks of any size', async () => {
   for (let size = 1; size <= bytes.length; size++) expect(await read(bytes, size), `chunks of ${size}`).toEqual(blocks);
 });
 
-it('rejects input that is truncated in the middle of a block', async () => {
+it('decoding a stream of blocks fails if the input ends in the middle of a block', async () => {
   const accepted: number[] = [];
   for (let end = 1; end <= bytes.length; end++) {
     await read(bytes.subarray(0, end), 5).then(

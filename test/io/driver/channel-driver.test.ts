@@ -56,7 +56,7 @@ function setUp() {
   return { clock, counting, network, machine, told, open };
 }
 
-it('delivers valid messages to the machine, and counts malformed messages', async () => {
+it('a channel driver delivers valid messages to its machine, and counts malformed messages', async () => {
   const { clock, network, machine, open } = setUp();
   const driver = open();
   const other = network.transport('b').channel('talk');
@@ -67,7 +67,7 @@ it('delivers valid messages to the machine, and counts malformed messages', asyn
   expect(driver.counters).toEqual({ malformed: 1, droppedMessages: 0 });
 });
 
-it('calls `ended` and then `failed`, once each, when the driver fails', async () => {
+it('a failing channel driver calls `ended` and then `failed`, once each', async () => {
   const { clock, counting, machine, told, open } = setUp();
   const driver = open();
   await clock.run(10);
@@ -88,7 +88,7 @@ it('calls `ended` and then `failed`, once each, when the driver fails', async ()
   );
 });
 
-it('ends pending calls with an unknown outcome on close(), without reporting a failure', async () => {
+it('closing a channel driver ends pending calls with an unknown outcome, and reports no failure', async () => {
   const { told, open } = setUp();
   const driver = open();
   driver.close();
@@ -97,7 +97,7 @@ it('ends pending calls with an unknown outcome on close(), without reporting a f
   expect(driver.over).toMatchObject({ code: 'closed', outcome: 'unknown' });
 });
 
-it('leaks no timer when opening fails because the channel is in use', async () => {
+it('a channel driver leaks no timer when it fails to open because the channel is in use', async () => {
   const { clock, counting, open } = setUp();
   open();
   await clock.run(10);
@@ -107,7 +107,7 @@ it('leaks no timer when opening fails because the channel is in use', async () =
   expect(counting.armed).toBe(1);
 });
 
-it('reports messages that the channel drops synchronously', async () => {
+it('a channel driver reports messages that the channel drops synchronously', async () => {
   const { clock, network, machine, open } = setUp();
   const dropped: string[] = [];
   open({ dropped: (to, message) => dropped.push(`${to}: ${message}`) });

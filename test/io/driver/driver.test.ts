@@ -597,7 +597,7 @@ describe('Driver with a clock that implements soon()', () => {
   });
 });
 
-it('holds 65536 messages while the disk hangs, drops more and counts them', async () => {
+it('`Driver` buffers up to 65,536 messages while the disk hangs, and counts the rest as dropped', async () => {
   const harness = new Harness();
   const messages = Array.from({ length: 65_540 }, (_, i) => message(`${i}`, 1));
   harness.command({ writes: ['record'], messages });
@@ -609,7 +609,7 @@ it('holds 65536 messages while the disk hangs, drops more and counts them', asyn
   expect(harness.left.at(-1)).toBe('65535 to b');
 });
 
-it('fails once if an output that follows a write throws, and the write fails too', async () => {
+it('`Driver` reports only the first failure when `deliver` throws and a pending write then fails', async () => {
   const harness = new Harness();
   const error = new Error('not applied');
   harness.onDeliver = () => {
@@ -623,7 +623,7 @@ it('fails once if an output that follows a write throws, and the write fails too
   expect(harness.left).toEqual(['store record', 'first']);
 });
 
-it('processes an input that arrives during a step that produces no effects', async () => {
+it('`Driver` processes an input that arrives during a step that produces no effects', async () => {
   const harness = new Harness();
   harness.puppet.onStep = ({ type }) => {
     if (type === 'wake') harness.command({ outputs: [output('late')] });

@@ -2,12 +2,12 @@ import { expect, it } from 'vitest';
 import { checkGroup } from '../../../src/entries/host.js';
 import { resolveSizeOption, maxPayloadBytes } from '../../../src/io/driver/group.js';
 
-it('limits a group name to 64 characters', () => {
+it('`checkGroup` rejects a group name longer than 64 characters', () => {
   expect(checkGroup('g'.repeat(64))).toHaveLength(64);
   expect(() => checkGroup('g'.repeat(65))).toThrow('group');
 });
 
-it('limits payloads by the smallest message size of this node and its known peers', () => {
+it('`maxPayloadBytes` uses the smallest message size limit of this node and its known peers', () => {
   const limits: Record<string, number> = { a: 7096, b: 5096, c: 20_000 };
   const channel = { supports: { maxBytes: 9096 }, maxBytesTo: (id: string) => limits[id] };
   expect(['abcd', 'ba', 'da', 'c'].map((ids) => maxPayloadBytes(channel as never, [...ids]))).toEqual([
@@ -15,7 +15,7 @@ it('limits payloads by the smallest message size of this node and its known peer
   ]);
 });
 
-it('clamps a default size to the message limit, but rejects an explicit size above it', () => {
+it('`resolveSizeOption` clamps a default size to the limit, but rejects a larger explicit size', () => {
   const usual = { size: 10 };
   expect([1, 9, 11].map((most) => resolveSizeOption('size', {}, usual, most))).toEqual([1, 9, 10]);
   expect(() => resolveSizeOption('size', {}, usual, 0)).toThrow('none does');

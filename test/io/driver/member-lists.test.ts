@@ -25,7 +25,7 @@ it('parseMembers accepts at most MAX_MEMBERS members', () => {
   expect(parseMembers(members)).toBeUndefined();
 });
 
-it.each(['abc', 'bac', 'cba'])('limits payloads for the members %s by the smallest message size among them', (ids) => {
+it.each(['abc', 'bac', 'cba'])('`maxPayloadBytes` uses the smallest message size limit among the members %s', (ids) => {
   const limits: Record<string, number> = { a: 10_001, b: 20_002, c: 90_009 };
   const channel = { supports: { maxBytes: 50_005 }, maxBytesTo: (id: string) => limits[id]! } as Channel;
   expect(maxPayloadBytes(channel, [...ids])).toBe(10_001 - 4096);

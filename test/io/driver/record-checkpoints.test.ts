@@ -35,7 +35,7 @@ describe('RecordCheckpoints', () => {
   });
 });
 
-it('writes one checkpoint at a time, and reports each failure and continues', async () => {
+it('`RecordCheckpoints` writes one checkpoint at a time, and continues after reporting a failure', async () => {
   const journal = new MemoryJournal();
   const written = vi.spyOn(journal, 'checkpoint').mockRejectedValue(new Error('no room'));
   const report = vi.fn();
@@ -55,7 +55,7 @@ it('writes one checkpoint at a time, and reports each failure and continues', as
   }
 });
 
-it("bases the checkpoint interval on the last checkpoint's size, not the cumulative size", async () => {
+it("`RecordCheckpoints` bases its interval on the last checkpoint's size, not the cumulative size", async () => {
   expect(await checkpointsAfter([1000, 3000, 3000, 3000], 2000)).toEqual([1, 2, 3, 4]);
 });
 

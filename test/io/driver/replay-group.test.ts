@@ -19,7 +19,7 @@ async function replay(journal: MemoryJournal): Promise<string[]> {
   return seen;
 }
 
-it('skips other groups when the journal replays all groups', async () => {
+it('`replayGroup` skips the records and checkpoints of other groups', async () => {
   const journal = new MemoryJournal();
   for (const group of 'fgh') {
     await journal.checkpoint(group, source(group), { keepFrom: 1, carry: [] });
@@ -30,15 +30,18 @@ it('skips other groups when the journal replays all groups', async () => {
   expect(await replay(journal)).toEqual(['g', 'g1']);
 });
 
-it.each(['record', 'checkpoint'])('refuses an encrypted %s', async (kind) => {
-  const below = new MemoryJournal();
-  const journal = new EncryptedJournal(below, { keys: [new Uint8Array(32)] });
-  if (kind === 'record') await journal.append([entry('g', 1)]);
-  else await journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] });
-  await expect(replay(below)).rejects.toMatchObject({ code: 'journal-key' });
-});
+it.each(['record', 'checkpoint'])(
+  '`replayGroup` rejects with `journal-key` when it reads an encrypted %s',
+  async (kind) => {
+    const below = new MemoryJournal();
+    const journal = new EncryptedJournal(below, { keys: [new Uint8Array(32)] });
+    if (kind === 'record') await journal.append([entry('g', 1)]);
+    else await journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] });
+    await expect(replay(below)).rejects.toMatchObject({ code: 'journal-key' });
+  },
+);
 
-it('waits for a checkpoint in progress, even after a concurrent checkpoint was rejected', async () => {
+it('`replayGroup` waits for a checkpoint in progress, even after a second checkpoint was rejected', async () => {
   const journal = new MemoryJournal();
   async function* slowly() {
     for (let turn = 0; turn < 3; turn++) await new Promise((resolve) => setImmediate(resolve));

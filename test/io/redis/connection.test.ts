@@ -132,7 +132,7 @@ describe('ScriptClient', () => {
   });
 });
 
-it('a retired connection closes when its last call finishes', async () => {
+it('`closeWhenIdle` closes a Redis connection when its last call finishes', async () => {
   const { dial, clients } = open();
   const connection = new Connection(dial);
   const replies = [deferred(), deferred(), deferred()];
@@ -167,14 +167,14 @@ it('withScopedSignal closes the connection once the callback resolves', async ()
   expect(await withScopedSignal(new AbortController().signal, open().dial)).toMatchObject({ isEnded: true });
 });
 
-it('a redirect may name an IPv6 address, or only a port', () => {
+it('`redirectOf` parses a MOVED error that has an IPv6 address or only a port', () => {
   expect(['MOVED 1 ::1:7', 'MOVED 1 :7'].map((words) => redirectOf(new Error(words), 'a1:63')?.host)).toEqual([
     '[::1]:7',
     'a1:7',
   ]);
 });
 
-it('removes command arguments from Redis errors', () => {
+it("`redisError` removes command arguments from the error's message and cause", () => {
   const error = redisError(
     Object.assign(new Error('ERR unknown command, with args beginning with: secret'), { command: 'secret' }),
     'failed',
@@ -182,7 +182,7 @@ it('removes command arguments from Redis errors', () => {
   expect(error.message + JSON.stringify(error.cause)).not.toContain('secret');
 });
 
-it('rejects with `unauthorized` when the script lacks permission for a command', async () => {
+it('`ScriptClient` rejects with `unauthorized` when its script lacks permission for a command', async () => {
   const { client, script } = open();
   script.mockRejectedValue(new Error('NORIGHT ZADD; script: 0f'));
   await expect(client.run([])).rejects.toMatchObject({
@@ -191,7 +191,7 @@ it('rejects with `unauthorized` when the script lacks permission for a command',
   });
 });
 
-it('a server with safe settings has no risks', async () => {
+it('`findDataLossRisks` returns nothing for a server with AOF enabled and eviction disabled', async () => {
   const { client, clients } = open();
   await client.run([]);
   vi.spyOn(clients[0]!, 'info').mockResolvedValue('maxmemory:9\nmaxmemory_policy:noeviction\naof_enabled:1' as never);

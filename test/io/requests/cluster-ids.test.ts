@@ -8,7 +8,7 @@ it.each([
   ['an older server without cluster ids', undefined, null, 'result'],
   ['another cluster that serves it', 6, null, 'timeout'],
   ['another cluster that refuses it', 6, 'not ours', 'not-served'],
-])("checks the reply's cluster id when a request goes to %s", async (_, id, refusal, expected) => {
+])('a client checks the cluster id in the reply to a request sent to %s', async (_, id, refusal, expected) => {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ clock });
   const server = new ChannelRequests(network.transport('a').channel('calls'), { clock, handler: () => 'result' });

@@ -3,7 +3,7 @@ import { seededRandom } from '../../../src/entries/core.js';
 import { ServedRequests } from '../../../src/io/requests/served-requests.js';
 import { budget, FIRST_SEED } from '../../support/budget.js';
 
-it(`finds each request by requester, run and id, matching a reference Map (seed ${FIRST_SEED})`, () => {
+it(`ServedRequests finds requests by requester, run and id, like a Map (seed ${FIRST_SEED})`, () => {
   const random = seededRandom(FIRST_SEED);
   const draw = (n = 1) => Math.floor(random() * n);
   const requests = new ServedRequests();
@@ -30,7 +30,7 @@ it(`finds each request by requester, run and id, matching a reference Map (seed 
   expect(requests.all()).toHaveLength(twin.size);
 });
 
-it('evicts idle requesters when there are too many', () => {
+it('`ServedRequests` bounds its size by evicting requesters that have no open requests', () => {
   const requests = new ServedRequests();
   const kept = { requester: requests.requester('kept'), run: 1, id: 1, next: undefined };
   requests.add(kept);

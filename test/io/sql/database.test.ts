@@ -55,7 +55,7 @@ it.each(['connection', 'borrow'] as const)('%s closes a discarded connection', a
   expect(log).toEqual(['closed']);
 });
 
-it('runs a query issued after release on a new connection, with its parameters', async () => {
+it('`Database` uses a new connection for a query issued after its connection was released', async () => {
   muteWarnings();
   const { database, log } = mockDatabase('postgres', (_, [id]) => [{ id }]);
   const late = await database.connection(async (query) => query);
@@ -63,7 +63,7 @@ it('runs a query issued after release on a new connection, with its parameters',
   expect(log.join()).toBe('kept,SELECT,kept');
 });
 
-it('retries a single write maxRetries times, and leaves autocommit on', async () => {
+it('`autocommitWrite` retries a deadlock `maxRetries` times without changing autocommit', async () => {
   const { database, sent, settle } = mockDatabase('mysql', (text) =>
     text === 'UPDATE' ? fail(1213) : [{ autocommit: 1 }],
   );
@@ -121,13 +121,16 @@ describe('Database.transaction', () => {
     ['open', 1568, 'COMMIT'],
     ['ended', 0, 'ROLLBACK'],
     ['unknown', 1105, 'ROLLBACK'],
-  ])('ends correctly when its state is %s after a caught error', async (_, probe, end) => {
-    const { database, log, settle } = mockDatabase('mysql', (text) =>
-      text === 'CALL' ? fail(1644) : text.startsWith('SET') && probe > 0 && fail(probe),
-    );
-    await settle(database.transaction((query) => query('CALL').catch(() => {})));
-    expect(log.at(-2)).toBe(end);
-  });
+  ])(
+    'chooses COMMIT or ROLLBACK when the MySQL transaction state is %s after a caught error',
+    async (_, probe, end) => {
+      const { database, log, settle } = mockDatabase('mysql', (text) =>
+        text === 'CALL' ? fail(1644) : text.startsWith('SET') && probe > 0 && fail(probe),
+      );
+      await settle(database.transaction((query) => query('CALL').catch(() => {})));
+      expect(log.at(-2)).toBe(end);
+    },
+  );
 
   it('reports PostgreSQL\'s first error, not the subsequent "transaction aborted" errors', async () => {
     const { database } = mockDatabase('postgres', (text) => /^\d/.test(text) && fail(text));
@@ -135,20 +138,20 @@ describe('Database.transaction', () => {
   });
 });
 
-it('closes a connection that was discarded during a transaction', async () => {
+it('`Database` closes a connection that was discarded during a transaction', async () => {
   const { database, log } = mockDatabase('postgres');
   await database.transaction((query) => statementsOf(query)!.discardConnection());
   expect(log).toEqual(['BEGIN', 'COMMIT', 'closed']);
 });
 
-it('does not retry a deadlock after MySQL has implicitly committed part of the transaction', async () => {
+it('`Database` does not retry a deadlocked transaction after an implicit commit in MySQL', async () => {
   muteWarnings();
   const { database, sent, settle } = failingAt('TRUNCATE a', 1213);
   expect(await settle(database.transaction(running('UPDATE', 'TRUNCATE a')))).toMatchObject({ errno: 1213 });
   expect(sent(/UPDATE/)).toHaveLength(1);
 });
 
-it("sends no more statements to PostgreSQL after the callback's own COMMIT fails", async () => {
+it("a PostgreSQL transaction sends no more statements after the callback's own COMMIT fails", async () => {
   const { database, sent } = mockDatabase('postgres', (text) =>
     text === 'commit' ? fail('23505') : text.startsWith('SAVEPOINT') && fail('25P01'),
   );
@@ -156,20 +159,20 @@ it("sends no more statements to PostgreSQL after the callback's own COMMIT fails
   expect(sent(/UPDATE/)).toEqual([]);
 });
 
-it('reports the first of the errors that end a transaction', async () => {
+it('a transaction with several fatal errors rejects with the first error', async () => {
   const ended = mockDatabase('postgres').database.transaction((query) => {
     for (const message of ['first', 'second']) statementsOf(query)!.fail(new Error(message));
   });
   await expect(ended).rejects.toThrow('first');
 });
 
-it('keeps the result of a single write if autocommit cannot be turned off again', async () => {
+it('`autocommitWrite` returns its result even if restoring the autocommit setting fails', async () => {
   const { database } = mockDatabase('mysql', (text) =>
     text === 'SET autocommit = 0' ? fail('EPIPE') : [{ autocommit: 0 }],
   );
   expect(await autocommitWrite(database, async () => 'written')).toBe('written');
 });
 
-it('refuses an unknown dialect', () => {
+it('`Database` rejects an unknown SQL dialect', () => {
   expect(() => mockDatabase('mariadb' as never)).toThrow(/^dialect is/);
 });

@@ -71,11 +71,14 @@ it.each([
   [2, false],
   [1, true],
   [undefined, true],
-])('decides from MySQL server status %s whether a single write needs COMMIT (%s)', async (serverStatus, commits) => {
-  const { log, mysql } = pools(() => [{ affectedRows: 1, serverStatus }, undefined]);
-  await new TransactionTable(mysql).renew('a', ['t1'], 1000);
-  expect(log.includes('COMMIT')).toBe(commits);
-});
+])(
+  'the MySQL server status %s determines whether COMMIT follows a single write (%s)',
+  async (serverStatus, commits) => {
+    const { log, mysql } = pools(() => [{ affectedRows: 1, serverStatus }, undefined]);
+    await new TransactionTable(mysql).renew('a', ['t1'], 1000);
+    expect(log.includes('COMMIT')).toBe(commits);
+  },
+);
 
 it('normalizes rows, row counts and column names across drivers', async () => {
   const rows = [{ a: 1 }, { a: 2 }];
@@ -130,7 +133,7 @@ it('caches the 100 most recently used SQLite statements', async () => {
 it.each([
   ['sqlite', 'changes()'],
   ['mysql', 'ROW_COUNT()'],
-] as const)('asks %s for %s if the driver does not count changed rows', async (dialect, call) => {
+] as const)('`changedRows` queries %s with %s if the driver reports no row count', async (dialect, call) => {
   const query = vi.fn(() => [{ changed: 3 }]);
   expect(await changedRows(dialect, query, [])).toBe(3);
   expect(query).toHaveBeenCalledWith(`SELECT ${call} AS changed`, []);

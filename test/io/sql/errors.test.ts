@@ -37,7 +37,7 @@ it.each<[string, Error]>([
   ['a cached plan invalidated by a migration', error({ code: '0A000', routine: 'RevalidateCachedQuery' })],
   ['a numeric error code from another service', error({ code: 21211 })],
   ['an error without a code', new Error('socket hang up')],
-])('treats %s as transient', (_, found) => {
+])('`isPermanent` returns false for %s', (_, found) => {
   expect(isPermanent(found)).toBe(false);
 });
 
@@ -56,7 +56,7 @@ it.each([
   [{ code: '23514' }, 'other', true],
   [{ errno: 3819, sqlState: 'HY000' }, 'other', true],
   [{ code: '57P01' }, 'lost', false],
-])('classifies %o the same whether bare or wrapped twice by an ORM', (fields, fault, permanent) => {
+])('the SQL error %o keeps its classification when an ORM wraps it twice', (fields, fault, permanent) => {
   for (const found of [error(fields), wrapInOrmError(wrapInOrmError(error(fields)))])
     expect([faultOf(found), isPermanent(found)]).toEqual([fault, permanent]);
 });
@@ -66,7 +66,7 @@ it('does not reclassify the cause of a QuorateError', () => {
   expect([faultOf(timeout), faultOf(wrapInOrmError(timeout))]).toEqual(['other', 'other']);
 });
 
-it("includes the database's message exactly once, however long the statement is", () => {
+it("`fullReasonOf` includes the database's message exactly once, even for a long statement", () => {
   const refused = error({ code: '23514' }, 'violates check constraint');
   expect(fullReasonOf(wrapInOrmError(refused)).slice(0, 1000)).toMatch(/^Failed query: .*: violates check constraint$/);
   expect(fullReasonOf(new Error(`no: ${refused.message}`, { cause: refused }))).toBe('no: violates check constraint');
@@ -76,7 +76,7 @@ it.each([
   ['no-permission', { code: '42501' }],
   ['no-permission', { errno: 1142 }],
   ['missing-table', { code: '42P01' }],
-])('reports %s when an ORM query fails with %o', async (code, fields) => {
+])('`BranchFence.enter` rejects with %s when an ORM query fails with %o', async (code, fields) => {
   const fence = new BranchFence(new Database({ dialect: 'postgres', connect: () => expect.unreachable() }));
   const query = () => Promise.reject(wrapInOrmError(error(fields, 'the words of the database')));
   await expect(fence.enter(query, { transaction: 't1', branch: 'a', operation: 'run' })).rejects.toMatchObject({
@@ -85,12 +85,12 @@ it.each([
   });
 });
 
-it("ignores parameter values quoted in an ORM's error message", () => {
+it("`faultOf` ignores parameter values quoted in an ORM's error message", () => {
   const quoting = new Error('Failed query: INSERT\nparams: connection lost', { cause: error({ code: '22P02' }) });
   expect(faultOf(quoting)).toBe('other');
 });
 
-it('treats $1 as a placeholder only outside identifiers and quotes', async () => {
+it('`statement` treats $1 as a placeholder only outside identifiers and quotes', async () => {
   const text = 'SELECT over_$100, `$3`, "$4", \'$5\' WHERE a = $2 AND b=$1';
   const rows = await statement('mysql', text)((written, values) => [{ written, values }], 'one', 'two');
   expect(rows).toEqual([{ written: text.replace('$2 AND b=$1', '? AND b=?'), values: ['two', 'one'] }]);
@@ -102,7 +102,7 @@ it("suggests checking the connection settings when mysql2 cannot get the server'
   await expect(database.transaction(() => null)).rejects.toThrow(/check host, user, password and database/);
 });
 
-it('closes connections to a read-only MySQL replica', async () => {
+it('`Database` discards a connection after MySQL rejects a write as read-only', async () => {
   const message = 'The MySQL server is running with the --read-only option so it cannot execute this statement';
   const released: boolean[] = [];
   const query = () => Promise.reject(Object.assign(new Error(message), { errno: 1290 }));
@@ -119,7 +119,7 @@ it.each([
   ['lost', ['25006', '25P03', '25P04', '57P02', '57P03', '57P04', '57P05'], [1053, 1927, 1792, 1836, 4031]],
   ['lost', ['08006', 'ETIMEDOUT', 'PROTOCOL_CONNECTION_LOST', 'ER_SOCKET_TIMEOUT', 'CONNECTION_CLOSED'], []],
   ['other', ['57014'], [1290]],
-])('returns the fault %s for codes %j and errnos %j, even when wrapped by Prisma', (fault, codes, numbers) => {
+])('`faultOf` returns %s for codes %j and errnos %j, even when Prisma wraps the error', (fault, codes, numbers) => {
   for (const code of codes) expect(faultOf(error({ code }))).toBe(fault);
   for (const errno of numbers) expect(faultOf(error({ errno }))).toBe(fault);
   for (const code of [...codes, ...numbers]) {
@@ -145,7 +145,7 @@ it.each([
   [{ code: 'UNDEFINED_VALUE' }, '', 'other', true],
   [{ fatal: true }, '', 'lost', false],
   [{}, 'Query read timeout', 'lost', false],
-])('classifies %o with the message %j as %s, permanent: %s', (fields, message, fault, permanent) => {
+])('the SQL error %o with the message %j is classified as %s (permanent: %s)', (fields, message, fault, permanent) => {
   const found = error(fields, message);
   expect([faultOf(found), isPermanent(found)]).toEqual([fault, permanent]);
 });
@@ -158,7 +158,7 @@ it.each([
   [isLockTimeout, { errno: 1205 }, { errno: 1213 }],
   [isLockTimeout, { code: '55P03' }, { code: '40P01' }],
   [isLockedByBranch, { code: '55P03', message: LOCKED_BY_BRANCH }, { code: '55P03' }],
-])('%o is true for %o and false for %o', (holds, yes, no) => {
+])('the predicate %o matches the ORM-wrapped error %o, but not %o', (holds, yes, no) => {
   expect([yes, no].map((fields) => holds(wrapInOrmError(error(fields))))).toEqual([true, false]);
 });
 

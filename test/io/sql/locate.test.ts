@@ -19,7 +19,7 @@ it.each([
   [{ visible: 'own', switched: true }, 'own', true, 0],
   [{ visible: 'own', other: 'public', switched: true }, 'own', true, 1],
   [{ switched: true }, 'own', true, 1],
-])('resolves the search path %j to the schema %s', async (row, schema, mayVary, warned) => {
+])('`locate` resolves the PostgreSQL search path %j to the schema %s', async (row, schema, mayVary, warned) => {
   resetWarnings();
   const warnings = catchWarnings();
   const location = await locate(
@@ -52,7 +52,7 @@ it.each([
   expect(warnings).toHaveLength(warned);
 });
 
-it('qualifies table names in CREATE TABLE, CREATE INDEX and ALTER TABLE', () => {
+it('`qualifyTables` adds the schema to CREATE TABLE, CREATE INDEX and ALTER TABLE statements', () => {
   const on = (table: string) =>
     ['CREATE TABLE IF NOT EXISTS', 'CREATE INDEX IF NOT EXISTS i ON', 'ALTER TABLE'].map(
       (start) => `${start} ${table}`,
@@ -92,7 +92,7 @@ it.each([
   expect(readPostgresUrl(`postgres://a,b/db${given}`)).toEqual({ url: `postgres://a,b/db${kept}`, schema });
 });
 
-it('refuses a schema in the url that would need escaping', () => {
+it('`readPostgresUrl` rejects a schema name that would need escaping', () => {
   expect(() => readPostgresUrl('postgres://a/db?schema=a"b')).toThrow(/schema in the url/);
 });
 

@@ -85,11 +85,11 @@ it('affectedRows reads the results of pg, postgres, mysql2 and mariadb', () => {
 it.each([
   ["SELECT $2, '$1?', $1, $2", ['SELECT ', ", '$1?', ", ', ', ''], ['b', 'a', 'b']],
   ['SELECT ?, `?`, ?', ['SELECT ', ', `?`, ', ''], ['a', 'b']],
-])('converts %s to a tagged template call', (text, parts, values) => {
+])('`templateQuery` converts %s to a tagged template call', (text, parts, values) => {
   expect(templateQuery((given, ...rest) => [[...given], rest])(text, ['a', 'b'])).toEqual([parts, values]);
 });
 
-it('does not count selected rows as affected', () => {
+it('`affectedRows` returns undefined for the result of a SELECT', () => {
   const results = [
     { rows: [{}], rowCount: 1, command: 'SELECT' },
     Object.assign([{}], { count: 1, command: 'SELECT' }),

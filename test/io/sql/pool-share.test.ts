@@ -65,14 +65,14 @@ it.each([
   [4, 'abX'],
   [10, 'abcdefgX'],
   [0, 'abcdefghijXY'],
-])('a pool of size %i runs the calls %s concurrently, each with its own tag', async (max, names) => {
+])('a pool of size %i runs the calls %s concurrently, and tags each statement uniquely', async (max, names) => {
   const { call, after, running } = setUp(max);
   for (const name of 'abcdefghijXY') call(name);
   expect(await after(1)).toBe(names);
   expect(new Set([...running.values()].map(({ tag }) => tag)).size).toBe(names.length);
 });
 
-it("a separate pool share neither waits for nor uses up the engines' connections", async () => {
+it('`withSeparateShare` gives a database its own connection quota within a shared pool', async () => {
   const { pool, call, after } = setUp(5);
   for (const name of 'abcd') call(name);
   await after(1);
@@ -83,7 +83,7 @@ it("a separate pool share neither waits for nor uses up the engines' connections
   expect(await after(1)).toBe('abcpqX');
 });
 
-it('serves renewals first, then other calls in FIFO order, skipping aborted calls', async () => {
+it('a shared pool serves lease renewals first, then other calls in order, skipping aborted calls', async () => {
   const { call, after, answer } = setUp(1);
   [...'abcdX'].map(call)[2]!.giveUp();
   for (const name of 'aXb') await after(1).then(() => answer(name));
@@ -143,7 +143,7 @@ it.each([
   expect(log).toEqual(expected);
 });
 
-it('only renewals bypass an exhausted pool, one at a time, and late connections are released', async () => {
+it('only lease renewals open an extra connection when the pool is exhausted, one at a time', async () => {
   const { pool, call, after, answer, log } = setUp(10);
   const free = deferred();
   pool.free = free.promise;
@@ -204,7 +204,7 @@ it('outbox relays blocked on a locked table do not exceed the pool share', async
   await Promise.all([listing, ...relays.map((relay) => relay.close()), clock.run(1000)]);
 });
 
-it('a failure to connect frees the slot', async () => {
+it('a failed connection attempt frees its pool slot for the next call', async () => {
   const { pool, call } = setUp(1);
   pool.free = Promise.reject(new Error('refused'));
   for (const name of 'aXb') expect(await call(name).result).toMatchObject({ code: 'database-unavailable' });
@@ -233,13 +233,21 @@ it('does not tag a MySQL COMMIT, and rejects queries after release', async () =>
 it.each([
   ['mysql', / tag .*,KILL 7$/],
   ['postgres', /SyncRep.* THEN false.*'role', 'none', true.*state <> 'idle' AND .* tag /s],
-] as const)('kills only the tagged session on %s', async (dialect, pattern) => {
-  const sent: string[] = [];
-  const query = (text: string) => sent.push(text) && [{ id: 7 }];
-  expect(await killStatement(dialect, { query, release() {} }, 'tag')).toBe(true);
-  expect(sent.join()).toMatch(pattern);
-  const posix = /'([^']*)'$/.exec(sent[0]!)![1]!;
-  const finds = new RegExp(posix.replace('[:space:]', ' ').replace('[:alpha:]', 'A-Z'));
-  const texts = [' SELECT /* tag */ 1', 'SELECT /* tag2 */ 1', 'EXPLAIN SELECT /* tag */ 1', "DO 'SELECT /* tag */ 1'"];
-  expect(texts.filter((text) => finds.test(text))).toEqual([texts[0]]);
-});
+] as const)(
+  '`killStatement` on %s kills only the session whose statement carries the given tag',
+  async (dialect, pattern) => {
+    const sent: string[] = [];
+    const query = (text: string) => sent.push(text) && [{ id: 7 }];
+    expect(await killStatement(dialect, { query, release() {} }, 'tag')).toBe(true);
+    expect(sent.join()).toMatch(pattern);
+    const posix = /'([^']*)'$/.exec(sent[0]!)![1]!;
+    const finds = new RegExp(posix.replace('[:space:]', ' ').replace('[:alpha:]', 'A-Z'));
+    const texts = [
+      ' SELECT /* tag */ 1',
+      'SELECT /* tag2 */ 1',
+      'EXPLAIN SELECT /* tag */ 1',
+      "DO 'SELECT /* tag */ 1'",
+    ];
+    expect(texts.filter((text) => finds.test(text))).toEqual([texts[0]]);
+  },
+);

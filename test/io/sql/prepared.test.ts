@@ -10,7 +10,7 @@ function open(traits: object = { connectionParameters: {} }) {
   return { query, run, names };
 }
 
-it("derives a prepared statement's name from its text, and leaves other statements unnamed", async () => {
+it("a prepared statement's name is derived from its text, and other statements stay unnamed", async () => {
   const { query, run, names } = open();
   for (const text of [prepared('A'), `/* tag */ ${prepared('A')}`, prepared('A'), 'A']) await run(text);
   const [first, second] = names();

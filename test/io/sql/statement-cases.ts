@@ -93,7 +93,7 @@ export function statementCases(here: DatabaseFixture): void {
     expect([await notes(), await run('SELECT DISTINCT taken FROM seats')]).toEqual([[1, 2], [{ taken: 2 }]]);
   });
 
-  it('fails a held branch if one of its statements ends the transaction', async () => {
+  it('a `HeldBranches` branch rejects with `transaction-over` if its callback runs ROLLBACK', async () => {
     const held = new HeldBranches(here.database, { store: { get: async () => null } });
     await held.createTable();
     const branch = held.branch((query) => Promise.allSettled([query('ROLLBACK'), insertNote(query, 1)]));

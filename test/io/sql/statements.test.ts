@@ -35,11 +35,11 @@ it.each([
   ['ROLLBACK TO SAVEPOINT a', undefined],
   ['start  transaction read only', 'begin'],
   ['BEGIN NOT ATOMIC SELECT 1; END', undefined],
-])('detects whether %j begins or ends a transaction', (text, control) => {
+])('`transactionControlOf` detects whether %j begins or ends a transaction', (text, control) => {
   expect(transactionControlOf(text)).toBe(control);
 });
 
-it('identifies the statements that may end a transaction in each dialect', () => {
+it('`mayEndTransaction` flags statements that can end a MySQL or PostgreSQL transaction', () => {
   const texts = ['(SELECT 1);', 'SET @a = 1', 'SET autocommit = 1', 'CALL pay()', 'SELECT 1; COMMIT'];
   expect(texts.map((text) => mayEndTransaction('mysql', text))).toEqual([false, false, true, true, true]);
   expect(texts.map((text) => mayEndTransaction('postgres', text))).toEqual([false, false, false, false, true]);
@@ -48,6 +48,6 @@ it('identifies the statements that may end a transaction in each dialect', () =>
 it.each([
   ['microseconds', MICROS],
   ['milliseconds', NOW],
-])("reads MySQL's time in %s from UTC, not from the session time zone", (_, { mysql }) => {
+])('the MySQL expression for the current time in %s uses UTC, not the session time zone', (_, { mysql }) => {
   expect(mysql).toMatch(/'1970-01-01', UTC_TIMESTAMP\([36]\)/);
 });

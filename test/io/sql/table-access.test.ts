@@ -58,7 +58,7 @@ it.each([
   ['28P01', 'unauthorized'],
   ['3D000', 'wrong-server'],
   ['ECONNREFUSED', 'unavailable'],
-])('reports the connect error %s as %s', async (state, code) => {
+])('`TableAccess` reports the connection error %s as %s', async (state, code) => {
   const database = new Database({ dialect: 'postgres', connect: () => fail(state) });
   await expect(
     new TableAccess({ database, listen: undefined }, tables).read(undefined, work, 'unknown'),
@@ -76,7 +76,7 @@ it.each([
 it.each([
   ['server_encoding', 'EPIPE'],
   ['UPDATE', '42P01'],
-])('repeats initialization once after %s fails with %s', async (text, code) => {
+])('`TableAccess` initializes again on the next call after %s fails with %s', async (text, code) => {
   let calls = 0;
   const { access, sent } = setUp({ [text]: () => (calls++ === 0 ? fail(code) : [{ value: 'UTF8' }]) });
   await expect(access.read(undefined, work)).rejects.toThrow(code);
@@ -88,7 +88,7 @@ it.each([
 it.each([
   ['true', 0],
   ['false', 1],
-])('with suitable server defaults = %s, wraps a single statement in %i durable transactions', async (value, count) => {
+])('`TableAccess.autocommit` (safe server defaults: %s) opens %i explicit transactions', async (value, count) => {
   const { access, sent } = setUp({ transaction_isolation: () => [{ value }] });
   await access.autocommit(undefined, work);
   expect(sent(/= 'read committed' AND NOT \(true AND/)).toHaveLength(1);
@@ -96,7 +96,7 @@ it.each([
   expect(sent(/WHEN true AND .*'synchronous_commit', 'on', true/)).toHaveLength(count);
 });
 
-it.each(['COMMIT', 'ROLLBACK'])('restores MySQL session settings after %s', async (end) => {
+it.each(['COMMIT', 'ROLLBACK'])('`TableAccess` restores MySQL session settings after %s', async (end) => {
   const { access, log, settle } = setUp({ UPDATE: () => end === 'ROLLBACK' && fail(1062) }, 'mysql');
   await settle(access.transaction(undefined, work));
   expect(log.join()).toContain(
@@ -112,20 +112,20 @@ it.each([{ bytes: LIMITS.bytes - 1 }, { most: 1000 }, { bytes: undefined }])(
   },
 );
 
-it('rejects a PostgreSQL database with an unsupported encoding', async () => {
+it('`TableAccess` rejects a PostgreSQL database with an unsupported encoding', async () => {
   await expect(setUp({ server_encoding: () => [{ value: 'LATIN1' }] }).access.createTables()).rejects.toMatchObject({
     code: 'wrong-server',
   });
 });
 
-it('skips the callback if the signal aborts during BEGIN', async () => {
+it("`TableAccess` skips a transaction's callback if the signal aborts during BEGIN", async () => {
   const stop = new AbortController();
   const { access, sent, settle } = setUp({ 'BEGIN ISOLATION': () => stop.abort() });
   expect(await settle(access.transaction(stop.signal, work))).toBe(stop.signal.reason);
   expect(sent(/UPDATE/)).toEqual([]);
 });
 
-it("creates tables outside the user's transaction, and runs statements inside it", async () => {
+it("`inUserTransaction` runs statements in the user's transaction, but creates tables outside it", async () => {
   const { access, sent } = setUp();
   const user = mockDatabase('postgres');
   await access.inUserTransaction(user.query, undefined, work);
@@ -138,7 +138,7 @@ it('within() rejects after close()', async () => {
   await expect(access.inUserTransaction(query, undefined, work)).rejects.toMatchObject({ code: 'closed' });
 });
 
-it('accepts PostgreSQL with the encoding SQL_ASCII', async () => {
+it('`TableAccess` accepts a PostgreSQL database with the encoding SQL_ASCII', async () => {
   const { access, sent } = setUp({ server_encoding: () => [{ value: 'SQL_ASCII' }] });
   await access.createTables();
   expect(sent(/^CREATE.* a /)).toEqual(tables.schema);
@@ -160,13 +160,16 @@ it('reports outcome `failed` if the connection is lost before a single statement
 it.each([
   ['postgres', { pg_class: () => [{}], 'SELECT name, format': () => fail('25P02') }],
   ['mysql', { quorate_formats: () => fail(1142) }],
-] as const)('works on %s without permission to read the formats table', async (dialect, answers) => {
-  const { access, sent } = setUp(answers, dialect);
-  await access.read(undefined, work);
-  expect(sent(/^UPDATE/)).toHaveLength(1);
-});
+] as const)(
+  '`TableAccess` works on %s without permission to read the format version table',
+  async (dialect, answers) => {
+    const { access, sent } = setUp(answers, dialect);
+    await access.read(undefined, work);
+    expect(sent(/^UPDATE/)).toHaveLength(1);
+  },
+);
 
-it('fails the call if the connection is lost during the format check', async () => {
+it('a `TableAccess` call fails if the connection is lost while checking the table format', async () => {
   const { access } = setUp({ quorate_formats: () => fail('EPIPE') }, 'mysql');
   await expect(access.read(undefined, work)).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
 });

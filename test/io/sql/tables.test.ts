@@ -19,7 +19,7 @@ it.each([
   ['42P07', 11],
   ['55P03', 11],
   ['42501', 1],
-])('rolls back a CREATE that fails with %s on each of %i attempts', async (code, attempts) => {
+])('`createMissing` rolls back a CREATE that fails with %s on each of %i attempts', async (code, attempts) => {
   const { database, sent, settle } = mockDatabase('postgres', (text) => text.startsWith('CREATE') && fail(code));
   expect(await settle(createMissing(database, schema))).toMatchObject({ code });
   expect(sent(/ROLLBACK/)).toHaveLength(attempts);
@@ -38,20 +38,20 @@ it('adds missing indexes to a schema-qualified table, even if another process ad
   ]);
 });
 
-it('creates a transactional table in MySQL, and restores the settings', async () => {
+it('`createMissing` creates MySQL tables with InnoDB, then restores the default storage engine', async () => {
   const { database, log } = mockDatabase('mysql');
   await createMissing(database, schema.slice(0, 1));
   expect(log.join()).toMatch(/InnoDB.*CREATE TABLE.*default_storage_engine = @quorate_engine/);
 });
 
-it('uses column types that compare names bytewise', () => {
+it('`exactTypes` returns column types that compare names bytewise', () => {
   expect([exactTypes('mysql', 77).name, exactTypes('postgres').name]).toEqual(['varbinary(77)', 'text COLLATE "C"']);
 });
 
 it.each([
   ['mysql', /<= UNIX_TIMESTAMP\(\) - \? \/ 1000 AND done LIMIT 7/],
   ['postgres', /<= CURRENT_TIMESTAMP - \$1 \* interval '1 millisecond' AND done LIMIT 7/],
-] as const)('cleans only old rows that meet the condition in %s', async (dialect, pattern) => {
+] as const)('`SqlTable.clean` on %s deletes only old rows that match the condition', async (dialect, pattern) => {
   const { database, sent } = mockDatabase(dialect, (_, [age]) => age === 1234 && { rows: [{}, {}], rowCount: 2 });
   expect(await new SqlTable(database, 'a', () => []).clean(1234, 7, 'done')).toBe(2);
   expect(sent(pattern)).toHaveLength(1);
@@ -72,7 +72,7 @@ it('each() collects the rows from all batches of a long list', async () => {
   expect(rows.map((row) => row['text']).join()).toBe(ids.join());
 });
 
-it('upserts each column in MySQL', async () => {
+it('`SqlSession.upsert` on MySQL updates every listed column on a duplicate key', async () => {
   const { query, log } = mockDatabase('mysql');
   await new SqlSession('mysql', 'q', query).upsert('a', 'id', 'x, y', [
     { id: 1, x: 0, y: 2 },
@@ -83,7 +83,7 @@ it('upserts each column in MySQL', async () => {
   ]);
 });
 
-it('deletes by keys and condition in MySQL', async () => {
+it('`SqlSession.delete` on MySQL filters by both the keys and the extra condition', async () => {
   const { query, log } = mockDatabase('mysql');
   await new SqlSession('mysql', 'q', query).delete('a', 'id', [1, 2], sql`AND done`);
   expect(log[0]).toMatch(/^DELETE q_a FROM \(SELECT 1 AS wanted UNION ALL SELECT 2 .* WHERE id = wanted AND done$/);
@@ -106,11 +106,11 @@ it('warns when it lacks permission to add an index, and continues with the next'
   expect(log).toContain(schema[2]);
 });
 
-it('does not mistake a deadlock for a missing table', async () => {
+it('`hasTable` rethrows a deadlock error instead of reporting a missing table', async () => {
   await expect(hasTable('mysql', () => fail(1213), 'a')).rejects.toThrow('1213');
 });
 
-it('asks MySQL for whole milliseconds', async () => {
+it('`SqlSession.now` on MySQL truncates the time to whole milliseconds', async () => {
   const { query, log } = mockDatabase('mysql');
   const session = new SqlSession('mysql', 'q', query);
   await session.run`${session.now}`;

@@ -14,11 +14,14 @@ it.each([
   },
 );
 
-it.each([0, 1, 400, 401, 1203])('splits %i items into batches that contain each item once', (length) => {
-  const items = Array.from({ length }, (_, at) => at);
-  expect(toBatches(items).join()).toBe(items.join());
-  expect(toBatches(items)).toHaveLength(Math.ceil(length / 400));
-});
+it.each([0, 1, 400, 401, 1203])(
+  '`toBatches` splits %i items into batches without losing or repeating any',
+  (length) => {
+    const items = Array.from({ length }, (_, at) => at);
+    expect(toBatches(items).join()).toBe(items.join());
+    expect(toBatches(items)).toHaveLength(Math.ceil(length / 400));
+  },
+);
 
 it('textOf keeps the byte order mark when decoding bytes', () => {
   expect(textOf(Buffer.from('\ufeffé'))).toBe('\ufeffé');

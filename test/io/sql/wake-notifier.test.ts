@@ -25,7 +25,7 @@ function setUp() {
   return { listeners, listen, cancels, wokenIn, sender: new WakeNotifier({ database, listen }, 'Jobs') };
 }
 
-it('wakes watchers in another process, including for messages announced during a send', async () => {
+it('`announce` wakes watchers in another process, even if called while a send is in progress', async () => {
   const { sender, wokenIn, cancels, listeners } = setUp();
   await wokenIn(100);
   for (const message of 'acc') sender.announce(message);

@@ -362,7 +362,7 @@ it('a failed backup leaves a pre-existing target directory empty', async () => {
   expect(await readdir(target)).toEqual([]);
 });
 
-it('every attached file is copied for a restore', async () => {
+it('`copyAttached` copies every `.records` file of a journal to the target directory', async () => {
   const directory = await temporaryDirectory();
   const target = await temporaryDirectory();
   await openForTest(directory);

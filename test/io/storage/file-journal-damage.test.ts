@@ -259,7 +259,7 @@ describe('a file journal with intact but misplaced files', () => {
   });
 });
 
-it('a blank first sector is a torn write only if no later write follows it', async () => {
+it('a file journal treats a zeroed first sector as a torn write only if no later write follows', async () => {
   const outcomes = [];
   for (const together of [true, false]) {
     const { layer, intact } = await prepare(20, together);

@@ -50,7 +50,7 @@ describe('file journal write queue', () => {
     await journal.append([entry('g', 2, 'new')]);
   });
 
-  it('extends a same-turn rejection to the other groups in a rejected append', async () => {
+  it('after rejecting a multi-group append, rejects same-turn appends to any of those groups', async () => {
     await using journal = await openFileJournal(
       journalOptions('/journal', { fileLayer: inMemory(), maxQueuedBytes: 4096 }),
     );

@@ -11,22 +11,25 @@ it.each([
   ['a vote', 0, 'last'],
   ['an entry', 1, 'first'],
   ['an entry', 1, 'last'],
-])("keeps a quiet group's record (%s, index %i) that is %s in a busy group's segment", async (_, index, where) => {
-  const fileLayer = new ForgetfulFileLayer(seededRandom(1));
-  const options = journalOptions('/journal', { fileLayer, segmentBytes: 4096 });
-  const filler = loose('busy', 'x'.repeat(4096));
-  const kept = ['busy=state'];
-  for (const group of ['a', 'b', 'c']) {
+])(
+  "reclaiming space keeps an idle group's record (%s, index %i) that is %s in a shared segment",
+  async (_, index, where) => {
+    const fileLayer = new ForgetfulFileLayer(seededRandom(1));
+    const options = journalOptions('/journal', { fileLayer, segmentBytes: 4096 });
+    const filler = loose('busy', 'x'.repeat(4096));
+    const kept = ['busy=state'];
+    for (const group of ['a', 'b', 'c']) {
+      await using journal = await openFileJournal(options);
+      const quiet = entry(group, index, 'kept');
+      await journal.append(where === 'first' ? [quiet, filler] : [filler, quiet]);
+      for (let segment = 0; segment < 2; segment++) await journal.append([filler]);
+      await journal.checkpoint('busy', source('state'), { keepFrom: 1, carry: [] });
+      kept.push(`${group}${index}:kept`);
+    }
     await using journal = await openFileJournal(options);
-    const quiet = entry(group, index, 'kept');
-    await journal.append(where === 'first' ? [quiet, filler] : [filler, quiet]);
-    for (let segment = 0; segment < 2; segment++) await journal.append([filler]);
-    await journal.checkpoint('busy', source('state'), { keepFrom: 1, carry: [] });
-    kept.push(`${group}${index}:kept`);
-  }
-  await using journal = await openFileJournal(options);
-  expect(await replayed(journal)).toEqual(kept);
-});
+    expect(await replayed(journal)).toEqual(kept);
+  },
+);
 
 it('overwritten entries do not reappear on restart after earlier segments are reclaimed', async () => {
   const fileLayer = new ForgetfulFileLayer(seededRandom(1));

@@ -4,7 +4,7 @@ import { JournalState } from '../../../src/io/storage/file/store.js';
 
 const emptyStore = () => new JournalState({} as never, 'journal', {} as never);
 
-it('keeps its first failure, and changes no file after it', async () => {
+it('a failed file store keeps reporting its first error, and modifies no more files', async () => {
   const store = emptyStore();
   const touch = vi.fn(async () => {});
   const release = vi.fn();
@@ -15,7 +15,7 @@ it('keeps its first failure, and changes no file after it', async () => {
   expect([touch.mock.calls.length, release.mock.calls.length]).toEqual([0, 1]);
 });
 
-it('lists and closes the checkpoint of each group, even if closing fails', async () => {
+it("a file store lists every group's checkpoint, and releases them all even if a release fails", async () => {
   const store = emptyStore();
   const release = vi.fn(() => Promise.reject(new Error('no')));
   store.group('without');
@@ -25,7 +25,7 @@ it('lists and closes the checkpoint of each group, even if closing fails', async
   expect(release).toHaveBeenCalledTimes(3);
 });
 
-it('refuses to copy a file that has become shorter, and closes the copy', async () => {
+it('`copyJournal` rejects and closes the target file if a source file has shrunk', async () => {
   const close = vi.fn();
   const source = { metadata: {} as never, files: [{ name: 'a', bytes: 5, read: async () => 4 }] };
   await expect(copyJournal(source, 'backup', { open: async () => ({ close }) } as never)).rejects.toThrow('shorter');

@@ -65,7 +65,7 @@ describe('the example journal in the storage guide', () => {
     expect(await replayed(await open())).toEqual(['g=state']);
   });
 
-  it('opens a log that begins above keepFrom', async () => {
+  it("reopens a log whose first entry has an index above the checkpoint's `keepFrom`", async () => {
     const { open } = place();
     const journal = await open();
     await journal.checkpoint('g', source('old'), { keepFrom: Infinity, carry: [] });

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { readFully } from '../../../src/io/storage/file/node-file-layer.js';
 import { retainAll, SharedFile } from '../../../src/io/storage/file/shared-file.js';
 
-it('closes each file when its last reader releases it', async () => {
+it('a `SharedFile` is closed when its last reader releases it', async () => {
   const close = vi.fn();
   const files = [...'abc'].map((path) => new SharedFile(path, { close } as never));
   const readers = [retainAll(files), retainAll(files), retainAll(files.slice(1))];
@@ -18,7 +18,7 @@ it('closes each file when its last reader releases it', async () => {
 it.each([
   [5, 'bcdef'],
   [20, 'bcdefgh'],
-])('joins short reads for a request of %i bytes', async (bytes, expected) => {
+])('`readFully` combines short reads into a buffer of %i bytes', async (bytes, expected) => {
   const read = async (target: Buffer, offset: number, length: number, position: number) => ({
     bytesRead: Buffer.from('abcdefgh').copy(target, offset, position, position + Math.min(length, 2)),
   });

@@ -18,19 +18,19 @@ function slowFile(...portions: readonly number[]): { write: WriteSome; content: 
 
 const source = Uint8Array.of(1, 2, 3, 4, 5, 6, 7);
 
-it('writes the remaining bytes after a short write', async () => {
+it('`writeAll` writes the remaining bytes after a short write', async () => {
   const { write, content } = slowFile(3, 1, 99);
   await writeAll(write, source, 2);
   expect([...content]).toEqual([0, 0, 1, 2, 3, 4, 5, 6, 7, 0]);
 });
 
-it('propagates the error when the retry after a short write fails', async () => {
+it('`writeAll` rejects if the write that follows a short write fails', async () => {
   const { write, content } = slowFile(3);
   await expect(writeAll(write, source, 0)).rejects.toMatchObject({ code: 'ENOSPC' });
   expect([...content.subarray(0, 4)]).toEqual([1, 2, 3, 0]);
 });
 
-it('fails with EIO instead of looping when a write makes no progress', async () => {
+it('`writeAll` fails with EIO instead of looping when a write makes no progress', async () => {
   const { write } = slowFile(3, 0, 99);
   await expect(writeAll(write, source, 5)).rejects.toMatchObject({
     code: 'EIO',
@@ -38,6 +38,6 @@ it('fails with EIO instead of looping when a write makes no progress', async () 
   });
 });
 
-it('succeeds for an empty buffer', async () => {
+it('`writeAll` succeeds for an empty buffer', async () => {
   await expect(writeAll(slowFile(0).write, new Uint8Array(), 0)).resolves.toBeUndefined();
 });

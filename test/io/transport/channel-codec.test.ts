@@ -60,7 +60,7 @@ it("prefers the transport's `codecs` option to the codec passed to channel()", a
   expect(await delivered(await overTcp({ c: taggingCodec('named') }), taggingCodec('own'))).toBe('named: word');
 });
 
-it("uses a channel's codec in memory only if the network encodes messages", async () => {
+it("a memory transport uses a channel's codec only if the network has a codec too", async () => {
   expect(await delivered(inMemory(general), taggingCodec('own'))).toBe('own: word');
   expect(await delivered(inMemory(), taggingCodec('own'))).toBe('word');
 });

@@ -9,7 +9,7 @@ it("a channel with a listener keeps its number while other channels' numbers are
   expect(Array.from({ length: 600 }, () => numbers.numberOf(port(false)))).not.toContain(kept);
 });
 
-it('reassigns channel numbers round-robin when all channels have listeners', () => {
+it('`ChannelNumbers` reuses numbers round-robin when all 255 belong to channels with listeners', () => {
   const numbers = new ChannelNumbers();
   const ports = Array.from({ length: 257 }, () => port(true));
   expect(ports.map((one) => numbers.numberOf(one)).slice(-3)).toEqual([255, 1, 2]);

@@ -38,7 +38,7 @@ function connect(stream: ByteStream): Connection {
   return new Connection(stream, null, self, owner);
 }
 
-it('keeps the queue bounded when a peer pings repeatedly without reading replies', async () => {
+it("a connection's send queue stays bounded when the peer keeps pinging without reading replies", async () => {
   const stream = new StuckStream();
   const connection = connect(stream);
   for (let i = 0; i < 1000; i++) {
@@ -49,7 +49,7 @@ it('keeps the queue bounded when a peer pings repeatedly without reading replies
   connection.destroy();
 });
 
-it('writes the first 32 messages of a turn before the turn ends', () => {
+it('a connection flushes after 32 queued messages without waiting for the next event loop turn', () => {
   const { connection, write } = openConnection();
   const writes = Array.from({ length: 40 }, () => {
     connection.send(1, 'calls', Uint8Array.of(7));
@@ -68,7 +68,7 @@ function openConnection() {
   return { connection, write };
 }
 
-it('counts an in-flight write toward the queue limit until it completes', async () => {
+it('a connection counts a write toward its queue limit until the write completes', async () => {
   const { connection, write } = openConnection();
   const send = (bytes: number) => connection.send(1, 'c', new Uint8Array(bytes));
   send(588); // 600 bytes with its header and the name of the channel
@@ -78,7 +78,7 @@ it('counts an in-flight write toward the queue limit until it completes', async 
   expect([connection.queuedBytes, write.mock.calls.length]).toEqual([400, 2]);
 });
 
-it('flushes queued data exactly once when closed during a write', async () => {
+it('a connection that is closed during a write flushes its queued data exactly once', async () => {
   const { connection, write } = openConnection();
   for (const byte of [1, 2, 3]) {
     connection.send(1, 'c', Uint8Array.of(byte));
@@ -89,7 +89,7 @@ it('flushes queued data exactly once when closed during a write', async () => {
   expect(write.mock.calls.map(([bytes]) => bytes.at(-1))).toEqual([1, 3]);
 });
 
-it('queues nothing before the connection opens or after it is destroyed', () => {
+it('a connection queues nothing before it opens or after it is destroyed', () => {
   const early = connect(new StuckStream());
   onTestFinished(() => early.destroy());
   const { connection: late } = openConnection();

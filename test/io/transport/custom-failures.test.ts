@@ -15,7 +15,7 @@ function watch() {
 it.each([
   [3000, true],
   [60_000, false],
-])('lists a dropped packet as a problem for %i ms (later packet accepted: %s)', (ms, hasPassed) => {
+])('a custom transport lists a dropped packet as a problem for %i ms (later packet accepted: %s)', (ms, hasPassed) => {
   const { now, packets } = watch();
   packets.accepted();
   packets.recordDrop('malformed', problem);
@@ -26,7 +26,7 @@ it.each([
   expect(packets.problems).toEqual([]);
 });
 
-it('reports each kind of drop again only after a minute without it', () => {
+it('a custom transport reports a drop reason again only after a minute with no such drops', () => {
   const { now, packets, reportedAt } = watch();
   packets.recordDrop('cluster', problem);
   for (const at of [1, 60_000, 100_000, 160_000]) {
@@ -57,7 +57,7 @@ it('drains the bodies of error responses from undici and node:http', () => {
   expect(release).toHaveBeenCalledTimes(2);
 });
 
-it('reads only the bytes within a view', () => {
+it('`asByteArray` respects the offset and length of a DataView', () => {
   expect(asByteArray(new DataView(Uint8Array.of(1, 2, 3, 4).buffer, 1, 2))).toEqual(Uint8Array.of(2, 3));
 });
 

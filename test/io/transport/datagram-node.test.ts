@@ -18,20 +18,20 @@ function setUp() {
   return { socket, node, channel, message, onError, receiveFrom };
 }
 
-it('refuses a datagram from port 0, which cannot be answered', () => {
+it('a datagram node rejects a datagram whose source port is 0', () => {
   const { node, receiveFrom } = setUp();
   receiveFrom(0);
   expect(node.status()).toMatchObject({ peers: [], refused: { source: 1 } });
 });
 
-it('counts and reports an error of the socket', () => {
+it('a datagram node counts and reports a socket error', () => {
   const { socket, node, onError } = setUp();
   socket.emit('error', new Error('no buffer'));
   expect(node.status().refused).toEqual({ 'receive-failed': 1 });
   expect(onError).toHaveBeenCalledOnce();
 });
 
-it('neither delivers nor sends once it is closed', async () => {
+it('a closed datagram node neither delivers nor sends messages', async () => {
   const { node, channel, message, receiveFrom } = setUp();
   receiveFrom(1);
   await node.close();

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { IdentityProbes } from '../../../src/io/transport/gossip/identity-probes.js';
 
-it('matches each reply to its identity probe, and stops resending after close()', async () => {
+it('`IdentityProbes` matches each reply to its probe, and stops resending after `close`', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const asked: Uint8Array[] = [];

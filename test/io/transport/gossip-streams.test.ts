@@ -45,7 +45,7 @@ function setUp() {
   return { accept, deliver, peer, send: (bytes = 1) => streams.send(peer as never, Buffer.alloc(bytes)) };
 }
 
-it('rejects new connections at the limit until an identified connection closes', () => {
+it('a gossip transport at its connection limit rejects new connections until a peer disconnects', () => {
   const { accept } = setUp();
   const sockets = [accept('greeting a'), accept('greeting b'), accept()];
   expect(sockets.map(({ destroyed }) => destroyed)).toEqual([false, false, true]);
@@ -53,7 +53,7 @@ it('rejects new connections at the limit until an identified connection closes',
   expect(accept().destroyed).toBe(false);
 });
 
-it("destroys a connection that sends a message under another peer's id", () => {
+it("a gossip connection is destroyed if it sends a message under another peer's id", () => {
   const { accept, deliver } = setUp();
   expect(accept('greeting a', 'message a', 'message b', 'message a').destroyed).toBe(true);
   expect(deliver).toHaveBeenCalledOnce();
@@ -69,13 +69,13 @@ it("replies on a peer's newer connection after its older connection closes", () 
   expect(send()).toBe('unreachable');
 });
 
-it('queues at most twice `maxFrameBytes`', () => {
+it('a gossip connection queues at most twice `maxFrameBytes`', () => {
   const { accept, send } = setUp();
   accept('greeting a').writableLength = 150;
   expect([send(50), send(51)]).toEqual([null, 'queue-full']);
 });
 
-it('counts bytes as queued until they are written or lost', () => {
+it('a gossip connection counts bytes as queued until they are written or lost', () => {
   const { accept, send, peer } = setUp();
   const socket = accept('greeting a');
   for (const bytes of [1, 2, 3]) send(bytes);
@@ -102,14 +102,14 @@ it('does not send on a connection whose greeting arrived after it timed out', ()
 
 const user = { frame() {}, badLength() {}, ended() {} };
 
-it('destroys a socket that times out while it connects', () => {
+it('a gossip socket is destroyed if connecting times out', () => {
   const socket = Object.assign(new MockSocket(), { connecting: true });
   new PacketSocket(socket as never, 100, user);
   socket.emit('timeout');
   expect(socket.destroyed).toBe(true);
 });
 
-it('destroys a closing socket after the grace period', async () => {
+it('a closing gossip socket is destroyed after the grace period', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const socket = new MockSocket();

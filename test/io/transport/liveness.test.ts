@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { Liveness } from '../../../src/io/transport/stream/liveness.js';
 import { TICK_MS, type Ticker } from '../../../src/io/transport/stream/ticker.js';
 
-it('measures silence from the first unanswered message, and rounds the timeout up to a tick', () => {
+it('`Liveness` times out from the first unanswered message, rounding up to a whole tick', () => {
   const events: string[] = [];
   let beat = 0;
   const liveness: Liveness = new Liveness({ add: () => {} } as unknown as Ticker, true, 6.3 * TICK_MS, {
@@ -21,7 +21,7 @@ it('measures silence from the first unanswered message, and rounds the timeout u
   expect(silences).toEqual(['ping 2', 'ping 2, silent 4', 'back, ping 2, silent 4', 'back, ping 2, silent 4, lost 7']);
 });
 
-it('does not ping a peer that does not support pings', () => {
+it('`Liveness` does not ping a peer that does not support pings', () => {
   const user = { sendKeepAlive: vi.fn(), changed() {}, lost() {} };
   new Liveness({ add: () => {} } as unknown as Ticker, false, 1000, user).ping();
   expect(user.sendKeepAlive).not.toHaveBeenCalled();

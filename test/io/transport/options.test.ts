@@ -18,7 +18,7 @@ const options = { id: 'a', cluster: 'test', listen };
 const secret = 'a secret of twenty-seven bytes';
 const all = [openTcpTransport, openWebSocketTransport, openUdpTransport, openGossipTransport];
 
-it.each(all)('warns of a misspelt secret: %o', async (open) => {
+it.each(all)('%o warns about a misspelled `secret` option', async (open) => {
   for (const name of ['secrets', 'Secret', 'secert', 'sharedSecret']) {
     const warnings = catchWarnings();
     await (await open({ ...options, [name]: secret })).close();
@@ -26,7 +26,7 @@ it.each(all)('warns of a misspelt secret: %o', async (open) => {
   }
 });
 
-it.each([openTcpTransport, openWebSocketTransport])('warns of a misspelt tls: %o', async (open) => {
+it.each([openTcpTransport, openWebSocketTransport])('%o warns about a misspelled `tls` option', async (open) => {
   for (const name of ['ssl', 'TLS', 'tlsOptions']) {
     const warnings = catchWarnings();
     await (await open({ ...options, [name]: {} })).close();
@@ -59,7 +59,7 @@ it.each(['', 'ä', 'a\nb', 'x'.repeat(256)])(
   },
 );
 
-it('raises dependent defaults to stay consistent with the given limits', () => {
+it('default queue and reconnect limits grow to fit a larger message size or `reconnectMinMs`', () => {
   const names = { id: 'a', cluster: 'test' };
   const stream = checkStreamOptions({ ...names, maxFrameBytes: 20e6, reconnectMinMs: 3000 }, checkUrl);
   expect(stream).toMatchObject({ maxQueuedBytes: 40e6, reconnectMaxMs: 3000 });

@@ -23,7 +23,7 @@ function createPendingStream() {
   return { socket, stream, closed, carrier };
 }
 
-it('identifies sockets by both addresses and the remote port, and returns each stream once', () => {
+it('`PendingStreams.take` returns each stream once, matched by both addresses and the remote port', () => {
   const arrivals = new PendingStreams();
   const sockets = [{}, { remoteAddress: 'c' }, { remotePort: 2 }, { localAddress: 'c' }].map(socketOf) as never[];
   const streams: unknown[] = sockets.map((socket) => arrivals.add(socket));
@@ -51,7 +51,7 @@ it('destroys an upgraded stream that is attached after its socket failed', () =>
   expect([closed, carrier.destroy, carrier.begin].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 0]);
 });
 
-it('delegates closing to the upgraded stream once it is attached', () => {
+it('ending a pending stream after its upgrade ends the upgraded stream', () => {
   const { socket, stream, closed, carrier } = createPendingStream();
   stream.upgrade(carrier);
   stream.end();
@@ -59,7 +59,7 @@ it('delegates closing to the upgraded stream once it is attached', () => {
   expect([closed, carrier.destroy, carrier.end].map(({ mock }) => mock.calls.length)).toEqual([0, 0, 1]);
 });
 
-it('serves each path of a shared server until it is unregistered, then restores the server', () => {
+it('`handleUpgrades` serves each path until it is unregistered, then restores the HTTP server', () => {
   const shouldUpgradeCallback = () => true;
   const server = Object.assign(new EventEmitter(), { shouldUpgradeCallback });
   const taken: string[] = [];

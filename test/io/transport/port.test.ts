@@ -15,14 +15,14 @@ function open(): Port {
   );
 }
 
-it('a listener that unsubscribes at the first peer event receives no more events', async () => {
+it('a peer listener that unsubscribes during its first event receives no more events', async () => {
   const peer = vi.fn();
   peer.mockImplementation(open().listen({ message() {}, peer }));
   await Promise.resolve();
   expect(peer.mock.calls).toEqual([['a', true]]);
 });
 
-it('a listener that resubscribes immediately is notified of each peer once', async () => {
+it('a peer listener gets one event per peer after unsubscribing and immediately resubscribing', async () => {
   const port = open();
   const heard: string[] = [];
   const listener = { message() {}, peer: (id: string) => void heard.push(id) };

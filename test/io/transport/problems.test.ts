@@ -127,7 +127,7 @@ it('a custom transport reports the first of consecutive send errors, and ignores
   expect(onError.mock.calls).toEqual([[bug], [bug]]);
 });
 
-it('marks consecutive lookup failures as repeated until a lookup succeeds', async () => {
+it('consecutive DNS lookup failures are flagged as repeated until a lookup succeeds', async () => {
   const answers = [null, null, ['::1'], ['10.0.0.1'], null];
   const repeated: boolean[] = [];
   const lookup = async () => answers.shift() ?? Promise.reject(new Error('not found'));

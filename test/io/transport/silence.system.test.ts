@@ -114,7 +114,7 @@ describe('dead connection detection', () => {
     expect(atB.notices).toEqual(['a up', 'a down', 'a up']);
   });
 
-  it('keeps a connection to a peer whose address is still dialed for a former peer', async () => {
+  it('stays connected to a peer that has taken over the address of another configured peer', async () => {
     const a = wire.node('a');
     const atA = listen(a);
     wire.node('d', {}, 'machine'); // c's former address

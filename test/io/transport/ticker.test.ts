@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { TICK_MS, Ticker } from '../../../src/io/transport/stream/ticker.js';
 
-it('ticks each subscriber until it returns false, and restarts after an idle period', async () => {
+it('`Ticker` calls each subscriber until it returns false, and restarts after an idle period', async () => {
   const clock = new VirtualClock();
   const pulse = new Ticker(clock);
   for (let round = 0; round < 2; round++) {

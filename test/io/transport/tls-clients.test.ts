@@ -11,7 +11,7 @@ it("a certificate is valid for its node and that node's client ids, but for no o
   expect([...own, ...others].filter((id) => namesNode({ ids: ['a'], hosts: ['web'] }, id))).toEqual(own);
 });
 
-it('a client uses the first name of its certificate that fits into an id', async () => {
+it('`clientId` prefixes the id with the first certificate name that is short enough', async () => {
   const long = { type: 'dns', value: 'x'.repeat(85) } as const;
   const usable = await authority.issue('web', { names: [long, { type: 'dns', value: 'web' }] });
   const unusable = await authority.issue('web', { names: [long] });

@@ -302,7 +302,7 @@ it.each([
   ['ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', 'certificate', 'the certificate of this node'],
   ['CERT_REVOKED', 'certificate', 'is not valid'],
   ['EPROTO', 'tls', 'TLS failed'],
-])('maps the TLS error %s to the refusal reason %s', (code, reason, detail) => {
+])('`refusalByTls` maps the TLS error %s to the refusal reason %s', (code, reason, detail) => {
   expect(refusalByTls(Object.assign(new Error(), { code }))).toEqual({
     reason,
     detail: expect.stringContaining(detail),

@@ -121,7 +121,7 @@ describe('an authenticator', () => {
     expect(authenticator.verify(bytes)).toBe(false);
   });
 
-  it('accepts a secret with a trailing newline, trying that variant at most once a second', () => {
+  it('retries verification with a newline appended to the secret, at most once a second', () => {
     let now = 0;
     const secret = Buffer.from('a secret of a file');
     const plain = new Authenticator([secret], () => now);

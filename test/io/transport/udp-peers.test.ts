@@ -153,7 +153,7 @@ describe('UDP address resolution', () => {
   });
 });
 
-it('updates a learned endpoint when only its host changes', () => {
+it("`PeerTable` updates a peer's learned endpoint when the host changes but the port does not", () => {
   const table = new PeerTable(10, () => {});
   const moved = { ...ELSEWHERE, port: AT.port };
   table.markSeen('x', AT, 0);

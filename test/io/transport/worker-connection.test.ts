@@ -23,20 +23,20 @@ function setUp() {
   return { node, port, greet, channel: node.channel('c') };
 }
 
-it("drops outgoing messages until the peer's hello arrives", () => {
+it("a worker connection drops outgoing messages until the peer's hello arrives", () => {
   const { node, channel } = setUp();
   expect([channel.trySend!('b', 1), channel.maxBytesTo!('b')]).toEqual(['unreachable', undefined]);
   expect(node.status().peers).toMatchObject([{ id: 'b', connected: false, dropped: 1 }, { id: 'c' }, { id: 'd' }]);
 });
 
-it('reads the size limit from a hello reply, and does not reply to it', () => {
+it("a worker connection reads the size limit from the peer's hello reply, and sends no response", () => {
   const { port, channel, greet } = setUp();
   greet();
   expect(channel.maxBytesTo!('b')).toBe(100);
   expect(port.postMessage).toHaveBeenCalledOnce();
 });
 
-it('frees queue capacity for every packet that an acknowledgement covers', async () => {
+it('a worker connection frees queue capacity for all packets in a cumulative acknowledgement', async () => {
   const { node, port, channel, greet } = setUp();
   greet();
   for (const message of ['first', 'second', 3]) {
@@ -47,7 +47,7 @@ it('frees queue capacity for every packet that an acknowledgement covers', async
   expect(node.status().peers[0]!.queuedBytes).toBe(packedBytes('c', Uint8Array.of(3)));
 });
 
-it('continues reading a packet after a message for an unknown channel', () => {
+it('a worker connection reads the rest of a packet after a message for an unknown channel', () => {
   const { port, channel, greet } = setUp();
   const message = vi.fn();
   channel.listen({ message });
@@ -58,7 +58,7 @@ it('continues reading a packet after a message for an unknown channel', () => {
   expect(message.mock.calls).toEqual([['b', 7]]);
 });
 
-it('drops a port when a message cannot be deserialized', () => {
+it('a worker connection is dropped when a message cannot be deserialized', () => {
   const { node, port } = setUp();
   port.emit('messageerror');
   expect(node.status()).toMatchObject({ peers: [{ id: 'c' }, { id: 'd' }], refused: { malformed: 1 } });

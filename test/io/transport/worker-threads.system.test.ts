@@ -69,7 +69,7 @@ it('a Raft cluster in three threads replicates, and exits when the main thread d
   expect(await Promise.all(exits)).toEqual([[0], [0], [0]]);
 });
 
-it('reports a peer as down when its thread dies', async () => {
+it("a worker transport reports a peer as down when the peer's thread dies", async () => {
   const { main, workers } = start(['a']);
   await main.connected('a');
   const life = watch(main.channel('life'));
@@ -81,7 +81,7 @@ it('reports a peer as down when its thread dies', async () => {
   expect(main.status().peers).toEqual([]);
 });
 
-it('leaves nothing that keeps the process alive', async () => {
+it('a worker transport leaves no handle that keeps the process alive', async () => {
   await expectExit(`
     import { openPortTransport } from './src/entries/transport/worker.ts';
     const { port1, port2 } = new MessageChannel();

@@ -28,7 +28,7 @@ it('a failed write does not count as written', () => {
   expect(written).not.toHaveBeenCalled();
 });
 
-it('terminates the WebSocket on an error, and reports the error', () => {
+it('a WebSocket stream terminates its socket on an error, and reports the error', () => {
   const { ws, closed } = dial();
   const error = new Error('reset');
   ws.emit('error', error);
@@ -40,13 +40,13 @@ it('terminates the WebSocket on an error, and reports the error', () => {
 it.each([
   ['end', 1, 0],
   ['destroy', 0, 1],
-] as const)('%s closes %i times and terminates %i times', (method, ...counts) => {
+] as const)('`%s` on a WebSocket stream calls `close` %i times and `terminate` %i times', (method, ...counts) => {
   const { ws, stream } = dial();
   stream[method]();
   expect([ws.close.mock.calls.length, ws.terminate.mock.calls.length]).toEqual(counts);
 });
 
-it('a dialed socket gets keep-alive, and has no valid certificate without TLS', () => {
+it('an outbound WebSocket without TLS enables TCP keep-alive, and reports no valid certificate', () => {
   const { ws, stream } = dial();
   const setKeepAlive = vi.fn();
   ws.emit('upgrade', { socket: { setKeepAlive } });
@@ -61,7 +61,7 @@ it('rejects a peer that violates the WebSocket protocol', () => {
   expect(closed.mock.calls).toEqual([[error, { reason: 'malformed', detail: 'opcode 3' }]]);
 });
 
-it('writes nothing to a WebSocket that is not open', () => {
+it('a WebSocket stream writes nothing while its socket is not open', () => {
   const { ws, stream, written } = dial();
   ws.readyState = 0;
   stream.write(Uint8Array.of(1), written);

@@ -12,7 +12,7 @@ function withoutA(group: Group, steps: () => void): void {
   group.machines['a'] = a;
 }
 
-it('a member that restarts while another is down gets the values of the rest', () => {
+it('a member that restarts while one peer is down still receives broadcasts from the other peers', () => {
   const group = new Group(members);
   group.broadcast('a', 'old');
   group.settle();
@@ -37,7 +37,7 @@ it('a restarted member delivers in causal order even if its handshake with a sen
   expect(group.values('c')).toEqual(['question', 'reply']);
 });
 
-it('a restarted member skips the sequence numbers between two incarnations of a sender', () => {
+it("a restarted member reports no loss for the sequence gap caused by a sender's restart", () => {
   const group = new Group(members);
   group.start('c', members, 1000);
   withoutA(group, () => group.settle(100));

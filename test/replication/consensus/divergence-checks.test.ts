@@ -35,11 +35,11 @@ it.each([
   ['the term of the snapshot', append(3, 2), 0],
   ['an earlier term', { ...append(7, 4), term: 4 }, 0],
   ['a different snapshot', { type: 'installSnapshot', term: 5, lastIncludedIndex: 6, lastIncludedTerm: 4 }, 6],
-])('detects whether a leader with %s contradicts the committed log', (_, message, index) => {
+])('`contradicts` checks whether a leader with %s conflicts with the committed log', (_, message, index) => {
   expect(checks.contradicts(message as never, 'b')).toBe(index);
 });
 
-it("`confirms` counts only current-term successes between the configuration and the log's end", () => {
+it('`confirms` accepts only successful current-term replies whose `matchIndex` is in range', () => {
   const replies = [{ matchIndex: 5 }, { matchIndex: 6 }, {}, { matchIndex: 10 }, { term: 4 }, { success: false }];
   const reply = { type: 'appendEntriesReply', term: 5, success: true, matchIndex: 9 };
   expect(replies.map((one) => checks.confirms({ ...reply, ...one } as never))).toEqual([0, 6, 9, 0, 0, 0]);
@@ -51,7 +51,7 @@ it.each([
   [{ conflictTerm: 2 }, true],
   [{ conflictTerm: 3 }, false],
   [{ conflictTerm: 2, prevLogIndex: 4 }, false],
-])('a refusal with %j proves the loss of entry 6: %s', (fields, lacks) => {
+])('`lacks` decides whether an append rejection with %j proves that entry 6 was lost: %s', (fields, lacks) => {
   const reply = { type: 'appendEntriesReply', term: 5, round: 2, conflictTerm: 0, prevLogIndex: 9, ...fields };
   expect(checks.lacks(reply as never, { reign: 5, index: 6, round: 1 })).toBe(lacks);
 });

@@ -8,14 +8,14 @@ it.each([
   [12, 346, false, false],
   [13, 1, false, false],
 ])(
-  'a member that joined at term 12, index 345 compares term %i, index %i by the term first',
+  "the log position at term %i, index %i is compared with a member's join position by term first",
   (term, index, ...expected) => {
     const state = { acquaintances: { a: 'joined 12 345' } };
     expect([isBeforeJoining, existedAtJoin].map((compare) => compare(state, 'a', { term, index }))).toEqual(expected);
   },
 );
 
-it('the join position only moves forward, and is stored on every advance', () => {
+it('`recordJoinPosition` stores a position only if it is later than the recorded position', () => {
   const state = { acquaintances: {} };
   const stored: string[] = [];
   for (const index of [5, 4, 5, 9]) recordJoinPosition(state, 'a', { term: 2, index }, (note) => stored.push(note));

@@ -14,7 +14,7 @@ it.each([
   expect(server.state.role).toBe(role);
 });
 
-it('a voter that was always alone leads at once with leaseReads, and campaigns only once', () => {
+it('a single-node cluster with `leaseReads` elects its leader immediately, in one election', () => {
   const server = new Server('a', { members: ['a'], leaseReads: true });
   for (let i = 0; i < 2; i++) {
     server.command({ type: 'leadIfAlone' });
@@ -23,7 +23,7 @@ it('a voter that was always alone leads at once with leaseReads, and campaigns o
   expect(server.state).toMatchObject({ role: 'leader', currentTerm: 1 });
 });
 
-it('a pending write still counts when only later entries are replaced', () => {
+it('a completed write advances `storedIndex` even if later entries were replaced meanwhile', () => {
   const server = new Server('a');
   server.append('b', { entries: entries(0, 1) });
   const { written } = server;
@@ -40,7 +40,7 @@ it('a membership change needs a live quorum at every step, not only the first', 
   expect(canReach(current, target, ['a', 'b', 'd'])).toBe(true);
 });
 
-it('skips already applied entries in the result of a log read', () => {
+it('a server does not reapply entries that it reads back from its log', () => {
   const server = new Server('a', { log: [1, 1, 1, 1], committed: 1 });
   Object.assign(server.state, { commitIndex: 3, readingForApply: true });
   const taken = server.command({ type: 'logRead', reader: 'a', entries: entries(0, 1, 1, 1, 1) });

@@ -103,13 +103,13 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     await expect(turn.send(line('late'))).rejects.toMatchObject({ code: 'leadership-ended', outcome: 'failed' });
   });
 
-  it('names the closed node as the reason when rejecting a late update', async () => {
+  it('rejects an update sent after `close` with an error saying that the node was closed', async () => {
     const { cluster, leader, turn } = await startLeading();
     await cluster.stop(leader.id);
     await expect(turn.send(line('late'))).rejects.toThrow('since the node was closed');
   });
 
-  it("names the node's failure as the reason when rejecting a late update", async () => {
+  it('rejects an update sent after a disk failure with an error saying that the node has failed', async () => {
     const { cluster, leader, turn } = await startLeading({ onError() {} });
     leader.journal.append = () => Promise.reject(new Error('the disk is full'));
     await cluster.settled(codesOf([turn.send(line('lost'))]));

@@ -23,7 +23,7 @@ it('a leadership ends when the node is re-elected in a later term', async () => 
   expect(signal.reason).toMatchObject({ code: 'leadership-ended' });
 });
 
-it("an update stays bound to its leadership's term even if another command is prepared first", async () => {
+it("a leader's update is proposed with its leadership's term even if a read is prepared first", async () => {
   const { leaderships } = setUp();
   await (await leaderships.lead()).send(Uint8Array.of(1));
   expect(leaderships.prepare({ type: 'read', id: 1 })).toBeUndefined();
@@ -35,7 +35,7 @@ it('lead() does not retry after an unexpected error', async () => {
   await expect(leaderships.lead()).rejects.toThrow('broken');
 });
 
-it('one waiting lead() call gets the next leadership, and close() rejects the rest', async () => {
+it('the first queued `lead` call resolves when a leadership ends, and `close` rejects the others', async () => {
   const { leaderships } = setUp();
   const turn = await leaderships.lead();
   const calls = [1, 2, 3].map(() => leaderships.lead());

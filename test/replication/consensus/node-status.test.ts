@@ -22,7 +22,7 @@ const state = {
   peers: [peer('b', 10), peer('c', 30), peer('d', 19)],
 };
 
-it("reports each follower's lag and in-flight appends", () => {
+it("`machineStatus` reports each follower's lag and in-flight appends", () => {
   expect(machineStatus('a', state as never, 50)).toMatchObject({
     storedIndex: 7,
     addresses: { d: 'd:1' },

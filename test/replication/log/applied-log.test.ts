@@ -91,7 +91,7 @@ describe('AppliedLog', () => {
   });
 });
 
-it('matches results to proposals when a no-op entry sits between the commands', async () => {
+it('`AppliedLog` returns each result to the right proposal when a no-op replaces one command', async () => {
   const { log, asked } = openLog();
   const calls = Promise.allSettled(entries(4).map(({ data }) => log.propose(data)));
   log.proposals.accepted(await asked, 1, 1);
@@ -99,7 +99,7 @@ it('matches results to proposals when a no-op entry sits between the commands', 
   expect(await calls).toMatchObject([{ value: 1 }, { reason: { code: 'replaced' } }, { value: 3 }, { value: 4 }]);
 });
 
-it('resolves a pending read when an installed snapshot reaches its index', async () => {
+it('`AppliedLog` resolves a pending read when an installed snapshot reaches the read index', async () => {
   const { log, asked } = openLog();
   const read = log.reads.read();
   log.readable(await asked, 7);
@@ -118,7 +118,7 @@ it.each(['maxCommandBytes', 'maxProposedBytes', 'takenByAll'])(
   },
 );
 
-it('rejects all pending proposals, reads and membership changes on close', async () => {
+it('closing an `AppliedLog` rejects all pending proposals, reads and membership changes', async () => {
   const { log, asked } = openLog();
   const propose = () => entries(3).map(({ data }) => log.propose(data));
   const calls = propose();

@@ -51,7 +51,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
   });
 
   it.each([true, false])(
-    '`journal-lost` says whether a wiped member that bootstrapped alone accepted writes: %s',
+    'the `journal-lost` error says whether a wiped member accepted writes on its own: %s',
     async (hasWritten) => {
       const cluster = await start('ours');
       const alone = await start('lost', ['a']);
@@ -160,7 +160,7 @@ describe('a client', () => {
     ['a1 a2 b3 c2', 1],
     ['a1 a2 b2 a1 c2', 1],
     ['a1 a2 b2 c2 a1', 2],
-  ])('switches cluster id only when all members agree: after %s it expects %i', (answers, expected) => {
+  ])('adopts a new cluster id only when all members report it (replies %s, expected id %i)', (answers, expected) => {
     const called = new ClientCluster(new Set(IDS), new VirtualClock());
     for (const answer of answers.split(' ')) called.told(answer[0]!, Number(answer[1]));
     expect(called.expected('a')).toBe(expected);
@@ -239,7 +239,7 @@ describe('ClusterGate', () => {
     expect(gate.id.advertised).toBe(5);
   });
 
-  it('rejects only a different final id, reports it once, and lists it for ten election timeouts', async () => {
+  it('rejects a peer with a different final cluster id, and lists it for ten election timeouts', async () => {
     const { gate, hear, report, clock } = open(5);
     expect([undefined, 0, -6, 5, 6, 6].filter((stamp) => !hear('b', 'append', stamp))).toEqual([6, 6]);
     expect(report).toHaveBeenCalledOnce();

@@ -6,7 +6,7 @@ import { replaySnapshot } from '../../../src/replication/consensus/leader-log/st
 import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.js';
 import { Server } from '../raft/script.js';
 
-it('reports `journal-reverted` only from a reply to a later heartbeat in the same term', () => {
+it('a leader reports `journal-reverted` only on a reply to a later heartbeat in the same term', () => {
   const state = initialState({ id: 'a', seed: 1, incarnation: 1 });
   replaySnapshot(state, { index: 9, term: 2, configuration: configurationOf([]) });
   Object.assign(state, { role: 'leader', round: 5 });
@@ -92,13 +92,13 @@ function leaderDetector() {
   return { witness, reverted, diverged };
 }
 
-it('reports divergence when a message contradicts a committed entry', () => {
+it('`DivergenceDetector` reports a message that contradicts a committed entry', () => {
   const { witness, diverged } = leaderDetector();
   witness.received('b', { contradicts: 1 });
   expect(diverged.mock.calls).toEqual([['b', 1]]);
 });
 
-it('reports each reverted member once, and forgets removed members', () => {
+it('`DivergenceDetector` reports a member that lost entries once, and forgets removed members', () => {
   const { witness, reverted } = leaderDetector();
   for (const message of [{ confirms: 3 }, { lacks: true }, { lacks: true }])
     for (const id of 'bcx') witness.received(id, message);

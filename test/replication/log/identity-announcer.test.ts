@@ -5,7 +5,7 @@ it.each([
   [{ identity: 'j', introduced: true }, ['c j', 'd j', 'b j']],
   [{ identity: null, introduced: true }, ['c joined', 'd joined', 'b joined']],
   [{ identity: 'j', introduced: false }, []],
-])('a member with %j introduces itself to new and returning voters as %j', (state, expected) => {
+])('`IdentityAnnouncer` with the state %j sends %j when voters are added or re-added', (state, expected) => {
   const members = (ids: string) => [...ids].map((id) => ({ id, address: null }));
   const sent: string[] = [];
   const channel = { send: (to: string, { identity }: { identity: string }) => sent.push(`${to} ${identity}`) > 0 };

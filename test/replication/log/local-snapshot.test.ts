@@ -25,7 +25,7 @@ it.each([
   expect(warn).toHaveBeenCalledTimes(count);
 });
 
-it('a slow snapshot copy is kept while it makes progress, even before the journal reads it', async () => {
+it('copying a slow snapshot does not time out while chunks keep arriving', async () => {
   const { clock, snapshot, write } = snapshotWith([1900, 1900, 1900]);
   await Promise.all([snapshot.copy(), clock.run(6000)]);
   expect(await write()).toBe('0111');

@@ -32,7 +32,7 @@ describe.each(protocols)('%s', (_, open) => {
       'a term was reused for the same number of commands',
       { forgetsVote: true, meanwhile: [6, 'restart with little memory'] },
     ],
-  ])('the only member with some committed commands halts and keeps them, even if %s', async (_, scenario) => {
+  ])('a member with the only copy of committed commands halts and preserves them, even if %s', async (_, scenario) => {
     const { failures, isOnDisk } = await runDataLossScenario(open, scenario);
     expect([failures[0], isOnDisk]).toEqual(['journal-diverged', true]);
   });
@@ -101,7 +101,7 @@ function stateWith(...terms: number[]) {
   return state;
 }
 
-it('writes a commit marker once, and restores it only if the log still has that entry', () => {
+it('the commit index is persisted once, and restored only if the log still has that entry', () => {
   const state = Object.assign(stateWith(1, 2, 2, 2), { commitIndex: 4, storedIndex: 3 });
   const note = takeCommitMarker(state)!;
   expect(takeCommitMarker(state)).toBeNull();
@@ -113,7 +113,7 @@ it('writes a commit marker once, and restores it only if the log still has that 
   expect(recalled).toEqual([3, 0, 0]);
 });
 
-it('a history keeps the last 256 terms, and detects conflicts only within them', () => {
+it("a snapshot's term history detects conflicts only within the last 256 terms", () => {
   const entries = Array.from({ length: 600 }, (_, index) => ({ index, term: String(index >> 1) }));
   const history = [...entries, ...entries.slice(0, 9)].reduce(extendHistory, []);
   const judged = [87, 88, 89, 90, 599, 600].map((index) => snapshotConflicts({ index: 599, history }, index, '45'));

@@ -52,7 +52,7 @@ describe('a membership change while a voter is down', () => {
     expect(submit).toHaveBeenCalledOnce();
   });
 
-  it('moves a live voter only to the address at which it answers', async () => {
+  it("changes a live voter's address only if the voter already responds at the new address", async () => {
     const { changes, view } = leader();
     view.peers[0] = { id: 'b', address: 'b:2' };
     await expect(changes.change(add('b', 'b:2'))).resolves.toBeUndefined();

@@ -24,14 +24,17 @@ it.each([
   ['a batch', 300 + ENVELOPE, entries(500, 500), { maxBytes: 1000, batchBytes: 300 }],
   ['an entry without a command', Infinity, [{ data: null }], { maxBytes: 1000 }],
   ['a command on a transport that knows its limits', undefined, entries(500), { maxBytes: 1000 }],
-])("submits a peer's size limits to the machine after the peer rejects %s", (_, advisedBytes, refused, expected) => {
-  const { limits, submit } = limitsWith(advisedBytes);
-  limits.refused('b', refused);
-  limits.tell('b');
-  expect(submit.mock.calls).toEqual([[{ type: 'limit', peer: 'b', ...expected }]]);
-});
+])(
+  "a node passes a peer's updated size limit to the protocol machine after the peer rejects %s",
+  (_, advisedBytes, refused, expected) => {
+    const { limits, submit } = limitsWith(advisedBytes);
+    limits.refused('b', refused);
+    limits.tell('b');
+    expect(submit.mock.calls).toEqual([[{ type: 'limit', peer: 'b', ...expected }]]);
+  },
+);
 
-it('lowers the command size limit for one minute after a quorum rejects a size', async () => {
+it('`largestCommand` drops for one minute after a quorum rejects messages as too large', async () => {
   const { limits, clock, submit } = limitsWith(Infinity);
   limits.refused('b', entries(500));
   expect(limits.largestCommand()).toBe(1000);

@@ -11,12 +11,15 @@ it.each<[string, number, (now: number) => unknown, number[]]>([
   ['is not behind at one check', 100, (now) => now === 3000 && { behind: [] }, [9000]],
   ['is silent at one check', 100, (now) => now === 3000 && { silent: ['b'] }, [6000]],
   ['falls silent after the report', 100, (now) => now > 5000 && { silent: ['b'] }, [5000]],
-])('reports a lagging follower exactly once if it %s', (_, electionTimeoutMs, changeAt, expected) => {
-  let now = 0;
-  const reportedAt: number[] = [];
-  const standing = () => ({ ...behind(1, 0), silent: [], ...(changeAt(now) as object) });
-  const node = { clock: { now: () => now }, electionTimeoutMs, standing };
-  const watch = new ProblemWatch(node as never, () => void reportedAt.push(now));
-  for (; now < 20_000; now += 100) watch.heartbeatAnswered();
-  expect(reportedAt).toEqual(expected);
-});
+])(
+  '`ProblemWatch` reports a lagging follower exactly once if the follower %s',
+  (_, electionTimeoutMs, changeAt, expected) => {
+    let now = 0;
+    const reportedAt: number[] = [];
+    const standing = () => ({ ...behind(1, 0), silent: [], ...(changeAt(now) as object) });
+    const node = { clock: { now: () => now }, electionTimeoutMs, standing };
+    const watch = new ProblemWatch(node as never, () => void reportedAt.push(now));
+    for (; now < 20_000; now += 100) watch.heartbeatAnswered();
+    expect(reportedAt).toEqual(expected);
+  },
+);

@@ -66,7 +66,7 @@ it('proposals in one tick may total `maxBytes`, but no more', async () => {
   expect(node.ends).toMatchObject([{ code: 'overloaded', outcome: 'failed' }]);
 });
 
-it('a refusal is ignored once the proposal is in the log', async () => {
+it('a proposal that is already in the log stays pending after a late `not-leader` refusal', async () => {
   const node = new ProposalsHarness();
   await node.proposeAt(7, 1);
   node.proposals.refused(node.asked, () => new QuorateError('not-leader', 'too late'));
@@ -74,7 +74,7 @@ it('a refusal is ignored once the proposal is in the log', async () => {
   expect(node.ends).toEqual([]);
 });
 
-it('an acceptance is ignored once the proposal has been refused', async () => {
+it('a refused proposal is not tracked again if a late acceptance arrives', async () => {
   const node = new ProposalsHarness();
   node.propose();
   await node.clock.run(0);
@@ -83,7 +83,7 @@ it('an acceptance is ignored once the proposal has been refused', async () => {
   expect(node.proposals.size).toBe(0);
 });
 
-it('records the latency of applied proposals, and counts the rest as failed', async () => {
+it('proposal statistics record the latency of applied proposals, and count all others as failed', async () => {
   const node = new ProposalsHarness();
   const { proposals } = node;
   await node.proposeAt(1, 1);

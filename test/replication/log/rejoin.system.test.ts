@@ -188,7 +188,7 @@ describe.each(protocols.slice(0, 3))(
       expect(errors).toMatchObject([{ code: 'journal-lost' }]);
     });
 
-    it('fails with `journal-lost` as a learner whose acknowledgements the leader still holds', async () => {
+    it('fails with `journal-lost` if it was demoted to a learner instead of being removed', async () => {
       const { cluster, errors, lost, lose, change } = await start();
       await change(add(lost, 'learner'));
       await lose();
@@ -211,7 +211,7 @@ describe.each(protocols.slice(0, 3))(
   },
 );
 
-it('caps the number of members whose journal identity is recorded', () => {
+it('`registerIdentity` stores journal identities for at most `MAX_KNOWN_IDENTITIES` members', () => {
   const state = { identity: null, admitted: true, introductions: {}, acquaintances: {} };
   let notes = 0;
   for (let n = 0; n <= MAX_KNOWN_IDENTITIES; n++)

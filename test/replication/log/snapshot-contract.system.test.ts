@@ -191,7 +191,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     expect(warnings).toEqual([expect.stringContaining('snapshotIsFrozen')]);
   });
 
-  it('drops a hanging snapshot only once commands wait, and before they time out', async () => {
+  it('abandons a hung snapshot only when it blocks commands, before those commands time out', async () => {
     const { node, clock, add, errors, restarted } = await afterThreeCommands(hanging);
     node.snapshot().catch((error: unknown) => errors.push(error));
     await clock.run(8000);
@@ -302,7 +302,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     expect(warnings).toEqual([expect.stringContaining('unread')]);
   });
 
-  it('accepts a restore that stops after its last byte', async () => {
+  it('accepts a `restore` that reads all the data but returns before its iterator ends', async () => {
     const { node, settled, restarted } = await afterThreeCommands(({ bytes }) => ({
       snapshot: () => bytes,
       async restore(chunks) {

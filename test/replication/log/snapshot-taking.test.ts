@@ -179,7 +179,7 @@ describe('taking snapshots', () => {
     [0, 2],
     [45, 6],
     [500, 2],
-  ])('with snapshotEveryBytes %i keeps the log from entry %i', async (snapshotEveryBytes, first) => {
+  ])('a `snapshotEveryBytes` of %i retains log entries from index %i', async (snapshotEveryBytes, first) => {
     const host = new Host(new MemoryJournal(), { snapshotEveryBytes });
     await host.apply(10);
     expect(host.taking.firstToKeep(10, 2)).toBe(first);

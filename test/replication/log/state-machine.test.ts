@@ -67,7 +67,7 @@ it.each(kinds)('%s fails with a clear error if `apply` does not return one resul
   }
 });
 
-it('accepts a non-native thenable from `apply`', async () => {
+it("a state machine's `apply` may return a non-native thenable", async () => {
   const later = { then: (resolve: (results: string[]) => void) => resolve(['done']) };
   for (const wrap of [(inner: StateMachine) => inner, withSessions]) {
     const { log, clock } = await openAlone('RaftNode', wrap(machine({ apply: () => later })));
@@ -113,7 +113,7 @@ it('rejects with a clear error if `checkCommand` returns `false` or a promise', 
   }
 });
 
-it('fails to open if `firstCommand` does not return a `Uint8Array`', async () => {
+it('a node fails to open if `firstCommand` does not return a `Uint8Array`', async () => {
   for (const wrap of [(inner: StateMachine) => inner, withSessions]) {
     const wrong = openAlone('RaftNode', wrap(machine({ firstCommand: () => 'v1' })));
     await expect(wrong).rejects.toThrow('what firstCommand returned is "v1"; it must be a Uint8Array');

@@ -4,7 +4,7 @@ import { RendezvousHash } from '../../../src/entries/hashing.js';
 import { memberEndpoints, memberHealth } from '../../../src/entries/membership.js';
 import { groupOf } from './members.js';
 
-it('a hash ring follows the members', async () => {
+it('`followEndpoints` removes a member from a hash ring when the member leaves the group', async () => {
   const [a, b, c] = await groupOf('a', 'b', 'c');
   const ring = new RendezvousHash();
   const stop = new AbortController();

@@ -19,7 +19,7 @@ const eventOf = (start: number, time: number) => ({
 describe('a member that is leaving', () => {
   const leaving = () => inGroup().command({ type: 'leave' }).clear();
 
-  it('departs though a newer process takes its name meanwhile', () => {
+  it('finishes leaving even if a newer process takes its name in the meantime', () => {
     expect(leaving().gossip('b', namesake).advance(5000).outputs).toEqual([{ type: 'departed' }]);
   });
 
@@ -39,7 +39,7 @@ describe('a member that is leaving', () => {
     expect(solo.machine.waiting).toEqual({ updates: 1, events: 0 });
   });
 
-  it('is alive again when it joins before it has departed', () => {
+  it('returns to `alive` if it rejoins before it has finished leaving', () => {
     const { machine } = leaving().command({ type: 'join', seeds: [] }).advance(1000);
     expect([machine.standing, machine.self.state]).toEqual(['member', 'alive']);
   });
@@ -157,7 +157,7 @@ it.each([
     { preset: 'wan', gossipFanout: 2 },
     { probeIntervalMs: 5000, gossipFanout: 2 },
   ],
-] as const)('the options %j result in %j', (given, resolved) => {
+] as const)('`resolveOptions` resolves the membership options %j to %j', (given, resolved) => {
   expect(resolveOptions(new MembershipHarness(given).options)).toMatchObject(resolved);
 });
 
@@ -165,7 +165,7 @@ it.each(['WAN', 'toString'])('the unknown preset %s is refused', (preset) => {
   expect(() => new MembershipHarness({ preset: preset as never })).toThrow('preset');
 });
 
-it("a helper relays the target's ack once, and ignores acks from other members", () => {
+it("in an indirect probe, the relay forwards the target's ack once and ignores other acks", () => {
   const solo = new MembershipHarness().meet(memberOf('a'), memberOf('b'), memberOf('c')).clear();
   solo.receive('a', { type: 'pingRequest', sequence: 77, target: 'b', run: runOf(100), ...NO_GOSSIP });
   const { sequence } = solo.sent.find(({ to }) => to === 'b')!.message as { readonly sequence: number };
@@ -187,7 +187,7 @@ it.each([{ gpid: null }, { probeTimeoutMs: 1000, probeIntervalMs: 1000 }, { meta
 describe('an event', () => {
   const event = { name: 'e', body: new Uint8Array(1), relays: null };
 
-  it('is not redelivered if it was evicted before an older event', () => {
+  it('is not redelivered after out-of-order evictions from the deduplication buffer', () => {
     const at = (time: number): GroupEvent => ({ ...event, origin: 'a', run: runOf(100), time });
     const times = [2, 1, ...Array.from({ length: 1024 }, (_, i) => i + 3)];
     const solo = new MembershipHarness().receive('a', { type: 'gossip', updates: [], events: times.map(at) }).clear();
@@ -200,7 +200,7 @@ describe('an event', () => {
   });
 });
 
-it('a second join does not cancel retries to the seeds of the first', () => {
+it('a member keeps retrying earlier seeds after a second `join` with different seeds', () => {
   const solo = new MembershipHarness().command({ type: 'join', seeds: ['a'] }).command({ type: 'join', seeds: ['b'] });
   expect(
     new Set(

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { OwnMetadata } from '../../../src/replication/membership/own-metadata.js';
 import { MembershipHarness } from './machine-harness.js';
 
-it('keeps individual entries separate from the base metadata, even after a read-modify-write', () => {
+it('`OwnMetadata` keeps `withEntry` values out of the base metadata on a read-modify-write', () => {
   const own = new OwnMetadata({ zone: 'x', role: 'plain' }).withEntry('role', 'web').withEntry('port', '80');
   expect(own.withEntry('role', null).all).toEqual({ zone: 'x', role: 'plain', port: '80' });
   expect(own.with({}).all).toEqual({ role: 'web', port: '80' });

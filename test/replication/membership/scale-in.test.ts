@@ -19,11 +19,11 @@ async function scaleIn(options: Partial<MembershipOptions>, waitMs: number) {
   return { all, closed };
 }
 
-it('stops relaying departures in time to shut down', async () => {
+it('members that leave together close in time despite a large gossip backlog', async () => {
   expect((await scaleIn({ metadata: { large: 'x'.repeat(480) }, retransmitMultiplier: 8 }, 5500)).closed).toBe(27);
 });
 
-it('lists only the members that stay when most leave at once', async () => {
+it('every member sees all departures when most of a group leaves at once', async () => {
   const { all } = await scaleIn({}, 5000);
   for (const member of all) expect(member.members().filter(({ state }) => state !== 'left')).toHaveLength(3);
 });

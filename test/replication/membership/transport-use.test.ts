@@ -79,7 +79,7 @@ it.each([
   ['invalid', 1000, ['b:1']],
   ['b:1', 1000, ['b:1']],
 ])(
-  'a stale process at %s (maxDatagramBytes %s) triggers corrections to %j',
+  'gossip about an older process at %s (`maxDatagramBytes` %s) sends corrections to %j',
   async (address, maxDatagramBytes, expected) => {
     const { gossip, channel, addresses, sentTo, onError } = start();
     channel.supports.maxDatagramBytes = maxDatagramBytes;

@@ -24,7 +24,7 @@ function chunksOf(store: MergeStore, maxBytes: number) {
 it.each([
   ['few', [500, 1, 251, 250]],
   ['many', [500, 1, 499, 2, 3, 77, 78, 300, 120, 9]],
-])('chunks of any size rebuild a store with %s live values among removed ones', (_, counts) => {
+])('merging chunks of any size reproduces a store that has removals and %s live values', (_, counts) => {
   const store = storeWith(counts);
   for (const maxBytes of [1, 130, 190, 333]) {
     const copy = new MergeStore();
@@ -58,7 +58,7 @@ it('a chunk of a sparse store contains only the values of the requested events',
   expect(delta.entries.map(({ count }) => count)).toEqual([100, 400]);
 });
 
-it('a peer still learns of an evicted removal if later removals have older events', () => {
+it('`Removals.unknownTo` accounts for an evicted removal that is newer than the retained ones', () => {
   const store = new MergeStore();
   const removals = new Removals(store);
   store.merge({ context: { vector: { a: 3 }, beyond: {} }, entries: [] });

@@ -28,13 +28,13 @@ function setup() {
   return { early, add, learn };
 }
 
-it('releases deltas that arrived in reverse order, once each, up to the next gap', () => {
+it('out-of-order deltas are each released once, in order, up to the next missing delta', () => {
   const { add, learn } = setup();
   for (const delta of [6, 4, 3, 2]) add('b', delta);
   expect([learn(1), learn(5)]).toEqual([[2, 3, 4], [6]]);
 });
 
-it('fetches from each sender once, most recent first, and again after its next delta', () => {
+it('`takePeerToAsk` returns each sender once, most recent first, until it sends another delta', () => {
   const { add, early } = setup();
   for (const from of 'bcdc') add(from, 2);
   expect([1, 2, 3, 4].map(() => early.takePeerToAsk())).toEqual(['c', 'd', 'b', undefined]);
@@ -42,13 +42,13 @@ it('fetches from each sender once, most recent first, and again after its next d
   expect(early.takePeerToAsk()).toBe('b');
 });
 
-it('drops the oldest buffered delta beyond `MAX_EARLY_DELTAS`', () => {
+it('the oldest out-of-order delta is dropped when more than `MAX_EARLY_DELTAS` are buffered', () => {
   const { add, learn } = setup();
   for (let at = 0; at <= MAX_EARLY_DELTAS; at++) add('b', at + 2);
   expect([learn(1).length, learn(2).length]).toEqual([0, MAX_EARLY_DELTAS]);
 });
 
-it('fetches instead of buffering a delta with too many dependencies', () => {
+it('an out-of-order delta with too many dependencies is fetched instead of buffered', () => {
   const { add, learn, early } = setup();
   add(
     'b',

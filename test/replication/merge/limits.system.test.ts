@@ -241,7 +241,7 @@ it.each([
   expect('b' in removals.unknownTo(emptyContext()).vector).toBe(isRemembered);
 });
 
-it('an outgoing transfer keeps few resume points, however often its peer starts over', () => {
+it('an outgoing transfer bounds its resume points when the peer repeatedly restarts the transfer', () => {
   const { store, data, actor } = new MergeState({ tags: set<number>() }, { id: 'a', random: seededRandom(1) });
   for (let i = 0; i < 100; i++) data.tags.add(i);
   const outgoing = new OutgoingTransfers(store, new Removals(store), actor, 1);
@@ -274,7 +274,7 @@ describe('writers named by sessions but unknown to all replicas', () => {
   });
 });
 
-it('a new replica adopts any retirement count from a peer in one step', async () => {
+it("a new replica catches up with a peer's very large `retirements` count from a single message", async () => {
   const group = new Group();
   const a = await group.open('a', ['a', 'b']);
   const retirements = 2 ** 40 + 2;

@@ -19,7 +19,7 @@ describe.each(peers)('when only peer %s has not answered', (id) => {
   });
 });
 
-it('`neededRetirements` requires the start of every completed retirement', () => {
+it('`neededRetirements` returns the largest odd count below its argument, or 0', () => {
   expect([0, 1, 2, 3, 4, 5, 6].map(neededRetirements)).toEqual([0, 0, 1, 1, 3, 3, 5]);
 });
 

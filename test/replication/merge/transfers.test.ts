@@ -14,7 +14,7 @@ import { MergeStore } from '../../../src/replication/merge/store.js';
 const delta = encodeDelta({ context: emptyContext(), entries: [] });
 const part = (number: number, transfer = 't', isLast = false) => ({ transfer, number, isLast, delta, after: delta });
 
-it("accepts a transfer's parts only in order, and rejects a corrupt part", () => {
+it('`IncomingTransfers` accepts parts only in order, and rejects a corrupt part', () => {
   const transfers = new IncomingTransfers(Infinity);
   const parts = [part(0), part(0), part(2), part(1, 'u'), part(1), part(0, 'u')];
   expect(parts.map((one) => transfers.add('b', one)?.length ?? 0)).toEqual([1, 0, 0, 0, 2, 1]);
@@ -23,7 +23,7 @@ it("accepts a transfer's parts only in order, and rejects a corrupt part", () =>
   expect(transfers.nextOf('b')).toBeUndefined();
 });
 
-it('drops the largest transfer when the total exceeds the limit, and pauses its sender', () => {
+it('`IncomingTransfers` drops the largest transfer when full, and briefly ignores its sender', () => {
   const transfers = new IncomingTransfers(3 * (delta.length + PART_OVERHEAD_BYTES));
   for (const peer of 'bcd') transfers.add(peer, part(0));
   expect(transfers.dropIfFull()).toBeUndefined();
@@ -33,7 +33,7 @@ it('drops the largest transfer when the total exceeds the limit, and pauses its 
   expect(taken).toEqual([false, false, true]);
 });
 
-it('reports stalled senders, and drops their transfers 20 s after the last part', () => {
+it('`IncomingTransfers` reports a stalled sender, and drops its transfer 20 s after the last part', () => {
   const transfers = new IncomingTransfers(Infinity);
   for (const peer of 'bcd') transfers.add(peer, part(0));
   const silent = Array.from(

@@ -328,7 +328,7 @@ it('a map does not list an inner map whose counters were all removed', () => {
   expect(b!.data.counts.keys()).toEqual([]);
 });
 
-it('a register keeps the last write of a replica when its first one arrives later', () => {
+it("a register keeps a replica's latest write when an earlier write arrives out of order", () => {
   const [a, b] = replicas({ title: register<number>() });
   const deltas = [1, 2, 3].map((value) => (a!.data.title.set(value), a!.takeDelta()!));
   for (const at of [2, 0]) b!.merge(deltas[at]!);

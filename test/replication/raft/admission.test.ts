@@ -34,7 +34,7 @@ describe('introductionsNeeded', () => {
     expect(introductionsNeeded(members)).toBe(needed);
   });
 
-  it('any two sets of confirming peers share an intact journal, even if a minority is wiped', () => {
+  it('any two admission quorums share a peer with an intact journal, even if a minority is wiped', () => {
     for (let members = 2; members <= 64; members++) {
       const others = members - 1;
       const needed = introductionsNeeded(members);
@@ -220,7 +220,7 @@ describe('a member that receives an introduction', () => {
   });
 });
 
-it('the leader of a cluster bootstrapped alone is denied when another leader contacts it', () => {
+it('a leader bootstrapped as a single node emits `denied` when another leader contacts it', () => {
   const server = initialMember('a', ['a'], { admitted: true, introduced: true });
   server.pass(0);
   server.lead();
@@ -228,7 +228,7 @@ it('the leader of a cluster bootstrapped alone is denied when another leader con
   expect(server.state).toMatchObject({ admitted: false, role: 'follower' });
 });
 
-it('records at most 1024 journal identities', () => {
+it('a Raft server records the journal identities of at most 1024 peers', () => {
   const server = initialMember('a');
   for (let i = 0; i < 1023; i++) server.state.acquaintances[`former${i}`] = 'old';
   const writes = ['b', 'c'].flatMap((id) => server.receive(id, { type: 'introduction', identity: `new ${id}` }).writes);

@@ -141,7 +141,7 @@ describe('the steps of a membership change', () => {
     expect(nextConfiguration(parse('a'), to, () => false)!.learners).toEqual([{ id: 'b', address: 'here' }]);
   });
 
-  it('without a target, only leaves a joint configuration', () => {
+  it('`nextConfiguration` without a target exits joint consensus, and otherwise returns null', () => {
     expect(formatConfiguration(nextConfiguration(parse('a b c|a d +d'), null, () => false)!)).toBe('a b c +d');
     expect(nextConfiguration(parse('a b c +d'), null, () => true)).toBe(null);
   });

@@ -499,7 +499,7 @@ describe('leader stickiness (thesis, section 4.2.3)', () => {
     expect(server.state).toMatchObject({ role: 'leader', currentTerm: 1 });
   });
 
-  it('a server that was just started votes', () => {
+  it('a newly started server grants a vote without waiting for an election timeout', () => {
     const server = new Server('a', { log: [1] });
     expect(server.receive('c', ask).sent('requestVoteReply')).toMatchObject([{ voteGranted: true }]);
   });
@@ -633,9 +633,12 @@ it('a server emits `role` for a newer term, even if its role and leader are unch
 it.each([
   [8, false],
   [9, true],
-])('a member that joined at index 9 votes for a log that ends at %i: %s', (lastLogIndex, isGranted) => {
-  const b = new Server('b');
-  b.append('c', { term: 3, leaderCommit: 9, entries: entries(0, 1) });
-  b.receive('a', { type: 'requestVote', term: 4, lastLogTerm: 3, lastLogIndex, transfer: true });
-  expect(b.state.votedFor).toBe(isGranted ? 'a' : null);
-});
+])(
+  'a member that joined at index 9 votes only for logs that long (last index %i, granted: %s)',
+  (lastLogIndex, isGranted) => {
+    const b = new Server('b');
+    b.append('c', { term: 3, leaderCommit: 9, entries: entries(0, 1) });
+    b.receive('a', { type: 'requestVote', term: 4, lastLogTerm: 3, lastLogIndex, transfer: true });
+    expect(b.state.votedFor).toBe(isGranted ? 'a' : null);
+  },
+);

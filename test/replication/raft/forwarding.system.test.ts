@@ -5,7 +5,7 @@ import { Forwarding } from '../../../src/replication/consensus/leader-log/forwar
 import { BlockedCallers } from '../../../src/replication/consensus/leader-log/node/blocked-callers.js';
 import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node/options.js';
 
-it('deduplicates the last 16384 forwarded proposals, and eventually evicts older ids', () => {
+it('a leader deduplicates the last 16,384 forwarded proposals, and eventually evicts older ids', () => {
   let listener: ChannelListener;
   const channel: Channel = {
     name: 'raft/forward',

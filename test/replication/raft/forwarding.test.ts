@@ -27,14 +27,17 @@ function refusedWith(error: Error) {
   return { clock, network, room: capacity, host, drained, follower, propose };
 }
 
-it.each(['c', null])('the refusal of a former leader names its successor %s', async (leader) => {
-  const refusal = await refusedWith(new NotLeaderError(leader)).propose();
-  expect(refusal).toBeInstanceOf(NotLeaderError);
-  expect(refusal).toMatchObject({ leader, outcome: 'failed' });
-});
+it.each(['c', null])(
+  'a proposal forwarded to a former leader rejects with a `NotLeaderError` whose `leader` is %s',
+  async (leader) => {
+    const refusal = await refusedWith(new NotLeaderError(leader)).propose();
+    expect(refusal).toBeInstanceOf(NotLeaderError);
+    expect(refusal).toMatchObject({ leader, outcome: 'failed' });
+  },
+);
 
 it.each(['answers', 'times out'])(
-  'an overloaded leader gets one drain request, and counts as full until it %s',
+  'a follower sends one drain request, and treats the leader as overloaded until the leader %s',
   async (end) => {
     const { clock, room: capacity, host, drained, follower, propose } = refusedWith(new OverloadedError('the log', 1));
     for (let i = 0; i < 3; i++) expect(await propose()).toMatchObject({ code: 'overloaded' });
@@ -48,7 +51,7 @@ it.each(['answers', 'times out'])(
   },
 );
 
-it('a duplicate that arrives just after the reply is not proposed again', async () => {
+it('a forwarded proposal is not proposed again if its duplicate arrives just after the reply', async () => {
   const { clock, network, host } = refusedWith(new NotLeaderError(null));
   const channel = network.transport('c').channel('raft/forward');
   for (const run of [1, 1, 2]) {

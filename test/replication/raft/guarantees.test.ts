@@ -35,7 +35,7 @@ const snapshotMessage = {
 } as const;
 
 describe('members change when the entry is in the log, not when it is applied (membership, configuration)', () => {
-  it('a configuration that is committed and not applied is in force', () => {
+  it('a committed configuration takes effect before it is applied', () => {
     const server = new Server('a', { log: [1] });
     server.append('b', { entries: [configurationEntry(2, 1, configurationOf(['a', 'b', 'c', 'd', 'e']))], leaderCommit: 2 }); // prettier-ignore
     server.stored();
@@ -69,7 +69,7 @@ describe('a membership change waits for a commit in the current term (membership
 });
 
 describe('only entries of the current term are committed by counting (commit, paper-figures)', () => {
-  it('a leader begins its term with an entry, and commits the older ones with it', () => {
+  it('a new leader appends a no-op, and commits older entries only when the no-op commits', () => {
     const server = new Server('a', { log: [1, 1] });
     expect(server.elect().writes).toMatchObject([{ type: 'noop', index: 3, term: 2 }]);
     server.stored();

@@ -25,7 +25,7 @@ async function seeded(backup: MemoryJournal, node: NodeId, ids: readonly NodeId[
 describe('the index after a restore', () => {
   const now = Date.UTC(2027, 0);
 
-  it('is the microseconds since 2020', () => {
+  it('equals the number of microseconds since the start of 2020', () => {
     expect(indexAfterRestore(50, now)).toBe(1000 * (now - Date.UTC(2020, 0)));
   });
 
@@ -37,7 +37,7 @@ describe('the index after a restore', () => {
     },
   );
 
-  it('jumps when the clock is behind that of an earlier restore', () => {
+  it('advances by 10^12 if the clock has not advanced since an earlier restore', () => {
     const last = indexAfterRestore(50, now);
     expect(indexAfterRestore(last, now)).toBe(last + 1e12);
   });
@@ -54,7 +54,7 @@ describe.each([
     { all: ({ numbers }) => [...numbers] },
   );
 
-  it("keeps the backup's data, and continues above the lost indexes and their session tokens", async () => {
+  it("keeps the backup's data, and resumes at an index above all lost writes and session tokens", async () => {
     const time = new VirtualTime();
     const { clock } = time;
     const network = new MemoryNetwork({ clock });
@@ -120,7 +120,7 @@ describe('a restored log', () => {
     return { time, network, journals, open };
   }
 
-  it('does not jump its index if the state machine has no `restoredFromBackup`', async () => {
+  it('continues at the next index if the state machine has no `restoredFromBackup`', async () => {
     const { time, open } = await restored(['x', 'y', 'z']);
     const nodes = [await open('x', plain), await open('y', plain), await open('z', plain)];
     await time.until(() => nodes[0]!.status().role === 'leader');
@@ -192,7 +192,7 @@ describe('a restored log', () => {
     expect(items).toContainEqual({ type: 'record', record });
   });
 
-  it('does not jump over a command that cannot be applied', async () => {
+  it('fails to open instead of skipping a command for which `apply` throws', async () => {
     const { open } = await restored(['x']);
     const apply = (): never => {
       throw new Error('unknown command');

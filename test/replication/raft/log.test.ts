@@ -139,7 +139,7 @@ describe('the log', () => {
     expect([log.lastIndex, lastTerm(log), termAt(log, 0), termAt(log, 1)]).toEqual([0, 0, 0, undefined]);
   });
 
-  it('knows the term of index 0 when a snapshot covers entries that are all still there', () => {
+  it('returns term 0 for index 0 after a snapshot that retains all entries', () => {
     const log = emptyLog(Infinity);
     for (const index of [1, 2, 3]) appendEntry(log, command(index, 2));
     compact(log, 2, 1);

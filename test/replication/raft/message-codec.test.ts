@@ -64,7 +64,7 @@ describe('raftCodec', () => {
     );
   });
 
-  it('takes 41 bytes for an append, and 5 for an entry of the same term, besides its payload', () => {
+  it('encodes an append in 41 bytes, plus 5 bytes and the payload for each same-term entry', () => {
     const heartbeat = codec.encode({ ...append, entries: [] });
     const entry = { type: 'command', index: 6, term: 2, data: new Uint8Array(128) } as const;
     expect(heartbeat).toHaveLength(41);

@@ -205,7 +205,7 @@ it('checkSeed() reads a snapshot to the end to detect damage', async () => {
   await expect(checkSeed({ replay })).rejects.toThrow('damaged');
 });
 
-it('the backups of a restored primary begin as learners', async () => {
+it('restoring a primary-backup group makes the first member a voter and the others learners', async () => {
   const source = new MemoryJournal();
   await source.append([encodeRecord('g', command(1, 2), 'primary-backup')]);
   const { records } = await seeded(source, ['w', 'x', 'y']);

@@ -16,13 +16,13 @@ function setUp() {
   return { clock, counting, full, held, gone, hold, told };
 }
 
-it('does not block callers when no call has been refused', async () => {
+it('`BlockedCallers.wait` resolves immediately if no call has been refused', async () => {
   const { counting, held } = setUp();
   await held.wait();
   expect(counting.total).toBe(0);
 });
 
-it('briefly blocks a refused caller, so that a retry loop cannot starve the event loop', async () => {
+it('`BlockedCallers` delays a refused caller, so that a retry loop cannot starve the event loop', async () => {
   const { clock, counting, held, gone, hold } = setUp();
   held.refused();
   hold(1);
@@ -33,7 +33,7 @@ it('briefly blocks a refused caller, so that a retry loop cannot starve the even
   expect(counting.armed).toBe(0);
 });
 
-it('releases callers in doubling batches, and starts over after another refusal', async () => {
+it('`BlockedCallers` releases callers in doubling batches, restarting at one after a refusal', async () => {
   const { clock, held, gone, hold } = setUp();
   held.refused();
   hold(100);
@@ -48,7 +48,7 @@ it('releases callers in doubling batches, and starts over after another refusal'
   expect(gone).toEqual(Array.from({ length: 100 }, (_, i) => i));
 });
 
-it('releases no callers while the node is full', async () => {
+it('`BlockedCallers` releases no callers while the node is overloaded', async () => {
   const { clock, counting, full, held, gone, hold } = setUp();
   full.now = true;
   held.refused();
@@ -62,7 +62,7 @@ it('releases no callers while the node is full', async () => {
   expect(gone).toEqual([0, 1, 2]);
 });
 
-it('emits `drained` once, and only after a refusal', () => {
+it('`BlockedCallers` signals `drained` once, and only after a refusal', () => {
   const { full, held, told } = setUp();
   held.drained();
   expect(told).toEqual([]);
@@ -88,7 +88,7 @@ it('close() rejects blocked callers, and stops all timers and notifications', as
   expect(told).toEqual([]);
 });
 
-it('releases the next caller in place of an aborted caller', async () => {
+it('`BlockedCallers` skips an aborted caller and releases the next caller', async () => {
   const { clock, held, gone, hold } = setUp();
   held.refused();
   const controller = new AbortController();
@@ -100,7 +100,7 @@ it('releases the next caller in place of an aborted caller', async () => {
   expect(gone).toEqual([0]);
 });
 
-it('arms no timer for a refusal after close()', () => {
+it('`BlockedCallers` sets no timer for a refusal after `close`', () => {
   const { counting, held } = setUp();
   held.close('closed');
   held.refused();

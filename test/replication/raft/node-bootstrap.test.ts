@@ -65,6 +65,6 @@ it("members remember their peers' journal identities after a snapshot and a rest
   await cluster.until('the failure', () => events.some(([name]) => name === 'failed'));
 });
 
-it('rejects a non-boolean `newCluster`, naming the option', async () => {
+it('`RaftNode` rejects a non-boolean `newCluster` with an error that names the option', async () => {
   await expect(startCluster({ newCluster: 'yes' as unknown as boolean })).rejects.toThrow(/newCluster/);
 });

@@ -159,7 +159,7 @@ describe('RaftNode.changeMembers', () => {
   });
 });
 
-it('applying a membership change late keeps the addresses of members added since', async () => {
+it('a delayed apply of a membership change does not drop the addresses of members added later', async () => {
   const cluster = await startCluster();
   const { node, notebook, transport } = await cluster.leader();
   const dialed = trackAddresses(transport, node.status().addresses);

@@ -307,7 +307,7 @@ describe('RaftNode.status', () => {
   });
 });
 
-it('takes a snapshot after `snapshotEveryBytes` of commands', async () => {
+it('`RaftNode` takes a snapshot after `snapshotEveryBytes` of commands', async () => {
   const cluster = await startCluster({ snapshotEveryBytes: 1000, snapshotEveryEntries: 0 });
   const leader = await cluster.leader();
   await write(cluster, leader, 'x'.repeat(900));

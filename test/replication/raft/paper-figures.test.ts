@@ -107,7 +107,7 @@ describe('an entry of an older term is not committed by counting replicas (figur
     for (const { state } of cluster.servers.values()) expect(state.commitIndex).toBeLessThan(2);
   });
 
-  it('s5 may still lead and overwrite that entry everywhere (picture d)', () => {
+  it('server s5 can still be elected and overwrite the term 2 entry on all servers (picture d)', () => {
     const cluster = untilC();
     cluster.heal();
     cluster.isolate('s1');

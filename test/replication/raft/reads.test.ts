@@ -47,7 +47,7 @@ describe('a read (section 8; thesis, section 6.4)', () => {
     expect(server.accept('b', 2).outputsOf('readable')).toEqual([]);
   });
 
-  it('is confirmed by a follower that refuses the entries but not the leader', () => {
+  it('is confirmed by a same-term reply that rejects the append because of a log mismatch', () => {
     const server = leader();
     const round = roundOf(read(server));
     const refusal = { success: false, term: 1, prevLogIndex: 1, conflictTerm: 0, conflictIndex: 1, round } as const;

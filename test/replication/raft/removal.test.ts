@@ -22,7 +22,7 @@ function leader(options: ServerOptions = {}): Server {
 it.each([
   ['alone', ['a', 'b', 'c']],
   ['together with voters', ['b']],
-])('a learner removed %s asks the voters if it missed the commit of its removal', (_, voters) => {
+])('a learner removed %s learns of its removal from the voters if it missed the commit', (_, voters) => {
   const ids = ['a', 'b', 'c'];
   const group = new Group(...[...ids, 'd'].map((id) => new Server(id, { members: ids, learners: ['d'] })));
   group.campaign('a');

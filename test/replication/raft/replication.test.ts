@@ -187,13 +187,13 @@ describe('conflict hints (section 5.3)', () => {
     ['a shorter log costs one rejection, however many entries are missing', [1, ...many(500, 2)], [1], 1],
     ['a term that the leader lacks costs one rejection', [1, ...many(500, 4)], [1, ...many(500, 2)], 1],
     [
-      'two terms that the leader lacks cost two rejections',
+      'repairing a log with two terms unknown to the leader takes two rejected appends',
       [1, ...many(400, 5)],
       [1, ...many(200, 2), ...many(200, 3)],
       2,
     ],
     [
-      'a term in which the leader has fewer entries costs one rejection',
+      'repairing a log with surplus entries in one term takes one rejected append',
       [1, 2, 2, ...many(500, 4)],
       [1, ...many(502, 2)],
       1,

@@ -3,7 +3,7 @@ import * as raft from '../../../src/entries/raft.js';
 import { scenarioOf } from './raft-scenario.js';
 import { runScenario } from './raft-simulation.js';
 
-it('the simulation waits for followers that need over 20 s to reach the first entry of a new leader', () => {
+it('the simulation allows slow followers more than 20 s to catch up with a new leader', () => {
   const scenario = scenarioOf({ seed: 81, nodes: 5, faultyMs: 60_000, entriesPerSecond: 100 });
   expect(runScenario(scenario, raft).simulatedMs).toBeGreaterThan(82_000);
 });

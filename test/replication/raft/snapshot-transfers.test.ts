@@ -27,7 +27,7 @@ it('CheckpointReader reads a snapshot header that is larger than one journal rea
   expect(await new CheckpointReader(journal, 'raft').read(9, 0, 1)).toMatchObject({ done: false });
 });
 
-it("calls `installFailed` when the leader's snapshot cannot be stored", async () => {
+it("`SnapshotTransfers` calls `installFailed` when the leader's snapshot cannot be stored", async () => {
   const journal = new MemoryJournal();
   journal.checkpoint = () => Promise.reject(new Error('no space'));
   let checks = 0;

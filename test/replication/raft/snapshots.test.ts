@@ -381,7 +381,7 @@ describe('receiving a snapshot (figure 13)', () => {
     expect(taken.outputsOf('receiveSnapshot')).toMatchObject([{ carry: [{ term: 4, votedFor: null }] }]);
   });
 
-  it('carries a vote cast in the same batch, since the checkpoint discards earlier records', () => {
+  it('stores a vote cast in the same input batch together with the snapshot', () => {
     const server = new Server('a', { term: 4 });
     const vote = { type: 'requestVote', term: 5, lastLogIndex: 10, lastLogTerm: 3, transfer: true } as const;
     const taken = server.step(

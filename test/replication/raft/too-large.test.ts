@@ -212,7 +212,7 @@ describe('a leader with an entry that is too large for a majority', () => {
     expect(server.state.role).toBe('leader');
   });
 
-  it('keeps leading if that majority depends on an unresponsive follower', () => {
+  it('does not count an unresponsive follower towards that majority, and keeps leading', () => {
     const server = leaderWithOversizedEntry({ members: ['a', 'b', 'c', 'd', 'e'] });
     for (const id of ['c', 'd']) limit(server, id, 500);
     lacks(server, 'd');
@@ -262,6 +262,6 @@ it('the status names the entry that is too large for a follower', () => {
   expect(machineStatus('a', server.state, server.now).peers.map((peer) => peer.tooLargeIndex)).toEqual([2, null]);
 });
 
-it('a server that does not lead ignores the limit of a peer', () => {
+it("a non-leader sends no messages when it learns a peer's message size limit", () => {
   expect(limit(new Server('a'), 'b', 500).messages).toEqual([]);
 });

@@ -274,7 +274,7 @@ describe('a campaign that the leader asked for (thesis, section 4.2.3)', () => {
     expect(server.state.currentTerm).toBe(1);
   });
 
-  it('gets no vote for a log that is behind', () => {
+  it("is refused a vote if the candidate's log is behind the voter's", () => {
     const taken = follower('c', { log: [1, 1] }).receive('b', request);
     expect(taken.sent('requestVoteReply')).toMatchObject([{ voteGranted: false }]);
   });

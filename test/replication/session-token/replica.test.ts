@@ -76,7 +76,7 @@ describe('SessionReplica', () => {
     expect(called).toBe(false);
   });
 
-  it('is ahead of all tokens of an earlier epoch, whatever their index', async () => {
+  it("serves a token from an earlier epoch immediately, even if the token's index is higher", async () => {
     const { sessions } = new Shard({ epoch: 2, index: 50 });
     await expect(sessions.run(seen(1, 900), () => 1)).resolves.toMatchObject({ value: 1 });
   });
@@ -94,7 +94,7 @@ describe('SessionReplica', () => {
     await expect(answer).resolves.toMatchObject({ token: seen(1, 6) });
   });
 
-  it('waits for the epoch of a token, whatever its index', async () => {
+  it("delays a call whose token has a later epoch, even if the token's index is lower", async () => {
     const shard = new Shard({ epoch: 1, index: 900 });
     const answer = shard.sessions.run(seen(2, 50), () => 1);
     expect(shard.sessions.waiting).toBe(1);
@@ -219,7 +219,7 @@ describe('a session on members of a Raft cluster', () => {
   });
 });
 
-it('a waiting call resumes on a later change if the first change was not enough', async () => {
+it("`SessionReplica` resumes a waiting call after reaching the token's position in several steps", async () => {
   const shard = new Shard({ epoch: 1, index: 5 });
   const answer = shard.sessions.run(seen(1, 7), () => 'read');
   for (const index of [6, 7]) {

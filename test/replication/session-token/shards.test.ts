@@ -42,7 +42,7 @@ describe.each([
     expect((await Promise.all(calls)).map(({ value }) => value)).toEqual([13, 11, 12]);
   });
 
-  it('a session is lost only beyond the end of its epoch', async () => {
+  it('a call rejects with `session-lost` only if its token is past the last index of an ended epoch', async () => {
     const { replica } = openReplica();
     await expect(replica.run(tokenWith(at(end, 1)), () => 'ran')).resolves.toMatchObject({ value: 'ran' });
     await expect(replica.run(tokenWith(at(end + 1, 1)), () => 'ran')).rejects.toMatchObject({ code: 'session-lost' });

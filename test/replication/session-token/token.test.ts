@@ -117,6 +117,6 @@ it('a session rejects a 1001st shard, and keeps its token unchanged', () => {
   expect(session.token).toBe(full);
 });
 
-it('an epoch beyond the safe integers is malformed', () => {
+it('`parseToken` rejects an epoch above `Number.MAX_SAFE_INTEGER` as malformed', () => {
   expect(() => parseToken('1:a=9007199254740993.1')).toThrow(expect.objectContaining({ code: 'malformed' }));
 });

@@ -66,7 +66,7 @@ describe('a session whose client is silent', () => {
 });
 
 describe('an active session', () => {
-  it("survives another client's burst of commands after a quiet night", async () => {
+  it("survives another client's burst of commands after eight hours of low traffic", async () => {
     const log = new Log();
     const [one, other] = [await new Client(log).open('one'), await new Client(log).open('other')];
     await advance(log, 8 * HOUR, 10 * MINUTE, [one, other]);

@@ -103,7 +103,7 @@ describe('LeaderRoute', () => {
     expect(route.leader).toBe('b');
   });
 
-  it('sends no call to a member that has restarted since the last call, and does not answer yet', async () => {
+  it('rejects with `unreachable`, without sending the call, if a restarted member is unresponsive', async () => {
     const clock = new VirtualClock();
     const network = new MemoryNetwork({ clock });
     const [member, transport] = [network.transport('a'), network.transport('client')];
@@ -164,7 +164,7 @@ function routeTo(answer: (id: string, body: unknown) => unknown) {
   return { clock, route: new LeaderRoute({ transport, requests, members: ['a', 'b'] }) };
 }
 
-it('a command at a member that stops answering pings ends with an unknown outcome', async () => {
+it("`LeaderRoute` reports an unknown outcome if a command's recipient stops answering pings", async () => {
   const { clock, route } = routeTo((): unknown => (clock.now() === 0 ? {} : new Promise(() => {})));
   await settled(clock, route.propose(Uint8Array.of(1)));
   const rejected = vi.fn();
@@ -175,7 +175,7 @@ it('a command at a member that stops answering pings ends with an unknown outcom
   expect(rejected.mock.calls).toMatchObject([[{ code: 'unavailable', outcome: 'unknown' }]]);
 });
 
-it('a member is polled again if it knew of no leader', async () => {
+it('`LeaderRoute` polls a member again after the member reports that it knows no leader', async () => {
   const news = vi.fn<() => unknown>().mockReturnValueOnce({ leader: null }).mockReturnValue({ leader: 'b' });
   const { clock, route } = routeTo((id, body) => {
     if (body === 'members') return {};

@@ -134,17 +134,17 @@ it('`environment` rejects a non-string prefix and an empty setting name', () => 
   expect(() => environment({ names: { PORT: '' } })).toThrow('names.PORT is ""');
 });
 
-it('a variable that is undefined does not clash with one that is set', async () => {
+it('`environment` accepts two variables for the same setting if one of them is undefined', async () => {
   const variables = { PORT: undefined, S_PORT: '80' };
   expect(await read(environment({ prefix: 'S_', names: { PORT: 'port' }, variables }))).toEqual({ port: 80 });
 });
 
-it('two variables for one nested setting are refused', async () => {
+it('`environment` rejects two variables that map to the same nested setting', async () => {
   const variables = { S_DATABASE__URL: 'a', s_database__url: 'b' };
   await expect(read(environment({ prefix: 'S_', variables }))).rejects.toThrow('is set twice');
 });
 
-it("variables named like a Kubernetes service's are read as settings if their values differ", async () => {
+it('`environment` reads Kubernetes-style service variables that hold user-defined values', async () => {
   const variables = { S_PORT_80_TCP_ADDR: '10.0.0.1', S_SERVICE_HOST: 'mine', S_SERVICE_PORT: '81' };
   await using config = await openConfig({ schema: z.unknown(), sources: [environment({ prefix: 'S_', variables })] });
   expect(config.value).toEqual({ serviceHost: 'mine', servicePort: '81' });
@@ -157,13 +157,13 @@ it('a flag that is given three times has all three values', async () => {
   expect(config.value).toEqual({ host: ['a', 'b', 'c'] });
 });
 
-it('an unclosed reference in an environment variable is literal', async () => {
+it('`environment` treats an unclosed reference in a variable as literal text', async () => {
   const sources = [environment({ prefix: 'SHOP_', variables: { SHOP_PASSWORD: 'a${b' } })];
   await using config = await openConfig({ schema: anyRecord, sources });
   expect(config.value.password).toBe('a${b');
 });
 
-it('warns about a variable that separates nested names with `_` instead of `__`', async () => {
+it('a config warns about a variable that separates nested names with `_` instead of `__`', async () => {
   const logged: string[] = [];
   await using _ = await openConfig({
     schema: z.object({ database: z.object({ host: z.string() }).default({ host: 'local' }) }),

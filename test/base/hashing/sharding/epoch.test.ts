@@ -81,7 +81,7 @@ describe('plain JSON passed instead of a ShardMap', () => {
   });
 });
 
-it('rejects a string as `splitKeys`, and a `zoneOf` that returns undefined', () => {
+it('`ShardMap.byRange` rejects a string of split keys, and `rebalance` an undefined zone', () => {
   expect(() => ShardMap.byRange('gp')).toThrow('splitKeys is "gp"; it must be a list of keys, such as an array');
   const options = { replicas: 1, zoneOf: () => undefined as never };
   expect(() => rebalance(ShardMap.byHash(4), ['a'], options)).toThrow(

@@ -125,7 +125,7 @@ describe('a rebalancer', () => {
     expect([rebalancer.done, rebalancer.map.shard(0)!.nodes]).toEqual([true, ['a', 'b']]);
   });
 
-  it('accepts a step that went through JSON, but only once', () => {
+  it('`finished` accepts a JSON copy of a step, and throws if the step is reported twice', () => {
     const rebalancer = new Rebalancer(onNodes([['a']]), [{ shard: 0, from: 'a', to: 'b' }]);
     const sent = JSON.parse(JSON.stringify(rebalancer.next()[0]));
     expect(rebalancer.finished(sent).epoch).toBe(3);
@@ -162,7 +162,7 @@ function checkLimits(
     expect(busy.filter((other) => other === node).length).toBeLessThanOrEqual(limits.maxMovesPerNode);
 }
 
-it('the removal step gets a fresh set of attempts after the copy step was retried', () => {
+it('`Rebalancer` counts attempts separately for the copy step and the removal step of a move', () => {
   const map = ShardMap.byHash(1).assign(0, ['a']);
   const rebalancer = new Rebalancer(map, [{ shard: 0, from: 'a', to: 'b' }]);
   for (const report of ['failed', 'failed', 'finished', 'failed', 'failed', 'finished'] as const)
@@ -170,7 +170,7 @@ it('the removal step gets a fresh set of attempts after the copy step was retrie
   expect(rebalancer.map.shard(0)!.nodes).toEqual(['b']);
 });
 
-it('moves between idle nodes start while earlier ones wait for a busy node', () => {
+it('`Rebalancer` starts a move between idle nodes while an earlier move waits for a busy node', () => {
   const map = ShardMap.byHash(4).assignEach(({ id }) => ['aaac'[id]!]);
   const moves = map.shards.map(({ id, nodes }) => ({ shard: id, from: nodes[0]!, to: `new${id}` }));
   expect(new Rebalancer(map, moves).next().map(({ shard }) => shard)).toEqual([0, 1, 3]);

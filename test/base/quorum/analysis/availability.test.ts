@@ -146,7 +146,7 @@ describe('failureProbability', () => {
   });
 });
 
-it('weights beyond 16 bits give the same probability as small ones', () => {
+it('`failureProbability` is unchanged when all weights are multiplied by 2^16', () => {
   const failureWith = (weight: number) =>
     failureProbability(and(weighted(letters(5).map((id) => [id, weight] as const)), or(...letters(5))), 0.1);
   expect(failureWith(2 ** 16)).toBeCloseTo(failureWith(1), 12);

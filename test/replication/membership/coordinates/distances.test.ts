@@ -3,7 +3,7 @@ import { distance } from '../../../../src/replication/membership/coordinates/coo
 import { Distances } from '../../../../src/replication/membership/coordinates/distances.js';
 import { NetworkPosition } from '../../../../src/replication/membership/coordinates/position.js';
 
-it("estimates distances from each member's latest coordinate, and publishes the local one", () => {
+it("`Distances` uses each peer's latest coordinate, and publishes the local coordinate", () => {
   let answered: (ping: object) => void = () => {};
   const locate = vi.fn();
   const on = (_: string, listener: typeof answered) => (answered = listener);
@@ -30,7 +30,7 @@ it("estimates distances from each member's latest coordinate, and publishes the 
 
 const at = (x: unknown, adjustment = 0, error = 1) => [x as number, 0, 0, 0, 0, 0, 0, 0, 1, adjustment, error];
 
-it('leaves out adjustments that would make a distance zero or negative', () => {
+it("`distance` ignores a coordinate's adjustment if the result would be zero or negative", () => {
   expect([-9, -10, -11].map((adjustment) => distance(at(0), at(8, adjustment)))).toEqual([1, 10, 10]);
 });
 

@@ -7,7 +7,7 @@ async function open(name: string, options: Partial<OpenMembershipOptions> = {}) 
   return member;
 }
 
-it("joins its seed and receives the seed's metadata", async () => {
+it("a new member joins through its seed and receives the seed's metadata", async () => {
   const a = await open('a', { metadata: { zone: 'x' } });
   const b = await open('b', { seeds: [a.transport.address] });
   await b.ready();
@@ -20,7 +20,7 @@ it('a cluster can rotate its shared secret', async () => {
   expect(member.transport.keyring?.status()).toMatchObject([{ id }]);
 });
 
-it('leaves the group and closes its transport once, even if stopped twice', async () => {
+it('a member leaves the group and closes its transport only once when stopped twice', async () => {
   const member = await open('a');
   const close = vi.spyOn(member.transport, 'close');
   await Promise.all([member.stop(), member.stop()]);
@@ -28,7 +28,7 @@ it('leaves the group and closes its transport once, even if stopped twice', asyn
   expect(close).toHaveBeenCalledOnce();
 });
 
-it('stops waiting for a seed on timeout or abort', async () => {
+it('a member stops waiting for a seed on timeout or abort', async () => {
   const a = await open('a', { cluster: 'other', onError() {} });
   const b = await open('b', { seeds: [a.transport.address], onError() {} });
   await expect(b.ready({ timeoutMs: 1 })).rejects.toMatchObject({ code: 'no-seed' });
@@ -40,7 +40,7 @@ it('rejects `rotateKey()` with `no-secret` if no secret is configured', async ()
   await expect(member.rotateKey('sixteen or more other bytes')).rejects.toMatchObject({ code: 'no-secret' });
 });
 
-it('releases its port if a protocol option is invalid', async () => {
+it('a member releases its port if it fails to open because of an invalid protocol option', async () => {
   const first = await open('a');
   const listen = { host: '127.0.0.1', port: Number(first.transport.address.split(':')[1]) };
   await first.close();
@@ -48,7 +48,7 @@ it('releases its port if a protocol option is invalid', async () => {
   await expect(open('a', { listen })).resolves.toBeDefined();
 });
 
-it('listens for SIGTERM with `stopOnSignals`, until closed', async () => {
+it('a member opened with `stopOnSignals` listens for SIGTERM until it is closed', async () => {
   const before = process.listenerCount('SIGTERM');
   const member = await open('a', { stopOnSignals: true });
   expect(process.listenerCount('SIGTERM')).toBeGreaterThanOrEqual(1);
@@ -56,7 +56,7 @@ it('listens for SIGTERM with `stopOnSignals`, until closed', async () => {
   expect(process.listenerCount('SIGTERM')).toBe(before);
 });
 
-it('joins before it rotates the secret, so that it does not lock itself out', async () => {
+it('`rotateKey` on a new member waits to join first, so that its peers get the new key', async () => {
   const options = { secret: 'sixteen or more random bytes', gossipIntervalMs: 5 };
   const a = await open('a', options);
   const b = await open('b', { ...options, seeds: [a.transport.address] });
@@ -64,7 +64,7 @@ it('joins before it rotates the secret, so that it does not lock itself out', as
   expect(a.transport.keyring?.status()).toMatchObject([{ id }]);
 });
 
-it('warns of failed members that a rotation has locked out', async () => {
+it('`rotateKey` warns about failed members that did not receive the new key', async () => {
   const log = vi.fn();
   const a = await open('a', { secret: 'sixteen or more random bytes', log });
   const { self } = a.status();
@@ -88,7 +88,7 @@ it('warns about a query only if it is sent before any seed has responded', async
   expect(log).toHaveBeenCalledOnce();
 });
 
-it('rotates the secret locally, with a warning, if no seed responds', async () => {
+it('`rotateKey` changes only the local secret, with a warning, if no seed responds', async () => {
   const log = vi.fn();
   const stranger = await open('a', { secret: 'the secret of another group', log() {} });
   const b = await open('b', { secret: 'sixteen or more random bytes', seeds: [stranger.transport.address], log });

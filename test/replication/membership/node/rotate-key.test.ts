@@ -23,7 +23,7 @@ function group(missed = 0) {
 }
 const STEPS = ['add s', 'add s', 'use new', 'remove old', 'remove older'];
 
-it("adds the new key, makes it primary and removes the old keys, passing on the caller's options", async () => {
+it("key rotation passes the caller's options to each step: add, make primary, remove old keys", async () => {
   const { rotate, calls, given } = group();
   const options = { timeoutMs: 7, signal: new AbortController().signal };
   expect(await rotate(options)).toEqual({ id: 'new', isDone: true, missing: [] });
@@ -35,13 +35,13 @@ it.each([
   [1, 2],
   [2, 3],
   [3, 5],
-])('stops the rotation when a member misses step %i', async (missed, count) => {
+])('key rotation stops when a member misses step %i', async (missed, count) => {
   const { rotate, calls } = group(missed);
   expect(await rotate()).toEqual({ id: 'new', isDone: false, missing: ['b'] });
   expect(calls).toEqual(STEPS.slice(0, count));
 });
 
-it('removes no key when a member cannot use the new one', async () => {
+it('key rotation removes no old key when a member cannot use the new key', async () => {
   const { rotate, calls, keyring } = group();
   keyring.use.mockImplementation(() => {
     throw new QuorateError('not-found', 'no such key');
@@ -50,7 +50,7 @@ it('removes no key when a member cannot use the new one', async () => {
   expect(calls).toEqual(STEPS.slice(0, 2));
 });
 
-it('stops the rotation before using the new key if a member rejects it', async () => {
+it('key rotation stops before using the new key if a member rejects that key', async () => {
   const query = vi.fn().mockResolvedValue({ answers: new Map([['b', false]]), missing: [] });
   const rotation = await rotateKey({ query } as never, { add: () => 'id' } as never, 'secret');
   expect([rotation, query.mock.calls.length]).toEqual([{ id: 'id', isDone: false, missing: ['b'] }, 1]);

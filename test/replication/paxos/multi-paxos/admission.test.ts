@@ -64,7 +64,7 @@ it('the leader of a cluster bootstrapped with one member stops when another lead
   expect(member.state).toMatchObject({ role: 'follower', admitted: false });
 });
 
-it('a leader left alone by a membership change follows a later leader', () => {
+it('a leader that became the only voter through a membership change yields to a higher ballot', () => {
   const data = { voters: [{ id: 'a', address: null }], learners: [] };
   const entries = [{ type: 'membership', index: 1, ballot: first, data }] as const;
   const accept = { type: 'accept', ballot: first, entries, chosenIndex: 1, round: 1 } as const;

@@ -40,7 +40,7 @@ it('`confirms` counts only current-ballot replies for entries that this leader a
   ]);
 });
 
-it('only a later reply that acknowledges fewer entries proves data loss', () => {
+it('`lacks` reports data loss only if a later same-ballot reply acknowledges fewer entries', () => {
   const { evidence } = leader();
   const answers = [accepted(5, 2), accepted(6, 2), accepted(5, 1), accepted(5, 2, 4)];
   expect(answers.map((one) => evidence.lacks(one, { reign: 5, index: 6, round: 1 }))).toEqual([
@@ -57,11 +57,14 @@ it.each([
   ['chosen only locally', [entry(5, 4)], 4, 0],
   ['newer than the stored vote', [entry(3, 4)], 9, 3],
   ['older than the stored vote', [entry(3, 2)], 9, 0],
-])('detects whether a differing entry contradicts the log when it is %s', (_, entries, chosenIndex, index) => {
-  expect(leader().evidence.contradicts({ type: 'accept', entries, chosenIndex } as never, 'b')).toBe(index);
-});
+])(
+  '`contradicts` checks whether a differing entry conflicts with the log when it is %s',
+  (_, entries, chosenIndex, index) => {
+    expect(leader().evidence.contradicts({ type: 'accept', entries, chosenIndex } as never, 'b')).toBe(index);
+  },
+);
 
-it('a member gets a log sample once, and again after an absence, a reconnection or an election', () => {
+it('a leader resends a sample log entry only after missed rounds, a reconnection or an election', () => {
   const { samples, sent, state } = leader();
   for (const round of [1, 2, 1, 3]) for (const id of 'bx') samples.received(id, accepted(3 + round, round));
   expect(sent).toEqual(['b4']);

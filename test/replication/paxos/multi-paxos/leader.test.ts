@@ -74,7 +74,7 @@ describe('Multi-Paxos leader changing membership', () => {
     expect(steps()).toBe(2);
   });
 
-  it('has no open bytes left once a change completes', () => {
+  it('returns `openBytes` to 0 once a membership change completes', () => {
     const member = beat(leaderOf(), 0).command(remove(1, 'c')).flush().receive('b', accepted(1));
     const ballot: Ballot = { round: 2, proposer: 'a' };
     member.flush().receive('b', { type: 'promised', ballot, from: 2, votes: [], next: null }).flush();
@@ -160,7 +160,7 @@ it('a leader pipelines up to eight messages to a member that is far behind', () 
   expect(toC()).toEqual([9, 10, 11]);
 });
 
-it('a leader promises nothing to a candidate', () => {
+it("a Multi-Paxos leader ignores a candidate's `prepare`, even for a higher ballot", () => {
   const member = leaderOf().receive('c', { type: 'prepare', ballot: { round: 9, proposer: 'c' }, from: 1 });
   expect(member.state).toMatchObject({ role: 'leader', promised: first });
 });
@@ -224,7 +224,7 @@ describe('reads that are pending when a leader of Multi-Paxos starts a new ballo
     expect([1, 2, 3, 4, 5].flatMap(() => outputsOfType(beat(member, 1, ballot), 'readable'))).toEqual(readableAt(1));
   });
 
-  it('the reads are confirmed within two heartbeats, however many the old ballot had', () => {
+  it('the reads are confirmed within two heartbeats, even after a long-running previous ballot', () => {
     const member = leaderOf();
     for (let count = 0; count < 20; count++) beat(member, 0);
     withoutC(read(member));

@@ -213,7 +213,7 @@ describe('Multi-Paxos leader when a partitioned minority rejoins', () => {
     return member.receive('b', promised(first)).receive('c', promised(first)).flush();
   }
 
-  it("moves above the minority's highest promised ballot, even if that is reported last", () => {
+  it("picks a ballot above the minority's highest promise, even if that promise is reported last", () => {
     const member = leaderOfFive()
       .receive('d', refused(first, 4))
       .receive('d', refused(first, 8))

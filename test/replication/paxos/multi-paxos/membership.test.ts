@@ -11,14 +11,14 @@ it.each([
   ['abd', true],
   ['abc', false],
   ['ade', false],
-])('with %s alive, a change from abc to ade can be made: %s', (alive, expected) => {
+])('`canReach` for a change from voters abc to ade, with only %s alive, returns %s', (alive, expected) => {
   expect(canReach(resolveOptions({ id: 'a' }), votersOf('abc'), votersOf('ade'), [...alive])).toBe(expected);
 });
 
 it.each([
   [1, 3],
   [3, 1],
-])('a cluster with phase quorums of %i and %i is available only when both are met', (first, second) => {
+])('a cluster with phase 1 quorum %i and phase 2 quorum %i needs both quorums to be available', (first, second) => {
   const options = resolveOptions({
     id: 'a',
     quorums: (ids) => ({ phase1: choose(first, ...ids), phase2: choose(second, ...ids) }),

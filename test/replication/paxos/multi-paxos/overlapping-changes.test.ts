@@ -66,7 +66,7 @@ describe('Multi-Paxos', () => {
     expect(member.command({ type: 'logRead', reader: 'a', entries: [entry] }).outputs).toEqual([]);
   });
 
-  it('carries a promise made in the same batch as a checkpoint fetch into that checkpoint', () => {
+  it('preserves a promise made in the same input batch that starts a checkpoint fetch', () => {
     const accept = (round: number): MultiPaxosMessage => {
       return { type: 'accept', ballot: { round, proposer: 'b' }, entries: [], chosenIndex: 0, round: 1 };
     };

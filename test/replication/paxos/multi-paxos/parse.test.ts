@@ -165,7 +165,7 @@ describe('parseMultiPaxosMessage with an invalid promise', () => {
   });
 });
 
-it('drops a refusal whose promised ballot is not higher than the refused ballot', () => {
+it('`parseMultiPaxosMessage` drops a refusal whose promised ballot is not above the refused ballot', () => {
   expect(parseMultiPaxosMessage({ type: 'refused', ballot, promised: ballot })).toBeUndefined();
   expect(parseMultiPaxosMessage({ type: 'refused', ballot, promised: older })).toBeUndefined();
 });

@@ -8,7 +8,7 @@ it.each(seedsFor(2, 2))('a cluster of Multi-Paxos keeps every invariant, and rec
   expect(() => simulateMultiPaxos({ seed }, paxos, new MultiPaxosStats())).not.toThrow();
 });
 
-it('a follower gets a snapshot that the host reports before it reports the entries as applied', () => {
+it('a follower still gets a snapshot that is reported before its entries are marked as applied', () => {
   expect(() => simulateMultiPaxos({ seed: 58_989_019 })).not.toThrow();
 });
 

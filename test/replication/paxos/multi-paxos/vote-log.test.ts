@@ -72,7 +72,7 @@ describe('vote log', () => {
   });
 });
 
-it('a replayed vote that the snapshot covers is counted, and not kept', () => {
+it('the vote log counts but does not store a replayed vote for a compacted slot', () => {
   const log = emptyVotes(1000);
   const cast = { round: 1, proposer: 'a' };
   compact(log, 5, 6);

@@ -81,7 +81,7 @@ describe('a deleted register', () => {
     expect(node.items('collect')).toHaveLength(1);
   });
 
-  it('keeps its promise after garbage collection, even above the accepted ballot', () => {
+  it('still refuses ballots below its last promise after garbage collection', () => {
     const node = new ScriptedNode();
     node.receive('b', 'accept', { key: 'k', ballot: ballot(3, 'b'), value: null, applied: {}, next: null });
     node.receive('c', 'prepare', { key: 'k', ballot: ballot(9, 'c') });
@@ -141,21 +141,24 @@ describe('a deleted register', () => {
 });
 
 describe("a refusal that names the proposer's own ballot", () => {
-  it.each(['prepare', 'accept'])('restarts the round if the deletion of another key overtook the %s', (phase) => {
-    const node = new ScriptedNode();
-    const acceptor = new ScriptedNode({ id: 'c' });
-    node.change('k', 'add', 1);
-    const request = phase === 'accept' ? node.completePrepare() : node.items('prepare')[0]!;
-    const deletion = { key: 'gone', ballot: ballot(9, 'a') };
-    acceptor.receive('a', 'accept', { ...deletion, value: null, applied: {}, next: null });
-    acceptor.receive('a', 'collect', deletion);
-    acceptor.receive('a', 'value' in request ? 'accept' : 'prepare', request);
-    node.receive('c', 'refused', acceptor.items('refused', 'a')[0]!);
-    node.wake();
-    expect(node.items('prepare')).toEqual([{ key: 'k', ballot: ballot(10, 'a') }]);
-  });
+  it.each(['prepare', 'accept'])(
+    'restarts the round if another key was garbage-collected before the `%s` arrived',
+    (phase) => {
+      const node = new ScriptedNode();
+      const acceptor = new ScriptedNode({ id: 'c' });
+      node.change('k', 'add', 1);
+      const request = phase === 'accept' ? node.completePrepare() : node.items('prepare')[0]!;
+      const deletion = { key: 'gone', ballot: ballot(9, 'a') };
+      acceptor.receive('a', 'accept', { ...deletion, value: null, applied: {}, next: null });
+      acceptor.receive('a', 'collect', deletion);
+      acceptor.receive('a', 'value' in request ? 'accept' : 'prepare', request);
+      node.receive('c', 'refused', acceptor.items('refused', 'a')[0]!);
+      node.wake();
+      expect(node.items('prepare')).toEqual([{ key: 'k', ballot: ballot(10, 'a') }]);
+    },
+  );
 
-  it('is ignored if the accept of the same round overtook the prepare', () => {
+  it("is ignored if the acceptor received the round's `accept` before its `prepare`", () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
     const proposal = node.completePrepare();

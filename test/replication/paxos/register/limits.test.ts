@@ -4,7 +4,7 @@ import { callError } from '../../../../src/replication/paxos/register/errors.js'
 import { resolveRegisterOptions } from '../../../../src/replication/paxos/register/options.js';
 import { ballot, changes, ScriptedNode } from './script.js';
 
-it('a value must fit into a message to the member with the lowest limit', () => {
+it("a register change fails with `too-large` if its value exceeds any member's message limit", () => {
   const node = new ScriptedNode();
   node.command({ type: 'limit', peer: 'b', maxBytes: 5000 });
   node.command({ type: 'limit', peer: 'c', maxBytes: 1000 });
@@ -41,7 +41,7 @@ it.each([
   expect(callError('change', { type: 'unknown', id: 1, reason }, options)).toMatchObject({ code, outcome: 'unknown' });
 });
 
-it('a sweep re-proposes at most 1000 deletions', () => {
+it('a register node re-proposes at most 1000 deletions per garbage collection pass', () => {
   const deletion = { type: 'accepted', accepted: ballot(1, 'b'), value: null, applied: {}, next: null } as const;
   const deletions = Array.from({ length: 1001 }, (_, n) => ({ ...deletion, key: `k${n}` }));
   const node = new ScriptedNode({ records: [{ type: 'admitted' }, ...deletions] });

@@ -31,7 +31,7 @@ describe('a change whose proposal was refused', () => {
     expect(node.takeOutputs()).toEqual([{ type: 'done', id, value: 101 }]);
   });
 
-  it('re-proposes the current value if the retry is rejected, so the first attempt cannot win', () => {
+  it('commits the current value before reporting that the change was rejected on retry', () => {
     const node = new ScriptedNode();
     const id = node.change('k', 'swap', [null, 1]);
     const { round } = node.completePrepare().ballot;
@@ -207,7 +207,7 @@ describe('a change that a client retries with `once`', () => {
     expect(change(node, 'set', '', 'x')).toMatchObject({ type: 'unknown', reason: 'superseded' });
   });
 
-  it('is tracked for only 100 clients when the value fills the message', () => {
+  it('is deduplicated for only 100 clients when the register value is as large as a message', () => {
     const node = new ScriptedNode({ maxMessageBytes: 8000 });
     for (let n = 0; n < 110; n++) change(node, 'add', 1, `c${n}`);
     change(node, 'set', 'x'.repeat(8000), null);

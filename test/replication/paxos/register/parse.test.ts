@@ -13,7 +13,7 @@ const page = (fields: object) => ({
   registers: [{ key: 'k', accepted: ballot(1, 'b'), value: 1, applied: {}, ...fields }],
 });
 
-it('parses a later page of registers with the longest key and the most `applied` entries', () => {
+it('`parseRegisterMessage` accepts a page with the maximum key length and `applied` count', () => {
   const message = page({ key: 'k'.repeat(256), applied: appliedBy(2048) });
   expect(parseRegisterMessage(message)).toEqual(message);
 });
@@ -27,11 +27,11 @@ it.each<[string, object]>([
   ['an invalid proposer', { applied: { a: 1, '': 1 } }],
   ['a fractional round', { applied: { a: 1, b: 1.5 } }],
   ['too many proposers', { applied: appliedBy(2049) }],
-])('a register with %s is refused', (_, fields) => {
+])('`parseRegisterMessage` rejects a register with %s', (_, fields) => {
   expect(parseRegisterMessage(page(fields))).toBeUndefined();
 });
 
-it('a journal record keeps the replies to clients', () => {
+it('`parseRecord` preserves the cached client replies in an `accepted` record', () => {
   const replies = [{ client: 'x', value: 1 }, { client: 'y' }];
   const content = { value: 2, applied: { 'client x': 1, 'client y': 1 }, replies };
   const record = { type: 'accepted', key: 'k', accepted: ballot(1, 'a'), next: ballot(2, 'a'), ...content };

@@ -324,7 +324,7 @@ describe('an unanswered request', () => {
 });
 
 describe('the resend timer', () => {
-  it('does not resend a new request early because the previous request was old', () => {
+  it('restarts for `accept` instead of counting from the earlier `prepare`', () => {
     const node = new ScriptedNode({ repeatMs: 50 });
     node.change('k', 'add', 1);
     node.wake(50);

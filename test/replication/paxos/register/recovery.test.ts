@@ -230,7 +230,7 @@ function scanCountingNode(size: number): { node: ScriptedNode; count: { listed: 
   return { node, count };
 }
 
-it('a duplicate page does not restart recovery from its sender', () => {
+it("register recovery completes even if a peer's first page arrives again after its last", () => {
   const node = blankNode();
   const asked = recoverRequest(node, 'b');
   reply(node, 'b', asked, { next: 'k' });
@@ -243,7 +243,7 @@ it('a duplicate page does not restart recovery from its sender', () => {
 it.each([
   [100, 'k'],
   [1200, 'l'],
-])('the first page for a member with a limit of %i bytes ends at key %s', (maxBytes, next) => {
+])('the first recovery page for a peer with a %i-byte message limit ends at key %s', (maxBytes, next) => {
   const node = new ScriptedNode();
   for (const key of 'klm')
     node.receive('c', 'accept', { key, ballot: ballot(1, 'c'), value: 1, applied: {}, next: null });

@@ -4,7 +4,7 @@ import { copyOf, sizeOf } from '../../../../src/replication/paxos/register/value
 const nested = (depth: number): unknown => (depth === 0 ? true : [nested(depth - 1)]);
 
 it.each(['\x7f\x80', '\u07ff\u0800', '\ud7ff\ue000', '\u{10000}é\u{10ffff}'])(
-  'measures string %# in UTF-8 bytes',
+  '`sizeOf` counts the UTF-8 bytes of a string (case %#)',
   (text) => {
     expect(sizeOf(text)).toBe(5 + Buffer.byteLength(text));
   },
@@ -18,7 +18,7 @@ it.each<[string, unknown, number]>([
   ['two high surrogates', '\ud800\udbff', Infinity],
   ['a high surrogate before a character', '\ud800\ue000', Infinity],
   ['the key __proto__', JSON.parse('{"__proto__":1}'), Infinity],
-])('measures a value with %s', (_, value, size) => {
+])('`sizeOf` returns the expected size for a value with %s', (_, value, size) => {
   expect(sizeOf(value)).toBe(size);
 });
 
