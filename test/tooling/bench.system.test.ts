@@ -59,7 +59,7 @@ describe('runSuite', () => {
     expect(await runSuite('some', cases, { rounds: 1, seconds: 1, warmUp })).toMatchObject([{ first: 900, value }]);
   });
 
-  it('reports and compares the details of a round', async () => {
+  it("reports a round's `details` as extra results and compares them between contenders", async () => {
     const withCommits = (value: number, peer?: string): MeasuredCase => ({
       ...measured('a', [], [], peer),
       measure: async () => ({ value: 1, details: [{ name: 'commits', unit: 'ratio', value }] }),
@@ -74,7 +74,7 @@ describe('runSuite', () => {
     expect(result!.value).toBe(14);
   });
 
-  it.each(['ns/op', 'ops/s'] as const)('times a case in %s', async (unit) => {
+  it.each(['ns/op', 'ops/s'] as const)("measures a case's `run` function in the unit %s", async (unit) => {
     let iterations = 0;
     const run = async (n: number): Promise<void> => {
       for (let i = 0; i < n; i++) await Promise.resolve();

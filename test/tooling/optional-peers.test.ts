@@ -4,7 +4,7 @@ import { optionalPackages } from '../../scripts/entries.js';
 
 // Vite accepts a missing package only if it is a peer. Any other range than * blocks projects that have another
 // version.
-it('each optional package is an optional peer of any version', () => {
+it('package.json lists each optional package as an optional peer dependency with version `*`', () => {
   const { peerDependencies, peerDependenciesMeta } = JSON.parse(readFileSync('package.json', 'utf8'));
   expect(optionalPackages).toContain('yalps');
   expect(peerDependencies).toEqual(Object.fromEntries(optionalPackages.map((name) => [name, '*'])));

@@ -110,7 +110,7 @@ describe('the packed tarball', () => {
     }
   });
 
-  it('loads fewer than 90 of its files to start a member of an app', () => {
+  it('loads fewer than 90 package files to start an app cluster member', () => {
     const dist = join(packed, 'dist');
     const engine = readdirSync(dist).find((name) => name.startsWith('cluster-'))!;
     const files = new Set<string>();

@@ -7,7 +7,7 @@ it.each([
   ['retries', 'retry'],
   ['jobs', 'job'],
   ['processes', 'process'],
-])('a search for %s finds %s', (query, word) => {
+])('the site search reduces %s and %s to the same stem', (query, word) => {
   expect(stem(query)).toBe(stem(word));
 });
 

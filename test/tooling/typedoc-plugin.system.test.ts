@@ -34,7 +34,7 @@ it.each([
   [['One.'], 'One.\n\nEXAMPLE'],
   [['One.\n\nTwo.\n\nThree.'], 'One.\n\nEXAMPLE\n\nTwo.\n\nThree.'],
   [['One ', 'more.\n\nTwo.'], 'One more.\n\nEXAMPLE\n\nTwo.'],
-])('the example of the docstring %j follows its first paragraph', (texts, expected) => {
+])('`afterFirstParagraph` inserts the example after the first paragraph of the docstring %j', (texts, expected) => {
   const parts = texts.map((text) => ({ kind: 'text', text }) as const);
   expect(afterFirstParagraph(parts, 'EXAMPLE').reduce((all, { text }) => all + text, '')).toBe(expected);
 });

@@ -28,7 +28,7 @@ it('`durationText` switches to minutes at 2 min and to hours at 2 h', () => {
 it.each([
   ['is the 1,000th', 999, undefined],
   ['is beyond the first 1,000 but in the due-time index', 1000, 0],
-])('an overdue schedule is found if it %s', async (_, before, dueAt) => {
+])('`examineQueues` finds an overdue schedule that %s', async (_, before, dueAt) => {
   const { engine } = (await stalledQueues()).jobs;
   const [, late, punctual] = (await engine.schedules('reports', null)).schedules;
   const change = { expected: null, jobs: [] };

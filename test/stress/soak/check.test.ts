@@ -72,7 +72,7 @@ it.each([
 it.each([
   [119_999, 2],
   [120_000, 1],
-])('`readSales` counts a sale republished after %i ms as %i', async (ms, count) => {
+])('when a sale is republished after %i ms, `readSales` returns %i sale(s)', async (ms, count) => {
   const records = [1000, 1000 + ms].map((time) => ({ data: SALE, time }));
   expect(await readSales(Readable.from(records))).toHaveLength(count);
 });

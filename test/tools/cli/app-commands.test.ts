@@ -9,7 +9,7 @@ import { freePorts } from '../../e2e/process/free-ports.js';
 import { memberUrl, runAt } from './app-cases.js';
 import { latestSighupHandler } from './in-process.js';
 
-it('starts an app member and reaches all its components through QUORATE_URL', async () => {
+it('CLI commands start an app member and reach all its components using only QUORATE_URL', async () => {
   const url = await memberUrl();
   const folder = await temporaryDirectory();
   const member = runAt(url, `cluster start --id a --directory ${folder}/a --http-port 0`);
@@ -51,11 +51,11 @@ it.each([
   ['memory:', 'kv copy ids/ --to memory:', 'copies all keys'],
   ['memory:', 'kv list --unsafe', 'only for kv copy'],
   ['memory:', 'transactions --table t', 'add ?prefix='],
-])('with QUORATE_URL=%s, refuses %s', async (url, line, reason) => {
+])('with QUORATE_URL=%s, `quorate %s` exits with 2 and explains why', async (url, line, reason) => {
   expect(await runAt(url, line)).toMatchObject({ code: 2, error: expect.stringContaining(reason) });
 });
 
-it('prefers flags over QUORATE_URL, and warns when a more specific variable overrides it', () => {
+it('CLI flags override QUORATE_URL silently, and more specific variables override it with a warning', () => {
   const warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
   onTestFinished(() => warning.mockRestore());
   const app = { QUORATE_URL: 'memory:' };

@@ -51,12 +51,12 @@ it.each([
   ['status', true],
   ['backup unused', true],
   ['backup unused --group jobs', false],
-])('cluster %s suggests --group after a timeout: %s', async (line, suggests) => {
+])('`cluster %s` suggests --group after a timeout: %s', async (line, suggests) => {
   const { error } = await cluster(line, new QuorateError('timeout', 'no leader'));
   expect(error.includes('--group streams')).toBe(suggests);
 });
 
-it('cluster status fails on a resource that is nearly full, and names the fullest member', async () => {
+it('`cluster status` exits with 1 when a resource is nearly full, and names the fullest member', async () => {
   const disk = { resource: 'disk', limit: 100, isNearlyFull: true, remedy: 'trim' };
   const capacity = [
     { ...disk, member: 'a', used: 81 },
@@ -93,7 +93,7 @@ it.each([
   ['timeout', 1],
   ['not-supported', 1],
 ])(
-  'cluster status falls back to the request of version 0.1 only if the new one is unknown: %s',
+  '`cluster status` retries with the 0.1 request only if the server lacks the new request (%s)',
   async (failure, code) => {
     expect((await cluster('status', new QuorateError(failure, 'no'), STATUS)).code).toBe(code);
   },

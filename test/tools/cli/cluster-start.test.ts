@@ -36,7 +36,7 @@ async function startMember(directory: string, ...flags: string[]) {
   return { at, node, printed, code, stop, [Symbol.asyncDispose]: stop };
 }
 
-it('requires the token on the HTTP and etcd ports, and exits with 0 on a signal', async () => {
+it('`cluster start` requires the token on the HTTP and etcd ports, and exits with 0 on a signal', async () => {
   const [etcd] = await freePorts(1);
   const flags = ['--http-port', '0', '--etcd-port', String(etcd), '--token-file', await fileWith(`${TOKEN}\n`)];
   await using member = await startMember(await temporaryDirectory(), ...flags);
@@ -53,7 +53,7 @@ it('requires the token on the HTTP and etcd ports, and exits with 0 on a signal'
   expect(await member.code).toBe(0);
 });
 
-it('requires a certificate from etcd clients instead of the token with --etcd-ca-file', async () => {
+it('`cluster start --etcd-ca-file` requires etcd client certificates instead of the token', async () => {
   const [port] = await freePorts(1);
   const authority = await Authority.create('tests');
   const { ca, cert, key } = await authority.issue('a');
@@ -70,12 +70,12 @@ it('requires a certificate from etcd clients instead of the token with --etcd-ca
   await expect(read({})).rejects.toThrow();
 });
 
-it('limits the store to --max-bytes', async () => {
+it("`cluster start --max-bytes` sets the store's size limit", async () => {
   await using member = await startMember(await temporaryDirectory(), '--max-bytes', '7000000');
   expect((await quorate('cluster', 'status', ...member.at)).out).toContain('of at most 7000000');
 });
 
-it('does not start unencrypted when the key file does not exist', async () => {
+it('`cluster start` fails without writing any data when --key-file does not exist', async () => {
   const directory = await temporaryDirectory();
   const flags = ['--id', 'a', '--member', 'a=127.0.0.1:0', '--directory', directory];
   const { error } = await quorate('cluster', 'start', ...flags, '--key-file', join(directory, 'lost-keys'));
@@ -90,7 +90,7 @@ it('`cluster backup` of a running member passes `journal check`', async () => {
   expect(await quorate('journal', 'check', target)).toMatchObject({ code: 0 });
 });
 
-it('refuses a directory that belongs to another group', async () => {
+it('`cluster start` refuses a directory that belongs to another Raft group', async () => {
   const directory = await temporaryDirectory();
   await using streams = await startMember(directory, '--group', 'streams');
   await streams.node.read();
@@ -100,14 +100,14 @@ it('refuses a directory that belongs to another group', async () => {
   expect(store).toMatchObject({ code: 2, error: expect.stringMatching(/holds the group streams.*the group store/) });
 });
 
-it('exits with 1 when the Raft node fails', async () => {
+it('`cluster start` exits with 1 when the Raft node fails', async () => {
   await using member = await startMember(await temporaryDirectory());
   member.node.emit('failed', new Error('the disk is gone') as never);
   expect(await member.code).toBe(1);
   expect(member.printed.error).toContain('the disk is gone');
 });
 
-it('prints a problem once if two checks in a row find it, and again if it returns', async () => {
+it('`cluster start` prints a problem after two consecutive detections, and again if it recurs', async () => {
   const { after } = systemClock;
   let check = (): void => {};
   vi.spyOn(systemClock, 'after').mockImplementation((ms, callback) => {

@@ -60,7 +60,7 @@ it('connects to members with the cluster name and the secret', async () => {
 it.each([
   [undefined, 'usual'],
   ['shop', 'shop'],
-])('rejects a database that lacks the tables for --prefix %s', async (prefix, used) => {
+])('the CLI rejects a database that lacks the tables for --prefix %s', async (prefix, used) => {
   expect(await recordSteps({ database: `sqlite:${await fileWith('')}`, prefix })).toEqual([
     { sql: used },
     'closed',

@@ -48,7 +48,7 @@ it('prefers the default group, even if only one member runs it', async () => {
   expect(await findGroup({ members }, 'state')).toMatchObject({ group: 'raft' });
 });
 
-it('a fleet waits for the default store when the member has opened only a different store', async () => {
+it('`openFleet` waits for the default store group even if another store group is already open', async () => {
   const place = { ...(await listen()), journal: new MemoryJournal() };
   await using _other = await openStoreReplica({ ...place, group: 'settings' });
   await using client = (await openFleet({ name: 'shop', host: 'one', members: place.members }, {} as never)).store;

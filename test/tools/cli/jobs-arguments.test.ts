@@ -42,14 +42,14 @@ it.each([
   expect(text).not.toContain('hidden');
 });
 
-it('prefers a flag over the environment, and rejects two conflicting variables', () => {
+it('`quorate jobs` prefers flags to environment variables, and rejects conflicting variables', () => {
   const environment = { QUORATE_MEMBERS: 'a=x:1', QUORATE_DATABASE: 'sqlite:x' };
   expect(parseJobsCommand(['--store', 'redis://x'], environment)?.at).toMatchObject({ url: 'redis://x' });
   expect(parseJobsCommand([], { ...environment, QUORATE_MEMBERS: '' })?.at).toEqual({ database: 'sqlite:x' });
   expect(() => parseJobsCommand([], environment)).toThrow('QUORATE_MEMBERS and QUORATE_DATABASE name two engines');
 });
 
-it('takes --delay in seconds', () => {
+it('`jobs add` interprets --delay as seconds', () => {
   const call = parseJobsCommand('add mail 1 --delay 1.5 --store redis://x'.split(' '), {});
   expect(call).toMatchObject({ mayBeNew: false, action: { input: 1, options: { delayMs: 1500, priority: 0 } } });
 });

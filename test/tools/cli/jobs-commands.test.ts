@@ -23,7 +23,7 @@ async function mailWith(ids: string) {
 
 const call = (line: string) => quorate('jobs', ...line.split(' '), '--member', 'a=mock');
 
-it('adds a job to an unknown queue only with --create, and applies the job options', async () => {
+it('`jobs add` applies the job options, and requires --create for an unknown queue', async () => {
   await mailWith('a');
   const add = 'add new 7 --id x --key k --priority 5';
   expect((await call(add)).code).toBe(1);
@@ -32,7 +32,7 @@ it('adds a job to an unknown queue only with --create, and applies the job optio
   expect(JSON.parse((await call('show new x --json')).out)).toMatchObject({ input: 7, key: 'k', priority: 5 });
 });
 
-it('pauses and resumes a queue', async () => {
+it('`quorate jobs` pauses and resumes a queue', async () => {
   const queue = await mailWith('abc');
   await call('pause mail');
   expect((await call('queues')).out).toMatch(/\nmail +3 +0 +0 +0 +0 .*paused\n$/);
@@ -40,7 +40,7 @@ it('pauses and resumes a queue', async () => {
   expect((await queue.counts()).isPaused).toBe(false);
 });
 
-it('retries and removes the specified jobs, and applies --limit across all states', async () => {
+it('`quorate jobs` retries and removes the specified jobs, and applies --limit across all states', async () => {
   const queue = await mailWith('abcdefg');
   const worker = queue.work(() => Promise.reject(new Error('no address')));
   await Promise.allSettled([...'abcdefg'].map((id) => queue.result(id)));
@@ -56,19 +56,19 @@ it('retries and removes the specified jobs, and applies --limit across all state
   expect((await call('retry mail --all')).out).toBe('retried 1 job\n');
 });
 
-it('shows all queues, or only the specified queue', async () => {
+it('`jobs queues` shows all queues, or only the specified queue', async () => {
   await mailWith('abc');
   await call('add new 1 --create');
   expect((await call('queues')).out).toMatch(/oldest\nmail +3( +0){4}\nnew +1( +0){4}\n$/);
   expect(JSON.parse((await call('queues new --json')).out)).toMatchObject({ name: 'new', waiting: 1 });
 });
 
-it('shows the schedules of a queue', async () => {
+it('`quorate jobs` shows the schedules of a queue', async () => {
   await (await mailWith('a')).schedule('digest', { everyMs: 60_000 });
   expect((await call('schedules')).out).toMatch(/\nmail +digest +every 60 s +\S+Z +0 +0\n$/);
 });
 
-it('paginates a list, and does not warn when --limit is not reached', async () => {
+it('`jobs list` fetches all pages, and does not warn when --limit is not reached', async () => {
   const queue = await mailWith('abc');
   const first = await queue.list('waiting', { limit: 2 });
   const list = vi.spyOn(Queue.prototype, 'list').mockResolvedValueOnce(first);
@@ -84,7 +84,7 @@ it('`jobs show` fails with `not-found` for an unknown job', async () => {
   expect([code, JSON.parse(out)]).toMatchObject([1, { ok: false, code: 'not-found' }]);
 });
 
-it('exits with 1 after a driver error', async () => {
+it('`quorate jobs --json` prints a driver error as JSON and exits with 1', async () => {
   await mailWith('a');
   vi.mocked(JOB_ENGINES.members).mockRejectedValue(new Error('broken'));
   const { code, out } = await call('queues --json');

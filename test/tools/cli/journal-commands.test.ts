@@ -197,7 +197,7 @@ describe('quorate journal restore', () => {
     expect((await readdir(target)).sort()).toEqual(['%2E', 'a%2Fb']);
   });
 
-  it('refuses groups that Raft did not write, with exit code 1, and leaves nothing behind', async () => {
+  it('exits with 1 and leaves the target empty if the backup contains a non-Raft group', async () => {
     const { root, directory } = await prepare();
     await quorate('journal', 'backup', directory, join(root, 'backup'));
     const { code, error } = await quorate('journal', 'restore', join(root, 'backup'), join(root, 'new'), ...newCluster);

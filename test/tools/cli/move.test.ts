@@ -70,7 +70,7 @@ describe('jobs move', () => {
     expect([counts['moved'], await waiting(old)]).toEqual([2, 'ghbef']);
   });
 
-  it('leaves a job whose checkpoint the new engine would lose', async () => {
+  it('does not move a job that has a checkpoint', async () => {
     const { from, old, move, claim } = engines();
     await old.addMany(jobsOf('a'));
     await claim('first');
@@ -101,7 +101,7 @@ describe('jobs move', () => {
     expect([await old.counts(), await fresh.counts()]).toMatchObject([{ isPaused: true }, { isPaused: true }]);
   });
 
-  it('moves nothing if the target is the source, its tokens are lower, or the move is aborted', async () => {
+  it('moves nothing if aborted, or if the target is the source or has lower fencing tokens', async () => {
     const { from, old, fresh, move } = engines();
     await old.addMany(jobsOf('abc'));
     await expect(move({ target: from })).rejects.toThrow('names the engine that has the data');
@@ -170,16 +170,19 @@ describe('kv copy', () => {
     ['quorate', 10n ** 13n + 1n, 1e13 + 7],
     ['quorate', 10n ** 13n - 1n, 7],
     ['sqlite', 10n ** 13n + 1n, 7],
-  ])('skips the ids that a restore may have lost: %s at revision %s', async (name, revision, expected) => {
-    const from = await storeWith({ 'ids/a': '7' }, { name });
-    const { entries } = await from.list('');
-    vi.spyOn(from, 'list').mockResolvedValue({ entries, revision });
-    const to = await storeWith({});
-    await copyKeys(from, to, true);
-    expect(await contents(to)).toBe(`ids/a=${expected}`);
-  });
+  ])(
+    'advances id counters past ids that a restore may have lost (%s at revision %s)',
+    async (name, revision, expected) => {
+      const from = await storeWith({ 'ids/a': '7' }, { name });
+      const { entries } = await from.list('');
+      vi.spyOn(from, 'list').mockResolvedValue({ entries, revision });
+      const to = await storeWith({});
+      await copyKeys(from, to, true);
+      expect(await contents(to)).toBe(`ids/a=${expected}`);
+    },
+  );
 
-  it('refuses the same store, lower tokens, and an engine that cannot list session keys', async () => {
+  it('rejects a copy to itself, to lower fencing tokens, or from an engine without `sessionKeys`', async () => {
     const from = await storeWith({ a: '1', b: '1' });
     await expect(copyKeys(from, await storeWith({ x: '' }), false)).rejects.toThrow('tokens would go back');
     await copyKeys(from, await storeWith({ x: '', y: '' }), false);

@@ -34,7 +34,7 @@ async function startCluster(ids: readonly string[], openNode: OpenNode) {
 it.each<[string, OpenNode]>([
   ['Raft', (parts) => RaftNode.open(parts)],
   ['Zab', (parts) => ZabNode.open(parts)],
-])('promotes a learner on %s, and a rejoining member is a voter once ready', async (_, openNode) => {
+])('`cluster promote` makes a learner the leader on %s, and a member rejoins as a voter', async (_, openNode) => {
   const { open, promote, running } = await startCluster(['a', 'b', 'c'], openNode);
   const [a, , c] = running;
   await promote('a');
@@ -45,7 +45,7 @@ it.each<[string, OpenNode]>([
   expect((await open('a', true)).status().members).toContain('a');
 });
 
-it('promotes a backup both while the primary is running and after it has stopped', async () => {
+it('`cluster promote` makes a backup the primary whether or not the old primary is running', async () => {
   const settings = { store: memoryStore(), key: 'primary', failover: 'manual' } as const;
   const { promote, running } = await startCluster(['a', 'b'], (parts) =>
     PrimaryBackupNode.open({ ...parts, ...settings }),

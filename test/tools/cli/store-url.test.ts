@@ -79,7 +79,7 @@ it.each([
   ['etcd://me:word@HOST/proxy', ['/proxy/v3/', '"me"', '"word"']],
   ['etcd://HOST?prefix=shops/', [btoa('shops/')]],
   ['consul://HOST/proxy?prefix=shops/&token=word', ['/proxy/v1/', 'shops', 'word']],
-])('connecting to %s sends %j', async (address, parts) => {
+])('`connectTo` with the URL %s sends a request that contains %j', async (address, parts) => {
   let sent = '';
   const server = await serve(async (request) => {
     sent += [request.url, ...request.headers.values(), await request.text()].join(' ');

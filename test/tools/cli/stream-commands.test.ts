@@ -20,7 +20,7 @@ it('quorate stream inspects and controls in-memory streams', async () => {
   await exerciseStreamCommands([mockStreams(), '--member a=mock']);
 });
 
-it('lists only the specified stream, with its limits and partitions', async () => {
+it('`stream list <name>` shows only that stream, with its limits and partitions', async () => {
   const streams = mockStreams();
   for (const name of ['a', 'b', 'c'])
     await streams.stream(name, { partitions: 1, maxAgeMs: 900_000 }).append([{ data: 1 }, { data: 2 }]);
@@ -28,7 +28,7 @@ it('lists only the specified stream, with its limits and partitions', async () =
   expect(await call('list d')).toMatchObject({ code: 1, out: '' });
 });
 
-it('warns when --limit omits dead letters', async () => {
+it('`quorate stream` warns when --limit omits dead letters', async () => {
   const orders = mockStreams().stream('orders', { partitions: 1 });
   await orders.append([1, 2, 3].map((data) => ({ data })));
   await using consumer = orders.consume('mail', () => Promise.reject(new Error('no')), { maxAttempts: 1 });
@@ -37,7 +37,7 @@ it('warns when --limit omits dead letters', async () => {
   expect((await call('dead orders mail --limit 3')).error).toBe('');
 });
 
-it('pauses a group before its first consumer with --create', async () => {
+it('`stream pause --create` pauses a group that has no consumer yet', async () => {
   const orders = mockStreams().stream('orders');
   await orders.append({ data: 1 });
   await call('pause orders mail --create');

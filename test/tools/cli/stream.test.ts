@@ -32,7 +32,7 @@ it.each([
   expect(await quorate(call)).toEqual([2, expect.stringContaining(message)]);
 });
 
-it('prints help, and parses timestamps and stream positions', async () => {
+it('`quorate stream` prints help, and parses timestamps and stream positions', async () => {
   expect(await quorate('stream --help')).toEqual([0, expect.stringContaining('quorate stream seek')]);
   expect(actionOf('seek a b 2030-01-31T12:00+01:00')).toMatchObject({ to: new Date('2030-01-31T11:00Z') });
   expect(actionOf('tail a --from x-1:0.5,1.7 -f')).toMatchObject({ from: 'x-1:0.5,1.7', follow: true });
@@ -93,7 +93,7 @@ describe('tail', () => {
     expect(dataOf(await read(stream, '--last 12'))).toEqual([...Array(12).keys()]);
   });
 
-  it('follows from the last record that it has printed', async () => {
+  it('with -f, continues after the last printed record', async () => {
     const stream = await streamWithKeys('abc');
     const batches = tail(stream, actionOf('tail a -n 1 -f') as TailAction, undefined);
     expect((await batches.next()).value).toMatchObject([{ data: 2 }]);

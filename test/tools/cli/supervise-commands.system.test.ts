@@ -282,7 +282,7 @@ describe('quorate deploy', () => {
     expect(error).toContain(`[${reason}]`);
   });
 
-  it('says that the configuration must name a directory', async () => {
+  it('exits with 2 when the configuration has no `directory`', async () => {
     const { config } = configure({ directory: undefined });
     expect(await quorate('deploy', 'status', '--config', config)).toMatchObject({
       code: 2,

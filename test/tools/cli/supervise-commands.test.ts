@@ -151,7 +151,7 @@ describe('quorate deploy for a fleet', () => {
   it.each([
     ['one', 0],
     [null, 1],
-  ])('`status` lists unready programs, and with controller %s exits with %i', async (controller, code) => {
+  ])('`status` lists unready programs (controller: %s, exit code: %i)', async (controller, code) => {
     expect(await deploy(['status'], [{ controller, missing: ['web'], ...upgrade('forward') }])).toMatchObject({
       code,
       out: expect.stringContaining('NOT READY: web\nupgrade to 7'),
@@ -164,7 +164,7 @@ describe('quorate deploy for a fleet', () => {
     expect(set.mock.calls).toMatchObject([[{ version: '7' }]]);
   });
 
-  it.each(['gateMs', 'rollout'])('passes %s to the fleet, which checks it', async (name) => {
+  it.each(['gateMs', 'rollout'])("reports the fleet's validation error for a negative `%s`", async (name) => {
     expect((await deploy(['status'], [{}], { [name]: -1 })).error).toContain(`${name} is -1`);
   });
 });
@@ -236,7 +236,7 @@ describe('quorate supervise', () => {
   });
 });
 
-it('keeps `cwd` relative when it exists only inside a version folder', async () => {
+it('`readConfig` keeps `cwd` relative when the path exists only inside a version folder', async () => {
   const { folder, path } = configWith({ versions: 'releases', programs: { a: { cwd: 'api' } } });
   mkdirSync(join(folder, 'releases/1/api'), { recursive: true });
   expect((await readConfig(path, () => {})).options.programs).toEqual({ a: { cwd: 'api' } });

@@ -123,12 +123,12 @@ it.each([
   [{ dueInMs: 5000, owner: 'one' }, 'coordinator one is running it'],
   [{ dueInMs: 7_200_000, owner: null }, 'next attempt in 2 h'],
   [{ dueInMs: null, output: '42' }, /attempts +0\ninput +1\noutput +42/],
-])('shows a transaction with %j as %s', (more, text) => {
+])('`historyText` formats a transaction with %j to match %s', (more, text) => {
   const history = { id: 't', name: 'n', state: 'open', ageMs: 0, attempts: 0, problem: null, input: '1', output: null };
   expect(historyText({ ...history, steps: [], ...more } as never)).toMatch(text);
 });
 
-it.each(['retry', 'abort'] as const)('does not report %s as done if it changed nothing', (type) => {
+it.each(['retry', 'abort'] as const)('`outcomeText` reports "nothing changed" when `%s` had no effect', (type) => {
   expect(outcomeText(type, 'aborting', false)).toMatch(/^nothing changed/);
 });
 
@@ -137,7 +137,7 @@ it.each(['member', 'node'])('accepts --cluster and --secret-file with --%s', (op
   expect(parseTransactionCommand(args, {})).toMatchObject({ at: { cluster: 'shop', secretFile: 's' } });
 });
 
-it('prefers --database to the environment', () => {
+it('`quorate transactions` prefers --database to QUORATE_DATABASE', () => {
   const parse = (...flags: string[]) => parseTransactionCommand(['transactions', ...flags], { QUORATE_DATABASE: 'x' });
   expect([parse(), parse('--database', 'y')]).toMatchObject([{ at: { database: 'x' } }, { at: { database: 'y' } }]);
 });

@@ -88,7 +88,7 @@ it.each([
   ['the real decision has arrived at one', 'not-in-doubt', 'order-1'],
   ['one does not answer', 'timeout', 'order-1'],
   ['one does not answer whose report was too long to list it', 'timeout', 'unlisted'],
-] as const)('stops settling a transaction on the remaining nodes when %s', async (why, failure, id) => {
+] as const)('`transactions abort` skips the remaining nodes and exits with 1 when %s', async (why, failure, id) => {
   const inDoubt = Array.from({ length: MAX_SHOWN }, (_, i) => `order-${i}`);
   const report = vi.spyOn(CommitOperator.prototype, 'report').mockResolvedValue({ inDoubt } as never);
   const settle = vi.spyOn(CommitOperator.prototype, 'settle').mockResolvedValue(undefined);
@@ -125,7 +125,7 @@ it.each([
   [['abort', 't1', '--node', 'a=b:1', '--cluster', 'x'], 'needs --reason'],
   [['retry', 't1', '--node', 'a=b:1', '--cluster', 'x'], 'takes commit, abort or nothing with --node'],
   [['commit', 't1', '--database', 'sqlite:x'], 'commit needs --node'],
-])('refuses %j, and says why', async (args, why) => {
+])('`quorate transactions` exits with 2 and an explanation for the arguments %j', async (args, why) => {
   const { code, error } = await quorate(...args);
   expect({ code, error }).toEqual({ code: 2, error: expect.stringContaining(why) as string });
 });

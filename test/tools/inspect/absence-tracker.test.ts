@@ -21,7 +21,7 @@ function createTracker(peers?: object[]) {
 
 const silent = (reason = 'not-answering') => ({ problems: [{ member: 'c', reason, message: 'c is silent' }] });
 
-it('emits no event for an absence as short as an election', async () => {
+it('the absence tracker emits no event for a member that is silent only during an election', async () => {
   const { during, events } = createTracker();
   await during(1500, () => ({ leader: null, ...silent() }));
   await during(5000, () => ({ leader: 'c' }));
@@ -58,7 +58,7 @@ it.each(['never-up', 'clock-differs', 'journal-reverted'])(
   },
 );
 
-it('survives a `status()` that throws, and stops polling once unsubscribed', async () => {
+it('the absence tracker keeps polling after `status()` throws, and stops once unsubscribed', async () => {
   const { during, events, stop } = createTracker();
   await during(3000, () => JSON.parse('{') as object);
   await during(3000, silent);
@@ -71,17 +71,20 @@ it.each([
   ['not-listening', true, ['member-away', 'member-back']],
   ['not-listening', false, ['member-away']],
   ['not-answering', true, ['member-away']],
-])('for a member that was %s and has connected=%s, a follower emits %j', async (reason, connected, expected) => {
-  const { during, events } = createTracker([
-    { id: 'b', connected: true },
-    { id: 'c', connected },
-  ]);
-  await during(3000, () => ({ leader: null, ...silent(reason) }));
-  await during(1000, () => ({ leader: 'b' }));
-  expect(events).toEqual(expected);
-});
+])(
+  "after an election, given a member's problem %s and connected=%s, a follower emits %j",
+  async (reason, connected, expected) => {
+    const { during, events } = createTracker([
+      { id: 'b', connected: true },
+      { id: 'c', connected },
+    ]);
+    await during(3000, () => ({ leader: null, ...silent(reason) }));
+    await during(1000, () => ({ leader: 'b' }));
+    expect(events).toEqual(expected);
+  },
+);
 
-it('dates an absence from the last contact with the member', async () => {
+it('the absence tracker records the last contact with a member as the start of its absence', async () => {
   const { absences, during } = createTracker();
   await during(3000, () => ({
     ...silent(),

@@ -46,7 +46,7 @@ it('distinguishes the parts and metrics of two apps by name', async () => {
   expect((await read('metrics')).match(/jobs_up\{.*\}/g)).toEqual(['jobs_up{app="a"}', 'jobs_up{app="b"}']);
 });
 
-it("serves the `metrics` option instead of the app's metrics", async () => {
+it("an explicit `metrics` option replaces the app's own metrics at /metrics", async () => {
   expect(await reader(await open(), { metrics: new Metrics() })('metrics')).not.toContain('quorate_jobs');
 });
 
@@ -71,7 +71,7 @@ it('`appMetrics` rejects an app promise that was not awaited', () => {
   expect(() => appMetrics(Promise.resolve() as never)).toThrow('await openApp()');
 });
 
-it('shows the locks of a store that has no status', async () => {
+it('/status lists the locks of a store that has no `status` method', async () => {
   const store = memoryStore();
   onTestFinished(() => store.close());
   await new Mutex(store, 'books').lock();

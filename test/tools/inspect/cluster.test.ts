@@ -76,7 +76,7 @@ it('reports that a two-member cluster tolerates no failure', () => {
   expect(view.verdict).toBe('All is well, but the cluster stops if one member fails.');
 });
 
-it('shows on a follower the members that the leader reports as unavailable', () => {
+it("a follower's cluster view includes the members that the leader reports as unavailable", () => {
   const view = clusterViewOf('log', memberStatus('a', 'b'), [memberStatus('b', 'b', unreachable('c'))]);
   expect(view).toMatchObject({ level: 'warning', mayFail: 0 });
   expect(view.verdict).toBe('The cluster works without c, but stops if one more fails.');
@@ -167,7 +167,7 @@ it.each([
   ]);
 });
 
-it("shows the remaining members' view on the page of a removed member", () => {
+it("a removed member's cluster view uses the status reported by the remaining members", () => {
   const removed = memberStatus('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
   const view = clusterViewOf('log', removed, [
     memberStatus('a', null, unreachable('c')),
@@ -207,7 +207,7 @@ it('does not count half of the voters as a majority, even with a healthy learner
 it.each([
   ['b', 0],
   ['c', 1],
-])('with a and b in sync and %s unavailable, %i more may fail', (gone, mayFail) => {
+])('a primary-backup cluster with a and b in sync and %s unavailable has `mayFail` %i', (gone, mayFail) => {
   const primary = { ...memberStatus('a', 'a', unreachable(gone)), inSync: { members: ['a', 'b'], mayFail: 1 } };
   expect(clusterViewOf('log', primary, [])).toMatchObject({ level: 'warning', mayFail });
 });
@@ -227,7 +227,7 @@ it('requires no majority for primary-backup, and shows out-of-sync backups as be
 it.each([
   ['a', 'without its store'],
   ['b', 'without b'],
-])('when the primary reports %s as unreachable, says the cluster works %s', (member, verdict) => {
+])('when the primary reports %s as unreachable, the cluster verdict contains "%s"', (member, verdict) => {
   const primary = memberStatus('a', 'a', {
     inSync: members,
     mayFail: 0,

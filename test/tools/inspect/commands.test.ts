@@ -131,7 +131,7 @@ it('rejects a string argument longer than 1024 characters', async () => {
 it.each([
   { weight: 0, now: false },
   { weight: 9, now: true },
-])('passes on the arguments %j', async (args) => {
+])('a command receives the valid arguments %j unchanged', async (args) => {
   const [inspection] = withCommand((given) => given, {
     weight: { type: 'number', description: 'how much', min: 0, max: 9 },
     now: { type: 'boolean', description: 'whether at once' },

@@ -18,13 +18,13 @@ it('a reader gets only the events that it missed, even after old ones were dropp
   expect(log.after(LAST)).toEqual([]);
 });
 
-it('the newest events of another member are shown', () => {
+it('`readEvents` keeps only the newest SHARED_EVENTS events of another member', () => {
   const shown = readEvents('b', fullLog().after(0));
   expect(shown).toHaveLength(SHARED_EVENTS);
   expect(shown.at(-1)).toMatchObject({ member: 'b', id: LAST });
 });
 
-it('the other readers still get events when one leaves', async () => {
+it('aborting one event stream does not affect the other open streams', async () => {
   const log = fullLog();
   const streams = new EventStreams(log, new VirtualClock());
   const readers = Array.from({ length: 3 }, () => new AbortController());

@@ -34,7 +34,7 @@ it('answers /readyz for an unknown host but hides the failure reason', async () 
   expect((await ask(inspection, '/readyz')).text).toBe('part: no route to 10.0.0.3\n');
 });
 
-it('is readable by anyone and rejects commands when no token is configured', async () => {
+it('without a configured token, `inspect` serves /status to anyone and rejects all commands', async () => {
   const counter = countingPart();
   const inspection = inspect({ counter });
   expect((await ask(inspection, '/status')).json.parts.counter).toEqual({ kind: 'other', status: { count: 1 } });
@@ -140,7 +140,7 @@ it('refuses a command without a content type', async () => {
   expect((await ask(inspection, '/commands/counter/reset', { method: 'POST', headers: bearer })).status).toBe(415);
 });
 
-it('shows the other parts when the status of one hangs', async () => {
+it('/overview reports a timeout for a part whose `status()` hangs, and still shows other parts', async () => {
   const time = new VirtualTime();
   const stuck = { kind: 'log', status: () => new Promise(() => {}) };
   await using inspection = inspect({ stuck, part }, { clock: time.clock });

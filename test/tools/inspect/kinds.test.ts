@@ -45,7 +45,7 @@ it.each([
   ['RaftNode', (options: Parameters<typeof RaftNode.open>[0]) => RaftNode.open(options), 'transfer'],
   ['ZabNode', (options: Parameters<typeof ZabNode.open>[0]) => ZabNode.open(options), 'transfer'],
   ['MultiPaxosNode', (options: Parameters<typeof RaftNode.open>[0]) => MultiPaxosNode.open(options), 'snapshot'],
-])('shows a %s as a log and exposes its commands', async (_, openNode, name) => {
+])('`inspect` reports a %s with kind `log` and exposes its commands', async (_, openNode, name) => {
   const transport = new MemoryNetwork().transport('a');
   const node = await openNode({ transport, journal: new MemoryJournal(), stateMachine, members: { a: null, b: null } });
   onTestFinished(() => node.close());
@@ -56,7 +56,7 @@ it.each([
   expect(status).not.toBe(404); // the command exists, though it may fail without a majority
 });
 
-it('shows a store member as a log, with its other parts in the cluster view', async () => {
+it("/cluster includes a store replica and the status of the member's other inspected parts", async () => {
   const transport = new MemoryNetwork().transport('a');
   const store = await openStoreReplica({
     transport,
@@ -342,9 +342,12 @@ it('isolates a part whose status throws, and rejects a command with invalid JSON
   expect(run).not.toHaveBeenCalled();
 });
 
-it.each([{ path: '/cluster/' }, { metrics: {} }, { transport: {} }])('refuses the option %j', (options) => {
-  expect(() => inspect({}, options as never)).toThrow(`${Object.keys(options)[0]} is`);
-});
+it.each([{ path: '/cluster/' }, { metrics: {} }, { transport: {} }])(
+  '`inspect` throws on the invalid option %j',
+  (options) => {
+    expect(() => inspect({}, options as never)).toThrow(`${Object.keys(options)[0]} is`);
+  },
+);
 
 it('shows a service whose entry is not JSON', async () => {
   await using store = memoryStore();
@@ -352,7 +355,7 @@ it('shows a service whose entry is not JSON', async () => {
   expect(await coordinationPart(store).status()).toMatchObject({ services: [{ service: 'shop', text: 'plain' }] });
 });
 
-it('gives no verdict on a fleet that has not read its store', () => {
+it("a fleet's health verdict is null until the fleet has read its store", () => {
   expect(supervisorKind.extend({ status: () => null, deploy() {} }, new VirtualClock())!.verdict!()).toBeNull();
 });
 

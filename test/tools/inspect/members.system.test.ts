@@ -156,7 +156,7 @@ it.each([
   ['none, as older versions do', undefined, 0],
   ['malformed events', [null, { ...event, at: 'now' }, { ...event, message: 1 }, event], 1],
   ['too many', Array.from({ length: SHARED_EVENTS + 1 }, () => event), SHARED_EVENTS],
-])('reads the events of a member that sends %s', (_, sent, count) => {
+])('`readEvents` returns only valid events when a member sends %s', (_, sent, count) => {
   expect(readEvents('b', sent)).toEqual(Array.from({ length: count }, () => ({ member: 'b', ...event })));
 });
 

@@ -32,7 +32,7 @@ function cluster() {
   return { clock, a: open('a'), b: open('b'), c: open('c', `${TOKEN}-2`) };
 }
 
-it('shows the parts and the newest events of the members that answer', async () => {
+it('/cluster includes the parts and newest events of each member that responds', async () => {
   const [view] = (await ask(cluster().a, '/cluster', { headers: bearer })).json as ClusterView[];
   expect(view!.members.map(({ parts }) => parts !== null)).toEqual([true, true, false, false]);
   expect(view!.events).toMatchObject(Array.from({ length: 20 }, (_, i) => ({ member: 'b', id: 6 + i })));
@@ -81,18 +81,21 @@ it('times out a status request to an unresponsive member within a second', async
 });
 
 it.each([{ status: 199 }, { status: 600 }, { status: '200' }, { body: 7 }])(
-  'refuses an answer with %j',
+  'an inspection response from a peer is rejected if it contains %j',
   async (wrong) => {
     await expect(exchange({}, { status: 200, body: '{}', ...wrong })).rejects.toThrow('valid inspection response');
   },
 );
 
-it.each([{ path: 7 }, { body: 7 }, { authorization: 7 }])('refuses a request with %j', async (wrong) => {
-  await expect(exchange(wrong, { status: 200, body: '{}' })).rejects.toThrow('valid inspection request');
-});
+it.each([{ path: 7 }, { body: 7 }, { authorization: 7 }])(
+  'an inspection request from a peer is rejected if it contains %j',
+  async (wrong) => {
+    await expect(exchange(wrong, { status: 200, body: '{}' })).rejects.toThrow('valid inspection request');
+  },
+);
 
 it.each([{ wrong: {} }, { 'a/b': { status: () => null } }])(
-  'refuses the parts %j, and frees the transport',
+  '`inspect` throws on the invalid parts %j and releases the transport',
   async (parts) => {
     const transport = new MemoryNetwork().transport('a');
     expect(() => inspect(parts as never, { transport })).toThrow(/^parts/);
@@ -100,7 +103,7 @@ it.each([{ wrong: {} }, { 'a/b': { status: () => null } }])(
   },
 );
 
-it('uses the transport of the first part that has one', async () => {
+it('`inspect` defaults to the first transport found among its parts', async () => {
   const network = new MemoryNetwork();
   const partOn = (id: string) => ({ status: () => null, transport: network.transport(id) });
   await using inspection = inspect({ first: partOn('a'), second: partOn('b') });
@@ -110,7 +113,7 @@ it('uses the transport of the first part that has one', async () => {
 it.each([
   ['a', 200, 1],
   ['b', 404, 0],
-])('member a without a transport answers for /members/%s with status %i', async (member, status, runs) => {
+])('without a transport, a request to member a for /members/%s returns status %i', async (member, status, runs) => {
   const run = vi.fn();
   const log = { status: () => ({ id: 'a' }), commands: { act: { description: 'Acts.', run } } };
   const inspection = inspect({ other: { status: () => null }, log }, { token: TOKEN, clock: new VirtualClock() });

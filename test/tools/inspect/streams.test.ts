@@ -92,7 +92,7 @@ describe('inspecting Streams', () => {
   });
 });
 
-it('a consumer replays dead letters, and warns when it has stalled for a minute', async () => {
+it('an inspected consumer supports `replay-dead`, and shows a warning after a one-minute stall', async () => {
   const scene = new InspectedStreams();
   await scene.addDeadLetters('orders', 'mail', [1]);
   const part = scene.streams.stream('orders').consume('mail', ({ data }) => data === 1 || new Promise(() => {}));

@@ -16,7 +16,7 @@ async function startCounting() {
   return { clock, end, count, onError, read };
 }
 
-it('returns no counts after a failed refresh, until the next refresh succeeds', async () => {
+it('background counting returns null after a failed refresh, until a refresh succeeds', async () => {
   const { clock, count, onError, read } = await startCounting();
   count.mockRejectedValueOnce(new Error('away'));
   await clock.run(70);

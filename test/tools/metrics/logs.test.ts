@@ -97,7 +97,7 @@ describe('log adapters', () => {
   });
 });
 
-it('counts the lines of any logger', () => {
+it('`countLines` accepts a logger object, and logs `fatal` lines through its `error` method', () => {
   const logger = { warn: vi.fn(), error: vi.fn() };
   const log = countLines(logger);
   log('fatal', 'over', { id: 1 });

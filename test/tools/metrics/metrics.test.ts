@@ -19,7 +19,7 @@ const jobs = (count: number): Collector<number> => ({
 const linesOf = (text: string): string[] => text.split('\n').filter((line) => !/^(#|$)/.test(line));
 
 describe('Metrics', () => {
-  it('reads the numbers at each scrape', () => {
+  it("reads each collector's current values on every scrape", () => {
     const metrics = new Metrics();
     let count = 1;
     metrics.add(collector(() => count, [gauge('jobs', 'Jobs.', (waiting) => waiting)]));
@@ -257,7 +257,7 @@ describe('collector output', () => {
     expect([lines, errors]).toEqual([['b 1'], [expect.stringContaining(`${name} is `)]]);
   });
 
-  it('reports a promise as source or rows, and a row with too few labels', () => {
+  it('reports an error when the source or rows are a promise, or a row has too few labels', () => {
     const rejected = (): never => Promise.reject(new Error('broken')) as never;
     expect(scrape([gauge('a', 'A.', () => null)], OPEN, rejected).errors).toEqual([expect.stringContaining('promise')]);
     expect(scrape([gauge('a', 'A.', ['p'], rejected)]).errors).toEqual([expect.stringContaining('promise')]);

@@ -66,7 +66,7 @@ it('each scrape of a registry reads the collectors once', async () => {
   }
 });
 
-it('a registry gets the series of all collectors, to be summed over workers', async () => {
+it('a prom-client registry receives the series of all collectors with the `sum` aggregator', async () => {
   const { all, metrics } = mockRegistry();
   const values = [2, 3, 5].map((value) => ({ value, labels: { queue: `q${value}` } }));
   for (const { value, labels } of values)
@@ -96,7 +96,7 @@ it.each([
   });
 });
 
-it('ignores a rename or reset by the registry, and returns no values for a failing collector', async () => {
+it('a registered metric ignores renaming and `reset`, and has no values if its collector throws', async () => {
   const { all, metrics } = mockRegistry();
   metrics.add(jobs(() => JSON.parse('{')));
   const metric = Object.assign(all.get('jobs')!, { name: 'other' });

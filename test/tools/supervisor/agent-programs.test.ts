@@ -286,16 +286,19 @@ describe('a restarted agent', () => {
   });
 });
 
-it.each(['failed', 'unknown'])('a client gives up after 10 s, with the outcome %s', async (outcome) => {
-  const host = new Host();
-  await host.begin({ programs: {} });
-  vi.spyOn(Mailbox.prototype, 'answer').mockReturnValue();
-  vi.spyOn(Mailbox.prototype, 'withdraw').mockReturnValue(outcome === 'failed');
-  const failed = vi.fn();
-  new AgentClient(host.directory).abort().catch(failed);
-  host.clock.advance(9980);
-  await host.steps(19);
-  expect(failed).not.toHaveBeenCalled();
-  await host.steps(1);
-  expect(failed.mock.calls).toMatchObject([[{ code: 'timeout', outcome }]]);
-});
+it.each(['failed', 'unknown'])(
+  'an unanswered `AgentClient` request times out after 10 s with the outcome %s',
+  async (outcome) => {
+    const host = new Host();
+    await host.begin({ programs: {} });
+    vi.spyOn(Mailbox.prototype, 'answer').mockReturnValue();
+    vi.spyOn(Mailbox.prototype, 'withdraw').mockReturnValue(outcome === 'failed');
+    const failed = vi.fn();
+    new AgentClient(host.directory).abort().catch(failed);
+    host.clock.advance(9980);
+    await host.steps(19);
+    expect(failed).not.toHaveBeenCalled();
+    await host.steps(1);
+    expect(failed.mock.calls).toMatchObject([[{ code: 'timeout', outcome }]]);
+  },
+);

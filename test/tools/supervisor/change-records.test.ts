@@ -41,7 +41,7 @@ it.each([
   [{ isReady: false }, '1'],
   [{ isReady: false, isAway: true }, '0'],
   [{ isReady: false, cannotWait: true }, '0'],
-])('a member with %j is initially assigned change %s', (overrides, b) => {
+])('`withTarget` assigns a member with %j the initial change number %s', (overrides, b) => {
   expect(withTarget(FIRST, NEW, members(overrides)).versions).toEqual({ a: '0', b, c: '0' });
 });
 
@@ -73,7 +73,7 @@ it('a change is not confirmed while all its members are unavailable', () => {
   expect(confirmChange(record, away)).toBe(record);
 });
 
-it('a retry includes a member already on the target options, and keeps its rollback target', () => {
+it('retrying a reverted change includes already updated members and keeps their rollback target', () => {
   const begun = withTarget(FIRST, NEW, members());
   const record = { ...begun, versions: { a: '1' }, rollout: { ...begun.rollout!, phase: 'reverted' as const } };
   expect(withTarget(record, NEW, members())).toMatchObject({

@@ -40,7 +40,7 @@ it('a controller ignores a write conflict but propagates other errors', async ()
   await expect(next(6n)).rejects.toThrow('away');
 });
 
-it('a stand-in controller for option changes does not advance upgrades', async () => {
+it('a fallback controller, which handles only option changes, does not advance upgrades', async () => {
   const { put, next } = control(false);
   await next(5n);
   expect(put).not.toHaveBeenCalled();

@@ -56,7 +56,7 @@ it('lists an unreported program as missing, but sets `isAway` only if its host i
   expect(membersOf(view).flatMap(({ name, isAway }) => (isAway ? name : []))).toEqual(['c/web', 'c/db', 'c/mail']);
 });
 
-it('a member keeps its old options until its turn, and is then ready only with the new ones', () => {
+it('a member keeps its old options until the rollout reaches it, then is unready until updated', () => {
   const planned = (cwd: string, planRevision: bigint, before: FleetView): FleetView => {
     const plan = { programs: { web: { command: ['run'], cwd, hosts: ['a', 'b'] } }, version: '1' };
     const view = { ...before, plan, planRevision };
@@ -81,7 +81,7 @@ it('uses the version that the agent reports when the plan has no version', () =>
 it.each([
   [{ waitsFor: null, stuck: false }, 'b'],
   [null, undefined],
-])('when an old agent reports `controls` as %j, the stand-in controller is %s', (controls, host) => {
+])('when an older agent reports `controls` as %j, `fallbackControllerOf` returns %s', (controls, host) => {
   const current: HostRecord = { programs: [], controls: null, changes: null };
   const hosts = new Map(Object.entries({ c: current, a: { programs: [], controls }, b: current }));
   expect(fallbackControllerOf({ ...viewWith({}), hosts })).toBe(host);

@@ -184,7 +184,7 @@ it('a member reports which jobs have finished, and which programs lead', async (
 describe('a deploy with a URL', () => {
   const source = { url: 'http://127.0.0.1/shop.tgz', sha256: 'a'.repeat(64) };
 
-  it('downloads once per planned host, and on a late host before starting the version', async () => {
+  it('downloads once per planned host, and a host added later downloads before starting programs', async () => {
     const scene = new FleetFixture();
     const hosts = ['a', 'b', 'unplanned'].map((host) => scene.join(host));
     await scene.plan('a', 'b');

@@ -90,7 +90,7 @@ describe('a supervised program', () => {
   });
 });
 
-it('a run that the next agent found without a process never starts', async () => {
+it('`launch` exits with NOT_CLAIMED if a new agent has already marked the run as never started', async () => {
   const directory = agents.folder();
   expect(resolveClaim(directory)).toBeNull();
   const child = launch({ directory, command: ['true'], cwd: directory, env: {} });

@@ -33,7 +33,7 @@ it.each([
   expect(await Run.adopt(run.directory, systemClock, 0)).toBe('ended');
 });
 
-it('a run resumes after `suspendDuring` throws, and is adopted by pid, start time and boot', async () => {
+it('a process resumes after `suspendDuring` throws, and is identified by pid, start time and boot id', async () => {
   const run = start('exec sleep 20', 0);
   const ended = run.ended();
   agents.onEnd(async () => {

@@ -53,7 +53,7 @@ function memberOnOldVersion(overrides: Partial<HostRecord['programs'][number]>):
   })[0];
 }
 
-it('a temporary program that is stopped with the others is not started again', () => {
+it('restart strategy `all` leaves a temporary program stopped after another program crashes', () => {
   const supervision = running('all', 'temporary');
   supervision.exited('a', CRASH, 0);
   supervision.next(0);

@@ -51,7 +51,7 @@ describe('gate results', () => {
     return upgrade;
   }
 
-  it('a good result does not cover a member upgraded after the check started', async () => {
+  it('a `good` result does not apply to a member that was upgraded after the check started', async () => {
     const { look, answer } = await afterCanary();
     await answer('good');
     expect(await look()).toBe('221');
@@ -59,7 +59,7 @@ describe('gate results', () => {
     expect(await look()).toBe('222');
   });
 
-  it('a good result does not cover a member that was unready when the check started', async () => {
+  it('a `good` result does not apply to a member that was unready when the check started', async () => {
     const { look, answer } = await afterCanary();
     await answer('unknown');
     await look('b');
@@ -111,7 +111,7 @@ describe('gate results', () => {
   });
 });
 
-it('a new version replaces a rollback only when stuck, and keeps the rollback targets', () => {
+it('a new rollout can replace only a stuck rollback, and inherits its rollback versions', () => {
   const back = { versions: {}, rollout: { to: '2', from: { a: '1' }, phase: 'back', reason: 'bad' } } as const;
   expect(withAbort(back)).toBe(back);
   for (const to of ['2', '3']) expect(() => withRollout(back, to, { a: '2' }, false)).toThrow('is still running');
@@ -122,7 +122,7 @@ it.each([
   [{ isFinished: true }, 0],
   [{ isAway: true }, 0],
   [{}, 1],
-])('for an upgraded member with %j, calls the gate %i times', async (facts, times) => {
+])('when an upgraded member reports %j, the rollout calls the gate %i times', async (facts, times) => {
   const clock = new VirtualClock();
   const gate = vi.fn((): Measure => 'good');
   const record = withRollout({ versions: {}, rollout: null }, '2', { a: '1' }, false);

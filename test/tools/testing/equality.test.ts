@@ -27,11 +27,11 @@ it.each<[string, unknown[], (a: unknown, b: unknown) => boolean]>([
   expect(matches).toEqual(values.map((_, i) => [i]));
 });
 
-it('compares dates by their time', () => {
+it('`findDifference` compares dates by timestamp', () => {
   const differences = [4, 5, 6].map((ms) => findDifference(new Date(5), new Date(ms)));
   expect(differences).toEqual(['at .time: expected 5, saw 4', null, 'at .time: expected 5, saw 6']);
 });
 
-it('treats -0 as 0, and an undefined field as missing', () => {
+it('`findDifference` treats -0 as 0, and an undefined field as missing', () => {
   expect(findDifference({ a: 0, b: undefined }, { a: -0 })).toBeNull();
 });

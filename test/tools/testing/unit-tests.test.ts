@@ -18,7 +18,7 @@ it.each([
   expect(await new Promise((resolve) => streams.stream('s').consume('group', ({ data }) => resolve(data)))).toBe(7);
 });
 
-it('derives the election seed from `random` unless `seed` is set', () => {
+it('`tuningOf` derives the election seed from `random` unless `seed` is set', () => {
   const seedOf = (options: object) => tuningOf(options as ReplicaOptions).seed;
   expect(new Set([1, 1, 2].map((seed) => seedOf({ random: seededRandom(seed) }))).size).toBe(2);
   expect(seedOf({ random: seededRandom(1), seed: 0 })).toBe(0);

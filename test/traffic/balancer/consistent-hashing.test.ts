@@ -244,7 +244,7 @@ describe('ConsistentHashing', () => {
     expect([...counts.keys()]).toEqual(new HashRing(NAMES).getN('hot', 5));
   });
 
-  it('uses a node too light to have a virtual node when no other node is available', () => {
+  it('falls back to a node whose weight rounds to zero virtual nodes when no other is available', () => {
     const balancer = hashing([
       ['a', 1],
       ['light', 0.001],

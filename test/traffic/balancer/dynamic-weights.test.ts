@@ -406,7 +406,7 @@ describe('an agent report', () => {
 it.each([
   [99, 1.5],
   [100, 1],
-])('a gap of expirationMs restarts the blackout: after %i ms the weight is %d', (now, weight) => {
+])('a reporting gap of `expirationMs` restarts `blackoutMs` (gap: %i ms, weight: %d)', (now, weight) => {
   const balancer = new RecordingBalancer(['a', 'b']);
   const weights = new ReportedWeights(balancer, { blackoutMs: 10, expirationMs: 100 });
   for (const at of [0, now]) {

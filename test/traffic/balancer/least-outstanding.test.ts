@@ -135,7 +135,7 @@ describe('100 clients that start together against 20 servers', () => {
   });
 });
 
-it.each([...'bcdefg'])('finds %s when it is the only idle server of seven', (idle) => {
+it.each([...'bcdefg'])('LeastOutstanding picks %s when it is the only idle server of seven', (idle) => {
   const balancer = new LeastOutstanding([...'abcdefg'], { random: () => 0 });
   for (const node of balancer.nodes) if (node !== idle) balancer.pickNode(node);
   expect(balancer.pick().node).toBe(idle);

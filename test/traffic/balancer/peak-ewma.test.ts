@@ -57,7 +57,7 @@ describe('PeakEwma', () => {
   });
 });
 
-it('a new server whose first request is aborted at once is tried again', () => {
+it('PeakEwma picks a new server again if its first request was aborted immediately', () => {
   const balancer = new PeakEwma(['a', 'b'], { random: seededRandom(1), now: () => 0 });
   balancer.pickNode('a')!.done();
   balancer.pickNode('b')!.done({ aborted: true });

@@ -102,7 +102,7 @@ describe('PowerOfTwoChoices', () => {
     [0.39, 'b'],
     [0.4, 'a'], // a tie: the first candidate wins
     [0.41, 'a'],
-  ])('scores weight 2 with 4 requests as 0.4, like Envoy, against an idle node of weight %d', (weight, picked) => {
+  ])('compares a busy node (Envoy score 0.4) correctly with an idle node of weight %d', (weight, picked) => {
     let draw = 0;
     const balancer = new PowerOfTwoChoices([['b', 2]], { random: () => draw });
     for (let i = 0; i < 4; i++) balancer.pick();

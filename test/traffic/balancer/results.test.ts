@@ -18,6 +18,6 @@ it.each([
   [{ failed: [] }, undefined],
   [{ failed: 2, sent: 7 }, undefined],
   [new Map(), undefined],
-])('done(%o) counts as %o', (given, result) => {
+])('`readResult` normalizes the `done` argument %o to %o', (given, result) => {
   expect(readResult(given)).toEqual(result);
 });

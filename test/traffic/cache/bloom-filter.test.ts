@@ -3,12 +3,12 @@ import { BloomFilter } from 'quorate/cache';
 
 const keys = (count: number, name: string): string[] => Array.from({ length: count }, (_, i) => `${name}:${i}`);
 
-it('uses 9,585,059 bits for a million keys at a 1 % false positive rate', () => {
+it('a Bloom filter uses 9,585,059 bits for a million keys at a 1 % false positive rate', () => {
   const filter = new BloomFilter({ expectedKeys: 1_000_000 });
   expect(filter.status()).toEqual({ bits: 9_585_059, bitsPerKey: 7, falsePositiveRate: 0 });
 });
 
-it('has no false negatives, and reports its false positive rate at and above capacity', () => {
+it('a Bloom filter has no false negatives, and reports its false positive rate at and above capacity', () => {
   const filter = new BloomFilter({ expectedKeys: 20_000 });
   const wrong = (): number => keys(50_000, 'other').filter((key) => filter.has(key)).length / 50_000;
   for (const [name, rate] of [
@@ -27,10 +27,10 @@ it.each([
   [{ expectedKeys: 0 }, 'expectedKeys is 0'],
   [{ expectedKeys: 1e9 }, 'expectedKeys is 1000000000; it must be at most 448089842 with this falsePositiveRate'],
   [{ expectedKeys: 10, falsePositiveRate: 1 }, 'falsePositiveRate is 1'],
-])('rejects the invalid options %o', (options, message) => {
+])('a Bloom filter rejects the invalid options %o', (options, message) => {
   expect(() => new BloomFilter(options)).toThrow(message);
 });
 
-it('rejects non-string keys, which would all hash alike', () => {
+it('a Bloom filter rejects non-string keys, which would all hash alike', () => {
   expect(() => new BloomFilter({ expectedKeys: 10 }).has(7 as never)).toThrow('key is 7; it must be a string');
 });

@@ -144,7 +144,7 @@ describe('fetch', () => {
     expect([loads.length, cache.status().entries]).toEqual([0, 0]);
   });
 
-  it('needs a loader', async () => {
+  it('rejects when no `load` function is configured', async () => {
     await expect(new Cache().fetch('a')).rejects.toThrow('load is undefined; it must be a function');
   });
 
@@ -296,7 +296,7 @@ describe('set, delete and clear', () => {
     expect([cache.get('a'), cache.get('b')]).toEqual(['new', undefined]);
   });
 
-  it('fills again after clear', () => {
+  it('`clear` resets the counters, and the cache can then fill up to `maxEntries` again', () => {
     const cache = new Cache<number, number>({ maxEntries: 2 });
     for (const key of [1, 2]) cache.set(key, key);
     cache.clear();
@@ -316,7 +316,7 @@ it.each([
   [{ load: 'x' }, 'load is "x"; it must be a function'],
   [{ staleIfErrorMs: NaN }, 'staleIfErrorMs is NaN'],
   [{ clock: Date }, 'clock is a function'],
-])('rejects the invalid options %o', (options, message) => {
+])('Cache rejects the invalid options %o', (options, message) => {
   expect(() => new Cache(options as never)).toThrow(message);
 });
 
@@ -402,7 +402,7 @@ describe('failed loads', () => {
   });
 });
 
-it('expires values by a manually advanced clock', () => {
+it('Cache expires values when a custom clock is advanced manually', () => {
   let now = 0;
   const cache = new Cache({ ttlMs: 10, clock: { now: () => now, wall: () => now, after: () => () => {} } });
   cache.set('a', 'A');
@@ -410,7 +410,7 @@ it('expires values by a manually advanced clock', () => {
   expect(cache.get('a')).toBeUndefined();
 });
 
-it('does not keep the process alive for a background refresh', async () => {
+it('a background cache refresh does not keep the process alive', async () => {
   const cache = new Cache({ ttlMs: 0, staleWhileRevalidateMs: Infinity, load: () => new Promise<string>(() => {}) });
   const holds = processHolds();
   cache.set('a', 'old');
@@ -443,7 +443,7 @@ it.each([Lru, Sieve, WTinyLfu].map((policy) => [policy.name, policy] as const))(
   },
 );
 
-it('an entry does not inherit the expiry of one that it replaces or evicts', () => {
+it('a new cache entry does not inherit the expiry of the entry that it replaces or evicts', () => {
   const { cache, clock } = setUp({ maxEntries: 2 });
   for (const key of 'ab') cache.set(key, 'short', { ttlMs: 10 });
   for (const key of 'bc') cache.set(key, 'lasting');
@@ -464,7 +464,7 @@ it('a load started before delete() neither stores its value nor invalidates a la
   expect(cache.get('a')).toBe('new');
 });
 
-it('drops the old value when the new value cannot be cached', async () => {
+it("Cache drops a key's old value when the new value cannot be cached", async () => {
   const { cache, clock, fill } = setUp({ ttlMs: (value) => (value === 'old' ? 10 : NaN), onError() {} });
   await fill('a', 'old');
   clock.advance(10);
@@ -472,7 +472,7 @@ it('drops the old value when the new value cannot be cached', async () => {
   expect(cache.status().entries).toBe(0);
 });
 
-it('serves a stale value without reporting an error when there is no loader', async () => {
+it('a Cache without a loader serves a stale value and reports no error', async () => {
   const errors: unknown[] = [];
   const cache = new Cache({
     clock: new VirtualClock(),
@@ -484,7 +484,7 @@ it('serves a stale value without reporting an error when there is no loader', as
   expect([await cache.fetch('a'), errors]).toEqual(['old', []]);
 });
 
-it('aborts a load if the caller aborts synchronously inside the loader', async () => {
+it('Cache aborts a load if the caller aborts synchronously inside the loader', async () => {
   const caller = new AbortController();
   const signals: AbortSignal[] = [];
   const { cache } = setUp({
@@ -498,7 +498,7 @@ it('aborts a load if the caller aborts synchronously inside the loader', async (
   expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
 });
 
-it('rejects an aborted fetch with the abort reason instead of serving a stale value', async () => {
+it('an aborted `fetch` rejects with the abort reason instead of serving a stale value', async () => {
   const { cache, clock, fill } = setUp({ ttlMs: 10, staleIfErrorMs: 1000 });
   await fill('k', 'old');
   clock.advance(20);

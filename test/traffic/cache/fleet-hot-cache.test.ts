@@ -32,7 +32,7 @@ describe('FleetCache hot cache with a TTL function', () => {
     [1000, 6],
     [2000, 6],
     [Infinity, 6],
-  ])('with a TTL of %d ms, sends the owner %d requests in six seconds', async (ms, requests) => {
+  ])("with a TTL of %d ms, makes %d requests to the key's owner in six seconds", async (ms, requests) => {
     const { clock, a } = setUp({ ttlMs: () => ms });
     for (let i = 0; i < 60; i++) await a.fetch(key).then(() => clock.run(100));
     expect(a.status().hot.loads).toBe(requests);
@@ -69,7 +69,7 @@ describe('FleetCache hot cache with a TTL function', () => {
   });
 });
 
-it('a key that is not a string is loaded by each member', async () => {
+it('every FleetCache member can fetch a non-string key without an error', async () => {
   const { a, b, c, errors } = setUp();
   for (const member of [a, b, c]) expect(await member.fetch(42 as never)).toBe('old');
   expect(errors).toEqual([]);

@@ -32,18 +32,18 @@ async function setUp(loadMs = 0, options: Partial<FleetCacheOptions<unknown>> = 
 it.each([
   [{}, 1],
   [{ ownerTimeoutMs: 2000 }, 3],
-])('with %o, a slow load runs on %i members', async (options, loads) => {
+])('with the FleetCache options %o, a slow load runs on %i members', async (options, loads) => {
   const { fetchAll, source } = await setUp(20_000, options);
   expect([await fetchAll(), source.loads]).toEqual([['old', 'old', 'old'], loads]);
 });
 
-it('stops waiting for an owner that goes silent during a load', async () => {
+it("FleetCache stops waiting for a key's owner that goes silent during a load", async () => {
   const { world, a, timeOf } = await setUp(10_000);
   world.clock.after(3500, () => world.isolated.add('b'));
   expect(await timeOf(a.fetch(key))).toBeLessThan(3500 + 2000 + 10_000);
 });
 
-it('asks a live owner again if the request was lost', async () => {
+it("FleetCache resends a lost request if the key's owner is still alive", async () => {
   const { world, a, timeOf } = await setUp();
   world.isolated.add('b');
   world.clock.after(500, () => world.isolated.clear());
@@ -51,7 +51,7 @@ it('asks a live owner again if the request was lost', async () => {
 });
 
 it.each([new Date(5), { rows: [{ at: new Date(1) }, { at: new Date(NaN) }], bytes: Uint8Array.of(1), text: '1' }])(
-  'preserves Date values when sharing %o between members',
+  'FleetCache preserves Date values when sharing %o between members',
   async (value) => {
     const { fetchAll, source } = await setUp();
     source.value = value;
@@ -81,7 +81,7 @@ it.each([false, true])('clear() reaches all members (owner temporarily unreachab
   expect(await fetchAll()).toEqual(['new', 'new', 'new']);
 });
 
-it("does not warn about an owner's second brief outage", async () => {
+it("FleetCache does not warn when a key's owner has two separate brief outages", async () => {
   const warnings = catchWarnings();
   const scene = new Scene();
   const options = { members: ['a', 'b'], load: () => 'value', clock: scene.clock };

@@ -174,7 +174,7 @@ it.each([
   [{ transport: {} }, 'transport is an object; it must be a transport'],
   [{ members: 'abc' }, 'members is "abc"; it must be a list of ids'],
   [{ hotTtlMs: -1 }, 'hotTtlMs is -1'],
-])('rejects the invalid options %o', (options, message) => {
+])('FleetCache rejects the invalid options %o', (options, message) => {
   const { open } = setUp();
   expect(() => open('d', options as never)).toThrow(message);
 });
@@ -214,13 +214,13 @@ describe('a misbehaving member', () => {
   });
 });
 
-it('limits the hot cache to an eighth of `maxEntries`', async () => {
+it("FleetCache limits its copies of other members' values to an eighth of `maxEntries`", async () => {
   const { a } = setUp({ maxEntries: 16 });
   for (let i = 0; i < 30; i++) await a.fetch(`key:${i}`);
   expect(a.status().hot.entries).toBe(2);
 });
 
-it('delivers all missed deletes to each member after every outage', async () => {
+it('FleetCache delivers all missed deletes to each member after every outage', async () => {
   const { clock, network, open } = setUp();
   const cache = open('x', { members: ['x', 'y', 'z'] });
   let isAway = false;
@@ -269,7 +269,7 @@ it('a member that missed a few deletes evicts only those keys', async () => {
   expect(await fetchAll()).toEqual(['old', 'new', 'new', 'new']);
 });
 
-it('limits the hot cache to an eighth of `maxBytes`', async () => {
+it("FleetCache limits its copies of other members' values to an eighth of `maxBytes`", async () => {
   const { a } = setUp({ members: ['b'], maxBytes: 80, sizeOf: (value) => value.length });
   for (const key of 'vwxyz') await a.fetch(key);
   expect(a.status().hot.bytes).toBe(9);
@@ -293,13 +293,13 @@ it('a closed member loads locally without reporting an error', async () => {
   expect([await a.fetch(keyOwnedBy('b')), errors]).toEqual(['old', []]);
 });
 
-it('logs an unreachable owner immediately when `log` is set', async () => {
+it('FleetCache logs an unreachable key owner immediately when `log` is set', async () => {
   const log = vi.fn();
   await setUp({ members: ['d'], onError: undefined, log }).a.fetch('x');
   expect(log).toHaveBeenCalledOnce();
 });
 
-it('reports a failing member source, and keeps its last list', async () => {
+it('FleetCache reports a failing member source, and keeps the last member list', async () => {
   const { open, clock, errors } = setUp();
   async function* lists(): AsyncGenerator<readonly string[]> {
     yield ids;

@@ -47,7 +47,7 @@ it('W-TinyLFU supports keys of every type', () => {
   expect(keys.map(request)).toEqual(keys.map(() => true));
 });
 
-it('the smallest sketch halves its counts after 1280 uses, and then after every 640', () => {
+it('a minimum-size FrequencySketch halves its counts after 1280 additions, then every 640', () => {
   const sketch = new FrequencySketch();
   for (let i = 0; i < 15; i++) sketch.add(0);
   const changes: number[][] = [];

@@ -15,7 +15,7 @@ it('other callers of a shared load still get the value when the first caller abo
   expect(await second).toBe('A');
 });
 
-it('aborts a shared load when its last caller aborts, and starts a new load for the next', async () => {
+it('a shared load is aborted when its last caller aborts, and the next caller starts a new load', async () => {
   const { cache, loads } = setUp();
   const controllers = [new AbortController(), new AbortController()];
   const left = controllers.map(({ signal }) => cache.fetch('a', { signal }));
@@ -50,7 +50,7 @@ it('a loader that throws does not lock its key', async () => {
   expect(await cache.fetch('a')).toBe('A');
 });
 
-it('runs only one background refresh per key', async () => {
+it('Cache runs only one background refresh per key', async () => {
   const { cache, clock, loads, fill } = setUp({ ttlMs: 10, staleWhileRevalidateMs: 10 });
   await fill('a', 'A');
   clock.advance(10);

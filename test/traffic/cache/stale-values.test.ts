@@ -89,7 +89,7 @@ describe('FleetCache delete delivery', () => {
   });
 });
 
-it('an unlisted process that is gone is neither reported nor retried', async () => {
+it('FleetCache neither retries nor reports a failed delete to a disconnected non-member', async () => {
   const { a, open, network, clock, errors } = setUp();
   await open('d').fetch(keyOwnedBy('a'));
   network.disconnect('a', 'd');
@@ -98,7 +98,7 @@ it('an unlisted process that is gone is neither reported nor retried', async () 
   expect([errors, a.status().behind]).toEqual([[], []]);
 });
 
-it('sends deletes to the 100 most recent unlisted clients', async () => {
+it('FleetCache sends deletes only to the 100 most recent non-member clients', async () => {
   const { a, open, clock } = setUp({ members: ['a'] });
   const guests = Array.from({ length: 101 }, (_, i) => open(`guest-${i}`));
   for (const guest of guests) await guest.fetch('x');
@@ -107,16 +107,19 @@ it('sends deletes to the 100 most recent unlisted clients', async () => {
   expect(guests.slice(0, 3).map((guest) => guest.status().hot.entries)).toEqual([1, 0, 0]);
 });
 
-it.each([50, 1500, () => 50, () => 2500])("a copy of another member's value expires with ttlMs %s", async (ttlMs) => {
-  const { a, source, clock } = setUp({ ttlMs });
-  await a.fetch(keyOwnedBy('b'));
-  source.value = 'new';
-  clock.advance(typeof ttlMs === 'number' ? ttlMs : ttlMs());
-  expect(await a.fetch(keyOwnedBy('b'))).toBe('new');
-});
+it.each([50, 1500, () => 50, () => 2500])(
+  "a local copy of another member's value expires on time when `ttlMs` is %s",
+  async (ttlMs) => {
+    const { a, source, clock } = setUp({ ttlMs });
+    await a.fetch(keyOwnedBy('b'));
+    source.value = 'new';
+    clock.advance(typeof ttlMs === 'number' ? ttlMs : ttlMs());
+    expect(await a.fetch(keyOwnedBy('b'))).toBe('new');
+  },
+);
 
 describe('a cache', () => {
-  it('lets a value expire within one turn of the event loop, but not within synchronous code', async () => {
+  it('can expire a value between microtasks, but never during synchronous code', async () => {
     let now = 0;
     const clock = { now: () => now, after: () => () => {}, wall: () => 0, soon: () => {} };
     const cache = new Cache({ ttlMs: 10, clock });

@@ -29,7 +29,7 @@ describe.each(Object.entries({ LogisticPhi, NormalPhi, ExponentialPhi }))('%s', 
     );
   });
 
-  it.each([1000, 60_000])('learns nothing from outages between heartbeats %d ms apart', (interval) => {
+  it.each([1000, 60_000])('excludes day-long outages from its estimate of a %d ms heartbeat interval', (interval) => {
     const outages = times(20, interval).flatMap((ms) => [DAY, DAY, DAY, ms]);
     const { timeout } = play(new Phi(), [...times(50, interval), ...outages]);
     expect(timeout).toBeCloseTo(play(new Phi(), times(70, interval)).timeout, 3);

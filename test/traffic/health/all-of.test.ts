@@ -27,7 +27,7 @@ class MockHealthSource implements HealthSource {
   }
 }
 
-it('reports a node as healthy to subscribers exactly when all sources do', () => {
+it('`allOf` reports a node as healthy to subscribers exactly when all sources do', () => {
   const nodes = ['a', 'b'];
   const change = fc.record({
     source: fc.nat({ max: 2 }),
@@ -62,7 +62,7 @@ it('allOf with no sources treats every node as healthy', () => {
   expect(allOf().isHealthy('a')).toBe(true);
 });
 
-it('forwards a recovery only if all sources report healthy, and rejects an array argument', () => {
+it('`allOf` forwards a recovery only if all sources report healthy, and rejects an array argument', () => {
   const other = new MockHealthSource();
   let recover: ((node: string) => void) | undefined;
   const onRecovery: HealthSource['onRecovery'] = (listener) => ((recover = listener), () => (recover = undefined));

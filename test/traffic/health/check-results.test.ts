@@ -3,7 +3,7 @@ import { warnOnce } from '../../../src/base/core/report.js';
 import { checkRandom, failureFromResult, resultReader } from '../../../src/traffic/health/check-results.js';
 import { catchWarnings } from '../../support/warnings.js';
 
-it('treats a `false` result as a failure only after a check has passed once', () => {
+it('a `false` health check result counts as a failure only after the check has returned `true`', () => {
   catchWarnings();
   const read = resultReader(warnOnce);
   const answers = [new Error('down'), false, false, true, false, false];
@@ -15,7 +15,7 @@ it.each([
   ['no error', 0],
   ['errors: 0', 0],
   [200, 0],
-])('the check result %j passes with %i warnings', (answer, count) => {
+])('a health check that returns %j passes and emits %i warnings', (answer, count) => {
   const warnings = catchWarnings();
   expect(failureFromResult(JSON.stringify(answer), answer, warnOnce)).toBeNull();
   expect(warnings).toHaveLength(count);

@@ -689,15 +689,18 @@ describe('options of dnsEndpoints', () => {
   });
 });
 
-it.each([800, 5000])('retries after a `retryMs` of %i, capped at `maxIntervalMs`', async (retryMs) => {
-  const dns = new FakeDns();
-  await using source = dns.source({ retryMs, minIntervalMs: 100, maxIntervalMs: 1000 });
-  dns.lists(source);
-  await dns.clock.run(1000);
-  expect(dns.times).toEqual([0, Math.min(retryMs, 1000)]);
-});
+it.each([800, 5000])(
+  '`dnsEndpoints` retries a failed query after `retryMs` (%i), capped at `maxIntervalMs`',
+  async (retryMs) => {
+    const dns = new FakeDns();
+    await using source = dns.source({ retryMs, minIntervalMs: 100, maxIntervalMs: 1000 });
+    dns.lists(source);
+    await dns.clock.run(1000);
+    expect(dns.times).toEqual([0, Math.min(retryMs, 1000)]);
+  },
+);
 
-it('yields the AAAA records when the A query fails first', async () => {
+it('`dnsEndpoints` yields the AAAA records when the A query fails first', async () => {
   const dns = new FakeDns();
   dns.a = dnsError('ESERVFAIL');
   dns.aaaa = records(['2001:db8::1']);
@@ -705,7 +708,7 @@ it('yields the AAAA records when the A query fails first', async () => {
   expect((await source.next()).value).toEqual([{ node: '[2001:db8::1]:80' }]);
 });
 
-it('silently ignores an SRV record for the root, including its weight', async () => {
+it('`dnsEndpoints` silently ignores an SRV record with the target ".", including its weight', async () => {
   const dns = new FakeDns();
   dns.srv = [
     { name: '.', port: 80, priority: 0, weight: 5 },

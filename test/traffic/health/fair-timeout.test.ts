@@ -14,20 +14,20 @@ async function turnsUntil(timeoutMs: number, turnMs: number): Promise<number> {
   }
 }
 
-it('fires on time when the event loop is not blocked', async () => {
+it('the timeout fires on time when the event loop is not blocked', async () => {
   expect(await turnsUntil(1000, 1)).toBeGreaterThanOrEqual(1000);
   expect(await turnsUntil(1000, 1)).toBeLessThan(1020);
 });
 
-it('waits at least eight event loop turns, however long each turn is blocked', async () => {
+it('the timeout waits at least eight event loop turns, however long each turn is blocked', async () => {
   expect(await turnsUntil(100, 10_000)).toBeGreaterThanOrEqual(8);
 });
 
-it('still fires when the event loop is always blocked', async () => {
+it('the timeout still fires when the event loop is always blocked', async () => {
   expect(await turnsUntil(100, 10_000)).toBeLessThan(20);
 });
 
-it('never fires once cancelled, even if cancelled by I/O in the same turn', async () => {
+it('a cancelled timeout never fires, even if an I/O callback cancels it in the same turn', async () => {
   const loop = new BusyLoop();
   const cancel = onFairTimeout(loop, 100, () => expect.fail('it ended'));
   for (let turn = 0; turn < 5; turn++) await loop.turn(1000);

@@ -12,7 +12,7 @@ it.each([
   ['hangs', { isHealthy: () => new Promise<boolean>(() => {}) }, false],
   ['returns true while check fails', { isHealthy: () => true, check: fails }, false],
   ['returns false while check passes', { isHealthy: () => false, check() {} }, false],
-])("determines a server's health when isHealthy %s", async (_, options, expected) => {
+])("HealthChecks determines a server's health when `isHealthy` %s", async (_, options, expected) => {
   const clock = new VirtualClock();
   await using checks = new HealthChecks({ ...options, initiallyHealthy: !expected, clock, onError() {} });
   checks.add('a');

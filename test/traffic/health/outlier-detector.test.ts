@@ -429,7 +429,7 @@ it('endEjection restores only an ejected server, and keeps its ejection multipli
   expect(events).toEqual(['n0 consecutive-failures 30000', 'n0 returns', 'n0 consecutive-failures 60000']);
 });
 
-it('logs errors thrown by a listener', () => {
+it('OutlierDetector logs an error thrown by `onEjection`', () => {
   const [error, lines] = [new Error('listener'), [] as unknown[]];
   const onEjection = (): never => {
     throw error;

@@ -346,7 +346,7 @@ describe('rollingRestart error reporting', () => {
   });
 });
 
-it('stops no more nodes if an already restarted node becomes unhealthy', async () => {
+it('`rollingRestart` stops no more nodes if an already restarted node becomes unhealthy', async () => {
   const stopped: string[] = [];
   const time = new VirtualTime();
   const actions = {
@@ -360,7 +360,7 @@ it('stops no more nodes if an already restarted node becomes unhealthy', async (
   expect([error, stopped]).toMatchObject([{ node: 'd', step: 'check' }, ['a', 'b', 'c']]);
 });
 
-it.each(NODES)('completes the rollback even if the signal aborts while node %s is unhealthy', async (broken) => {
+it.each(NODES)('`rollingRestart` completes a rollback even if aborted while node %s is unhealthy', async (broken) => {
   const fleet = new Fleet();
   const controller = new AbortController();
   const isHealthy = (node: string): boolean => {
@@ -380,7 +380,7 @@ describe('a deadline between two polls', () => {
     expect(fleet.log[1]).toBe('700 stop a');
   });
 
-  it('fails a server that would be healthy at the next poll', async () => {
+  it('fails the restart at `healthyDeadlineMs`, even if the next poll would find the server healthy', async () => {
     expect(await new Fleet().restart({ healthyDeadlineMs: 700, pollMs: 600 })).toMatchObject({
       node: 'a',
       step: 'healthy',

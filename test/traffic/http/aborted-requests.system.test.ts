@@ -71,7 +71,7 @@ describe.each([
   });
 
   it.each(['', 'GET /slow HTTP/1.1\r\nHost: a\r\n\r\n'])(
-    'aborts a request whose response middleware has ended, pipelined after %j',
+    'aborts a request when middleware ends its response (pipelined after %j)',
     async (before) => {
       const { listener, open } = await start();
       let ours: ServerResponse | undefined;
@@ -110,7 +110,7 @@ describe.each([
   });
 });
 
-it('aborts the signal of a handler when a middleware answers first', async () => {
+it("`fetchListener` aborts the request's signal when middleware responds before the handler", async () => {
   let signal!: AbortSignal;
   const listener = fetchListener((request) => (({ signal } = request), new Promise(() => {})));
   await fetch(await serveListener((request, response) => (listener(request, response), response.end())));
@@ -121,6 +121,6 @@ it.each([
   { req: { httpVersionMajor: 2 }, stream: { closed: true } },
   { req: { httpVersionMajor: 2 }, stream: { destroyed: true } },
   { req: { httpVersionMajor: 1, socket: { destroyed: true } } },
-])('detects a disconnected client before the response has closed: %j', (response) => {
+])('`hasDisconnected` returns true for the not yet closed response %j', (response) => {
   expect(hasDisconnected(response as never)).toBe(true);
 });

@@ -40,6 +40,6 @@ it.each([
   ['http://a.test', 'a.test', 80],
   ['https://a.test', 'a.test', 443],
   ['https://[::1]:81', '::1', 81],
-])('%s has the host %s and the port %i', (url, host, port) => {
+])('`addressOf` parses %s into the host %s and the port %i', (url, host, port) => {
   expect(addressOf(url)).toEqual({ host, port });
 });

@@ -578,7 +578,7 @@ describe('close', () => {
   });
 });
 
-it('sends the method, query, headers and body with each attempt', async () => {
+it('balancedFetch sends the method, query, headers and body with each attempt', async () => {
   const { api, sent } = setUp((server) => ({ a: reset, b: 503 })[server] ?? 200);
   const init = { method: 'put', headers: { 'if-match': '7' }, body: 'new', redirect: 'manual' } as const;
   await (await api.fetch('/x?y=1', init)).text();
@@ -588,7 +588,7 @@ it('sends the method, query, headers and body with each attempt', async () => {
 it.each([
   ...['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE'].map((method) => [method, 'abc']),
   ...['POST', 'PATCH', 'LOCK'].map((method) => [method, 'a']),
-])('a %s that may have arrived goes to the servers %s', async (method, expected) => {
+])('when every connection is reset, a %s request is attempted on the servers %s', async (method, expected) => {
   const fleet = setUp(() => reset);
   await errorOf(fleet.api.fetch('/', { method }));
   expect(fleet.asked()).toBe(expected);
@@ -616,7 +616,7 @@ it("every drain() waits until the server's last response has been read", async (
   }
 });
 
-it('runs health checks only on the servers of the latest list', async () => {
+it('balancedFetch runs health checks only on the servers of the latest list', async () => {
   const { api, clock, sent } = setUp(() => 200, { checks: '/health' });
   api.setServers(['http://b', 'http://d']);
   await clock.run(1000);
@@ -639,7 +639,7 @@ describe('a custom balancer', () => {
   });
 });
 
-it('ejects no server with ejection: false', async () => {
+it('balancedFetch ejects no server with `ejection: false`', async () => {
   const { api, asked } = setUp((server) => (server === 'a' ? 500 : 200), { ejection: false });
   for (let i = 0; i < 21; i++) await get(api);
   expect(asked()).toBe('abc'.repeat(7));
@@ -655,7 +655,7 @@ describe('after a certificate error that may come from a redirect', () => {
   const expired = Object.assign(new Error('certificate has expired'), { code: 'CERT_HAS_EXPIRED' });
   const secure = { servers: ['https://a', 'https://b'] };
 
-  it('a GET is retried without a probe', async () => {
+  it('a GET is retried on another server without first probing the failed server', async () => {
     const { api, asked } = setUp((server) => (server === 'a' ? expired : 200), secure);
     expect([await get(api), asked()]).toEqual(['by b', 'ab']);
   });

@@ -38,7 +38,7 @@ describe('server priorities', () => {
     expect(await askThrice()).toBe('ccc');
   });
 
-  it('reach the standby even if most servers must be ejected', async () => {
+  it('allow failover to a standby server even if that requires ejecting most servers', async () => {
     const { ask } = client({ servers: levels(0, 0, 0, 0, 1) }, (server) => (server === 'e' ? 200 : 500));
     for (let i = 0; i < 20; i++) await ask();
     expect(await ask()).toBe('e');
@@ -102,7 +102,7 @@ describe('unreachable servers', () => {
   });
 });
 
-it('an ejected server returns when the last other one is drained', async () => {
+it('an ejected server receives requests again when the only other server is drained', async () => {
   let down = 'a';
   const { api, ask } = client({}, (server) => (server === down ? refused : 200));
   while (api.status()[0]!.state !== 'ejected') await ask();
@@ -111,7 +111,7 @@ it('an ejected server returns when the last other one is drained', async () => {
   expect(await ask()).toBe('a');
 });
 
-it('a TCP server that hangs up gets only its share, and catches up once it has recovered', async () => {
+it('a TCP proxy does not favour a server that closes connections, and rebalances once it recovers', async () => {
   const [good, bad] = [await startListener(), await startListener()];
   let isClosing = true;
   good.server.on('connection', (socket) => socket.write('hello'));
@@ -210,7 +210,7 @@ describe('drain', () => {
 });
 
 describe('autoDrainMs', () => {
-  it('moves a request off a server that is marked down', async () => {
+  it('retries an in-flight request elsewhere when health checks mark its server as down', async () => {
     const checks = { isHealthy: (url: string) => url !== 'http://a' };
     const { ask, clock } = client({ checks, autoDrainMs: 0 }, (server) => (server === 'a' ? 'never' : 200));
     expect((await Promise.all([ask(), clock.run(40_000)]))[0]).toBe('b');
@@ -341,7 +341,7 @@ describe("a sticky cookie with whenUnavailable: 'refuse'", () => {
   it.each([
     ['/crash', 502],
     ['/busy', 503],
-  ])('keeps the retry of %s from moving a session', async (path, status) => {
+  ])('prevents a failed request for %s from being retried on another server', async (path, status) => {
     const bench = await start();
     const cookie = (await bench.ask()).headers['set-cookie']![0]!.split(';')[0]!;
     expect((await bench.ask({ path, headers: { cookie } })).status).toBe(status);

@@ -43,7 +43,7 @@ describe.each<[string, FetchHandler]>([
   );
 });
 
-it('lets a handler keep reading the request body after it has responded', async () => {
+it('`fetchListener` lets a handler keep reading the request body after responding', async () => {
   const read = deferred<string>();
   const url = await serveListener(fetchListener((req) => (void req.text().then(read.resolve), new Response())));
   await post(url, 'a'.repeat(1 << 20));
@@ -94,7 +94,7 @@ describe('behind a middleware that has read the body', () => {
     ['[ 1.0 ]', json, { body: [1], rawBody: Buffer.from('[ 1.0 ]') }],
     ['bytes', {}, { body: Buffer.from('bytes') }],
     ['a=1&a=2&b=c+d', form, { body: { a: ['1', '2'], b: 'c d' } }],
-  ])('the handler gets %j, sent with %j and parsed into %j', async (sent, headers, parsed) => {
+  ])('the handler can still read the body %j (headers: %j, parsed as: %j)', async (sent, headers, parsed) => {
     const url = await serveBehindParser(parsed, async (req) => new Response(await req.text()));
     expect(await post(url, sent, headers)).toMatchObject({ status: 200, text: sent });
   });
@@ -118,13 +118,16 @@ describe('behind a middleware that has read the body', () => {
     ['a[b]=1', form, { body: { a: { b: '1' } } }],
     ['<a/>', { 'content-type': 'text/xml' }, { body: { a: '' } }],
     ['é', { 'content-type': 'application/msgpack' }, { body: '\uFFFD' }],
-  ])('reading %j, sent with %j and parsed into %j, fails and is reported once', async (sent, headers, parsed) => {
-    const onError = vi.fn();
-    const url = await serveBehindParser(parsed, async (req) => new Response(await req.text()), onError);
-    expect((await post(url, sent, headers)).status).toBe(500);
-    expect(onError.mock.calls.join()).toMatch(/^Error: a middleware has read the body.*rawBody$/);
-    expect(onError).toHaveBeenCalledOnce();
-  });
+  ])(
+    'reading the body %j causes a 500 and one error report (headers: %j, parsed as: %j)',
+    async (sent, headers, parsed) => {
+      const onError = vi.fn();
+      const url = await serveBehindParser(parsed, async (req) => new Response(await req.text()), onError);
+      expect((await post(url, sent, headers)).status).toBe(500);
+      expect(onError.mock.calls.join()).toMatch(/^Error: a middleware has read the body.*rawBody$/);
+      expect(onError).toHaveBeenCalledOnce();
+    },
+  );
 
   it.each([
     ['9007199254740991', 0],
@@ -144,7 +147,7 @@ describe('behind a middleware that has read the body', () => {
   });
 });
 
-it('reads the body when a middleware has only set a placeholder `body`', async () => {
+it('`fetchListener` reads the request body when middleware has only set a placeholder `body`', async () => {
   const listener = fetchListener(async (req) => new Response(await req.text()));
   const url = await serveListener((incoming, outgoing) => listener(Object.assign(incoming, { body: {} }), outgoing));
   expect((await post(url, '[1]', { 'content-type': 'application/json' })).text).toBe('[1]');

@@ -17,7 +17,7 @@ it.each([
   ['POST', 'streamed', stream],
   ['GET', 'streamed', stream],
 ])(
-  'a %s with an endless body gets its %s response, is drained up to the limit, and is closed',
+  'a %s with an endless body gets its %s response, then is disconnected at MAX_DRAINED_BYTES',
   async (method, _, body) => {
     const listener = fetchListener(() => new Response(body(), { status: 404 }));
     let bytesRead = (): number => NaN;
@@ -39,7 +39,7 @@ it.each([
   },
 );
 
-it('aborts the signal of a request that the handler no longer holds', async () => {
+it("a request's signal still aborts on client disconnect after garbage collection", async () => {
   const began = deferred<AbortSignal>();
   const url = await serve(({ signal }) => (began.resolve(signal), new Response(new ReadableStream())));
   const response = await fetch(url);

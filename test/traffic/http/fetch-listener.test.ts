@@ -14,7 +14,7 @@ import { serve } from './fetch-listener-fixtures.js';
 
 const echoUrl: FetchHandler = ({ url }) => new Response(url);
 
-it('passes the method, path, headers and body to the handler, and returns its response', async () => {
+it('`fetchListener` passes the method, path, headers and body to the handler, and sends its response', async () => {
   const url = await serve(async (request) => {
     const seen = [request.method, new URL(request.url).pathname, request.headers.get('x-key'), await request.text()];
     return new Response(seen.join(' '), { status: 201, headers: { 'x-answer': 'yes' } });
@@ -24,7 +24,7 @@ it('passes the method, path, headers and body to the handler, and returns its re
   expect(await response.text()).toBe('POST /a/b k text');
 });
 
-it('responds with 500 when the handler throws, without leaking the error message', async () => {
+it('`fetchListener` responds with 500 when the handler throws, without leaking the error message', async () => {
   const url = await serve(() => {
     throw new Error('the password is 1234');
   });
@@ -32,7 +32,7 @@ it('responds with 500 when the handler throws, without leaking the error message
   expect([response.status, await response.text()]).toEqual([500, '']);
 });
 
-it('aborts the signal of a request whose client disconnects', async () => {
+it("`fetchListener` aborts the request's signal when the client disconnects", async () => {
   let began = (_: Request): void => {};
   const request = new Promise<Request>((resolve) => (began = resolve));
   const url = await serve((given) => {
@@ -86,7 +86,7 @@ it('destroys the connection when a response body fails, so the client sees the t
   await expect(response.text()).rejects.toThrow();
 });
 
-it('does not abort the signal of a request that was answered', async () => {
+it("`fetchListener` does not abort the request's signal after a completed response", async () => {
   const began = deferred<AbortSignal>();
   const url = await serve(({ signal }) => (began.resolve(signal), new Response()));
   await answerTo(url, 'GET / HTTP/1.0');
@@ -269,28 +269,28 @@ describe('over HTTP/2', () => {
   );
 });
 
-it('passes OPTIONS for a path to the handler', async () => {
+it('`fetchListener` passes an OPTIONS request for a path to the handler', async () => {
   expect(await answerTo(await serve(echoUrl), 'OPTIONS /x HTTP/1.1', 'Host: a')).toContain('http://a/x');
 });
 
-it('lets a handler close the connection', async () => {
+it("`fetchListener` forwards a handler's `Connection: close` header", async () => {
   const url = await serve(() => new Response('', { headers: { connection: 'close' } }));
   expect(String(await once(send(url, 'GET / HTTP/1.1\r\nHost: a\r\n\r\n'), 'data'))).toMatch(/connection: close/i);
 });
 
-it('sends only the cookie of the handler when no middleware has set one', async () => {
+it("`fetchListener` sends only the handler's cookie when middleware has set no cookie", async () => {
   const url = await serve(() => new Response('', { headers: { 'set-cookie': 'a=1' } }));
   expect((await answerTo(url, 'GET / HTTP/1.0')).match(/set-cookie.*/g)).toEqual(['set-cookie: a=1']);
 });
 
-it('keeps a Content-Encoding that fetch has not decoded', async () => {
+it('`fetchListener` keeps a Content-Encoding that `fetch` has not decoded', async () => {
   const fetched = Object.defineProperty(new Response('x', { headers: { 'content-encoding': 'compress' } }), 'url', {
     value: 'http://a/',
   });
   expect(await answerTo(await serve(() => fetched), 'GET / HTTP/1.0')).toContain('content-encoding: compress');
 });
 
-it('closes a connection whose upload could not be drained', async () => {
+it('`fetchListener` closes the connection when the request body cannot be drained', async () => {
   const drain = vi.spyOn(Upload.prototype, 'drain').mockResolvedValue(false);
   onTestFinished(() => drain.mockRestore());
   const listener = fetchListener(echoUrl);

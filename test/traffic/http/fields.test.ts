@@ -29,7 +29,7 @@ describe('a proxied response head', () => {
     expect(head(raw).trailer).toBeUndefined();
   });
 
-  it('has a length only where its status allows one', () => {
+  it('keeps Content-Length for status 200 and 304, but drops it for 103 and 204', () => {
     expect([103, 200, 204, 304].map((status) => head(['Content-Length', '7'], status).length)).toEqual([
       undefined,
       '7',
@@ -104,7 +104,7 @@ it.each([
   ['2.0', '100-continue', [], true],
   ['2.0', '100-continue', [{ ':status': 100 }], false],
 ])(
-  'an HTTP/%s client with `Expect: %s` that was sent %j awaits 100 Continue: %s',
+  'for HTTP/%s with `Expect: %s` and the 1xx responses %j sent, `awaitsContinue` returns %s',
   (httpVersion, field, sentInfoHeaders, awaits) => {
     const req = { httpVersion, httpVersionMajor: parseInt(httpVersion), headers: { expect: field } };
     expect(awaitsContinue({ req, stream: { sentInfoHeaders } } as never)).toBe(awaits);

@@ -10,7 +10,7 @@ import { Authority } from '../../io/transport/certificates.js';
 import { listen } from './serve-listener.js';
 import { start } from './graceful-server-fixtures.js';
 
-it('sends all of a large answer to a slow client', async () => {
+it('graceful shutdown lets a slow client receive all of a large response', async () => {
   const { web, ask, clock } = await start();
   const { client, response } = await ask();
   const bytes = 32 << 20;
@@ -21,7 +21,7 @@ it('sends all of a large answer to a slow client', async () => {
   await closed;
 });
 
-it("closes a TLS connection that never sent a request, such as a browser's preconnect", async () => {
+it("graceful shutdown closes a TLS connection that sent no request, such as a browser's preconnect", async () => {
   const server = createSecureServer(await (await Authority.create('shop')).identity('shop'));
   const clock = new VirtualClock();
   const web = new GracefulServer(server, { clock });

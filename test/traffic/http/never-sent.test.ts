@@ -25,7 +25,7 @@ it.each([
   [false, 'b.test:81', UNKNOWN],
   [false, 'b.test:81', TIMEOUT],
   [false, 'https://a.test', { code: 'CERT_HAS_EXPIRED' }],
-])('wasNotSentTo() returns %s for the server %s after %j', (expected, node, fields) => {
+])('wasNotSentTo() returns %s for the server %s and an error with %j', (expected, node, fields) => {
   expect(wasNotSentTo(failure(fields), node)).toBe(expected);
 });
 

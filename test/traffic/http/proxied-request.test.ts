@@ -28,7 +28,7 @@ describe('a Quorate-Error header from an RPC server', () => {
     expect(bench.proxy.status()).toMatchObject([{ requests: 1, failures: 0 }]);
   });
 
-  it('reaches the client as unknown if an earlier attempt may have had an effect', async () => {
+  it('reaches the client with the outcome `unknown` if an earlier attempt may have had an effect', async () => {
     const bench = await ProxyFixture.start([await failing('draining; unknown'), await failing('draining; failed')]);
     expect((await bench.ask()).headers['quorate-error']).toBe('draining; unknown');
   });

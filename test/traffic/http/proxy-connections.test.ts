@@ -46,7 +46,7 @@ describe('connection failures', () => {
     expect(bench.errors).toMatchObject([{ outcome: 'failed', message: expect.stringContaining('to connect') }]);
   });
 
-  it("a POST is retried after a refused connection or a certificate for only the client's Host", async () => {
+  it('a POST is retried on another server after a refused connection or a certificate name mismatch', async () => {
     const authority = await Authority.create('test');
     const misnamed = await SmallServer.https(await authority.identity('shop'), (_, response) => response.end('wrong'));
     const servers = [
@@ -84,7 +84,7 @@ describe('a keep-alive connection', () => {
     [500, { idleTimeoutMs: 500 }, ''],
     [2000, {}, 'Keep-Alive: max=9, timeout=3\r\n'],
     [4000, {}, 'Keep-Alive: timeout=60\r\n'],
-  ])('is closed after %i ms with %j and %j', async (ms, options, hint) => {
+  ])('is closed after %i ms idle, given the options %j and the response header %j', async (ms, options, hint) => {
     const clock = new VirtualClock();
     const server = await serveRaw(`HTTP/1.1 200 OK\r\n${hint}Content-Length: 0\r\n\r\n`);
     const bench = await ProxyFixture.start([server], { clock, ...options });
@@ -250,7 +250,7 @@ it('forwards every chunk when read() returns one at a time, as in Node.js 26, Bu
   expect((await bench.ask()).body).toBe('ab');
 });
 
-it('pools a connection once if the request finishes after its response, as it can with TLS', async () => {
+it('the proxy does not pool a connection twice when the request finishes after its response', async () => {
   const sent: ClientRequest[] = [];
   const note = (message: unknown) => void sent.push((message as { request: ClientRequest }).request);
   subscribe('http.client.response.finish', note);

@@ -21,7 +21,7 @@ describe('requestHeaders', () => {
     for (const name of ['cookie', 'via']) expect(headers).not.toHaveProperty(name);
   });
 
-  it('cannot be undone by a client with Connection or an underscore', async () => {
+  it("cannot be overridden by a client's Connection header or an underscore variant of the name", async () => {
     const bench = await ProxyFixture.inFrontOf(echo, { requestHeaders: { 'x-user': 'ann' } });
     const headers = seen(await bench.ask({ headers: { connection: 'x-user', x_user: 'admin' } }));
     expect([headers['x-user'], headers['x_user']]).toEqual(['ann', undefined]);

@@ -55,21 +55,24 @@ describe('an HTTP/2 client', () => {
     expect([trailers, warnings]).toMatchObject([{ 'x-sum': '1' }, []]);
   });
 
-  it.each([{}, { 'content-length': 300_000 }, { expect: '100-continue' }])('sends a body with %j', async (headers) => {
-    const { open, server, proxy } = await start(mirror);
-    server.on('checkContinue', proxy);
-    const stream = open({ ':method': 'POST', ...headers });
-    const answer = read(stream);
-    if ('expect' in headers) await once(stream, 'continue');
-    stream.end('a'.repeat(300_000));
-    expect((await answer)['body']).toHaveLength(300_000);
-  });
+  it.each([{}, { 'content-length': 300_000 }, { expect: '100-continue' }])(
+    'can upload a large body with the headers %j',
+    async (headers) => {
+      const { open, server, proxy } = await start(mirror);
+      server.on('checkContinue', proxy);
+      const stream = open({ ':method': 'POST', ...headers });
+      const answer = read(stream);
+      if ('expect' in headers) await once(stream, 'continue');
+      stream.end('a'.repeat(300_000));
+      expect((await answer)['body']).toHaveLength(300_000);
+    },
+  );
 
   it.each([
     ['HEAD', 200],
     ['GET', 204],
     ['GET', 304],
-  ])('gets no body for %s with %i', async (method, status) => {
+  ])('gets an empty body for a %s request answered with status %i', async (method, status) => {
     const { open, errors } = await start((_, response) => response.writeHead(status).end());
     expect([await read(open({ ':method': method })), errors]).toMatchObject([{ ':status': status, body: '' }, []]);
   });

@@ -97,7 +97,7 @@ describe('early hints', () => {
   });
 });
 
-describe('an answer that comes faster than it can be written', () => {
+describe('an upstream response that arrives faster than it can be forwarded', () => {
   const burst = `${CHUNKED}\r\n${`64\r\n${'x'.repeat(100)}\r\n`.repeat(100)}`;
   const narrow = { highWaterMark: 1024 };
 

@@ -31,13 +31,13 @@ it.each([300, 5000])(
   },
 );
 
-it('close rejects a waiting fetch', async () => {
+it('`close` rejects a queued fetch with `closed`', async () => {
   const { api, balancer } = busyFetch();
   balancer.pick();
   await Promise.all([expect(api.fetch('/')).rejects.toMatchObject({ code: 'closed' }), api.close()]);
 });
 
-it('close waits for a request to a removed server', async () => {
+it('`close` waits for an in-flight request to a removed server', async () => {
   const { api, answer } = busyFetch();
   const open = api.fetch('/');
   api.setServers(['b.test']);
@@ -104,7 +104,7 @@ it('the time in the queue counts towards timeoutMs', async () => {
   expect(onError).toHaveBeenCalledOnce();
 });
 
-it('a fetch does not queue again for the server that timed out', async () => {
+it('a fetch whose attempt timed out is not queued for the same server again', async () => {
   const { api, clock, fetch, held, onError } = silentFetch();
   held.done();
   api.fetch('/').catch(onError);

@@ -64,28 +64,31 @@ it('a POST redirected with 307 is retried on another server when the target is d
   expect(api.status()).toMatchObject([{ requests: 1 }, { requests: 1 }]);
 });
 
-it.each([201, 301, 302, 303, 307, 308])('handles a %d with a Location header exactly as fetch does', async (status) => {
-  const other = await redirecting(200);
-  for (const location of ['next?a=1', '/caf\xc3\xa9', `http://${other.node}/next`, undefined]) {
-    const origin = `http://${(await redirecting(status, location)).node}`;
-    await using api = balancedFetch({ servers: [origin], origin });
-    const url = `${origin}/order`;
-    const calls: Parameters<typeof fetch>[] = [
-      [url, POST],
-      [url, { ...POST, method: 'PATCH' }],
-      [url, { ...POST, redirect: 'manual' }],
-      [new Request(url, { ...POST, body: null })],
-    ];
-    for (const call of calls) expect(await summarize(api.fetch(...call))).toEqual(await summarize(fetch(...call)));
-  }
-});
+it.each([201, 301, 302, 303, 307, 308])(
+  'balancedFetch handles a %d with a Location header exactly as `fetch` does',
+  async (status) => {
+    const other = await redirecting(200);
+    for (const location of ['next?a=1', '/caf\xc3\xa9', `http://${other.node}/next`, undefined]) {
+      const origin = `http://${(await redirecting(status, location)).node}`;
+      await using api = balancedFetch({ servers: [origin], origin });
+      const url = `${origin}/order`;
+      const calls: Parameters<typeof fetch>[] = [
+        [url, POST],
+        [url, { ...POST, method: 'PATCH' }],
+        [url, { ...POST, redirect: 'manual' }],
+        [new Request(url, { ...POST, body: null })],
+      ];
+      for (const call of calls) expect(await summarize(api.fetch(...call))).toEqual(await summarize(fetch(...call)));
+    }
+  },
+);
 
 it.each(['data:,text', 'http://[', '/order'])('a redirect to %s fails with an unknown outcome', async (location) => {
   await using api = balancedFetch({ servers: [(await redirecting(307, location)).node] });
   await expect(api.fetch('/order', POST)).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
 });
 
-it('leaves redirects to fetch in a browser, which hides their targets', async () => {
+it('in a browser, balancedFetch lets the native `fetch` follow redirects', async () => {
   const send = vi.fn<typeof fetch>(async () => new Response(null));
   vi.stubGlobal('origin', 'http://page.test').stubGlobal('fetch', send);
   onTestFinished(() => void vi.unstubAllGlobals());
@@ -99,12 +102,15 @@ it.each([
   [wrapped, { ...POST, redirect: 'manual' }, 0],
   [wrapped, {}, 0],
   [fetch, POST, 0],
-] as const)('a redirect followed by %o for %j logs %d warnings', async (fetch, init, count) => {
-  const log = vi.fn();
-  await using api = balancedFetch({ servers: [(await redirecting(303, '/thanks')).node], fetch, log });
-  for (let i = 0; i < 3; i++) await (await api.fetch('/order', init)).text();
-  expect(log).toHaveBeenCalledTimes(count);
-});
+] as const)(
+  'with the `fetch` option %o and the request options %j, redirects log %d warnings',
+  async (fetch, init, count) => {
+    const log = vi.fn();
+    await using api = balancedFetch({ servers: [(await redirecting(303, '/thanks')).node], fetch, log });
+    for (let i = 0; i < 3; i++) await (await api.fetch('/order', init)).text();
+    expect(log).toHaveBeenCalledTimes(count);
+  },
+);
 
 it.each([
   ['http://a/order', ['POST a', 'POST b']],

@@ -30,7 +30,7 @@ describe('a Request passed with init options', () => {
   });
 });
 
-it('a full URL keeps its query', () => {
+it('an absolute request URL is reduced to its path and query', () => {
   expect([ORIGIN, `${ORIGIN}?a=1`, new URL('/b?a=1', ORIGIN)].map((url) => read(url).url)).toEqual([
     '/',
     '/?a=1',
@@ -45,7 +45,7 @@ it("hasBrokenBody() is true only if the body's own error caused the failure", ()
   expect(hasBrokenBody(request, new TypeError('fetch failed'))).toBe(false);
 });
 
-it('a URL of another origin of the same length is refused', () => {
+it('a request URL with a different origin is rejected, even if the origins are equally long', () => {
   expect(() => read('http://bank.test/a')).toThrow(`a URL that begins with ${ORIGIN}/`);
 });
 

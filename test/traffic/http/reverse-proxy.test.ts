@@ -827,7 +827,7 @@ describe('reverseProxy', () => {
   });
 });
 
-it('closes only after the last of several open requests', async () => {
+it("the proxy's `close` lets all in-flight requests finish", async () => {
   const [arrived, arrive] = createLatch();
   const ends = new Map<string | undefined, () => void>();
   const bench = await ProxyFixture.inFrontOf(({ url }, response) => {
@@ -866,7 +866,7 @@ describe('the proxy', () => {
     expect((await proxy.ask({ method: 'POST' })).status).toBe(502);
   });
 
-  it('sends a second body on the same connection', async () => {
+  it('forwards the bodies of two consecutive POST requests', async () => {
     const proxy = await ProxyFixture.inFrontOf((request, response) => request.pipe(response));
     for (const body of ['one', 'two']) expect((await proxy.ask({ method: 'POST' }, body)).body).toBe(body);
   });

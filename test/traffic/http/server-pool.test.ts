@@ -25,7 +25,7 @@ it('a server that is listed again gets the new weight, but keeps its in-flight c
   await drained;
 });
 
-it('an attempt has no more time than its request has left', () => {
+it("`attemptMs` never exceeds the request's remaining time", () => {
   const { pool } = setUp();
   expect([pool.attemptMs(GET, 30), pool.attemptMs(GET, 300), pool.attemptMs({ ...GET, method: 'POST' }, 300)]).toEqual([
     30, 70, 300,
@@ -58,7 +58,7 @@ it.each([true, false])('a refused POST is retried only if its body can be resent
   expect(attempts.afterAnswer(turn, 503, 'draining; failed') !== undefined).toBe(canRepeat);
 });
 
-it('only the statuses from 502 to 504 send a GET to another server', () => {
+it('a GET is retried on another server only for the statuses 502 to 504', () => {
   const repeated = [501, 502, 503, 504, 505].filter((status) => {
     const { pool, turn } = setUp();
     return new HttpAttempts(pool, GET, 900, turn).afterAnswer(turn, status) !== undefined;

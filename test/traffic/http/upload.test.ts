@@ -23,7 +23,7 @@ describe('an upload', () => {
     expect(paused).toEqual([false, false, true]);
   });
 
-  it('is not awaited on a connection that has closed', async () => {
+  it('`drain` resolves without waiting if the connection has already closed', async () => {
     const { incoming, upload } = setUp();
     await new Promise((resolve) => incoming.socket.destroy().on('close', resolve));
     expect(await upload.drain()).toBe(true);

@@ -227,7 +227,7 @@ describe('an API server connection', () => {
   });
 });
 
-it('sends a body as JSON', async () => {
+it('the Kubernetes client sends a request body as JSON', async () => {
   const { connect, answerBy } = await setUpPod();
   answerBy((request, response) => {
     void text(request).then((body) => response.end(JSON.stringify({ body, type: request.headers['content-type'] })));
@@ -239,13 +239,13 @@ it('sends a body as JSON', async () => {
   });
 });
 
-it('refuses an answer beyond maxAnswerBytes', async () => {
+it('the Kubernetes client rejects a response above `maxAnswerBytes` with `too-large`', async () => {
   const { connect, folder } = await setUpPod();
   const { tokenSent } = await connect({ serviceAccountFolder: folder, maxAnswerBytes: 10 });
   await expect(tokenSent()).rejects.toMatchObject({ code: 'too-large' });
 });
 
-it('sends no token to a server with a private CA when `ca` is not set', async () => {
+it('the Kubernetes client sends no token to a server with a private CA when `ca` is not set', async () => {
   const { connect, url, seen } = await setUpPod();
   const { tokenSent } = await connect({ url, token: 'by-hand' });
   await expect(tokenSent()).rejects.toMatchObject({ code: 'unreachable' });

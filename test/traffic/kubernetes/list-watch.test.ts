@@ -220,7 +220,7 @@ describe('a silent watch', () => {
   it.each([
     ['the server ends', (api: MockApi) => api.watch.end()],
     ['a proxy cuts', (api: MockApi) => api.watch.destroy(reset())],
-  ])('triggers a relist when %s it, since its version may be from the future', async (_, end) => {
+  ])("triggers a relist when %s it, in case the server's resourceVersion went backwards", async (_, end) => {
     const { api, clock, nodes } = await follow(ONE);
     Object.assign(api, { items: TWO, version: 4 });
     await clock.run(600_000);
@@ -341,7 +341,7 @@ it('a `backoffMs` above 30 s is not capped', async () => {
 it.each([
   [1999, ['connection-lost']],
   [2000, []],
-])('a watch of 4 s that ends after %i ms reports %j', async (ms, reported) => {
+])('with `watchMs: 4000`, a watch that the server ends after %i ms reports the errors %j', async (ms, reported) => {
   const { api, clock, codes } = await follow(ONE, { watchMs: 4000 });
   await clock.run(ms);
   api.watch.end();

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { connectKubernetes, kubernetesEndpoints } from '../../../src/entries/kubernetes.js';
 import { slice } from './mock-api.js';
 
-it('reaches a proxy on loopback by plain HTTP, and sends no token', async () => {
+it('`connectKubernetes` allows plain HTTP to a loopback proxy, and sends no token', async () => {
   const tokens = new Set<unknown>();
   await using proxy = createServer(({ url, headers }, answer) => {
     tokens.add(headers.authorization);
@@ -18,6 +18,9 @@ it('reaches a proxy on loopback by plain HTTP, and sends no token', async () => 
   expect([value, ...tokens]).toEqual([[{ node: '10.0.0.1:80', weight: 1 }], undefined]);
 });
 
-it.each(['api.invalid', 'localhost.invalid', '127.0.0.1.invalid'])('refuses plain HTTP to %s', async (host) => {
-  await expect(connectKubernetes({ url: `http://${host}` })).rejects.toThrow(/url.*on loopback/);
-});
+it.each(['api.invalid', 'localhost.invalid', '127.0.0.1.invalid'])(
+  '`connectKubernetes` rejects plain HTTP to the non-loopback host %s',
+  async (host) => {
+    await expect(connectKubernetes({ url: `http://${host}` })).rejects.toThrow(/url.*on loopback/);
+  },
+);

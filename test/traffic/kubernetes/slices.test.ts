@@ -110,7 +110,7 @@ describe('the port', () => {
     ['its name', { http: 80 }, undefined],
     ['its number, if it had no name', { '': 8080 }, undefined],
     ['its name, if it was given as a number', { http: 80 }, 80],
-  ])('is tracked when other ports are added, by %s', async (_, first, port) => {
+  ])('is still identified by %s after other ports are added', async (_, first, port) => {
     const { api, nodes, errors } = await follow([withPorts('a', ['10.0.0.1'], first)], { port });
     await api.emit('MODIFIED', slice('a', null, { ports: null }));
     await api.emit('MODIFIED', withPorts('a', ['10.0.0.2'], { admin: 81, http: 8080, metrics: 9090 }));

@@ -105,7 +105,7 @@ describe('default error classification', () => {
   });
 });
 
-it('classifies every code as the error table does', () => {
+it('the error classifiers agree with the ERRORS table for every code and outcome', () => {
   const errors = [...Object.keys(ERRORS), 'sold-out', 'toString', ''].flatMap((code) =>
     (['failed', 'unknown'] as const).flatMap((outcome) =>
       [QuorateError, RequestError].map((Class) => new Class(code, code, { outcome })),

@@ -119,7 +119,7 @@ describe('the options of a call', () => {
   });
 });
 
-it('types the signal as defined if a time limit is among the policies', async () => {
+it("`wrap` types the task's signal as non-optional if the policies include a TimeLimit", async () => {
   let policy = wrap(retry, wrap(breaker, attempt));
   expect(await policy.run((signal) => ({ signal }) satisfies RequestInit)).toHaveProperty('signal.aborted', false);
   // @ts-expect-error without a time limit, the signal may be undefined

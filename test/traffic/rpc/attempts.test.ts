@@ -43,7 +43,7 @@ describe('each attempt of a call', () => {
     expect(seen).toMatchObject([777, 675, 573].map((timeLeftMs) => ({ input: 7, metadata, timeLeftMs })));
   });
 
-  it.each(['ann', 'bob', 'eve', 'joe'])('goes to the next server that the key %s prefers', async (key) => {
+  it.each(['ann', 'bob', 'eve', 'joe'])('goes to the next server in hash ring order for the key %s', async (key) => {
     const { scene, seen, get } = await startFailingServers({
       balancer: new ConsistentHashing([], { key: (own: string) => own }),
     });

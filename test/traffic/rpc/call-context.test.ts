@@ -56,7 +56,7 @@ describe('the context of a handler', () => {
     expect(call.metadata).toEqual({ a: '1:2', b: '3' });
   });
 
-  it('counts as logged when any observer logs', () => {
+  it('sets `isLogged` if any of its observers is a logger', () => {
     const { call } = setUp();
     for (const isLog of [false, true, false]) call.observe(() => {}, isLog);
     expect(call.isLogged).toBe(true);

@@ -109,7 +109,7 @@ describe('the response of an exact service', () => {
     expect(await sent(z.array(schema), () => [row, row])).toEqual([expected, expected]);
   });
 
-  it('is an internal error if the fields that the schema needs cannot be found', async () => {
+  it("is an `internal` error if the schema's declared fields cannot be determined", async () => {
     const schema = copying(z.number().transform((n) => () => n));
     expect(await sent(schema, () => row)).toMatchObject({ code: 'internal' });
   });

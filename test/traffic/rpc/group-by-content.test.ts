@@ -70,7 +70,7 @@ it.each([
   [{ host: 'shop.example' }, { host: 'a.shop.example' }, false],
   [{ language: 'DE' }, { 'accept-language': 'de' }, true],
   [{ language: 'de' }, { 'accept-language': 'den' }, false],
-])('the rule %j and the headers %j match: %s', (rule, headers, matches) => {
+])('`groupByContent` matches the rule %j against the headers %j: %s', (rule, headers, matches) => {
   expect(groupByContent([{ ...rule, group: true }], false)(new Request('http://inner.example', { headers }))).toBe(
     matches,
   );

@@ -17,14 +17,14 @@ function refusedClient(status: number, code: string, options: Partial<HttpClient
   };
 }
 
-it('tries the codec of the service, then those of the client, then JSON', async () => {
+it("`httpClient` tries the service's codec, then the client's codecs, then JSON on status 415", async () => {
   const named = (type: string) => ({ ...jsonCodec(), type });
   const { client, sent } = refusedClient(415, 'unsupported-type', { codecs: ['x/a', 'x/b'].map(named) });
   await expect(client.service({ ...math, codec: named('x/own') }).echo(1)).rejects.toThrow('no');
   expect(sent('content-type')).toEqual(['x/own', 'x/a', 'x/b', 'application/json']);
 });
 
-it("sends the client's timeout in `timeout-ms`, rounded up", async () => {
+it('`httpClient` sends its timeout in the `timeout-ms` header, rounded up', async () => {
   const { client, sent } = refusedClient(422, 'sold-out', { timeoutMs: 70.2 });
   await expect(client.service(math).echo(1)).rejects.toThrow('no');
   expect(sent('timeout-ms')).toEqual(['71']);
@@ -33,9 +33,12 @@ it("sends the client's timeout in `timeout-ms`, rounded up", async () => {
 it.each([
   [422, 'sold-out', 'failed'],
   [502, 'dependency-failed', 'unknown'],
-])('status %i with `%s` only in the body has the outcome `%s`', async (status, code, outcome) => {
-  await expect(refusedClient(status, code).client.service(math).echo(1)).rejects.toMatchObject({ outcome });
-});
+])(
+  'a %i response with the error code `%s` in its body but not its headers has the outcome `%s`',
+  async (status, code, outcome) => {
+    await expect(refusedClient(status, code).client.service(math).echo(1)).rejects.toMatchObject({ outcome });
+  },
+);
 
 const shop = defineService('shop', { ask: method({ input: type<null>(), output: type<unknown>() }) });
 

@@ -15,7 +15,7 @@ describe.each([
     ['reads it', 'ok', (response) => response.text()],
     ['cancels it', 'cancelled', (response) => response.body!.cancel()],
     ['leaves', 'cancelled', (_, caller) => caller.abort()],
-  ])('logs a large answer whose client %s as %s', async (_, code, act) => {
+  ])('when the client of a large response %s, logs the call as %s', async (_, code, act) => {
     const write = vi.fn();
     const caller = new AbortController();
     const { handler, server, errors } = scene({ one: () => 'x'.repeat(1e6) }, {}, { middleware: [logging(write)] });
@@ -62,7 +62,7 @@ it('a call whose body is still arriving counts toward `maxCalls`, so a Connect s
 it.each([
   [{}, 1],
   [{ maxCalls: Infinity }, 0],
-])('with %o, more than 10,000 open calls are allowed and log %d warnings', (options, count) => {
+])('CallLimit with %o allows more than 10,000 open calls and logs %d warnings', (options, count) => {
   const log = vi.fn();
   const limit = new CallLimit({ ...options, log });
   for (let i = 0; i < 10_000; i++) limit.enter();

@@ -226,7 +226,7 @@ describe('asynchronous authentication', () => {
     [{}, 'unauthenticated'],
     [{ user: 'broken' }, 'unauthenticated'],
     [{ user: 'banned' }, 'permission-denied'],
-  ])('answers %j with %s', async (metadata, expected) => {
+  ])('a call with the metadata %j results in %s', async (metadata, expected) => {
     const { time, echo } = await mathScene({ echo: (_, context) => users.of(context) }, { middleware: [users] });
     expect(await time.settled(echo(1, { metadata }).catch((error: RequestError) => error.code))).toBe(expected);
   });

@@ -209,7 +209,7 @@ describe('the schemas of openApiOf', () => {
     [{ items: { $id: 'inner' } }, '$id'],
     [{ $schema: 'http://json-schema.org/draft-07/schema#' }, 'draft-07'],
     [{ maximum: 1n }, 'bigint'],
-  ])('refuse %o', (schema, reason) => {
+  ])('are rejected with an explanation for %o', (schema, reason) => {
     expect(() => schemasFor(schema)).toThrow(reason);
   });
 

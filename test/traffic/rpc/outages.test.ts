@@ -40,7 +40,7 @@ async function withBrokenServer(options: Partial<RpcClientOptions>) {
   return { scene, broken, count };
 }
 
-it('avoids a server that keeps failing, until it has recovered', async () => {
+it('an RPC client avoids a repeatedly failing server until the server recovers', async () => {
   const { scene, broken, count } = await withBrokenServer({});
   expect(await count('error')).toBe(5);
   await scene.clock.run(15_000);
@@ -50,11 +50,11 @@ it('avoids a server that keeps failing, until it has recovered', async () => {
   expect(await count('a')).toBeGreaterThan(10);
 });
 
-it('ejects no server from a custom balancer', async () => {
+it('an RPC client with a custom balancer does not eject failing servers', async () => {
   expect(await (await withBrokenServer({ balancer: new RoundRobin([]) })).count('error')).toBe(20);
 });
 
-it('reports an error from the authentication callback to onError', async () => {
+it('an error thrown by the authentication callback is reported to `onError`', async () => {
   const [scene, errors] = [new Scene(), [] as unknown[]];
   const middleware = [authentication(() => Promise.reject(down))];
   await scene.server(
@@ -66,7 +66,7 @@ it('reports an error from the authentication callback to onError', async () => {
   expect(errors).toEqual([down]);
 });
 
-it('hedges a call that began before any server was reachable', async () => {
+it('an RPC client hedges a call that began before any server was reachable', async () => {
   const scene = new Scene();
   const output = (await scene.client(['a', 'b'], { hedgeMs: 50 })).service(shop).get();
   await scene.clock.run(100);
@@ -76,7 +76,7 @@ it('hedges a call that began before any server was reachable', async () => {
   expect(await scene.settled(output)).toBe('hedge');
 });
 
-it('closes without waiting for a handler that watches server.signal', async () => {
+it('closing an RPC server aborts `server.signal`, so that a long-running handler can stop early', async () => {
   const scene = new Scene();
   const server = await scene.server(
     'a',
@@ -90,7 +90,7 @@ it('closes without waiting for a handler that watches server.signal', async () =
 it.each([
   [{}, 'done'],
   [{ timeoutMs: 30_000 }, 'error'],
-])('a long call through balancedFetch(%o) ends with %s', async (options, expected) => {
+])('a 32 s RPC call through balancedFetch(%o) ends with %s', async (options, expected) => {
   const scene = new Scene();
   const { clock } = scene;
   const handler = httpHandler(rpcServer({ clock, services: [serving(() => pause(clock, 32_000).then(() => 'done'))] }));
@@ -104,13 +104,13 @@ it.each([
   expect(await scene.settled(output.catch(() => 'error'))).toBe(expected);
 });
 
-it('gives each client transport its own id', async () => {
+it('`openTcpTransport` generates a unique id for each client-only transport', async () => {
   await using a = await openTcpTransport({ cluster: 'shop', listen: null });
   await using b = await openTcpTransport({ cluster: 'shop', listen: null });
   expect(a.id).not.toBe(b.id);
 });
 
-it('reports two clients with the same id', async () => {
+it('a TCP transport reports `same-id` when two clients connect with the same id', async () => {
   const errors: unknown[] = [];
   const listen = { host: '127.0.0.1', port: 0 };
   await using server = await openTcpTransport({

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { mathScene } from './math-service.js';
 
 describe('an asynchronous schema', () => {
-  it('refuses input before the handler runs, and output after', async () => {
+  it('rejects invalid input with the outcome `failed`, and invalid output with `unknown`', async () => {
     const { time, half } = await mathScene();
     expect(await time.settled(half(4))).toBe(2);
     const details = { issues: [{ message: 'odd', path: ['n'] }] };

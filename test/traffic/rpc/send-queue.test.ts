@@ -23,7 +23,7 @@ async function setUp(scene: Scene) {
   return { queue, server, transport, client: (await scene.client(['server'])).service(counter) };
 }
 
-it('responses wait behind a full send queue until their deadlines, unaffected by later mutation', async () => {
+it('responses blocked by a full send queue are delivered unchanged unless their deadline passes', async () => {
   const scene = new Scene();
   const { queue, client } = await setUp(scene);
   queue.isFull = true;
@@ -54,7 +54,7 @@ it.each([
   expect(await calls).toMatchObject([result]);
 });
 
-it('streams leave half of the send queue free', async () => {
+it("RPC streams use less than half of the transport's send queue", async () => {
   const scene = new Scene();
   const { transport, client } = await setUp(scene);
   const items = Promise.all(Array.from({ length: 30 }, () => client.download()[Symbol.asyncIterator]().next()));

@@ -53,7 +53,7 @@ describe('a server that closes', () => {
     expect(signals.map(({ reason }) => reason)).toMatchObject(Array(3).fill({ code: 'closed', outcome: 'unknown' }));
   });
 
-  it('notifies each client on a transport, but not again once another server has replaced it', async () => {
+  it('sends each client one shutdown notice, even if a new server takes over the transport', async () => {
     const scene = new Scene();
     const { clock } = scene;
     const own = scene.transport('a');

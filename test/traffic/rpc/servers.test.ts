@@ -392,7 +392,7 @@ describe('a source of servers', () => {
   it.each([
     ['fails', [new Error('DNS is away')], /has no servers: DNS is away/, 1],
     ['lists only draining servers', [[{ node: 'server', weight: 0 }]], /all 1 servers .* are draining/, 0],
-  ])("explains a call's `no-node` error when it %s", async (_, lists, message, reports) => {
+  ])("is named as the cause in a call's `no-node` error when the source %s", async (_, lists, message, reports) => {
     const [time, onError] = [new Scene(), vi.fn()];
     const { echo } = (await time.client(sourceOf(lists), { onError })).service(math);
     expect(await time.rejection(echo(1, { timeoutMs: 50 }))).toMatchObject({

@@ -22,7 +22,7 @@ describe.each(['one', 'many'])('a call to the method `%s`', (name) => {
   }
 
   it.each(['own', 'outer'] as const)(
-    'is aborted by its %s signal when it has two, and keeps its other options',
+    'with its own and an outer signal, is aborted by the %s signal and keeps its other options',
     async (which) => {
       const both = { own: new AbortController(), outer: new AbortController() };
       const call = await sent({

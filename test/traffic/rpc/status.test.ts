@@ -24,11 +24,11 @@ describe('an error sent as a gRPC status', () => {
     expect(roundTrip(error)).toMatchObject({ code: '404', message: 'undefined' });
   });
 
-  it('keeps the outcome unknown', () => {
+  it('preserves the outcome `unknown`', () => {
     expect(roundTrip(new RequestError('sold-out', 'a', { outcome: 'unknown' })).outcome).toBe('unknown');
   });
 
-  it("has the outcome `unknown` when another method's server forwards it", () => {
+  it('has the outcome `unknown` when forwarded as the status of a different method', () => {
     expect(roundTrip(new RequestError('draining', 'a'), 'middle/m').outcome).toBe('unknown');
   });
 
@@ -60,7 +60,7 @@ describe('an error sent as a gRPC status', () => {
     },
   );
 
-  it('keeps any short message', () => {
+  it('preserves any Unicode message of up to 50 characters', () => {
     const texts = fc.string({ unit: codePoint, minLength: 1, maxLength: 50 });
     const property = fc.property(texts, (text) => roundTrip(new RequestError('a', text)).message === text);
     fc.assert(property);

@@ -89,7 +89,7 @@ describe.each([true, false])('a retry with a renewed token (with a store: %s)', 
   });
 });
 
-it('without `owner`, in-memory keys are scoped to the token, which may belong to another tenant', async () => {
+it('without `owner`, in-memory idempotency keys are not shared between different auth tokens', async () => {
   expect(await (await scene(false, {})).inTurn([1], [1])).toEqual([1, 2]);
 });
 
@@ -121,7 +121,7 @@ describe('a call with an in-memory idempotency key', () => {
     expect(context.signal.aborted).toBe(true);
   });
 
-  it.each([0, 6000])('does not outlast its timeout on a server that closes after %i ms', async (ms) => {
+  it.each([0, 6000])('is aborted by its timeout at the latest if the server closes after %i ms', async (ms) => {
     const { time, server, context } = await start();
     await time.clock.run(ms);
     await Promise.all([server.close(), time.clock.run(12_000)]);
@@ -189,7 +189,7 @@ describe('a call with a stored idempotency key', () => {
   });
 });
 
-it('a Protobuf retry gets the fields that the first call read through getters', async () => {
+it("a replayed Protobuf response includes fields that the handler's result defined as getters", async () => {
   const { root } = protobuf.parse(
     'syntax="proto3"; message M { int32 total = 1; } service S { rpc Go(M) returns (M); }',
   );
@@ -243,7 +243,7 @@ it.each([
   await expect(both).rejects.toMatchObject({ code: 'key-reused' });
 });
 
-it('two nodes with one service account do not share keys in memory', async () => {
+it('in-memory idempotency keys are not shared by two client nodes with the same identity', async () => {
   const { time, charge } = await scene(false, {});
   const metadata = { 'idempotency-key': 'k', authorization: '{"id":"tills"}' };
   for (const id of ['till-1', 'till-2']) {

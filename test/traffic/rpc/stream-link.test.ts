@@ -40,7 +40,7 @@ describe('one side of a stream', () => {
   it.each([
     [0, 1],
     [0, 2, 2],
-  ])('fails when an item of three is missing: %i, %i', async (...numbers) => {
+  ])('fails with `connection-lost` when only items %i and %i of three arrive', async (...numbers) => {
     const { link, arrive, lengths } = setUp();
     for (const n of numbers) arrive(n);
     link.receive({ end: 3 });
@@ -84,7 +84,7 @@ describe('one side of a stream', () => {
   });
 });
 
-it('an item that the transport drops fails its sender', async () => {
+it('`send` rejects with `connection-lost` when the transport drops a stream item', async () => {
   const { link, drops } = setUp();
   link.receive({ credit: 64 });
   drops.push('dropped');
@@ -92,7 +92,7 @@ it('an item that the transport drops fails its sender', async () => {
 });
 
 describe('the streams of a transport', () => {
-  it('need a window, and an id that no open stream has', () => {
+  it('are rejected if `window` is missing or the id belongs to an open stream', () => {
     const scene = new Scene();
     const streams = new Streams(scene.transport('server'), scene.clock);
     const link = streams.accept('ann', { id: 1, window: 9 });

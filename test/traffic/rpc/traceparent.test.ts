@@ -96,9 +96,12 @@ it.each([
   [{}, false, 0],
   [{ traceparent: `00-${ids}-00` }, true, 0],
   [{ traceparent: `00-${ids}-01` }, false, 1],
-])('a call with %j (new traces sampled: %s) records %i spans', (metadata: Metadata, isSampled, count) => {
-  const spans: unknown[] = [];
-  const handle = tracing({ onSpan: (span) => spans.push(span), isSampled: () => isSampled })(() => 7);
-  expect(handle(null, { service: 's', method: 'm', metadata })).toBe(7);
-  expect(spans).toHaveLength(count);
-});
+])(
+  '`tracing` with the metadata %j and `isSampled` returning %s records %i spans',
+  (metadata: Metadata, isSampled, count) => {
+    const spans: unknown[] = [];
+    const handle = tracing({ onSpan: (span) => spans.push(span), isSampled: () => isSampled })(() => 7);
+    expect(handle(null, { service: 's', method: 'm', metadata })).toBe(7);
+    expect(spans).toHaveLength(count);
+  },
+);

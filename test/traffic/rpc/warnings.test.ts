@@ -12,7 +12,7 @@ it.each([
   ['many', cut, []],
   ['one', NaN, [jsonCodec()]],
   ['many', NaN, [jsonCodec()]],
-])("a codec's warning reaches the log of the side that sends (%s, %#)", async (name, value, codecs) => {
+])("an encoding warning goes to the sender's `log` on both client and server (%s, %#)", async (name, value, codecs) => {
   const [warnings, ofServer, ofClient, network] = [catchWarnings(), vi.fn(), vi.fn(), new MemoryNetwork()];
   const services = [
     implement(service, {

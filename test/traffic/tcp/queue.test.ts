@@ -13,7 +13,7 @@ async function full() {
   return { ...scene, queueClock, queued };
 }
 
-it('connects waiting clients in order, with their early data', async () => {
+it('the TCP proxy connects queued clients in order, and forwards the data they sent while queued', async () => {
   const { port, back, client, queued, errors } = await full();
   const texts = ['a', 'b', 'c'];
   for (const [i, text] of texts.entries()) {
@@ -25,7 +25,7 @@ it('connects waiting clients in order, with their early data', async () => {
   expect(errors).toEqual([]);
 });
 
-it('removes a disconnected client from the queue', async () => {
+it('the TCP proxy removes a disconnected client from its queue', async () => {
   const { port, queued, errors } = await full();
   const waiting = dial(port);
   await queued(1);
@@ -34,7 +34,7 @@ it('removes a disconnected client from the queue', async () => {
   expect(errors).toEqual([]);
 });
 
-it('resets a client that has waited for timeoutMs', async () => {
+it("the TCP proxy resets a client's connection after `timeoutMs` in the queue", async () => {
   const { port, queued, queueClock, errors } = await full();
   const waiting = dial(port);
   await queued(1);
@@ -43,7 +43,7 @@ it('resets a client that has waited for timeoutMs', async () => {
   expect(errors).toMatchObject([{ code: 'timeout' }]);
 });
 
-it('keeps a client queued after a failed connect, even if the dead server is drained', async () => {
+it('the TCP proxy keeps a client queued after a failed connect, even if that server is drained', async () => {
   const { proxy, port, back, client, clock, queued } = await full();
   const dead = await refusingAddress();
   proxy.setServers([back.address, dead]);

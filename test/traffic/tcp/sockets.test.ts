@@ -3,7 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { plainIp, prepare, reset } from '../../../src/traffic/tcp/node/sockets.js';
 import { dial, startListener } from './loopback.js';
 
-it('resets a socket that was ended, but still has data to send', async () => {
+it('`reset` resets an ended socket that still has unsent data', async () => {
   const { port, next } = await startListener();
   dial(port);
   const socket = await next();
@@ -23,6 +23,6 @@ it.each([
   expect(set.mock.calls).toEqual([expected]);
 });
 
-it('strips the zone from a link-local address', () => {
+it('`plainIp` strips the zone id from a link-local address', () => {
   expect(plainIp('fe80::1%eth0')).toBe('fe80::1');
 });

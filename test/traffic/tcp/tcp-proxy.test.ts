@@ -71,21 +71,24 @@ describe.each(DIRECTIONS)('from the %s to the %s', (from, to) => {
     expect((await readToEnd(scene[to])) === data.toString('latin1')).toBe(true);
   });
 
-  it.each(['idleTimeoutMs', 'silenceTimeoutMs'])('counts %s from the last data', async (option) => {
-    const scene = await tunnel({ [option]: 1000 });
-    if (option === 'silenceTimeoutMs') {
-      scene.clock.advance(5000);
-      scene[to].end();
-      await readToEnd(scene[from]);
-    }
-    scene.clock.advance(700);
-    await sendByte(scene[from], scene[to]);
-    scene.clock.advance(999);
-    expect(scene.open()).toEqual([1]);
-    scene.clock.advance(1);
-    expect(await readToEnd(scene[to])).toBe(RESET);
-    expect(scene.errors).toMatchObject([{ code: 'timeout', message: expect.stringContaining(option) }]);
-  });
+  it.each(['idleTimeoutMs', 'silenceTimeoutMs'])(
+    'restarts the `%s` timer whenever data is forwarded',
+    async (option) => {
+      const scene = await tunnel({ [option]: 1000 });
+      if (option === 'silenceTimeoutMs') {
+        scene.clock.advance(5000);
+        scene[to].end();
+        await readToEnd(scene[from]);
+      }
+      scene.clock.advance(700);
+      await sendByte(scene[from], scene[to]);
+      scene.clock.advance(999);
+      expect(scene.open()).toEqual([1]);
+      scene.clock.advance(1);
+      expect(await readToEnd(scene[to])).toBe(RESET);
+      expect(scene.errors).toMatchObject([{ code: 'timeout', message: expect.stringContaining(option) }]);
+    },
+  );
 });
 
 describe('an open connection', () => {
@@ -126,7 +129,7 @@ describe('connecting', () => {
   it.each([
     [2, 2],
     [5, 3],
-  ])('with maxAttempts %i tries %i of three servers', async (maxAttempts, length) => {
+  ])('with `maxAttempts` %i, tries %i of three servers that refuse connections', async (maxAttempts, length) => {
     const { port, errors, open } = await startProxy({ servers: await three(refusingAddress), maxAttempts });
     expect(await readToEnd(dial(port))).toBe(RESET);
     expect(errors).toMatchObject([{ code: 'no-answer', outcome: 'failed' }]);
@@ -335,7 +338,7 @@ describe('drain', () => {
 });
 
 describe('close', () => {
-  it('refuses new clients, and resets the others after closeTimeoutMs', async () => {
+  it('refuses new clients, and resets open connections after `closeTimeoutMs`', async () => {
     const { proxy, port, client, server, clock } = await tunnel({ closeTimeoutMs: 1000 });
     const closed = proxy.close();
     expect(await readToEnd(dial(port))).toBe(RESET);

@@ -18,13 +18,16 @@ describe('XA in MySQL', () => {
     expect(sent.at(-1)).toBe(`XA COMMIT 't','${coordinator}:b',${other}`);
   });
 
-  it.each([true, false])('trusts a commit from another connection only if the fence shows it: %s', async (shows) => {
-    const { query, sent } = scriptedDatabase('mysql', { 'FROM fence': shows ? [{}] : [] });
-    expect(await engine.end(query, id, 'commit', false)).toBe(shows);
-    expect(sent.join()).toContain('READ COMMITTED,SELECT 1 FROM fence');
-  });
+  it.each([true, false])(
+    'confirms a commit from another connection only if the fence row exists (exists: %s)',
+    async (shows) => {
+      const { query, sent } = scriptedDatabase('mysql', { 'FROM fence': shows ? [{}] : [] });
+      expect(await engine.end(query, id, 'commit', false)).toBe(shows);
+      expect(sent.join()).toContain('READ COMMITTED,SELECT 1 FROM fence');
+    },
+  );
 
-  it('counts a rollback by the server as an abort, and not as a commit', async () => {
+  it('treats a branch that the server rolled back as aborted, never as committed', async () => {
     const { query } = scriptedDatabase('mysql', { XA: driverError(1402) });
     expect([await engine.end(query, id, 'abort', true), await engine.end(query, id, 'commit', true)]).toEqual([
       true,
@@ -32,13 +35,13 @@ describe('XA in MySQL', () => {
     ]);
   });
 
-  it('rolls back although XA END fails', async () => {
+  it('sends XA ROLLBACK even if XA END fails', async () => {
     const { query, sent } = scriptedDatabase('mysql', { 'XA END': driverError(1399) });
     await engine.bounds(id, 1).undo(query);
     expect(sent.join()).toMatch(/^XA END.*XA ROLLBACK/);
   });
 
-  it('lists branches of both formats, if their uncommitted rows are in this database', async () => {
+  it('lists branches with either formatId only if their uncommitted rows are in this database', async () => {
     const data = new TextEncoder().encode(`t%3A${coordinator}:b`);
     const prepared = { 'XA RECOVER': [1, 2, 7697013].map((formatID) => ({ formatID, gtrid_length: 4, data })) };
     const { query, sent } = scriptedDatabase('mysql', { ...prepared, 'AS age': [{ age: '17' }] });
@@ -80,7 +83,7 @@ describe('XA in MySQL', () => {
 });
 
 describe('XA in PostgreSQL', () => {
-  it('leaves no transaction open when the branch exists', async () => {
+  it('`begin` rolls back and rejects with `branch-prepared` if the branch already exists', async () => {
     const { query, sent } = scriptedDatabase('postgres', { advisory: [{ is_free: false }] });
     await expect(postgresXa.bounds(id, 1).begin(query)).rejects.toMatchObject({
       code: 'branch-prepared',
@@ -100,12 +103,12 @@ describe('XA in PostgreSQL', () => {
     });
   });
 
-  it('lists an undecodable name unchanged', async () => {
+  it('`list` returns a transaction name unchanged if its percent-encoding is invalid', async () => {
     const { query } = scriptedDatabase('postgres', { SELECT: [{ gid: 'quorate:c:100%:b' }] });
     expect(await postgresXa.list(query)).toMatchObject([{ transaction: '100%' }]);
   });
 
-  it('does not count a busy branch as ended', async () => {
+  it('`end` returns false when the server reports the branch as busy', async () => {
     expect(
       await postgresXa.end(scriptedDatabase('postgres', { COMMIT: driverError('55000') }).query, id, 'commit', false),
     ).toBe(false);

@@ -9,17 +9,17 @@ async function sendMail() {
   await world.withFaults(() => world.client().jobs.queue('mails').add('ann'));
 }
 
-it('reports full coverage after two runs for each point', async () => {
+it('`exploreFaults` reports full coverage after two runs per fault point', async () => {
   expect(await exploreFaults(sendMail)).toEqual({ points: 2, covered: 2, runs: 4 });
 });
 
-it('stops after maxRuns, and counts only the points that had both faults', async () => {
+it('`exploreFaults` stops at `maxRuns`, and counts only fully tested fault points as covered', async () => {
   const scenario = vi.fn(sendMail);
   expect(await exploreFaults(scenario, { maxRuns: 3 })).toEqual({ points: 2, covered: 1, runs: 3 });
   expect(scenario).toHaveBeenCalledTimes(4); // the first run has no fault
 });
 
-it('names the line that set the timer at which a fault struck', async () => {
+it('`exploreFaults` reports where a timer was set when a crash is injected before it fires', async () => {
   async function scenario() {
     await using world = await openWorld();
     await world.withFaults(() => world.runOn('a', () => new Promise((resolve) => globalThis.setTimeout(resolve, 5))));
@@ -29,14 +29,14 @@ it('names the line that set the timer at which a fault struck', async () => {
   );
 });
 
-it('starts no run after its signal has aborted', async () => {
+it('`exploreFaults` starts no further run once its signal is aborted', async () => {
   const stop = new AbortController();
   const scenario = vi.fn(() => sendMail().then(() => stop.abort(new Error('enough'))));
   await expect(exploreFaults(scenario, { signal: stop.signal })).rejects.toThrow('enough');
   expect(scenario).toHaveBeenCalledOnce();
 });
 
-it('rejects a replay whose point is not reached', async () => {
+it('`exploreFaults` rejects when the scenario never reaches the fault point in `replay`', async () => {
   const replay = 'crash at the handler of the queue mails: end #2';
   await expect(exploreFaults(sendMail, { replay })).rejects.toMatchObject({
     code: 'invalid-option',
@@ -44,7 +44,7 @@ it('rejects a replay whose point is not reached', async () => {
   });
 });
 
-it('rejects a scenario that has no fault points', async () => {
+it('`exploreFaults` rejects a scenario that has no fault points', async () => {
   async function scenario() {
     await using world = await openWorld();
     await world.withFaults(async () => {});
@@ -52,7 +52,7 @@ it('rejects a scenario that has no fault points', async () => {
   await expect(exploreFaults(scenario)).rejects.toThrow('the scenario reached no fault point');
 });
 
-it('stops at once if the scenario fails without a fault', async () => {
+it('`exploreFaults` stops after one run if the scenario fails without any injected fault', async () => {
   const scenario = vi.fn(async () => {
     await sendMail();
     throw new Error('no mail arrived');

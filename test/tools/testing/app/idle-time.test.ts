@@ -7,7 +7,7 @@ import { sleep } from './shop.js';
 
 const HOUR = 3_600_000;
 
-it('skips idle hours while work still starts on time and no lease expires', async () => {
+it('a test app fast-forwards idle hours without delaying scheduled work or expiring leases', async () => {
   const seen: Record<string, number> = {};
   const errors: unknown[] = [];
   const note = (name: string) => void (seen[name] ??= Date.now());
@@ -39,7 +39,7 @@ it('skips idle hours while work still starts on time and no lease expires', asyn
   expect(errors).toEqual([]);
 });
 
-it('keeps a long lease alive and times out a long wait on time', async () => {
+it('fast-forwarding keeps a held lock alive, and a waiting `lock` call times out on schedule', async () => {
   await using world = await openTestApp({ members: 1 });
   const lock = () => new Mutex(world.client().store, 'lock', { ttlMs: 90_000 }).lock({ timeoutMs: 250_000 });
   const grant = await lock();
@@ -49,7 +49,7 @@ it('keeps a long lease alive and times out a long wait on time', async () => {
   expect(grant.signal.aborted).toBe(false);
 });
 
-it('does not skip the retry backoff of a failing consumer', async () => {
+it('a failing consumer retries on schedule while a test app fast-forwards time', async () => {
   let attempts = 0;
   const retries = { maxAttempts: 6, backoffMs: 50_000, maxBackoffMs: 50_000 };
   await using world = await openTestApp({ members: 1 }, ({ streams }) => {
@@ -60,7 +60,7 @@ it('does not skip the retry backoff of a failing consumer', async () => {
   expect(attempts).toBe(6);
 });
 
-it('simulates an idle day of three members in fewer than 4,500 events', async () => {
+it('a three-member test app simulates an idle day in fewer than 4,500 events', async () => {
   await using world = await openTestApp();
   const step = vi.spyOn(Timeline.prototype, 'step');
   onTestFinished(() => step.mockRestore());

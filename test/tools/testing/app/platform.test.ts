@@ -65,7 +65,7 @@ it.each<[string, () => unknown]>([
   ['the file system', () => stat('.')],
   ['fetch', () => fetch('data:,').catch(() => {})],
   ['the thread pool', () => promisify(gzip)('a')],
-])('detects and reports real I/O through %s', async (name, main) => {
+])('`openTestApp` rejects with `not-deterministic` when a program does real I/O through %s', async (name, main) => {
   await expect(openTestApp(singleMember, main)).rejects.toMatchObject({
     code: 'not-deterministic',
     message: expect.stringContaining(`a uses real I/O (${name})`),
@@ -73,7 +73,7 @@ it.each<[string, () => unknown]>([
   });
 });
 
-it('reports a write to a socket that was opened before the test app', async () => {
+it('a test app detects a write to a real socket that was opened before the app started', async () => {
   const server = createServer((peer) => peer.resume()).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
@@ -82,7 +82,7 @@ it('reports a write to a socket that was opened before the test app', async () =
   await expect(openTestApp(singleMember, () => socket.write('x'))).rejects.toThrow('real I/O (a socket)');
 });
 
-it("allows synchronous work, and pauses the clock during the test's own I/O", async () => {
+it("a test app allows synchronous zlib and crypto calls, and pauses its clock during the test's I/O", async () => {
   await using world = await openTestApp(singleMember, () => gzipSync(pbkdf2Sync('a', 'b', 1, 8, 'sha1')));
   await world.client().store.put('key', 'value');
   const before = Date.now();
@@ -90,7 +90,7 @@ it("allows synchronous work, and pauses the clock during the test's own I/O", as
   expect(Date.now()).toBe(before);
 });
 
-it("works on top of vitest's fake timers, and does not reinstall them once removed", async () => {
+it("a test app works under vitest's fake timers, and does not restore them after `useRealTimers`", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   await using world = await openTestApp(singleMember);
@@ -125,7 +125,7 @@ it('Intl.DateTimeFormat reads the virtual clock, unless it gets a date', async (
   expect([virtual, read()]).toEqual([['2025', '2025', '1970'], real]);
 });
 
-it('clears timers created through saved references to the real timer functions', async () => {
+it('a test app clears timers created through saved references to the real timer functions', async () => {
   await using world = await openTestApp(singleMember);
   const fired: string[] = [];
   const start = (name: string) =>
@@ -143,7 +143,7 @@ it('clears timers created through saved references to the real timer functions',
 it.each<[string, () => unknown]>([
   ['an HTTP response in memory', () => new ServerResponse({ method: 'GET' } as IncomingMessage).writeHead(200)],
   ['a write to standard output', () => promisify(write)(1, '')],
-])('allows %s', async (_, main) => {
+])('a test app does not report %s as real I/O', async (_, main) => {
   await expect((await openTestApp(singleMember, main)).close()).resolves.toBeUndefined();
 });
 
@@ -181,7 +181,7 @@ it.each([
       return state.seq++;
     }`,
   ],
-])('a second run of a seed gets the same ids from code like %s', async (file, source) => {
+])('an id generator modelled on %s returns the same ids for the same seed', async (file, source) => {
   const next = runInThisContext(`{${source}}`, `/node_modules/${file}`) as (fill: unknown) => unknown;
   const idOf = async (seed: number) => {
     await using world = await openTestApp({ ...singleMember, seed });

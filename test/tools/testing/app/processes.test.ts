@@ -85,7 +85,7 @@ it('messages keep their order under delays', async () => {
   expect(received).toEqual([1, 2, 3, 4, 5]);
 });
 
-it('restarts a program after a transient error, and fails the test on any other error', async () => {
+it('a test app restarts a program after a transient error, and fails on any other error', async () => {
   const { setTimeout: real } = globalThis;
   const errors = [new QuorateError('timeout', 'late'), new Error('wrong')];
   await expect(openTestApp({ ...singleMember, seed: 9 }, () => Promise.reject(errors.shift()))).rejects.toThrow(
@@ -117,7 +117,7 @@ it('withFaults times out a workload that hangs', async () => {
   await expect(world.withFaults(() => new Promise(() => {}), { timeoutMs: 500 })).rejects.toThrow(/500 ms[^]*seed 1/);
 });
 
-it("warns when a process calls another process's app, but not when the test does", async () => {
+it("a test app warns when a process uses another process's `App`, but not when the test does", async () => {
   let shared!: App;
   const warnings: string[] = [];
   await using world = await openTestApp(
@@ -133,7 +133,7 @@ it("warns when a process calls another process's app, but not when the test does
   expect(warnings).toEqual([expect.stringContaining('a calls the app of another process')]);
 });
 
-it('a power cut tears only the records that were not synced', async () => {
+it('a simulated power loss can lose only writes that were not synced', async () => {
   const left = new Set<string>();
   for (let seed = 0; seed < 30; seed++) {
     const files = tearingFiles(seededRandom(seed), async () => {});

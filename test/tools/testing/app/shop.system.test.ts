@@ -8,7 +8,7 @@ it("the shop's orders, charges and stock stay consistent under faults", async ()
   expect(await runShop({ seed: 2, ms: 3000 })).toMatch(/crashes|stops|freezes|isolate|partition/);
 });
 
-it('sends one mail for a sale that is published again after a long outage', async () => {
+it('the shop sends only one mail when a sale is republished after a long outage', async () => {
   const outside = { charge: async () => true, mail: vi.fn(async () => {}) };
   await using world = await openTestApp({ state: shopState, onError() {} }, (app) => startShop(app, outside));
   using append = vi.spyOn(Stream.prototype, 'append');

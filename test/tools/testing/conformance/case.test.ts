@@ -25,7 +25,7 @@ describe.each<[string, (call: () => unknown) => Promise<void>]>([
   });
 });
 
-it('a case that expects a given error fails for a copy of it', async () => {
+it('`rejects` fails when the thrown error is a copy rather than the expected instance', async () => {
   const copy = new ClosedError('the journal');
   await expect(rejects('append', closed, () => Promise.reject(copy))).rejects.toBeInstanceOf(ConformanceError);
 });

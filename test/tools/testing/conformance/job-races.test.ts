@@ -15,7 +15,7 @@ function casesWith(exactMaxJobs: boolean): readonly ConformanceCase[] {
   return jobEngineCases({ place: () => ({ open: () => engine }) });
 }
 
-it('an engine that exceeds maxJobs fails if it promises exactMaxJobs', async () => {
+it('a job engine that declares `exactMaxJobs` fails conformance if it exceeds `maxJobs`', async () => {
   expect(await failureOf(casesWith(true), NAME)).toMatch('3 jobs');
 });
 

@@ -63,7 +63,7 @@ describe('measureDetector compared with polling', () => {
 describe('measureDetector', () => {
   const timeout = (timeoutMs: number): FailureDetector => new FixedTimeout({ timeoutMs });
 
-  it('counts a false positive at its start, and truncates the last one at the end of the trace', () => {
+  it('counts a false positive that is still ongoing, and measures it up to the end of the trace', () => {
     // Suspected from 160 to 210, and from 360 until the trace ends at 400.
     const measured = measureDetector(timeout(150), traceOf(10, Infinity, 210, Infinity, Infinity), {
       warmUpHeartbeats: 0,

@@ -14,7 +14,7 @@ function measured(arrivals: readonly number[], warmUpHeartbeats: number) {
   );
 }
 
-it('counts false positives from the end of the warm-up to the last heartbeat', () => {
+it('`measureDetector` counts false positives between the warm-up and the last heartbeat', () => {
   // The process is suspected from 13 to 17, from 34 to 42, and from 55 on.
   expect(measured([0, 17, 21, Infinity, 42, Infinity, 67], 2)).toMatchObject({
     heartbeats: 5,
@@ -28,14 +28,14 @@ it('counts false positives from the end of the warm-up to the last heartbeat', (
   });
 });
 
-it('a heartbeat that was overtaken delays the detection of a crash', () => {
+it('a late, out-of-order heartbeat increases the measured crash detection time', () => {
   expect(measured([1, 27, 22, 31], 0)).toMatchObject({
     maxDetectionTimeMs: 30,
     detectionTimeMs: { value: (14 + 30 + 20 + 14) / 4 },
   });
 });
 
-it('all overtaken heartbeats that were sent before a crash delay its detection', () => {
+it('every out-of-order heartbeat sent before a crash increases the measured detection time', () => {
   expect(measured([1, 35, 38, 31], 0).detectionTimeMs.value).toBe((14 + 38 + 31 + 21) / 4);
 });
 
@@ -43,7 +43,7 @@ it('a heartbeat exactly at the deadline causes no false positive', () => {
   expect(measured([0, 13, 26, 30], 0)).toMatchObject({ mistakes: 0, mistakeDurationMs: { value: 0 } });
 });
 
-it('a suspicion begins no earlier than its heartbeat, and lasts while deadlines are in the past', () => {
+it('deadlines that are always in the past count as one false positive from the first heartbeat', () => {
   const sentAt = Float64Array.of(0, 10, 20, 30);
   const trace = { intervalMs: 10, sentAt, arrivedAt: sentAt.map((at) => at + 4) };
   const measure = (deadline: number) =>

@@ -67,12 +67,12 @@ function suite<State>(model: Model<State>, expected: Counts): void {
   });
 }
 
-it('finds a violation with two ballots when Paxos Commit ignores accepted values', () => {
+it('`explore` finds a violation in two-ballot Paxos Commit that ignores accepted values', () => {
   const { violation } = explore(paxosCommit({ managers: 2, acceptors: 1, ballots: 2, bug: 'ignoreAccepted' }));
   expect([violation?.name, violation?.path?.length]).toEqual(['all decide alike', 13]);
 });
 
-it('needs two ballots to find a violation when Paxos Commit decides without a majority', () => {
+it('`explore` needs two ballots to catch a Paxos Commit that decides without a majority', () => {
   const oneBallot = explore(paxosCommit({ managers: 2, acceptors: 3, ballots: 1, bug: 'oneAcceptor' }));
   expect([oneBallot.violation, oneBallot.complete]).toEqual([null, true]);
   if (!isThorough) return;
@@ -80,7 +80,7 @@ it('needs two ballots to find a violation when Paxos Commit decides without a ma
   expect([violation?.name, violation?.path?.length]).toEqual(['all decide alike', 14]);
 });
 
-it.runIf(isThorough)('uses under 80 bytes per state breadth-first, and under 23 depth-first', () => {
+it.runIf(isThorough)('`explore` uses under 80 bytes per state breadth-first, and under 23 depth-first', () => {
   const result = explore(twoPhaseCommit(6));
   expect(result.distinct).toBe(50_816);
   expect(result.tableBytes / result.distinct).toBeLessThan(80);

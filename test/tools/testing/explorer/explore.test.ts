@@ -93,13 +93,13 @@ it.each([
   ['a dead end', [[1, 2], [9]], [0], 'violated', null],
   ['a loop after another branch', [[1, 2], [9], [3], [9, 2]], [0], 'violated', 1],
   ['a loop from the second initial state', [[9], [2], [1]], [0, 1], 'violated', 0],
-])('evaluates `eventually` on a graph with %s', (_, edges, initial, outcome, loopsTo) => {
+])('`explore` evaluates an `eventually` property on a graph with %s', (_, edges, initial, outcome, loopsTo) => {
   expect(explore({ ...graph(edges, initial), eventually: { end: (at) => at === 9 } }).properties).toMatchObject([
     { outcome, loopsTo },
   ]);
 });
 
-it('prints a loop with the first action that leads to each state', () => {
+it('`formatPath` prints a looping counterexample with the first action that reaches each state', () => {
   const { violation } = explore<number, number>({
     initial: [0],
     next: (at, to) => [1, 3].forEach((by) => to(by, (at + by) % 2)),
@@ -116,7 +116,7 @@ it.each([
   [new Map([[1, 2]]), '[[1,2]]'],
   [Uint8Array.of(1, 2), '"2 bytes"'],
   [[7n, Infinity], '["7","Infinity"]'],
-])('prints the state %o', (state, text) => {
+])('`formatPath` prints the state %o', (state, text) => {
   expect(formatPath([{ action: 'start', state }])).toBe(`1. start\n   ${text}`);
 });
 

@@ -107,7 +107,7 @@ function echo(): MachineModel<'token', 'go', never, never, null> {
 it.each([
   ['', echo(), 4],
   [', with symmetry reduction', { ...echo(), symmetry: { groups: [['a', 'b']] } }, 3],
-])('finds a cycle of states that violates `eventually`%s', (_, model, distinct) => {
+])('`exploreMachines` finds a cycle of states that violates `eventually`%s', (_, model, distinct) => {
   const properties = [
     eventually<MachinesState<'token', null, null>>('the token is lost', ({ messages, commands }) => {
       return commands === 1 && messages.length === 0;
@@ -119,7 +119,7 @@ it.each([
   expect(violation!.loopsTo).toBe(1);
 });
 
-it('supports zero, one or several symmetry groups', () => {
+it('`exploreMachines` supports zero, one or several symmetry groups', () => {
   const count = (groups: readonly (readonly NodeId[])[]): number => {
     return exploreMachines(tokenModel({ nodes: ['a', 'b', 'c', 'd'], maxCommands: 1, symmetry: { groups } })).distinct;
   };
@@ -159,7 +159,7 @@ describe('renaming', () => {
   });
 });
 
-it('checks properties on the representative, and reports a path of real steps', () => {
+it('with symmetry reduction, a counterexample lists the actual states rather than renamed ones', () => {
   const always: TokenModel['always'] = {
     'never both': ({ nodes }) => Object.values(nodes).some(({ state }) => !state.kept),
   };
@@ -218,7 +218,7 @@ it.each([
       history: renameMarked,
     },
   ],
-])('renames disks, pending writes, held effects and the history %s', (_, prefix, functions) => {
+])('symmetry reduction renames node ids in disks, pending writes, effects and history %s', (_, prefix, functions) => {
   const nodes = ['a', 'b', 'c'];
   const { distinct } = exploreMachines({ ...signing(nodes, prefix), symmetry: { groups: [nodes], ...functions } });
   expect(distinct).toBe(exploreMachines(signing(['a'], prefix)).distinct);

@@ -160,7 +160,7 @@ describe('network models', () => {
     expect(exploreMachines({ ...pair({ maxInFlight: 0 }), nodes: ['a'] }).distinct).toBe(1);
   });
 
-  it('drops only messages without effect when the model is monotonic', () => {
+  it('with `monotonic`, prunes only the messages that have no effect', () => {
     const model = { ...pair({ maxInFlight: 2 }, [1, 0, 0, 2]), monotonic: true };
     expect(received(model)).toEqual(['', '1', '12', '2', '21']);
   });
@@ -298,7 +298,7 @@ describe('timers and random draws', () => {
     ['bigint', (drawn: number) => BigInt(drawn)],
     ['Set', (drawn: number) => new Set([drawn])],
     ['Map', (drawn: number) => new Map([['drawn', drawn]])],
-  ])('explores each pair of draws that affects only a %s inside a message', (_, wrap) => {
+  ])('explores every pair of random values, even if they change only a %s inside a message', (_, wrap) => {
     const model = reacting(({ type }, random) => {
       const draw = () => wrap(Math.round(nextRandom(random)));
       return type === 'command' ? { messages: [{ to: 'n', message: [draw(), draw()], after: 0 }] } : {};

@@ -11,7 +11,7 @@ const ASCENDING = [
   [Uint8Array.of(), Uint8Array.of(1, 2), Uint8Array.of(1, 3), {}, { a: 1 }, { a: 2 }, { b: 1 }],
 ].flat();
 
-it('orders plain data by structure', () => {
+it('`compareValues` orders plain data structurally, and treats copies as equal', () => {
   const copies = structuredClone(ASCENDING);
   expect(ASCENDING.map((a) => copies.map((b) => Math.sign(compareValues(a, b))))).toEqual(
     ASCENDING.map((_a, i) => copies.map((_b, k) => Math.sign(i - k))),

@@ -22,16 +22,16 @@ it.each([
   [4, 2, 15],
   [4, 3, 15],
   [5, 1, 21],
-])('%i counters with %i sort keys have %i states', (size, keys, distinct) => {
+])('symmetry reduction of %i counters with %i sort keys leaves %i distinct states', (size, keys, distinct) => {
   expect(explore(counters(size, (count) => count % keys))).toMatchObject({ distinct, violation: null });
 });
 
-it('keeps component indexes consistent along a counterexample', () => {
+it('symmetry reduction keeps component indexes consistent along a counterexample', () => {
   const { violation } = explore({ ...counters(3, () => 0), always: { low: (counts) => !counts.includes(2) } });
   expect(violation!.path!.map(({ state }) => state.join(''))).toEqual(['000', '100', '200']);
 });
 
-it('finds a cycle between symmetric states that violates `eventually`', () => {
+it('`explore` finds a cycle between symmetric states that violates `eventually`', () => {
   const token: Model<{ at: number; kept: boolean }> = {
     initial: [0, 1].map((at) => ({ at, kept: false })),
     next: ({ at, kept }, to) => {

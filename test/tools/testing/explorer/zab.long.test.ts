@@ -77,17 +77,20 @@ describe.runIf(isThorough)('Zab with a planted bug', () => {
     mayName: (id, leader, epoch) => leader === (id === 'n2' || epoch > 1 ? 'n2' : 'n1'),
   } satisfies ZabModelOptions;
 
-  it.each(['prefix', 'agreement'] as const)('violates %s when a follower that is ahead is counted', (name) => {
-    const steps = counterexampleFor(name, zab({ ...inTurn, bug: broadcastBugs.aheadCounted }));
-    expect(steps).toMatch(/ackEpoch {"newEpoch":3,"epoch":2/);
-  });
+  it.each(['prefix', 'agreement'] as const)(
+    "violates %s when the leader's quorum includes a follower with a newer history",
+    (name) => {
+      const steps = counterexampleFor(name, zab({ ...inTurn, bug: broadcastBugs.aheadCounted }));
+      expect(steps).toMatch(/ackEpoch {"newEpoch":3,"epoch":2/);
+    },
+  );
 
   it('loses delivered updates when NEWLEADER is acknowledged before it is durable', () => {
     const steps = counterexampleFor('prefix', zab({ ...inTurn, ...slowDisk, bug: broadcastBugs.earlyAck }));
     expect(steps).toMatch(/crash and restart, 0 of 1 pending writes kept/);
   });
 
-  it('delivers an update without the refused one before it when the order is not checked', () => {
+  it('violates local primary order after a rejected update when the order check is removed', () => {
     const bug = broadcastBugs.orderNotChecked;
     const model = symmetric({ servers: 2, epochs: 1, updates: 3, window: 1, network: twoInFlight, bug });
     expect(counterexampleFor('local primary order', model)).toMatch(/"epoch":2,"id":3/);

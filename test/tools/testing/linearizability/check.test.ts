@@ -165,12 +165,12 @@ describe('checkLinearizability', () => {
     });
   });
 
-  it('accepts an order that it finds with its last step', () => {
+  it('returns `ok` when the search finishes in exactly `maxSteps` steps', () => {
     const history = [1, 2, 3].map((value) => ok(value, [0, 1], write(value), undefined));
     expect(checkLinearizability(history, registerModel(), { maxSteps: 3 }).verdict).toBe('ok');
   });
 
-  it('distinguishes equal calls by outputs that are not plain data', () => {
+  it('distinguishes calls with equal inputs by non-plain outputs such as Dates', () => {
     const history = [2, 1, 0].map((time, at) => ok(at, [0, 1 + at], 'tick', new Date(time)));
     const result = checkLinearizability<number, string, Date>(history, {
       init: () => 0,

@@ -110,12 +110,12 @@ it.each([
   [{ size: 7 }, '{&quot;size&quot;:7}'],
   [null, 'null'],
   [new Error('<&>\0'), 'Error: &lt;&amp;&gt;\ufffd'],
-])('labels a call that returned %j', (output, text) => {
+])('`renderTimeline` labels a call with its input and its output %j', (output, text) => {
   const page = renderTimeline([ok(1, [0, 1], 5, output)], { verdict: 'ok', steps: 1, orders: new Map() });
   expect(page).toContain(`>5 → ${text}</text>`);
 });
 
-it('draws only the first `maxOperations` of a valid history, and overlaps touching calls', () => {
+it('`renderTimeline` draws at most `maxOperations` calls, and overlaps calls that share a timestamp', () => {
   const history = [3, 2, 1].map((at) => ok(at, [at, at + 1], write(at), undefined));
   const page = renderTimeline(history, checkLinearizability(history, registerModel()), { maxOperations: 2 });
   const first = bar(page, 'write 1');

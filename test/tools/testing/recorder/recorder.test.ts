@@ -226,7 +226,7 @@ describe('replay rules', () => {
     expect(mismatch).toMatch('message 1 to b on channel c (at 0 ms): expected 2, got 1');
   });
 
-  it('rejects a covering message that is sent before the input it acknowledges', async () => {
+  it('reports a mismatch when a cumulative acknowledgement precedes the input it acknowledges', async () => {
     const { mismatch } = await replayScript(single, (_message, send) => send(3), { covers });
     expect(mismatch).toMatch('message 1 to b on channel c (at 0 ms): expected 1, got 3');
   });
@@ -358,7 +358,7 @@ describe('raftReplayRules', () => {
     expect(normalise!({ ...late, term: 3 }, 'raft', 'b')).not.toEqual(normalise!(late, 'raft', 'b'));
   });
 
-  it('lets an acknowledgement cover only lower acknowledgements in the same term', () => {
+  it('`covers` lets an acknowledgement replace only lower acknowledgements of the same term', () => {
     expect(covers!({ ...ack, matchIndex: 8 }, ack)).toBe(true);
     expect(covers!(ack, { ...ack, matchIndex: 8 })).toBe(false);
     expect(covers!({ ...ack, term: 3, matchIndex: 8 }, ack)).toBe(false);

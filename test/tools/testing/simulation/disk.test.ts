@@ -15,7 +15,7 @@ function replace(target: Disk, checkpoint: string, keepFrom: number, ...carry: r
   target.completeNext();
 }
 
-it('completes an append only once it is durable', () => {
+it('a simulated disk completes an append only once the records are durable', () => {
   const target: Disk = new SimulatedDisk(() => {});
   let done = 0;
   target.append([1, 2], () => done++);
@@ -30,7 +30,7 @@ it('a checkpoint replaces the records that `keep` rejects', () => {
   expect([target.checkpoint, target.records]).toEqual(['up to 2', [100, 3, 4]]);
 });
 
-it('applies a checkpoint and a later append in order', () => {
+it('a simulated disk applies a checkpoint and a later append in order', () => {
   const target = disk(1, 2);
   target.replace({ checkpoint: 'up to 1', keep: (record) => record > 1, carry: [] }, () => {});
   target.append([3], () => {});
@@ -39,7 +39,7 @@ it('applies a checkpoint and a later append in order', () => {
   expect([target.checkpoint, target.records]).toEqual(['up to 1', [2, 3]]);
 });
 
-it('applies a checkpoint entirely or not at all in a crash', () => {
+it('a simulated disk applies a checkpoint entirely or not at all in a crash', () => {
   const seen = new Set<string>();
   for (let draw = 0; draw < 1; draw += 0.05) {
     const target = disk(1, 2);
@@ -50,7 +50,7 @@ it('applies a checkpoint entirely or not at all in a crash', () => {
   expect([...seen].sort()).toEqual(['["up to 1",[2]]', '[null,[1,2]]']);
 });
 
-it('reports how many pending operations and records survived a crash', () => {
+it('a simulated disk reports how many pending operations and records survived a crash', () => {
   const target = disk();
   target.append([1, 2, 3, 4], () => {});
   expect(target.crash(() => 0.9)).toEqual({ operations: 1, records: 0 });
@@ -69,14 +69,14 @@ it('a crash that loses one append also loses all later appends', () => {
   expect(target.records).toEqual([1]);
 });
 
-it('has no checkpoint and no records when it is wiped', () => {
+it("`wipe` removes a simulated disk's checkpoint and records", () => {
   const target = disk(1, 2);
   replace(target, 'up to 1', 2);
   target.wipe();
   expect([target.checkpoint, target.records]).toEqual([null, []]);
 });
 
-it('truncates a torn tail once, and keeps records appended afterwards', () => {
+it('a simulated disk truncates a torn tail once, and keeps records appended afterwards', () => {
   const target = disk(1, 2);
   target.flipBits(1);
   target.open();
@@ -85,7 +85,7 @@ it('truncates a torn tail once, and keeps records appended afterwards', () => {
   expect([target.open(), target.records]).toEqual([true, [1, 3]]);
 });
 
-it('refuses to open with a corrupt middle record, even if the last record is corrupt too', () => {
+it('a simulated disk fails to open with a corrupt middle record, even if the last is corrupt too', () => {
   const target = disk(1, 2, 3);
   target.flipBits(0.5);
   target.flipBits(1);
@@ -99,13 +99,13 @@ it('a bit flip makes only the affected record unreadable', () => {
   expect(target.checkpointReadable).toBe(true);
 });
 
-it('still opens after a bit flip when the disk holds a single record', () => {
+it('a simulated disk with a single record still opens after a bit flip', () => {
   const target = disk(1);
   target.flipBits(0);
   expect(target.open()).toBe(true);
 });
 
-it('refuses to open with a corrupt checkpoint until the checkpoint is replaced', () => {
+it('a simulated disk fails to open until its corrupt checkpoint is replaced', () => {
   const target = disk(1, 2);
   replace(target, 'up to 1', 2);
   target.flipBits(0);
@@ -114,7 +114,7 @@ it('refuses to open with a corrupt checkpoint until the checkpoint is replaced',
   expect([target.checkpointReadable, target.open()]).toEqual([true, true]);
 });
 
-it('opens again once a checkpoint has dropped the corrupt record', () => {
+it('a simulated disk opens again once a checkpoint has dropped the corrupt record', () => {
   const target = disk(1, 2, 3);
   target.flipBits(0);
   expect(target.open()).toBe(false);
@@ -122,14 +122,14 @@ it('opens again once a checkpoint has dropped the corrupt record', () => {
   expect([target.open(), target.records]).toEqual([true, [2, 3]]);
 });
 
-it('refuses to open when a checkpoint keeps a corrupt record, even as the last record', () => {
+it('a simulated disk fails to open when a checkpoint retains a corrupt record, even the last', () => {
   const target = disk(7, 8, 1);
   target.flipBits(0.5);
   replace(target, 'checkpoint', 8, 100);
   expect([target.records, target.open()]).toEqual([[100, 8], false]);
 });
 
-it('does not mistake a corrupt checkpoint without records for a torn write', () => {
+it('a simulated disk without records does not mistake a corrupt checkpoint for a torn write', () => {
   const target = disk(1);
   replace(target, 'up to 1', 2);
   target.flipBits(1);

@@ -27,11 +27,11 @@ function faults(weights: Partial<NemesisWeights>, durationMs = 100_000, seed = 1
   return nemesis({ seed, nodes, durationMs, weights: { ...never, ...weights } }).map(({ fault }) => fault);
 }
 
-it('generates no faults when all fault types are disabled', () => {
+it('`nemesis` generates no faults when all fault types are disabled', () => {
   expect(faults({})).toEqual([]);
 });
 
-it('generates the same faults for the same seed, and different faults for another seed', () => {
+it('`nemesis` generates the same faults for the same seed, and different faults for another seed', () => {
   const drawn = [1, 1, 2].map((seed) => JSON.stringify(nemesis({ seed, nodes, durationMs: 10_000 })));
   expect(drawn[0]).toBe(drawn[1]);
   expect(drawn[0]).not.toBe(drawn[2]);
@@ -52,14 +52,14 @@ it.each([
   expect(drawn.length).toBeLessThan(1100);
 });
 
-it('keeps fault durations within the configured range', () => {
+it('`nemesis` keeps fault durations within the configured range', () => {
   for (const fault of faults({ pauseEveryMs: 100, pauseMs: [20, 30] })) {
     expect((fault as Fault & { type: 'pause' }).ms).toBeGreaterThanOrEqual(20);
     expect((fault as Fault & { type: 'pause' }).ms).toBeLessThan(30);
   }
 });
 
-it('schedules a crash every `crashEverySteps` steps on average', () => {
+it('`nemesis` schedules a crash every `crashEverySteps` steps on average', () => {
   const drawn = nemesis({ seed: 1, nodes, durationMs: 1000, weights: { ...never, crashEverySteps: 100 } });
   const steps = drawn.map((timed) => ('afterStep' in timed ? timed.afterStep : NaN));
   expect(steps.every((step, i) => step > (steps[i - 1] ?? 0))).toBe(true);
@@ -67,7 +67,7 @@ it('schedules a crash every `crashEverySteps` steps on average', () => {
   expect(steps.at(-1)! / steps.length).toBeLessThan(110);
 });
 
-it('loses only a minority of the disks, and never corrupts the last record', () => {
+it('`nemesis` destroys only a minority of the disks, and never corrupts the last record', () => {
   for (const seed of seedsFor(20, 200)) {
     const drawn = faults({ lostDiskEveryMs: 100 }, 10_000, seed);
     const lost = drawn.filter((fault) => fault.type === 'bitFlip' || fault.type === 'diskFailure');
@@ -77,7 +77,7 @@ it('loses only a minority of the disks, and never corrupts the last record', () 
   }
 });
 
-it('counts wiped disks towards the limit on lost disks', () => {
+it('`nemesis` counts wiped disks towards the limit on lost disks', () => {
   for (const seed of seedsFor(20, 200)) {
     const drawn = faults({ lostDiskEveryMs: 2000, wipeEveryMs: 100 }, 10_000, seed);
     const gone = drawn.flatMap((fault) => (fault.type === 'crash' || !('node' in fault) ? [] : fault.node));
@@ -116,6 +116,6 @@ describe('generated partitions', () => {
   });
 });
 
-it('rejects a negative `durationMs`', () => {
+it('`nemesis` rejects a negative `durationMs`', () => {
   expect(() => nemesis({ seed: 1, nodes, durationMs: -1 })).toThrow(/durationMs/);
 });

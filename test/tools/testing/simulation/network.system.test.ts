@@ -129,7 +129,7 @@ describe('restoring links with `mend`', () => {
     expect(probes.texts('b')).toEqual([]);
   });
 
-  it('immediately delivers the messages held by a clog', () => {
+  it('immediately delivers the messages buffered by a `clog` fault', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'clog', links: link, ms: 1000 });
     probes.send('a', 'b', 'held up');
@@ -138,7 +138,7 @@ describe('restoring links with `mend`', () => {
     expect(probes.texts('b')).toEqual(['held up']);
   });
 
-  it('the expiry of a repaired clog does not end a later clog', () => {
+  it('a new `clog` fault is not ended by the expiry of an earlier, already repaired `clog`', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'clog', links: link, ms: 10 });
     probes.simulation.mend(link);

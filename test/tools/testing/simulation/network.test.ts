@@ -25,7 +25,7 @@ it('a link is cut in one direction until the last of its cuts ends', () => {
 });
 
 it.each(['restore', 'heal'] as const)(
-  '%s delivers held messages in order, even after a second clog and a cut',
+  "`%s` delivers a link's buffered messages in order, even after a second `clog` and a `cut`",
   (end) => {
     const { network, arrived } = clogged();
     network.clog(LINK);
@@ -36,14 +36,14 @@ it.each(['restore', 'heal'] as const)(
   },
 );
 
-it('held messages do not cross a cut', () => {
+it('messages buffered by `clog` are not delivered if the link is cut before their release', () => {
   const { network, arrived, unclog } = clogged();
   network.cut(LINK);
   unclog();
   expect(arrived).toEqual([]);
 });
 
-it('the end of an earlier clog does not end a later one', () => {
+it('ending an already healed `clog` does not release the messages buffered by a later `clog`', () => {
   const { network, arrived, unclog, send } = clogged();
   network.heal();
   network.clog(LINK);

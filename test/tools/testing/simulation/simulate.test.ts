@@ -51,7 +51,7 @@ function failureOf(run: () => unknown): SimulationError {
   throw new Error('nothing failed');
 }
 
-it('adds up the runs of all seeds', () => {
+it('`simulate` sums the run, command and step counts of all seeds', () => {
   const runs = [4, 5, 6].map((seed) => simulate({ ...model, seed, seeds: 1 }));
   expect(new Set(runs.map(({ trace }) => trace)).size).toBe(3);
   expect(simulate(model)).toMatchObject({
@@ -61,11 +61,11 @@ it('adds up the runs of all seeds', () => {
   });
 });
 
-it('issues no commands during `settleMs`', () => {
+it('`simulate` issues no commands during `settleMs`', () => {
   expect(simulate({ ...model, durationMs: 0 }).commands).toBe(0);
 });
 
-it('restarts crashed nodes from disk before `healed`, and omits lost nodes', () => {
+it('`simulate` restarts crashed nodes from disk before calling `healed`, and omits lost nodes', () => {
   const seen: unknown[] = [];
   const faults = [crash('b', 0, Infinity), crash('a', 99)];
   simulate({ ...model, nodes: ['a', 'b'], seeds: 1, faults }, () => ({
@@ -75,7 +75,7 @@ it('restarts crashed nodes from disk before `healed`, and omits lost nodes', () 
 });
 
 it.each<TimedFault>([crash('b', 3), { afterStep: 1, fault: { type: 'crash', node: 'b', downMs: 500 } }])(
-  'checks each invariant on the running nodes, and shrinks the faults to %j',
+  '`simulate` checks each invariant on the running nodes, and shrinks the faults to %j',
   (needed) => {
     const always: Options['always'] = { fine: () => true, 'b runs': ({ nodes }) => 'b' in nodes };
     const error = failureOf(() => simulate({ ...model, always, faults: [crash('a', 1), needed, crash('c', 99)] }));
@@ -84,7 +84,7 @@ it.each<TimedFault>([crash('b', 3), { afterStep: 1, fault: { type: 'crash', node
   },
 );
 
-it('does not shrink to a failure of another kind', () => {
+it('`simulate` does not shrink the faults to a set that fails with a different error', () => {
   const faults = [crash('a', 1), crash('b', 2, Infinity)];
   const healed = (hosts: readonly unknown[]): void => {
     throw hosts.length < 3 ? new RangeError('one is lost') : new TypeError('another');
@@ -94,13 +94,13 @@ it('does not shrink to a failure of another kind', () => {
   expect(error.faults).toEqual([faults[1]]);
 });
 
-it('reports the events before a failure, even if they contain a bigint', () => {
+it('`simulate` reports the events before a failure, even if they contain a bigint', () => {
   const { recent } = failureOf(() => simulate({ ...model, nodes: ['a'], always: { never: () => false } }));
   expect(recent).toBe('0.000 a {"type":"start"}\n0.000 a {"type":"command","command":"0"}');
 });
 
 it.each([{ eventually: { never: () => false } }, { properties: [always('never', () => false)] }])(
-  'warns of rules that only the explorer checks: %j',
+  '`simulate` warns that it does not check the explorer-only properties %j',
   (rules) => {
     const warnings = catchWarnings();
     simulate({ ...model, ...rules });

@@ -10,7 +10,7 @@ import {
 import { Probes } from './probe.js';
 import { nodes, NOISY, busyRun } from './simulation-setup.js';
 
-it('calls `onEvent` for every step and fault', () => {
+it('a simulation calls `onEvent` for every step and fault', () => {
   const events: TraceEvent[] = [];
   const { simulation } = busyRun(1, (event) => events.push(event));
   const inputs = ['message', 'command', 'stored', 'peer', 'wake'];
@@ -18,7 +18,7 @@ it('calls `onEvent` for every step and fault', () => {
   for (const type of ['crash', 'pause', 'stall', 'start']) expect(events.map(({ what }) => what.type)).toContain(type);
 });
 
-it('describes the last hundred events, oldest first', () => {
+it('`describeRecent` lists the last 100 events, oldest first', () => {
   const events: TraceEvent[] = [];
   const { simulation } = busyRun(1, (event) => events.push(event));
   const lines = simulation.describeRecent().split('\n');
@@ -29,7 +29,7 @@ it('describes the last hundred events, oldest first', () => {
   );
 });
 
-it('stops at the first step that violates an invariant', () => {
+it('a simulation stops at the first step that violates an invariant', () => {
   const probes = new Probes();
   probes.checked = (host) => {
     if (host.state().inputs.length === 3) throw new InvariantViolation('three are too many');
@@ -39,7 +39,7 @@ it('stops at the first step that violates an invariant', () => {
   expect(probes.simulation.steps).toBe(3);
 });
 
-it('throws when a machine never stops producing effects', () => {
+it('a simulation throws when a machine never stops producing effects', () => {
   const probes = new Probes();
   probes.command('a', { type: 'spin' });
   expect(() => probes.simulation.run(10)).toThrow('a keeps producing effects');
@@ -55,7 +55,7 @@ it('`heal` cancels future faults and restarts crashed nodes', () => {
   expect([probes.starts.get('a'), probes.starts.get('b')]).toEqual([1, 2]);
 });
 
-it("calls `onSend` with each message's send and arrival times", () => {
+it("a simulation calls `onSend` with each message's send and arrival times", () => {
   const sent: SentMessage[] = [];
   const probes = new Probes({ onSend: (message) => sent.push(message) }, { latencyMs: [3, 3] });
   probes.simulation.run(1);
@@ -91,14 +91,14 @@ it('an early recovery from one crash does not shorten the downtime of the next',
   expect(probes.host('a').up).toBe(false);
 });
 
-it('does not recover a node whose disk is lost', () => {
+it('a simulation does not recover a node whose disk is lost', () => {
   const probes = new Probes();
   probes.simulation.fault({ type: 'crash', node: 'a', downMs: Infinity });
   probes.simulation.recover('a');
   expect(probes.host('a').up).toBe(false);
 });
 
-it('notifies a peer of a crash about half of the time', () => {
+it("a simulation notifies a crashed node's peer in about half of all runs", () => {
   let hints = 0;
   for (let seed = 1; seed <= 200; seed++) {
     const probes = new Probes({ seed });
@@ -112,7 +112,7 @@ it('notifies a peer of a crash about half of the time', () => {
   expect(hints).toBeLessThan(130);
 });
 
-it('sends no peer notifications when `peerNotices` is false', () => {
+it('a simulation sends no peer notifications when `peerNotices` is false', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const probes = new Probes({ seed, peerNotices: false });
     probes.simulation.fault({ type: 'crash', node: 'a', downMs: 10 });
@@ -121,7 +121,7 @@ it('sends no peer notifications when `peerNotices` is false', () => {
   }
 });
 
-it('rejects a negative `seed`', () => {
+it('a simulation rejects a negative `seed`', () => {
   expect(() => new Probes({ seed: -1 })).toThrow(/seed/);
 });
 

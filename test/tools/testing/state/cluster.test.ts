@@ -39,7 +39,7 @@ it('`isRunning` is false while a member is stopping or starting', async () => {
   expect(cluster.member('a').isRunning).toBe(true);
 });
 
-it('rejects invalid arguments with a message that explains the fix', async () => {
+it('a test cluster rejects invalid arguments with a message that explains the fix', async () => {
   await expect(openTestCluster(booking, { members: 0 })).rejects.toThrow(/members is 0/);
   await expect(openTestCluster(booking, { members: ['a', 'a'] })).rejects.toThrow(/"a".*only once/);
   await using cluster = await openTestCluster(booking);

@@ -35,7 +35,7 @@ it.each([
   [{ loss: 0.6 }, []],
   [{ loss: 0.4, duplication: 0.4 }, [0]],
   [{ duplication: 0.6, maxDelayMs: 20 }, [10, 10]],
-])('with %o a message arrives at %j', async (disturbances, times) => {
+])('under the network conditions %o, a message arrives at the times %j', async (disturbances, times) => {
   const { clock, arrivals } = await sentWith(disturbances);
   await clock.run(20);
   expect(arrivals).toEqual(times);

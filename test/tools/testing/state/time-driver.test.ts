@@ -7,7 +7,7 @@ function setUp() {
   return { clock: timeline.clock, driver: new TimeDriver(timeline), never: new Promise<never>(() => {}) };
 }
 
-it('rejects a pending call when no timers remain, without moving the clock', async () => {
+it('the time driver rejects a pending call when no timers remain, without advancing the clock', async () => {
   const { clock, driver, never } = setUp();
   await expect(driver.call(never)).rejects.toMatchObject({ code: 'timeout' });
   expect(clock.now()).toBe(0);

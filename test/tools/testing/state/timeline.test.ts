@@ -6,7 +6,7 @@ function runUntil(timeline: Timeline, limit: number): void {
   while (timeline.step(limit, true));
 }
 
-it('skips idle time without heartbeat timers observing a gap', () => {
+it('`Timeline` skips idle time without heartbeat timers observing a gap', () => {
   const timeline = new Timeline(0, 1000);
   const clock = timeline.protocolClock;
   const beats: number[] = [];
@@ -40,7 +40,7 @@ it('fires a short timer on time when it is set after a long wait', () => {
   expect(firedAt).toBe(DAY_MS + 20_000);
 });
 
-it('advances even for a delay below floating-point precision', () => {
+it('`Timeline` advances even for a delay below floating-point precision', () => {
   const timeline = new Timeline(0, 1000);
   runUntil(timeline, DAY_MS);
   timeline.clock.after(1e-12, () => {});

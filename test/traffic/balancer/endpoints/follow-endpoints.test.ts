@@ -368,7 +368,7 @@ it.each([
   [new ClosedError('the source'), 0],
   [new DOMException('aborted', 'AbortError'), 0],
   [new Error('broken'), 1],
-])('a source that ends with %s is logged %i times', (error, times) => {
+])('`sourceReporter` logs the endpoint source error %s %i times', (error, times) => {
   const log = vi.fn();
   sourceReporter({ log }, {})(error);
   expect(log).toHaveBeenCalledTimes(times);

@@ -266,7 +266,7 @@ describe('ConnectionLimits', () => {
     expect(() => limitsOf([], { [option]: value })).toThrow(InvalidOptionError);
   });
 
-  it('starts from zero for a removed server that is re-added after its last request ends', () => {
+  it("resets a removed server's in-flight count once its last request ends, so it can be re-added", () => {
     const limits = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1 });
     for (let round = 0; round < 2; round++) {
       limits.add('a');

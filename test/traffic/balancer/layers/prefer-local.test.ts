@@ -59,7 +59,7 @@ describe('PreferLocal', () => {
     [1, 0.25],
     [0.1, 1],
   ])(
-    'with %d of all clients and a quarter of all nodes, %d of the requests stay local',
+    'with `localShareOfClients` %d and a quarter of the nodes local, `localShare` is %d',
     (localShareOfClients, share) => {
       const balancer = zones({ localShareOfClients });
       addNodes(balancer, 'a', 2);

@@ -69,7 +69,7 @@ describe.each(['retrying', 'hedged'])('a retry of %s that waits for a full serve
   });
 });
 
-it('a hedge that fails does not queue while the first attempt runs', async () => {
+it('`hedged` does not queue a retry of a failed hedge while the first attempt is in flight', async () => {
   const { clock, limits, held, send, options } = oneDeadOneFull();
   held.done();
   limits.pick().done();
@@ -81,17 +81,20 @@ it('a hedge that fails does not queue while the first attempt runs', async () =>
   expect(await result).toBe('b');
 });
 
-it.each(['a', 'b'])('every request that ends in the group of %s wakes the shared queue', async (node) => {
-  const clock = new VirtualClock();
-  const make = () => new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock });
-  const balancer: Balancer = new Backups({ make, isBackup: (name) => name === 'b' });
-  for (const name of 'ab') balancer.add(name);
-  balancer.setAvailable(node === 'a' ? 'b' : 'a', false);
-  let lease = balancer.pick();
-  for (let i = 0; i < 3; i++) {
-    const next = balancer.acquire!();
-    lease.done();
-    lease = await next;
-    expect(lease.node).toBe(node);
-  }
-});
+it.each(['a', 'b'])(
+  'with per-group ConnectionLimits, each request that ends on node %s admits a queued request',
+  async (node) => {
+    const clock = new VirtualClock();
+    const make = () => new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock });
+    const balancer: Balancer = new Backups({ make, isBackup: (name) => name === 'b' });
+    for (const name of 'ab') balancer.add(name);
+    balancer.setAvailable(node === 'a' ? 'b' : 'a', false);
+    let lease = balancer.pick();
+    for (let i = 0; i < 3; i++) {
+      const next = balancer.acquire!();
+      lease.done();
+      lease = await next;
+      expect(lease.node).toBe(node);
+    }
+  },
+);

@@ -81,22 +81,25 @@ it.each([
   ['hangs', 'hanging', 'timeout', 'no answer within 200 ms'],
   ['returns the wrong body', 'strange', 'health-check-failed', '"starting"'],
   ['sends an endless body', 'endless', 'health-check-failed', 'in its first 65536 bytes'],
-] as const)('marks a server unhealthy while it %s, and healthy after it recovers', async (_, mood, code, message) => {
-  const { server, state } = await startSwitchableServer();
-  const watch = new HealthWatcher(mood === 'hanging' ? { timeoutMs: 200 } : {});
-  watch.checks.add(server.node);
-  await watch.results(3);
-  expect(watch.changes).toEqual([]);
-  state.mood = behaviours[mood];
-  await watch.until(server.node, false);
-  expect(isQuorateError(watch.error(server.node), code)).toBe(true);
-  expect((watch.error(server.node) as Error).message).toContain(message);
-  state.mood = behaviours.well;
-  await watch.until(server.node, true);
-  await watch.checks.close();
-  await server.idle();
-  expect(watch.changes).toEqual(['down', 'up']);
-});
+] as const)(
+  'health checks mark a server unhealthy while it %s, and healthy after it recovers',
+  async (_, mood, code, message) => {
+    const { server, state } = await startSwitchableServer();
+    const watch = new HealthWatcher(mood === 'hanging' ? { timeoutMs: 200 } : {});
+    watch.checks.add(server.node);
+    await watch.results(3);
+    expect(watch.changes).toEqual([]);
+    state.mood = behaviours[mood];
+    await watch.until(server.node, false);
+    expect(isQuorateError(watch.error(server.node), code)).toBe(true);
+    expect((watch.error(server.node) as Error).message).toContain(message);
+    state.mood = behaviours.well;
+    await watch.until(server.node, true);
+    await watch.checks.close();
+    await server.idle();
+    expect(watch.changes).toEqual(['down', 'up']);
+  },
+);
 
 it.each([
   ['HTTP', httpCheck({ bodyMatch: 'up' })],
@@ -133,7 +136,7 @@ it('a hanging server passes the TCP check, since its kernel still accepts connec
   expect(watch.checks.isHealthy(server.node)).toBe(true);
 });
 
-it('marks only the failing servers as unhealthy among many', async () => {
+it('health checks of many servers mark only the failing servers as unhealthy', async () => {
   const servers = await Promise.all(Array.from({ length: 20 }, () => startSwitchableServer()));
   const watch = new HealthWatcher({ maxConcurrent: 4 });
   for (const { server } of servers) watch.checks.add(server.node);

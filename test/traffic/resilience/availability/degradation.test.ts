@@ -91,7 +91,7 @@ it('setLevel() resets the `calmMs` timer', () => {
   expect(degradation.status().level).toBe(2);
 });
 
-it('holds each level for a custom `calmMs`', () => {
+it('Degradation holds each level for a custom `calmMs`', () => {
   const clock = new VirtualClock();
   const degradation = new Degradation({ levels: [0.7, 0.9], features: {}, calmMs: 70, clock });
   degradation.report(1);

@@ -244,13 +244,13 @@ it("force(null) resets a breaker's open time to `openMs`", async () => {
   expect(breaker.status().retryAfterMs).toBe(1000);
 });
 
-it('honours an `openMs` above one minute, using the time passed to enter()', async () => {
+it('CircuitBreaker honours an `openMs` above one minute, using the time passed to `enter`', async () => {
   const { breaker } = setUp({ openMs: 90_000 });
   await failTwice(breaker);
   expect([89_999, 90_000].map((now) => breaker.enter(now) !== 0)).toEqual([false, true]);
 });
 
-it('keeps recorded failures when status() reads an earlier time', () => {
+it('CircuitBreaker keeps recorded failures when `status` is called at an earlier clock time', () => {
   const { breaker } = setUp();
   breaker.leave(breaker.enter(), 'failed', 3000);
   expect(breaker.status().failures).toBe(1);

@@ -96,7 +96,7 @@ it.each([
   expect(times).toEqual(expected);
 });
 
-it('returns a Response to the caller even if the classifier callback throws', async () => {
+it("each policy returns the task's Response even if its error classifier throws", async () => {
   catchWarnings();
   const judge = (error: unknown): never => (error as { cause: { code: never } }).cause.code;
   for (const policy of [
@@ -111,7 +111,7 @@ it('returns a Response to the caller even if the classifier callback throws', as
   }
 });
 
-it('a breaker counts a slow call that returns a 429', async () => {
+it('CircuitBreaker counts a call slower than `slowCallMs` as a failure even if it returns 429', async () => {
   const clock = new VirtualClock();
   const breaker = new CircuitBreaker({ slowCallMs: 10, clock });
   await breaker.run(() => clock.run(11).then(() => new Response(null, { status: 429 })));

@@ -101,7 +101,7 @@ it('backOff waits for the fixed delay plus jitter, and honours its signal', asyn
   await expect(backOff(0, { signal: AbortSignal.abort(new Error('enough')) })).rejects.toThrow('enough');
 });
 
-it("does not retry an unknown outcome even if the error's cause had no effect", async () => {
+it("Retry does not retry an `unknown` outcome even if the error's cause had no effect", async () => {
   const error = Object.assign(new TimeoutError('it', 1), { cause: new OverloadedError('a part of it', 1) });
   expect(await attempts([error])).toEqual([[0], error]);
 });
@@ -110,7 +110,7 @@ it.each([
   [504, false, 2],
   [505, false, 0],
   [504, true, 0],
-])('a returned %i (aborted: %s) is retried %i times', async (status, aborts, retries) => {
+])('Retry retries a Response with status %i (caller aborted: %s) %i times', async (status, aborts, retries) => {
   const caller = new AbortController();
   const retry = new Retry({ idempotent: true, backoffMs: 0, clock: new VirtualClock() });
   const task = (): Response => {
@@ -121,20 +121,20 @@ it.each([
   expect(retry.status().retries).toBe(retries);
 });
 
-it('backOff waits for its fixed time when the random part is 0', async () => {
+it('`backOff` waits for the fixed delay when the jitter is 0', async () => {
   const clock = new VirtualClock();
   const endedAt = backOff(0, { clock }, 70).then(() => clock.now());
   await clock.run(100);
   expect(await endedAt).toBe(70);
 });
 
-it('passes the error, attempt number and backoff to `onRetry`', async () => {
+it('Retry passes the error, attempt number and backoff to `onRetry`', async () => {
   const [error, calls] = [new OverloadedError('it', 1), [] as unknown[]];
   await attempts([error, error, error], { onRetry: (...retry) => calls.push(...retry) });
   expect(calls).toEqual([error, 1, 75, error, 2, 150]);
 });
 
-it('retries until the budget refuses with maxAttempts: Infinity, and counts the refusal', async () => {
+it('Retry with `maxAttempts: Infinity` stops when the budget is exhausted, and counts the refusal', async () => {
   const retry = new Retry({ maxAttempts: Infinity, backoffMs: 0, clock: new VirtualClock() });
   await expect(retry.run(() => Promise.reject(new OverloadedError('it', 1)))).rejects.toThrow(OverloadedError);
   expect(retry.status()).toEqual({ retries: 100, refused: 1, budget: 0 });

@@ -32,7 +32,7 @@ describe('ChargeBatcher', () => {
     expect(signals.map((signal) => signal?.aborted)).toEqual([true, true, false]);
   });
 
-  it("computes each call's debt from the stored debt plus earlier calls in the batch", async () => {
+  it("computes each call's quota usage from the stored usage plus earlier calls in the batch", async () => {
     const { clock, answers, ask } = setUp(false);
     const asked = ask('a', 'b', 'a', 'a');
     await clock.run(0);
@@ -50,18 +50,21 @@ describe('ChargeBatcher', () => {
     [false, ['a', 'a'], 1],
     [false, ['a', 'b', 'c'], 1],
     [true, ['a'], 1],
-  ])('with isPooled %s, after the calls %j, waits %i turns to collect a batch', async (isPooled, keys, turns) => {
-    const { clock, answers, batches, ask } = setUp(isPooled);
-    const first = ask(...keys);
-    await clock.run(0);
-    for (const answer of answers) answer.resolve([0, 0]);
-    await first;
-    const soon = vi.fn(queueMicrotask);
-    Object.assign(clock, { soon });
-    void ask('x', 'y');
-    await clock.run(0);
-    expect([soon.mock.calls.length, batches.at(-1)]).toEqual([turns, 'x3,y3']);
-  });
+  ])(
+    'with `isPooled` %s and earlier calls for %j, collects a batch for %i event loop turns',
+    async (isPooled, keys, turns) => {
+      const { clock, answers, batches, ask } = setUp(isPooled);
+      const first = ask(...keys);
+      await clock.run(0);
+      for (const answer of answers) answer.resolve([0, 0]);
+      await first;
+      const soon = vi.fn(queueMicrotask);
+      Object.assign(clock, { soon });
+      void ask('x', 'y');
+      await clock.run(0);
+      expect([soon.mock.calls.length, batches.at(-1)]).toEqual([turns, 'x3,y3']);
+    },
+  );
 
   it('sends one batch at a time to a pool, rotating fairly through the keys', async () => {
     const { clock, batches, answers, requests } = setUp(true);
@@ -108,7 +111,7 @@ describe('ChargeBatcher', () => {
   });
 });
 
-it('the late answer to a probe does not end an outage', async () => {
+it("ChargeBatcher still treats the store as down when a probe's reply arrives after its timeout", async () => {
   const { clock, answers, requests, ask } = setUp(false);
   for (const key of 'ab') await Promise.all([ask(key), clock.run(400)]);
   answers[1]!.resolve([0]);
@@ -116,7 +119,7 @@ it('the late answer to a probe does not end an outage', async () => {
   expect(requests.isAway).toBe(true);
 });
 
-it("queues at most 10,000 charges behind a pool's in-flight request", async () => {
+it('with a connection pool, ChargeBatcher rejects with `overloaded` beyond 10,000 queued calls', async () => {
   const { clock, requests, ask } = setUp(true);
   const asked = ask(...Array.from({ length: 10_002 }, (_, i) => String(i)));
   const oneMore = requests.charge('more', 3).catch((error: unknown) => error);
@@ -124,7 +127,7 @@ it("queues at most 10,000 charges behind a pool's in-flight request", async () =
   expect(await oneMore).toMatchObject({ code: 'overloaded' });
 });
 
-it('doubles the backoff for each request that hangs in the pool', async () => {
+it('with a connection pool, ChargeBatcher doubles its backoff after each request that hangs', async () => {
   const { clock, batches, ask } = setUp(true);
   for (let i = 0; i < 60; i++) await Promise.all([ask('a'), clock.run(100)]);
   expect(batches).toHaveLength(5); // with backoffs of 300, 600, 1200 and 2400 ms

@@ -69,7 +69,7 @@ it('DividedRateLimiter keeps its share when a registry lists no members, and rep
   expect(() => limiter.setMembers(-1)).toThrow('members is -1');
 });
 
-it("keeps an idle key's debt from an oversized batch while other keys are active", () => {
+it("DividedRateLimiter remembers an idle key's oversized batch while other keys are active", () => {
   const limiter = new DividedRateLimiter({ limit: 1000, windowMs: 1000, members: 10 });
   const passedAt: number[] = [];
   for (let now = 0; now < 30_000; now += 500) {
@@ -79,7 +79,7 @@ it("keeps an idle key's debt from an oversized batch while other keys are active
   expect(passedAt).toEqual([0, 12_000, 24_000]);
 });
 
-it('retains a key until a burst larger than `maxMembers` has refilled', () => {
+it('DividedRateLimiter retains an idle key until a burst larger than `maxMembers` has refilled', () => {
   const limiter = new DividedRateLimiter({ limit: 1, windowMs: 1000, burst: 50, maxMembers: 2 });
   limiter.allow('a', 50, 0);
   for (let now = 0; now < 40_000; now += 1000) limiter.allow('b', 1, now);

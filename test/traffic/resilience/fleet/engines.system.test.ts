@@ -19,19 +19,22 @@ function defaultKeyCases(connect: () => Redis | Cluster): void {
   it.each([
     ['0.1', { keyPrefix: 'quorate:' }, 'limit:'],
     ['0.2', { name: 'default' }, ''],
-  ])('shares a count with version %s when calls alternate', async (version, options, start) => {
-    const earlier = make(options);
-    const current = make();
-    for (const remaining of [8, 5, 2]) {
-      expect(await earlier.consume(start + version, 2)).toMatchObject({ remaining });
-      expect(await current.consume(version)).toMatchObject({ remaining: remaining - 1 });
-    }
-    await current.reset(version);
-    expect(await earlier.look(start + version)).toMatchObject({ remaining: 10 });
-  });
+  ])(
+    'shares its counters with a limiter from release %s when their calls alternate',
+    async (version, options, start) => {
+      const earlier = make(options);
+      const current = make();
+      for (const remaining of [8, 5, 2]) {
+        expect(await earlier.consume(start + version, 2)).toMatchObject({ remaining });
+        expect(await current.consume(version)).toMatchObject({ remaining: remaining - 1 });
+      }
+      await current.reset(version);
+      expect(await earlier.look(start + version)).toMatchObject({ remaining: 10 });
+    },
+  );
 
   it.each([0, 1, 2])(
-    'separates three rules that share the default prefix, when limiter %d calls first',
+    'counts three different limits separately under the default prefix (limiter %d calls first)',
     async (first) => {
       const limiters = [make({ keyPrefix: 'quorate:limit:' }), make({ limit: 4 }), make({ limit: 7 })];
       const counts = [0, 0, 0];

@@ -26,7 +26,7 @@ it.each([
   expect(await store.increment('a')).toMatchObject({ totalHits });
 });
 
-it('counts no negative hits when the burst is above the limit', async () => {
+it('the express-rate-limit store never reports negative `totalHits` when `burst` exceeds `limit`', async () => {
   const store = storeWith(0, 10);
   expect([await store.get('a'), await store.increment('a')]).toMatchObject([{ totalHits: 0 }, { totalHits: 1 }]);
 });

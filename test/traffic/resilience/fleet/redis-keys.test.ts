@@ -38,26 +38,26 @@ it.each(['API limit', 'a:b', ''])('the invalid name %j is ignored with a warning
   expect(warnings).toEqual([expect.stringContaining(`name is "${name}"`)]);
 });
 
-it('without a name, each key has its own script, which a proxy can route', async () => {
+it('an unnamed Redis limiter runs one script per key, so that a proxy can route each script', async () => {
   expect(await scriptsFor(['a', 'b', 'c'], { keyPrefix: 'keys:' })).toEqual([['keys:a'], ['keys:b'], ['keys:c']]);
 });
 
-it('charges the legacy key and the main key in separate scripts on a cluster', async () => {
+it('on Redis Cluster, a limiter updates the legacy key and the main key in separate scripts', async () => {
   expect(await scriptsFor(['ann'], {}, (keys) => keys.length > 1 && 'CROSSSLOT')).toEqual([[SHORT], [LONG]]);
 });
 
-it('charges only the main key if the ACL forbids the legacy key', async () => {
+it('a Redis limiter updates only the main key if the ACL forbids the legacy key', async () => {
   expect(await scriptsFor(['ann'], {}, (keys) => keys.includes(SHORT) && 'NOPERM no access to a key')).toEqual([
     [LONG],
   ]);
 });
 
-it('charges only the legacy keys if the ACL allows only the keys of version 0.1', async () => {
+it('a Redis limiter updates only the legacy keys if the ACL allows only the keys of version 0.1', async () => {
   const scripts = await scriptsFor(['a', 'b', 'c'], {}, (keys) => keys.join().includes('default') && 'NOPERM a key');
   expect(scripts).toEqual([['quorate:limit:a'], ['quorate:limit:b'], ['quorate:limit:c']]);
 });
 
-it("skips the legacy key when it would collide with another limiter's key", async () => {
+it("a Redis limiter skips a legacy key that would collide with another limiter's key", async () => {
   expect(await scriptsFor(['logins:5/60/5:ann'])).toEqual([['quorate:limit:default:3/900/3:logins:5/60/5:ann']]);
 });
 

@@ -245,7 +245,7 @@ describe('a call that costs nothing', () => {
   });
 });
 
-it("charges a batch's full cost to the local share while Redis is down", async () => {
+it("a shared limiter charges a batch's full cost to its local fallback while Redis is down", async () => {
   const redis = { eval: (): Promise<unknown> => Promise.reject(new Error('away')) };
   const limiter = new RedisRateLimiter({
     redis,

@@ -14,7 +14,7 @@ onSqlite('a store for express-rate-limit', (here) => {
     return { store, hits };
   }
 
-  it('counts past the limit for refused requests only', async () => {
+  it('reports the limit plus one as the hit count of every refused request', async () => {
     expect((await overLimit('ann')).hits).toEqual([1, 2, 3, 4, 4]);
   });
 

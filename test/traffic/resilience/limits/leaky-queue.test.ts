@@ -115,7 +115,7 @@ describe('LeakyQueue', () => {
   });
 });
 
-it('regains its full capacity after calls complete or abort', async () => {
+it('LeakyQueue regains its full capacity after calls complete or abort', async () => {
   const clock = new VirtualClock();
   const queue = new LeakyQueue({ limit: 3, windowMs: 100, maxWaitMs: 1000, maxQueued: 3, clock });
   for (let round = 0; round < 3; round++) {
@@ -132,14 +132,17 @@ it('regains its full capacity after calls complete or abort', async () => {
 it.each([
   [2, 0],
   [20, 1],
-])('with maxKeys %i, delays %i calls for the least recently used of three keys', async (maxKeys, queued) => {
-  const { clock, queue } = setUp({ maxKeys });
-  for (const key of 'abca') void queue.run(() => {}, { key });
-  expect(queue.status().queued).toBe(queued);
-  await clock.run(100);
-});
+])(
+  'LeakyQueue with `maxKeys` %i queues %i calls when the oldest of three keys is used again',
+  async (maxKeys, queued) => {
+    const { clock, queue } = setUp({ maxKeys });
+    for (const key of 'abca') void queue.run(() => {}, { key });
+    expect(queue.status().queued).toBe(queued);
+    await clock.run(100);
+  },
+);
 
-it("passes the caller's signal to the task, even after queueing", async () => {
+it("LeakyQueue passes the caller's signal to the task, even after queueing", async () => {
   const { clock, queue } = setUp();
   const { signal } = new AbortController();
   const calls = [1, 2, 3].map(() => queue.run((given) => given === signal, { signal }));

@@ -257,7 +257,7 @@ describe.each([
   });
 });
 
-it('setLimit counts the calls of a key once, even if the key is in both generations', () => {
+it('`setLimit` does not double-count a key that is in both the old and the current key table', () => {
   const clock = new VirtualClock();
   const limiter = new RateLimiter({ limit: 10, windowMs: 1e9, maxKeys: 4, clock });
   for (const key of ['a', 'b', 'c', 'a']) limiter.allow(key, 2);
@@ -281,7 +281,7 @@ it.each([
   expect(quiet.map((key) => limiter.look(key).remaining)).toEqual(quiet.map(() => left));
 });
 
-it('slidingCounter remembers a quiet key through the next window', () => {
+it("`slidingCounter` retains an idle key's count throughout the next window", () => {
   const limiter = new RateLimiter({ limit: 10, windowMs: 1000, algorithm: slidingCounter });
   limiter.allow('other', 1, 100);
   limiter.allow('quiet', 10, 1050);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { slidingLog } from 'quorate/resilience';
 
-it('clamps only future timestamps when the clock steps back', () => {
+it('`slidingLog` clamps only future timestamps when the clock steps back', () => {
   const log = slidingLog({ limit: 3, burst: 3, windowMs: 100 });
   const numbers = new Float64Array(log.width);
   for (const now of [10, 20, 90]) log.count(numbers, 0, 1, now);

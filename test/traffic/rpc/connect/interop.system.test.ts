@@ -137,11 +137,11 @@ const VARIANTS: readonly Variant[] = [
 describe.each(VARIANTS)(
   'the interop cases, with connect-node as the client: %s, HTTP/%s, %s, served by %s',
   (...variant) => {
-    it('answers an empty call', async () => {
+    it('serves a unary call with an empty message', async () => {
       expect(await (await start(variant)).client.emptyCall!({})).toEqual({ $typeName: 'grpc.testing.Empty' });
     });
 
-    it('answers a large call', async () => {
+    it('serves a unary call with a large message', async () => {
       const { payload } = await (await start(variant)).client.unaryCall!({ ...ofSize(271_828), responseSize: 314_159 });
       expect(payload!.body.length).toBe(314_159);
     });

@@ -59,7 +59,7 @@ describe('gRPC requests under a memory budget', () => {
     expect(calls.map(({ writtenBytes }) => writtenBytes)).toEqual([7, 7, 7, 7, 7]);
   });
 
-  it('are aborted when stalled, but only one for each waiting request', async () => {
+  it('are aborted when stalled, at most one for each request that is waiting for memory', async () => {
     const calls = await openUnfinished(7);
     await advance(5000);
     calls[0]!.sendPart(16_384);
@@ -74,7 +74,7 @@ describe('gRPC requests under a memory budget', () => {
     expect(statuses(await openMany(1, () => server.open('get').sendAll(1, LARGE).readAll()))).toBe('0');
   });
 
-  it('all finish when their first parts have filled the budget', async () => {
+  it('do not deadlock when partly received messages fill the budget', async () => {
     const calls = await openUnfinished(9);
     for (const call of calls) call.readAll().sendPart(1000).sendPart(LARGE).push(null);
     await advance();

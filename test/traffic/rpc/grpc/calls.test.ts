@@ -6,7 +6,7 @@ import { VirtualClock } from 'quorate/testing';
 import { GrpcServerCalls } from '../../../../src/traffic/rpc/grpc/calls.js';
 import { services } from '../math-service.js';
 
-it('closing ends each open call with UNAVAILABLE, and each is counted until its stream closes', () => {
+it('closing a gRPC server ends open calls with UNAVAILABLE, and counts them until their streams close', () => {
   const clock = new VirtualClock();
   const server = rpcServer({ services, clock });
   const calls = new GrpcServerCalls({ maxCalls: 3, maxMessageBytes: 9, compresses: false }, clock, () => {});

@@ -351,7 +351,7 @@ it.each([
     { ...jsonCodec(), of: () => undefined },
     'application/grpc+first',
   ],
-])('sends with %s', async (_, codec, expected) => {
+])('a gRPC client encodes its request with %s', async (_, codec, expected) => {
   const codecs = ['first', 'second'].map((name) => ({ ...jsonCodec(), type: `application/${name}` }));
   const { client, heads } = await serveRawHttp2(trailersOnly(NOT_FOUND), { codecs });
   await failureOf(client.service({ ...kinds, codec }).write(1));

@@ -362,6 +362,6 @@ it.each([
   { maxCalls: 0 },
   { connectTimeoutMs: 0 },
   { keepAliveMs: 0 },
-])('refuses the option %o', (options) => {
+])('`grpcClient` throws on the invalid option %o', (options) => {
   expect(() => grpcClient({ servers: [], ...(options as object) })).toThrow(`${Object.keys(options)[0]} is`);
 });

@@ -28,11 +28,11 @@ describe.each([
   describe.each([undefined, 'gzip'] as const)('with the compression %s', (compression) => {
     const start = async () => connect(await open(), { compression });
 
-    it('makes an empty call', async () => {
+    it('makes a unary call with an empty message', async () => {
       expect(await (await start()).emptyCall()).toEqual({});
     });
 
-    it('makes a large call', async () => {
+    it('makes a unary call with a large message', async () => {
       const answer = await (await start()).unaryCall({ ...ofSize(271_828), responseSize: 314_159 });
       expect(sizeOf(answer)).toBe(314_159);
     });
@@ -185,7 +185,7 @@ describe('TLS, against grpc-js', () => {
     expect(await connected.emptyCall()).toEqual({});
   });
 
-  it('names the option tls when only one side speaks TLS', async () => {
+  it('mentions the `tls` option in the error when only one side uses TLS', async () => {
     const errors = [
       await refusalOf(connect((await start()).server)),
       await refusalOf(connect(await grpcJsServer(), { tls: {} })),

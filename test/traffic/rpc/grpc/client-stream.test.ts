@@ -79,14 +79,14 @@ it.each([
   },
 );
 
-it('prefers grpc-status to the HTTP status', async () => {
+it('a gRPC client prefers grpc-status to the HTTP status', async () => {
   const { stream, start, result } = setUp();
   start();
   stream.emit('response', { ':status': 503, 'grpc-status': '7' }, 0);
   expect(await result).toMatchObject({ code: 'permission-denied' });
 });
 
-it('accepts a response content type with a parameter', async () => {
+it('a gRPC client accepts a response content type with a parameter', async () => {
   const { stream, start, result } = setUp();
   start();
   stream.emit('response', { ...HEAD, 'content-type': 'application/grpc+json; charset=utf-8' }, 0);
@@ -95,7 +95,7 @@ it('accepts a response content type with a parameter', async () => {
   expect(await result).toEqual({ output: 7 });
 });
 
-it('resets a stream whose status comes before the request is sent', async () => {
+it('a gRPC client resets the stream if the status arrives before the request is fully sent', async () => {
   const { stream, start } = setUp();
   start();
   stream.emit('response', { ...HEAD, 'grpc-status': '8' }, 1);
@@ -103,7 +103,7 @@ it('resets a stream whose status comes before the request is sent', async () => 
   expect(stream.close).toHaveBeenCalledOnce();
 });
 
-it('does not probe a server that has begun to answer', () => {
+it('a timed-out attempt does not probe the connection if response headers have arrived', () => {
   const { connection, attempt, stream, start } = setUp();
   start();
   stream.emit('response', HEAD, 0);

@@ -13,7 +13,7 @@ function setUp() {
   return { clock, report, connections };
 }
 
-it('stops only the calls that are waiting for removed servers', async () => {
+it('`retainOnly` stops only the calls that are waiting for removed servers', async () => {
   const addresses = await Promise.all([1, 2, 3].map(async () => (await serveRawTcp()).address));
   const { connections } = setUp();
   const stopped: number[] = [];
@@ -23,7 +23,7 @@ it('stops only the calls that are waiting for removed servers', async () => {
   expect(stopped).toEqual([0, 3, 6, 2, 5, 8]);
 });
 
-it('reports a silent server once, at the seventh failure in a row', async () => {
+it('a gRPC client reports an unresponsive server once, at the seventh consecutive connect failure', async () => {
   const { address } = await serveRawTcp();
   const { clock, report, connections } = setUp();
   const reports = Array.from({ length: 8 }, () => {
@@ -34,7 +34,7 @@ it('reports a silent server once, at the seventh failure in a row', async () => 
   expect(reports).toEqual([0, 0, 0, 0, 0, 0, 1, 1]);
 });
 
-it('retires a connection past a budget of 900 resets, which refills by one every 35 ms', async () => {
+it('a gRPC connection is retired after exceeding 900 stream resets plus one per 35 ms', async () => {
   const { address } = await serveRawHttp2(() => {});
   const { clock, connections } = setUp();
   const connection = connections.connectionTo(address);
@@ -57,7 +57,7 @@ it('retires a connection past a budget of 900 resets, which refills by one every
   expect(connections.statusOf(address).state).toBe('idle');
 });
 
-it('strips the brackets and port from an IPv6 authority for certificate checks', () => {
+it('a gRPC client strips the brackets and port from an IPv6 authority for certificate checks', () => {
   expect(checkGrpcOptions({ servers: [], authority: '[::1]:443' }).authority).toEqual({
     text: '[::1]:443',
     host: '::1',

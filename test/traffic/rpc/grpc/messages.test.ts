@@ -37,7 +37,7 @@ describe('outgoing items', () => {
     return { call, items: new OutgoingItems(lengths, (length) => new Uint8Array(Number(length)), call) };
   }
 
-  it('are all replayed, even if the retry is committed midway', async () => {
+  it('are all replayed on a retry, even if the server accepts the call during the replay', async () => {
     const { call, items } = setUp([1, 2, 3, 4]);
     for (const index of [0, 1, 2, 0]) await items.at(index);
     call.isTaken = true;

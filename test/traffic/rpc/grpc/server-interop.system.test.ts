@@ -69,12 +69,12 @@ describe.each([
   ['plain', {}],
   ['with gzip', { server: { compression: 'gzip' }, client: { 'grpc.default_compression_algorithm': 2 } }],
 ] as const)('the interop cases, with grpc-js as the client, %s', (_, setup) => {
-  it('answers an empty call', async () => {
+  it('serves a unary call with an empty message', async () => {
     const { call } = await start(setup);
     expect(await call('EmptyCall', {}).ended).toMatchObject({ code: 0, answers: [{}] });
   });
 
-  it('answers a large call', async () => {
+  it('serves a unary call with a large message', async () => {
     const { call } = await start(setup);
     const { ended } = call('UnaryCall', { ...ofSize(271_828), responseSize: 314_159 });
     expect(await ended).toMatchObject({ code: 0, sizes: [314_159] });

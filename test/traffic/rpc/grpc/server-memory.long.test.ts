@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { begin, dial, frame, send } from './scene.js';
 import { roundTrip, start } from './server-scene.js';
 
-it('accepts 300 MB of concurrent uploads', async () => {
+it('a gRPC server accepts 300 MB of concurrent uploads', async () => {
   const { session } = await start({}, () => 1);
   const file = frame('x'.repeat(3e6));
   const answers = await Promise.all(Array.from({ length: 100 }, () => send(session, 's/run', file)));

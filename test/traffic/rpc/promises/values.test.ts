@@ -113,7 +113,7 @@ it.each([
     [1, false],
   ],
   [{ toJSON: () => undefined }, null],
-])('JSON writes %o as %j', (sent, arrived) => {
+])('the JSON codec converts %o to %j', (sent, arrived) => {
   const codec = COMMON_CODECS.get('application/json')!;
   expect(codec.decode(codec.encode(sent))).toEqual(arrived);
 });
@@ -153,7 +153,7 @@ describe('Protobuf', () => {
     ['sint64', long('-5'), -5],
     ['bytes', 'AQI=', Uint8Array.of(1, 2)],
     ['bytes', [0, 255], Uint8Array.of(0, 255)],
-  ])('accepts as %s the alternative form %o', (name, sent, arrived) => {
+  ])('a %s field accepts the alternative representation %o', (name, sent, arrived) => {
     const codec = codecOf(`${name} field = 1;`);
     expect(codec.decode(codec.encode(field(sent)))).toEqual(field(arrived));
   });

@@ -86,7 +86,7 @@ describe('the descriptors of a service', () => {
   });
 });
 
-it('two services each have only their own methods', () => {
+it("a service's descriptor lists only its own methods when the registry has two services", () => {
   const { methods } = serviceRegistryOf(root, 'shop.Stock', 'shop.Unserved').getService('shop.Unserved')!;
   expect(methods.map(({ name }) => name)).toEqual(['Tell']);
 });

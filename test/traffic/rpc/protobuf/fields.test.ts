@@ -9,13 +9,13 @@ it.each(['int32', 'sint32', 'sfixed32', 'uint32', 'fixed32'])('a %s round-trips 
   expect(input.decode(input.encode(value))).toEqual(value);
 });
 
-it('a repeated field merges packed and unpacked parts, and keeps nothing between messages', () => {
+it('decoding a repeated field merges packed and unpacked values, with no carry-over between messages', () => {
   const { input } = codecsOf('repeated int32 list = 1;');
   const bytes = Uint8Array.of(0x0a, 2, 1, 2, 0x08, 3, 0x0a, 2, 4, 5);
   for (let i = 0; i < 3; i++) expect(input.decode(bytes)).toEqual({ list: [1, 2, 3, 4, 5] });
 });
 
-it('an entry of a map may repeat a key, begin with its value, or have no value', () => {
+it('decoding a map accepts duplicate keys, a value before its key, and a missing value', () => {
   const { input } = codecsOf('map<int32, int32> sums = 1;');
   const entries = ['0a0408011005', '0a0408011006', '0a0410070802', '0a020803'];
   expect(input.decode(Buffer.from(entries.join(''), 'hex'))).toEqual({ sums: { 1: 6, 2: 7, 3: 0 } });
@@ -38,7 +38,7 @@ it.each([
   ['uint64 a = 1;', { a: { low: -1, high: -1, unsigned: true } }, { a: 2n ** 64n - 1n }],
   ['map<string, int32> a = 1;', { a: new Map() }, { a: {} }],
   ['oneof o { int32 a = 1; int32 b = 2; } int32 c = 3;', { a: 0, b: null, c: '1' }, { a: 0, c: 1 }],
-])('a conversion for %s keeps the meaning of %o', (fields, given, expected) => {
+])('a message with the fields %s coerces %o to an equivalent value', (fields, given, expected) => {
   catchWarnings();
   const { input } = codecsOf(fields, 'proto3', { int64: 'bigint' });
   expect(input.decode(input.encode(given))).toEqual(expected);
@@ -48,11 +48,11 @@ it.each([
   ['int64 a = 1;', { a: { low: 1 } }],
   ['bytes a = 1;', { a: new DataView(new ArrayBuffer(3)) }],
   ['int32 a = 1;', null],
-])('a message with %s cannot hold %o', (fields, value) => {
+])('a message with the fields %s rejects %o as `not-encodable`', (fields, value) => {
   expect(() => codecsOf(fields).input.encode(value)).toThrow(expect.objectContaining({ code: 'not-encodable' }));
 });
 
-it('null for a nested message needs no conversion', () => {
+it('a null nested message is encoded as absent, without a warning', () => {
   const warnings = catchWarnings();
   expect(codecsOf('Outer a = 1;').input.encode({ a: null })).toHaveLength(0);
   expect(warnings).toEqual([]);

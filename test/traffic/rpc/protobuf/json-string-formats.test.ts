@@ -30,12 +30,12 @@ it.each([
   ['-0.000001s', 0n, -1000],
   ['-3s', -3n, 0],
   ['3.100000007s', 3n, 100_000_007],
-])('the duration %s keeps its sign and digits', (text, seconds, nanos) => {
+])('`formatDuration` and `parseDuration` round-trip %s', (text, seconds, nanos) => {
   expect(formatDuration({ seconds, nanos })).toBe(text);
   expect(parseDuration(text)).toEqual({ seconds, nanos });
 });
 
-it('a field mask converts each word of each path', () => {
+it('`formatMask` and `parseMask` convert every path between snake_case and camelCase', () => {
   const paths = ['a_b_c', 'd.e_f'];
   expect([formatMask(paths), parseMask('aBC,d.eF')]).toEqual(['aBC,d.eF', { paths }]);
 });
@@ -53,7 +53,7 @@ it.each([
   [formatTimestamp, 0n, 1e9],
   [formatDuration, -315_576_000_001n, 0],
   [formatDuration, 0n, -1e9],
-])('%o refuses %s seconds and %i nanoseconds', (format, seconds, nanos) => {
+])('%o returns undefined for the invalid value of %s seconds and %i nanoseconds', (format, seconds, nanos) => {
   expect(format({ seconds, nanos })).toBeUndefined();
 });
 

@@ -55,7 +55,7 @@ describe('messageCodec', () => {
   });
 });
 
-it.each([3, 300])('encodes a string of %i characters in a bytes field as Latin-1', (length) => {
+it.each([3, 300])('`messageCodec` encodes a %i-character string in a bytes field as Latin-1', (length) => {
   const codec = messageCodec({ data: [1, 'bytes'] }, toBytes);
   const data = Buffer.from(Array.from({ length }, (_, index) => 255 - (index % 256)));
   expect(codec.encode({ data: data.toString('latin1') })).toEqual(codec.encode({ data }));

@@ -41,7 +41,7 @@ function overHttp<M extends Methods>(served: Implementation, service: ServiceDef
 }
 
 describe('protobufService', () => {
-  it('has the methods of the file, with their streams and their idempotency', () => {
+  it("derives each method's name, streaming kind and idempotency from the .proto file", () => {
     const { name, methods } = protobufService(root, 'Stock');
     expect(name).toBe('shop.Stock');
     expect(Object.entries(methods).map(([key, { stream, idempotent }]) => [key, stream, idempotent])).toEqual([
@@ -125,7 +125,7 @@ describe.each([
     expect(await settled(client.reset())).toEqual({});
   });
 
-  it('may have a long name', async () => {
+  it('works with very long package and method names', async () => {
     const [scope, name] = ['very_long.'.repeat(20) + 'v1', 'Get'.repeat(30)];
     const long = rootOf(`package ${scope}; message M { int32 n = 1; } service S { rpc ${name}(M) returns (M); }`);
     const service = protobufService(long, `${scope}.S`);
