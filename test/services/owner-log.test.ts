@@ -31,8 +31,11 @@ const programs: Record<string, (log: (level: string, message: string) => void) =
   },
 };
 
-it.each(Object.entries(programs))('the warning about "%s" reaches the log of each owner', async (text, run) => {
-  const logs: string[][] = [[], []];
-  for (const lines of logs) await run((_, message) => void lines.push(message));
-  expect(logs).toEqual(logs.map(() => [expect.stringContaining(text)]));
-});
+it.each(Object.entries(programs))(
+  'the warning about "%s" is sent to each instance\'s own `log` function',
+  async (text, run) => {
+    const logs: string[][] = [[], []];
+    for (const lines of logs) await run((_, message) => void lines.push(message));
+    expect(logs).toEqual(logs.map(() => [expect.stringContaining(text)]));
+  },
+);

@@ -17,7 +17,7 @@ function start(given: string | null) {
   };
 }
 
-it('an unusable learned address throws only if no address was configured', async () => {
+it('learning an invalid member address throws only if the member has no configured address', async () => {
   const { clock, peer, addresses } = start('ws://given');
   addresses.learn('a', 'told:4000');
   await clock.run(5000);
@@ -27,7 +27,7 @@ it('an unusable learned address throws only if no address was configured', async
 });
 
 it.each([null, 'ws://given'])(
-  'a transport configured with %s gets the learned address after dropping its address',
+  'a learned address is set again after the transport forgets it (configured address: %s)',
   (given) => {
     const { peer, addresses } = start(given);
     addresses.learn('a', 'ws://told');

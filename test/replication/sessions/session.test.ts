@@ -147,7 +147,7 @@ describe('a command', () => {
     expect(proposer.attempts.map(({ at }) => Math.round(at))).toEqual([0, 5, 15]);
   });
 
-  it('is applied later if a lowered `maxOutstanding` refuses it at first', async () => {
+  it('is retried and applied after being refused because `maxOutstanding` was lowered', async () => {
     const proposer = new ScriptedProposer();
     const session = await proposer.open();
     await proposer.log.append(sessionLimits({ maxOutstanding: 1 }));
@@ -182,7 +182,7 @@ describe('a command', () => {
     expect(await caught).toMatchObject({ code: 'too-large', outcome: 'unknown' });
   });
 
-  it('has an unknown outcome if any earlier attempt had one', async () => {
+  it('rejects with an unknown outcome if the outcome of any earlier attempt was unknown', async () => {
     const proposer = new ScriptedProposer();
     const session = await proposer.open();
     const errors = [new TimeoutError('the proposal', 10), new QuorateError('closed', 'the node is closed')];
@@ -712,7 +712,7 @@ describe('keep-alive', () => {
     expect(proposer.attempts).toMatchObject([{ type: 'command' }, { type: 'keepAlive', lowest: proposer.first + 1 }]);
   });
 
-  it('does not mark the id of a session without commands as used', async () => {
+  it('does not prevent reopening a session by id if the session has sent no commands', async () => {
     const proposer = new ScriptedProposer();
     const first = await proposer.open({ id: 'me', keepAlive: true });
     await proposer.clock.run(HOUR / 20);
@@ -852,7 +852,7 @@ describe('a session that has outlived its log', () => {
     expect(answered).toEqual(proposer.lines.slice(1));
   });
 
-  it.each(bothOrders)('exactly one of two sessions with the same number expires: %j', async (ids) => {
+  it.each(bothOrders)('when a new session has the same number, exactly one of the two expires: %j', async (ids) => {
     const { old, young } = await sharingANumber(ids);
     await Promise.allSettled([old.propose(bytes('old')), young.propose(bytes('young'))]);
     expect([old, young].filter((session) => session.status().expired)).toHaveLength(1);
@@ -903,7 +903,7 @@ describe('a session with large commands', () => {
     expect(session.status()).toMatchObject({ outstanding: 3, waiting: 10 });
   });
 
-  it('keeps the order with maxOutstanding 1', async () => {
+  it('queues a small command behind the large commands when `maxOutstanding` is 1', async () => {
     const { session, propose } = await sending(10, { maxOutstanding: 1 });
     propose(bytes('small'));
     expect(session.status()).toMatchObject({ outstanding: 1, waiting: 10 });

@@ -41,7 +41,7 @@ it.each([
   [4, [9]],
   [9, [9]],
   [10, []],
-])('acknowledging everything below %i keeps the results %j', (lowest, kept) => {
+])('acknowledging sequence numbers below %i keeps the cached results for %j', (lowest, kept) => {
   const session = fullTable().find(2)!;
   acknowledge(session, lowest);
   expect(

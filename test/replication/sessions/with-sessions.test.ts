@@ -170,7 +170,7 @@ describe('`result-not-kept`', () => {
   it.each([
     ['the result cannot be encoded', () => nan],
     ['the result is too large', () => 'x'.repeat(99)],
-  ])('is returned for every copy of a command, which is applied once, if %s', async (_, answer) => {
+  ])('is returned for a command and its duplicates, without reapplying the command, if %s', async (_, answer) => {
     const log = new Log();
     await log.append(sessionLimits({ maxResultBytes: 99 }));
     log.ledger.answer = answer;

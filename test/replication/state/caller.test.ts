@@ -78,7 +78,7 @@ describe('Caller', () => {
     return { time, route, caller, state: caller.calls<typeof adds>() };
   }
 
-  it('does not retry in a new session a command that the expired session may have applied', async () => {
+  it('does not retry a command whose session expired after an attempt with an unknown outcome', async () => {
     const { time, route, state } = start();
     route.propose
       .mockResolvedValueOnce({ type: 'opened', session: 1, used: false, limits: DEFAULT_LIMITS, rules: 2 })

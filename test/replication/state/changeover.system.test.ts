@@ -41,7 +41,7 @@ const replicates = (cluster: Cluster) => [...new Set(statuses(cluster).map(({ st
 const seats = (cluster: Cluster) => ids.map((id) => cluster.replicas.get(id)!.local.all().join());
 
 describe('a cluster that replicates calls', () => {
-  it('switches to replicating updates only once every member is ready to', async () => {
+  it('switches to replicating updates only after every member has been upgraded', async () => {
     const cluster = await withCalls();
     await restart(cluster, ['a', 'b'], booking);
     expect(replicates(cluster)).toBe('calls');

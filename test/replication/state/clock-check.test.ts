@@ -26,7 +26,7 @@ function setup(ahead: Record<string, number | null>) {
   return { clock, time, askedAt, check, reachQuorum };
 }
 
-it('reports clock offsets above one second plus the round trip, until they are corrected', async () => {
+it("`ClockCheck` reports a peer's clock offset while it exceeds one second plus the round trip", async () => {
   const ahead = { b: 1100, c: 3100, d: -2000 };
   const { clock, check } = setup(ahead);
   await clock.run(2200);
@@ -50,13 +50,13 @@ it.each<[Record<string, number | null>, number[][]]>([
       [-7, 0, 9],
     ],
   ],
-])('agrees on a time only with a majority: %j', async (ahead, agreed) => {
+])('`ClockCheck` agrees on a time only when a majority responds (peer offsets: %j)', async (ahead, agreed) => {
   const { clock, time } = setup(ahead);
   await clock.run(2200);
   expect(time.agree.mock.calls.map(([aheadMs]) => aheadMs as number[])).toEqual(agreed);
 });
 
-it('compares clocks promptly after a clock jump, then every 5 s until closed', async () => {
+it('`ClockCheck` compares clocks promptly after a clock jump, then every 5 s until closed', async () => {
   const { clock, time, askedAt, check } = setup({ b: 0 });
   await clock.run(3500);
   time.disagrees = true;
@@ -80,7 +80,7 @@ it.each([
   expect(check.confirm()).toBeNull();
 });
 
-it('reports `clock-differs` if the log time is over a second ahead of the clocks', () => {
+it('`ClockCheck` reports `clock-differs` if the log time is over a second ahead of the clocks', () => {
   const { time, check } = setup({});
   time.aheadMs = 1001;
   expect(check.problems).toMatchObject([{ member: 'a', reason: 'clock-differs' }]);

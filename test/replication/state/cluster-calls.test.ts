@@ -83,7 +83,7 @@ it.each([
   ['stranger', false, []],
   ['learner', false, ['voter']],
   ['voter', false, []],
-])('a %s that starts with rejoin (empty journal: %s) is added as %j', async (role, isNew, roles) => {
+])('a %s that starts with `rejoin` (empty journal: %s) is re-added with the roles %j', async (role, isNew, roles) => {
   const { clock } = new VirtualTime();
   const cluster = clusterWithRole(role);
   const attempts = regainVote({ id: 'b', address: 'new', cluster, clock } as never, isNew, () => {});

@@ -27,7 +27,7 @@ describe('the switch from replicating calls to updates', () => {
     expect(log.propose).not.toHaveBeenCalled();
   });
 
-  it('does not pass its unknown outcome on to a command that waited for it', async () => {
+  it('makes a waiting command reject as `failed`, not `unknown`, if the switch times out', async () => {
     const { service, kind, log } = setup();
     kind.announced = [];
     log.propose.mockRejectedValue(new QuorateError('timeout', 'late', { outcome: 'unknown' }));

@@ -13,7 +13,7 @@ it('`CommandEffects` keeps only the last 1000 effects', () => {
   expect([all.length, all[0]?.[0]]).toEqual([1000, 3]);
 });
 
-it('warns once per diverged member, naming the first differing command, even if a peer is down', async () => {
+it('`EffectComparison` warns once per diverged member, naming the first command that differs', async () => {
   const clock = new VirtualClock();
   const effects = effectsWith(1, 2, 3);
   const theirs: Record<string, CommandEffects> = {

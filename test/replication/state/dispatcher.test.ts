@@ -21,7 +21,7 @@ async function afterSlowCommand() {
   return { clock, peers, ask, submit: () => dispatcher.submit([Uint8Array.of(1)]) };
 }
 
-it('keeps a busy deputy after it disconnects, and extends its timeout', async () => {
+it('the dispatcher keeps delegating to a busy follower that disconnects, with a longer timeout', async () => {
   const { clock, peers, ask, submit } = await afterSlowCommand();
   peers.reachable = (ids) => ids.filter((id) => id > 'b');
   await clock.run(500);
@@ -32,7 +32,7 @@ it('keeps a busy deputy after it disconnects, and extends its timeout', async ()
 it.each([
   [0, 'd'],
   [1501, 'b'],
-])('if deputy b times out, and c does %i ms later, the next deputy is %s', async (ms, deputy) => {
+])('if delegating to b times out, and to c %i ms later, the dispatcher next delegates to %s', async (ms, deputy) => {
   const { clock, ask, submit } = await afterSlowCommand();
   for (const pauseMs of [ms, 0]) {
     ask.mockRejectedValueOnce(new TimeoutError('the deputy', 1));

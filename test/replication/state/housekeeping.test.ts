@@ -29,7 +29,7 @@ it('a leader retries proposing the session limits until they apply, and reports 
 it.each([
   ['a', 1],
   ['removed', 0],
-])('the member %s announces its program %i times', async (id, times) => {
+])("housekeeping on member %s announces the member's commands %i times", async (id, times) => {
   const time = new VirtualTime();
   const limits = { maxSessions: 4096, sessionTimeoutMs: 600_000 };
   const versions = { isAnnounced: false, commands: ['add'] };

@@ -109,7 +109,7 @@ describe('a query', () => {
     expect(() => log.query('change')).toThrow(expect.objectContaining({ code: 'read-only' }));
   });
 
-  it('rejects with the error that it throws', () => {
+  it('propagates an error thrown by the query function', () => {
     expect(() => new StateLog(state).query('fail')).toThrow(expect.objectContaining({ code: 'nowhere' }));
   });
 
@@ -161,7 +161,7 @@ describe('the context of a command', () => {
     expect(a.call('dates')).toEqual([5, true, 0, 'string']);
   });
 
-  it('restores the global `Date` and `Math.random` afterwards', () => {
+  it('does not leave the global `Date` and `Math.random` replaced after the command', () => {
     const platformRandom = Math.random;
     new StateLog(state).call('platform');
     expect([Date === platformDate, Math.random === platformRandom]).toEqual([true, true]);

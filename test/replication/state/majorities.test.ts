@@ -73,7 +73,7 @@ describe('data at version 2', () => {
     [['5 x', '5 y', '5 y', '5 x'], '0123'],
     [['5 x', '9 y', '5 x'], '012'],
     [['5 x', null, null], '012'],
-  ])('with changeover checksums %j, is served by members %s', (origins, serving) => {
+  ])('with checksums %j at the switch to replicating updates, is served by members %s', (origins, serving) => {
     expect(planFor(origins.map((origin) => ({ origin }))).serving).toBe(serving);
   });
 });

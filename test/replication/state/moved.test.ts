@@ -23,20 +23,23 @@ it.each([
   ["the member's own address is unchanged", { members: { ...NEW, a: OLD.a } }, OLD, 0],
   ["a peer's address is unchanged", { members: { ...NEW, c: OLD.c } }, OLD, 0],
   ['the node is not a member yet', { id: 'd', members: { ...NEW, d: 'new:4' } }, OLD, 0],
-])('chooses between stored and configured addresses, without `moved`, when %s', (_, options, expected, warnings) => {
-  const log = vi.fn();
-  const redirect = isolateFromOriginal({ id: 'a', log, ...options }, { setAddress() {} }, resolve);
-  expect(dialed(redirect, OLD)).toEqual(Object.values(expected));
-  expect(dialed(redirect, { ...OLD, b: 'later:2' })).toEqual([expected.a, 'later:2', expected.c]);
-  expect(log).toHaveBeenCalledTimes(warnings);
-});
+])(
+  'a member started without `moved` chooses between stored and configured addresses when %s',
+  (_, options, expected, warnings) => {
+    const log = vi.fn();
+    const redirect = isolateFromOriginal({ id: 'a', log, ...options }, { setAddress() {} }, resolve);
+    expect(dialed(redirect, OLD)).toEqual(Object.values(expected));
+    expect(dialed(redirect, { ...OLD, b: 'later:2' })).toEqual([expected.a, 'later:2', expected.c]);
+    expect(log).toHaveBeenCalledTimes(warnings);
+  },
+);
 
 it.each([
   ['alias:2', OLD.c],
   ['alias:9', null],
   ['new:2', null],
   ['unknown:2', null],
-])('dials an unlisted member only if the listed hosts resolve to the stored ones: %s', async (b, c) => {
+])('a member dials a peer missing from `members` only if the configured and stored hosts match: %s', async (b, c) => {
   const setAddress = vi.fn();
   const redirect = isolateFromOriginal({ id: 'a', members: { a: 'alias:1', b }, log() {} }, { setAddress }, resolve);
   dialed(redirect, OLD);
@@ -45,13 +48,13 @@ it.each([
   expect(setAddress.mock.calls).toEqual(c === null ? [] : [['c', c]]);
 });
 
-it('does not warn about an address change in a single-member cluster', () => {
+it('the only member of a cluster logs no warning when its address changes', () => {
   const log = vi.fn();
   dialed(isolateFromOriginal({ id: 'a', members: NEW, log }, { setAddress() {} }, resolve), { a: OLD.a });
   expect(log).not.toHaveBeenCalled();
 });
 
-it('prefers each configured address until the log stores it and has a leader', async () => {
+it('a moved member dials a configured address until the address is in the log and a leader is known', async () => {
   const clock = new VirtualClock();
   const status = { leader: null as string | null, addresses: { ...OLD, b: NEW.b } };
   const member = {

@@ -156,7 +156,7 @@ describe('three uncommitted updates', () => {
     }
   });
 
-  it('fail from the second onwards if the log rejects the second', async () => {
+  it('if the log rejects the second update, the first commits and the other two fail', async () => {
     const { pair, requests } = await ahead();
     const refusal = new QuorateError('overloaded', 'full');
     pair.proposed.splice(1, 1)[0]!.reject(refusal);
@@ -295,7 +295,7 @@ it('a command waits while the window is full, and runs when it drains', async ()
 it.each([
   [[100, 100, 100], 200],
   [[520], 512],
-])('with %j scheduled commands due, %i run in the first update, and all before a request', async (counts, first) => {
+])('%j due scheduled commands all run before a new request, %i of them in the first update', async (counts, first) => {
   const pair = await Pair.start();
   const texts = counts.map((count) => Array<string>(count).fill('due'));
   await pair.run(...texts.map((some) => call('later', some)));
@@ -374,7 +374,7 @@ describe('with more expired entries than one update deletes', () => {
     pair.expectBoth('line', ['4 4', '1 1', '1 1']);
   });
 
-  it('only one batch of deletions is in flight, and the next grows to offset new entries', async () => {
+  it('deletions run one batch at a time, and a batch grows by the number of entries added meanwhile', async () => {
     const { pair, stored } = await expired();
     void pair.submit(call('add'));
     await pair.commit(0);

@@ -26,7 +26,7 @@ async function rejoiningMember(problem: object, indexes = [1]) {
 }
 const gone = { member: 'b', reason: 'unreachable' };
 
-it('removes the old member and its journal, but no other files', async () => {
+it('`removeOldIncarnation` removes the member and deletes its journal, but no other files', async () => {
   const { member, cluster, journal, directory } = await rejoiningMember(gone);
   await removeOldIncarnation(member, journal);
   expect(cluster.changeMembers).toHaveBeenCalledExactlyOnceWith({ type: 'remove', member: 'b' });
@@ -36,7 +36,7 @@ it('removes the old member and its journal, but no other files', async () => {
 it.each([
   ['still running', { member: 'b', reason: 'clock-differs' }, [1]],
   ['another group', gone, [1, 2]],
-])('refuses to remove the old member, with an error that mentions "%s"', async (message, problem, indexes) => {
+])('`removeOldIncarnation` rejects with "%s" without changing the membership', async (message, problem, indexes) => {
   const { member, cluster, journal } = await rejoiningMember(problem, indexes);
   await expect(removeOldIncarnation(member, journal)).rejects.toThrow(message);
   expect(cluster.changeMembers).not.toHaveBeenCalled();
@@ -49,7 +49,7 @@ it('a rejoining member needs the cluster at startup only if it has no journal', 
   await expect(checkClusterName(member, join(directory, 'new'))).rejects.toThrow('down');
 });
 
-it('deletes the journal without a membership change if the member was already removed', async () => {
+it('`removeOldIncarnation` only deletes the journal if the member was already removed', async () => {
   const { member, cluster, journal, directory } = await rejoiningMember(gone);
   cluster.clusterStatus.mockResolvedValue({ members: [{ id: 'a' }, { id: 'c' }], problems: [] });
   await removeOldIncarnation(member, journal);

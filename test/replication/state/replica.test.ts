@@ -155,7 +155,7 @@ describe("divergence checks with `onWarning` and `replicate: 'calls'`", () => {
 });
 
 describe('a client of a state', () => {
-  it.each(ids)('has no `knownLeader` until a command succeeds, when it contacts %s first', async (first) => {
+  it.each(ids)('has no `knownLeader` until a command succeeds (first member contacted: %s)', async (first) => {
     const cluster = await StateCluster.start(store);
     const client = cluster.client(store, { members: [first] });
     expect(client.status().knownLeader).toBeNull();

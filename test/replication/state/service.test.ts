@@ -34,7 +34,7 @@ function outdatedMember() {
   return { answer, peers, log, onRequest, ...cluster };
 }
 
-it("returns its time and effects, but reveals addresses only on the members' transport", () => {
+it('a member answers time and effects requests, and hides addresses on a client-only transport', () => {
   const { answer } = outdatedMember();
   expect([TIME_OF_DAY, EFFECTS, 'effects', 'members'].map((body) => answer(body))).toEqual([
     7,
@@ -45,7 +45,7 @@ it("returns its time and effects, but reveals addresses only on the members' tra
   expect(answer('members', 'b', false)).toEqual({ a: null });
 });
 
-it("accepts updates only from members, including new ones, on the members' transport", () => {
+it("a member accepts proposed updates only from members, and only on the members' transport", () => {
   const { answer, onRequest } = outdatedMember();
   const body = { $propose: bytes };
   expect([answer(body, 'd'), answer(body, 'b', false)]).toEqual(['dispatched', 'other']);
@@ -60,7 +60,7 @@ it('an outdated member forwards queries round-robin, but never re-forwards one',
   await expect(answer(body, 'b')).rejects.toThrow('outdated');
 });
 
-it('forwards a watch with its digest, a reset round and a 40 s timeout', async () => {
+it('an outdated member forwards a watch with the same digest, `round: 0` and a 40 s timeout', async () => {
   const { answer, peers, log } = outdatedMember();
   const body = { $watch: bytes, digest: 'seen', round: 7 };
   await answer(body);
@@ -68,7 +68,7 @@ it('forwards a watch with its digest, a reset round and a 40 s timeout', async (
   expect(peers.ask).toHaveBeenCalledWith('b', { ...body, round: 0 }, expect.objectContaining({ timeoutMs: 40_000 }));
 });
 
-it('passes the abort signal to membership changes, leadership transfers and backups', async () => {
+it("a member passes a request's abort signal to membership changes, leadership transfers and backups", async () => {
   const { answer, node, serveBackup } = outdatedMember();
   for (const $cluster of ['change', 'transfer', 'backup']) await answer({ $cluster, to: 'b', change: 1, step: 2 });
   expect(node.changeMembers).toHaveBeenCalledWith(1, { signal });
@@ -76,7 +76,7 @@ it('passes the abort signal to membership changes, leadership transfers and back
   expect(serveBackup).toHaveBeenCalledWith(2, node, signal);
 });
 
-it('redirects an admin request to the leader', async () => {
+it('a follower rejects an admin request with `not-leader`, naming the leader', async () => {
   const { answer, node } = outdatedMember();
   node.status.mockReturnValue({ id: 'a', leader: 'c' });
   await expect(answer({ $cluster: 'backup' })).rejects.toMatchObject({ code: 'not-leader', leader: 'c' });

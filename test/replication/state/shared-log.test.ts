@@ -24,7 +24,7 @@ function share(count: number) {
   return { shared, machines };
 }
 
-it('routes each entry to its own state machine, and the first command to all of them', () => {
+it('a shared log routes each entry to one state machine, and the first command to all machines', () => {
   const { shared, machines } = share(3);
   const entries = [shared.firstCommand(), [0xa2, 1], [0xa2, 2], [5, 3], [0xa1, 4]];
   const answers = shared.apply(entries.map((bytes, index) => ({ index, data: Uint8Array.from(bytes) })));
@@ -35,7 +35,7 @@ it('routes each entry to its own state machine, and the first command to all of 
   expect(() => shared.checkCommand(Uint8Array.of(0xa3))).toThrow('is for state 4, and this member has 3');
 });
 
-it('restores every state machine, and rejects a snapshot with a different number of machines', async () => {
+it('a shared log restores all state machines, and rejects a snapshot with a different machine count', async () => {
   const { shared, machines } = share(3);
   await expect(shared.restore(Readable.from(share(4).shared.snapshot()))).rejects.toThrow('has 4 states');
   await shared.restore(Readable.from(shared.snapshot()));

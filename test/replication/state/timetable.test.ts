@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { ChangeLog } from '../../../src/replication/state/change-log.js';
 import { Timetable } from '../../../src/replication/state/collections/timetable.js';
 
-it("counts one map's entries that expire before a time, whatever the order of queries", () => {
+it("`Timetable` counts a map's entries that expire before a given time, for times in any order", () => {
   const timetable = new Timetable(new ChangeLog());
   const counts = timetable.countsOf('a', 'map');
   expect(counts.sumBefore(20)).toBe(0);

@@ -17,7 +17,7 @@ it.each([
   ['a truncated chain', { cert: `${next.cert}\n${next.ca.slice(0, 99)}` }],
   ['a truncated CA bundle', { ca: `${next.ca}\n---` }],
   ['a certificate that is not valid yet', await authority.issue('a', { notYetValid: true })],
-])('a TLS renewal with %s warns once if it persists, and is applied once when fixed', async (_, broken) => {
+])('`TlsReloader` warns once about a renewal with %s, and applies the corrected files once', async (_, broken) => {
   const [apply, warn] = [vi.fn(checkIdentity), vi.fn()];
   const reloader = new TlsReloader(files, apply, { log: (level) => level === 'warn' && warn() });
   reloader.stop();

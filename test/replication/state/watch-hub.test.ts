@@ -95,7 +95,7 @@ it('a query that reads more ranges than are tracked is still woken by its last r
   expect(watcher.next).toContain(1);
 });
 
-it('a query that reads a key twice is woken by it', async () => {
+it('a watched query that reads a key twice reruns when that key changes', async () => {
   const { watch, put } = openHub();
   const watcher = await watch('sum', 'aa');
   await put('a', 1);

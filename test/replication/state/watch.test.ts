@@ -185,7 +185,7 @@ describe('opening a watch', () => {
   });
 });
 
-it('probes the member once per interval until the last of several watches ends', async () => {
+it("a client's watches share one probe of the member per interval, until the last watch ends", async () => {
   const clock = new VirtualClock();
   let probes = 0;
   const watches = new Watches({

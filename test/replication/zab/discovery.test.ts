@@ -31,7 +31,7 @@ describe('an elected server', () => {
     ]);
   });
 
-  it('stores the epoch, promised to itself, before it proposes it', () => {
+  it('persists the new epoch and its own vote before sending `leaderInfo`', () => {
     const done = elected().followerInfo('b', 1);
     expect(done.writes).toEqual([{ type: 'hardState', term: 2, votedFor: 'a' }]);
     expect(done.after('leaderInfo')).toEqual([1, 1]);
@@ -98,7 +98,7 @@ describe('a server that receives `leaderInfo`', () => {
     expect(b.state).toMatchObject({ currentTerm: 4, votedFor: 'a' });
   });
 
-  it('does not promise an earlier epoch when it has promised the current one to nobody', () => {
+  it('sends no `ackEpoch` for an older epoch, even if it has made no promise in the current epoch', () => {
     expect(new Server('b', { log: [1], term: 4 }).leaderInfo('a', 3).sent('ackEpoch')).toEqual([]);
   });
 
@@ -116,7 +116,7 @@ describe('a server that receives `leaderInfo`', () => {
     expect(b.terms).toEqual([1]);
   });
 
-  it('gives the sender a whole election timeout', () => {
+  it('restarts its election timer with a full timeout', () => {
     const b = new Server('b', { log: [1] });
     b.pass(99);
     b.leaderInfo('a', 2);
@@ -135,13 +135,13 @@ describe('a server that receives `leaderInfo`', () => {
     expect(new Server('b', { log: [1], leaseReads: true }).leaderInfo('a', 2).messages).toEqual([]);
   });
 
-  it('promises in a handover, even if it is the leader, which then steps down', () => {
+  it('sends `ackEpoch` and steps down as leader if the message has `isHandover`', () => {
     const b = new Server('b', { log: [1] }).lead();
     expect(b.leaderInfo('a', 3, { isHandover: true }).sent('ackEpoch')).toHaveLength(1);
     expect(b.state).toMatchObject({ role: 'joining', peers: [], timers: { heartbeat: Infinity } });
   });
 
-  it('promises nothing while it knows no members: it may have lost its journal', () => {
+  it('does not reply while its member list is empty, since its journal may have been lost', () => {
     expect(new Server('b', { members: [] }).leaderInfo('a', 2).messages).toEqual([]);
   });
 
@@ -190,7 +190,7 @@ describe('a prospective leader', () => {
     expect(a.state.votes).not.toHaveProperty('x');
   });
 
-  it('leads with a majority, though a minority is ahead', () => {
+  it('becomes leader with a majority of promises, even if a minority has a newer history', () => {
     const a = prospective();
     a.ackEpoch('b', { index: 4 });
     a.ackEpoch('c');

@@ -97,7 +97,7 @@ describe('the order of votes', () => {
     expect(ensemble.leaders).toEqual(['1']);
   });
 
-  it('does not let a vote for this server claim a history that it lacks', () => {
+  it('a server uses its real log position when a vote for it claims a later position', () => {
     const a = looking('a', { members: FIVE });
     a.vote('b', 'a', { index: 9 });
     expect(a.state.election.vote).toEqual({ leader: 'a', epoch: 1, index: 2 });

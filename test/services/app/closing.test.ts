@@ -18,7 +18,7 @@ async function open() {
   return { app, clock, mutex: new Mutex(app.store, 'books'), secondsToClose };
 }
 
-it('close lets a callback that holds a permit finish and acquire more locks', async () => {
+it('`close()` lets a callback that holds a permit finish and acquire more locks', async () => {
   const { app, clock, mutex, secondsToClose } = await open();
   const result = new Semaphore(app.store, 'exports', 2).run(async (permit) => {
     await pause(clock, 3000);
@@ -28,7 +28,7 @@ it('close lets a callback that holds a permit finish and acquire more locks', as
   await result;
 });
 
-it('close aborts the signal of a loop that holds a lock, and waits for its cleanup', async () => {
+it("`close()` aborts the signal of a loop that holds a lock, and waits for the loop's cleanup", async () => {
   const { clock, mutex, secondsToClose } = await open();
   const lead = async (): Promise<never> => {
     for (;;) await mutex.run(({ signal }) => pause(clock, 1e6, signal).then(() => pause(clock, 2000)));
@@ -38,19 +38,22 @@ it('close aborts the signal of a loop that holds a lock, and waits for its clean
   expect(await error).toMatchObject({ code: 'closed' });
 });
 
-it('close stops waiting after 9 s for a callback that never releases its lock', async () => {
+it('`close()` waits at most 9 s for a callback that never releases its lock', async () => {
   const { clock, mutex, secondsToClose } = await open();
   void mutex.run(() => pause(clock, 1e6));
   expect(await secondsToClose()).toBe(9);
 });
 
-it.each([0, 2])('close does not wait for a lock callback that itself calls close after %i s', async (seconds) => {
-  const { app, clock, mutex, secondsToClose } = await open();
-  void mutex.run(() => pause(clock, seconds * 1000).then(app.close));
-  expect(await secondsToClose()).toBe(seconds);
-});
+it.each([0, 2])(
+  '`close()` does not wait for a lock callback that itself calls `close()` after %i s',
+  async (seconds) => {
+    const { app, clock, mutex, secondsToClose } = await open();
+    void mutex.run(() => pause(clock, seconds * 1000).then(app.close));
+    expect(await secondsToClose()).toBe(seconds);
+  },
+);
 
-it('close stops waiting for a write that the engine never answers', async () => {
+it('`close()` stops waiting for a write that the engine never answers', async () => {
   const { app, secondsToClose } = await open();
   vi.spyOn(app.jobs.engine, 'add').mockReturnValue(new Promise(() => {}));
   const error = app.jobs

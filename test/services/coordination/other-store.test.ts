@@ -24,7 +24,7 @@ describe.each(['connectPostgres', 'sqlStore'])('%s, in a database that has the o
     [{ isNamed: false, missing: false, usual: true }, 'warn'],
     [{ isNamed: true, missing: true, usual: true }, 'warn'],
     [{ isNamed: true, missing: false, usual: true }, ''],
-  ])('with %j, logs at level "%s"', async ({ isNamed, ...row }, outcome) => {
+  ])('given the catalog row %j, logs at level "%s"', async ({ isNamed, ...row }, outcome) => {
     expect(await loggedLevels(isNamed, [{ place: 'there', ...row }])).toBe(outcome);
   });
 

@@ -87,7 +87,7 @@ describe('RevisionPoller', () => {
     expect(events).toEqual([]);
   });
 
-  it('keeps a hint that arrives while it checks older ones', async () => {
+  it('wakes a waiter for a hint that arrives while earlier hints are being verified', async () => {
     const { clock, lookout: poller, told: events, wait } = start(async () => 1n);
     poller.hint('7 a');
     wait('a');

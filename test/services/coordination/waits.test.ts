@@ -44,7 +44,7 @@ it.each([
   ['unavailable', 'timeout'],
   ['session-lost', 'timeout'],
   ['unauthorized', 'unauthorized'],
-])('a lock with a timeout of 0 reports %s as %s', async (cause, code) => {
+])('`lock` with `timeoutMs: 0` maps the store error %s to %s', async (cause, code) => {
   const fail = () => Promise.reject(new QuorateError(cause, 'refused'));
   const locking = withLockOptions(new Owners(), { call: 'lock', what: 'a lock' }, { timeoutMs: 0 }, fail, fail);
   await expect(locking).rejects.toMatchObject({ code });

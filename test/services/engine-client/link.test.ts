@@ -17,15 +17,21 @@ it.each([
   [['failed', 'failed', 'failed'], 'failed'],
   [['unknown', 'failed', 'failed'], 'unknown'],
   [['failed', 'unknown', 'failed'], 'unknown'],
-] as const)('a rejection after attempts with outcomes %j has the outcome %s', async (outcomes, outcome) => {
-  const { clock, link } = open();
-  const request = vi.fn().mockRejectedValue(new QuorateError('queue-full', 'full'));
-  for (const earlier of outcomes) request.mockRejectedValueOnce(unavailable(earlier));
-  await expect(drive(clock, link.call(undefined, request), 100)).rejects.toMatchObject({ code: 'queue-full', outcome });
-  expect(request).toHaveBeenCalledTimes(4);
-});
+] as const)(
+  'an engine call rejected after attempts with the outcomes %j has the outcome %s',
+  async (outcomes, outcome) => {
+    const { clock, link } = open();
+    const request = vi.fn().mockRejectedValue(new QuorateError('queue-full', 'full'));
+    for (const earlier of outcomes) request.mockRejectedValueOnce(unavailable(earlier));
+    await expect(drive(clock, link.call(undefined, request), 100)).rejects.toMatchObject({
+      code: 'queue-full',
+      outcome,
+    });
+    expect(request).toHaveBeenCalledTimes(4);
+  },
+);
 
-it('aborts each unanswered attempt, and fails the call at its overall timeout', async () => {
+it('an engine call aborts each unanswered attempt, and fails at its overall timeout', async () => {
   const { clock, link } = open();
   const request = vi.fn<(signal: AbortSignal) => Promise<never>>(never);
   const call = link.call(undefined, request, 7.5 * ATTEMPT_MS);
@@ -33,7 +39,7 @@ it('aborts each unanswered attempt, and fails the call at its overall timeout', 
   expect(request.mock.calls.map(([signal]) => signal.aborted)).toEqual([true, true, true, true]);
 });
 
-it('throttles outage logs to one a minute for all parts, but not other failures or onError', async () => {
+it('a client logs an outage once a minute, but does not throttle other failures or `onError`', async () => {
   const { clock, link } = open();
   const [log, onError] = [vi.fn(), vi.fn()];
   const reports = [{ log }, { log }, { log, onError }].map((options) => link.reporter(options, 'a part failed'));
@@ -46,7 +52,7 @@ it('throttles outage logs to one a minute for all parts, but not other failures 
   expect(onError).toHaveBeenCalledTimes(4);
 });
 
-it('closes all parts, then flushes, then closes the engine, once', async () => {
+it('closing a client twice closes its components, flushes and closes the engine once, in that order', async () => {
   const { clock, engine, link } = open();
   const steps: string[] = [];
   const slowly = (name: string, ms: number) => () =>
@@ -58,7 +64,7 @@ it('closes all parts, then flushes, then closes the engine, once', async () => {
   expect(steps).toEqual(['part 10', 'part 20', 'part 30', 'flush', 'engine']);
 });
 
-it('closes even if the flush hangs, and rejects pending calls with an unknown outcome', async () => {
+it('a client closes even if flushing hangs, and rejects pending calls with an unknown outcome', async () => {
   const { clock, link } = open();
   const call = link.call(undefined, never, Infinity).catch((error: unknown) => error);
   await drive(clock, link.close(never), 5000);
@@ -66,7 +72,7 @@ it('closes even if the flush hangs, and rejects pending calls with an unknown ou
 });
 
 it.each(['an error of the program', 'the reason of the signal'])(
-  'rethrows %s unchanged after an attempt with an unknown outcome',
+  'an engine call rethrows %s unchanged after an attempt with an unknown outcome',
   async (what) => {
     const { clock, link } = open();
     const caller = new AbortController();
@@ -80,7 +86,7 @@ it.each(['an error of the program', 'the reason of the signal'])(
   },
 );
 
-it('does not retry a write that no standby has confirmed', async () => {
+it('an engine call is not retried after an `UnconfirmedError`, and has an unknown outcome', async () => {
   const { clock, link } = open();
   const request = vi.fn().mockRejectedValueOnce(new UnconfirmedError('cancelled'));
   await expect(drive(clock, link.call(undefined, request), 100)).rejects.toMatchObject({ outcome: 'unknown' });

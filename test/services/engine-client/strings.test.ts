@@ -6,7 +6,7 @@ it.each([
   ['é', 127],
   ['€', 85],
   ['😀', 63],
-])('size limits count bytes: %s fits into 255 bytes %i times', (char, count) => {
+])('size limits count UTF-8 bytes: the character %s may repeat %i times in a 255-byte key', (char, count) => {
   const text = char.repeat(count);
   expect(checkLabel('key', text)).toBe(text);
   expect(() => checkLabel('key', text + char)).toThrow('255 bytes');

@@ -38,7 +38,7 @@ const refusing =
     return jobs.map(() => true);
   };
 
-it.each(['unauthorized', 'conflict'])('fails every caller in a batch on a permanent %s error', async (code) => {
+it.each(['unauthorized', 'conflict'])('a batched `add` rejects every caller on a permanent %s error', async (code) => {
   const { send, ends } = open(refusing(code));
   await send(...newJobs(3));
   expect(ends).toEqual({ j0: code, j1: code, j2: code });
@@ -48,27 +48,27 @@ it.each<[string, Partial<NewJob>]>([
   ['is smaller', { input: '' }],
   ['has a different `maxJobs`', { maxJobs: 2e6 }],
   ['has children', { children: { group: 'g', jobs: [newJob('child')] } }],
-])('after `queue-full`, still sends a job that %s', async (_, difference) => {
+])('after `queue-full`, a batched `add` still sends a job that %s', async (_, difference) => {
   const { send, ends } = open(refusing('queue-full'));
   await send(...newJobs(3, (at) => ({ input: 'x'.repeat(9000), ...(at === 2 && difference) })));
   expect(ends).toEqual({ j0: 'queue-full', j1: 'queue-full', j2: true });
 });
 
-it('after `queue-full`, sends the remaining jobs if looking up their ids fails', async () => {
+it('after `queue-full`, a batched `add` sends the remaining jobs if the id lookup fails', async () => {
   const { send, ends, states } = open(refusing('queue-full'));
   states.mockRejectedValue(new Error('away'));
   await send(...newJobs(3));
   expect(ends).toEqual({ j0: 'queue-full', j1: true, j2: true });
 });
 
-it("a job blocked by a transaction delays jobs with its children's keys, but no others", async () => {
+it("an `add` blocked by a transaction delays only jobs that share a key with the job's children", async () => {
   const { send, ends } = open((jobs, options) => (options?.givesWay ? refusing('conflict')(jobs) : never()));
   await send(newJob('j0', { children: { group: 'g', jobs: [newJob('child', { key: 'k' })] } }));
   await send(newJob('same', { key: 'k' }), newJob('none'), newJob('elsewhere', { queue: 'r', key: 'k' }));
   expect(ends).toEqual({ none: true, elsewhere: true });
 });
 
-it('reports outcome `unknown` when a caller times out after its job was sent', async () => {
+it('`add` has outcome `unknown` if it times out after the job was sent', async () => {
   const { clock, adder } = open(never);
   const checked = new Promise<void>((resolve) => clock.after(500, resolve));
   const ended = adder.add(newJobs(1), checked).catch((error: unknown) => error);

@@ -241,7 +241,7 @@ describe('add', () => {
     expect(requests).toEqual([[3]]);
   });
 
-  it('rejects a burst to a full queue in few requests, except existing ids and other queues', async () => {
+  it("rejects a burst to a full queue in few requests, but accepts duplicates and other queues' jobs", async () => {
     const world = new World();
     const add = vi.fn(world.model.add.bind(world.model));
     const jobs = world.open({ add });
@@ -283,7 +283,7 @@ describe('addMany', () => {
   });
 });
 
-it('preserves per-key order while several jobs with that key wait for open transactions', async () => {
+it('`add` preserves the order of same-key jobs that wait for different open transactions', async () => {
   const world = new World();
   const engine = recordingAdd();
   const commits = [deferred(), deferred()];

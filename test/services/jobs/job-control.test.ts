@@ -105,7 +105,7 @@ describe('ifWaiting', () => {
   });
 });
 
-it('throws `not-supported` when the engine lacks the optional method that a call needs', async () => {
+it('`cancel`, `runNow` and `ifWaiting` reject with `not-supported` if the engine lacks support', async () => {
   const queue = new World().open().queue('q');
   for (const call of [
     () => queue.cancel('a'),
@@ -115,7 +115,7 @@ it('throws `not-supported` when the engine lacks the optional method that a call
     await expect(call()).rejects.toMatchObject({ code: 'not-supported' });
 });
 
-it('retry waits for a cancelled handler to stop, and then undoes the cancel', async () => {
+it("`retry` waits for a cancelled job's handler to stop, and then undoes the cancellation", async () => {
   const { queue, clock, add } = open();
   await add('a', 'k');
   queue.work(({ signal }) => pauseInBackground(clock, 3000).then(() => signal.throwIfAborted()));
@@ -240,7 +240,7 @@ it('the type of `JobOptions.runAt` does not include string', () => {
   expectTypeOf<JobOptions['runAt']>().toEqualTypeOf<Date | number | undefined>();
 });
 
-it("paginates a key's jobs without scanning the backlog, and includes a job awaiting retry", async () => {
+it('`list` with `key` paginates without scanning the backlog, and includes a job awaiting retry', async () => {
   const { queue, engine, add, start, end } = open();
   const list = vi.spyOn(engine, 'list');
   const pages = async (state: JobState, after: string | null = null): Promise<string> => {
@@ -391,7 +391,7 @@ it('`add` returns the ids of all descendants only if the parent is new', async (
   expect((await queue.add(0, options)).children).toBeUndefined();
 });
 
-it("warns once per queue when a worker's options differ from another handle's options", () => {
+it("opening a queue with options that differ from its worker's options logs one warning", () => {
   const { jobs, log } = open({ maxAttempts: 1 });
   jobs.queue('r', { timeoutMs: 7 }).work(() => {});
   jobs.queue('r', { maxAttempts: 5, maxJobs: 3 });
@@ -405,7 +405,7 @@ it("warns once per queue when a worker's options differ from another handle's op
 });
 
 it.each([0, undefined, null, -5, '0', NOW, new Date(5), '2020-01-01T00:00Z'])(
-  "accepts another library's `startAfter: %j` when it implies no delay",
+  '`add` tolerates the unsupported option `startAfter: %j`, which implies no delay',
   async (startAfter) => {
     using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
     expect(await open().queue.add(0, { startAfter } as never)).toMatchObject({ isNew: true });

@@ -7,7 +7,7 @@ import { ModelEngine } from './model-engine.js';
 import { unavailable, never, range, World } from './world.js';
 import { resolveQueueRules } from '../../../src/services/jobs/rules.js';
 
-it("runs a parent with its children's results after one child is retried", async () => {
+it("a parent job receives its children's results after one child is retried", async () => {
   const [clock, onError] = [new VirtualClock(), vi.fn()];
   const jobs = new Jobs(new ModelEngine(clock), { clock, onError });
   const [sums, squares] = [jobs.queue<null, number>('sums'), jobs.queue<number, number>('squares')];
@@ -283,7 +283,7 @@ it.each([
   ['done', 'maxCount'],
   ['dead', 'maxAgeMs'],
   ['dead', 'maxCount'],
-] as const)('leaves the other defaults when only keep.%s.%s is set', (state, limit) => {
+] as const)('setting only `keep.%s.%s` leaves the other retention limits at their defaults', (state, limit) => {
   const expected = {
     done: { maxAgeMs: 86_400_000, maxCount: 10_000 },
     dead: { maxAgeMs: 30 * 86_400_000, maxCount: 2 ** 31 - 1 },
@@ -337,6 +337,6 @@ it('`requireQueue` finds a queue by its jobs when the queue list is truncated', 
   await expect(requireQueue(jobs, 'misspelt')).rejects.toMatchObject({ code: 'not-found' });
 });
 
-it('raises the default `maxBackoffMs` to match a longer `backoffMs`', () => {
+it('the default `maxBackoffMs` is raised to match a longer `backoffMs`', () => {
   expect(resolveQueueRules('q', { backoffMs: 900_000 }).maxBackoffMs).toBe(900_000);
 });

@@ -104,7 +104,7 @@ it("a worker lets a lost job's handler clean up before starting the next job wit
 });
 
 describe('a stuck handler', () => {
-  it('stops adding an extra concurrency slot once it returns', async () => {
+  it('does not leave the worker with an extra concurrency slot after finally returning', async () => {
     const world = new EmbeddedWorld();
     const queue = world.open().queue('q', { timeoutMs: 100, maxAttempts: 1 });
     await queue.add(1, { key: 'k' });
@@ -125,7 +125,7 @@ describe('a stuck handler', () => {
     expect((await queue.get('a'))!.runAt! - (await queue.get('free'))!.runAt!).toBe(15_000);
   });
 
-  it('with a key, frees its queue concurrency slot for other keys after one lease period', async () => {
+  it("of a keyed job stops counting toward the queue's concurrency limit after one lease period", async () => {
     const world = new EmbeddedWorld();
     const starts: string[] = [];
     const queue = world.open().queue('q', { timeoutMs: 200, limits: { concurrency: 1 } });
@@ -138,7 +138,7 @@ describe('a stuck handler', () => {
     expect(starts).toEqual(['a 0', 'x 3200', 'y 3300', 'z 3400']);
   });
 
-  it("with a key, stops raising the queue's concurrency limit once it loses its job", async () => {
+  it('of a keyed job leaves no extra queue concurrency slot after the job is removed', async () => {
     const world = new EmbeddedWorld();
     const clock = freezableClock(world.clock);
     const starts: string[] = [];
@@ -157,7 +157,7 @@ describe('a stuck handler', () => {
     expect(starts).toEqual(['a', 'x']);
   });
 
-  it("without a key, counts toward the queue's concurrency limit for one lease period", async () => {
+  it("of a job without a key counts toward the queue's concurrency limit for one lease period", async () => {
     const world = new EmbeddedWorld();
     const queue = world.open().queue('q', { timeoutMs: 100, maxAttempts: 1, limits: { concurrency: 1 } });
     await queue.addMany(['a', 'b'].map((id) => ({ id, input: 1 })));

@@ -11,7 +11,7 @@ function listen(name: string, fields: object = {}): object[] {
   return events;
 }
 
-it('propagates the trace context from `add` to the runs of the job and all its descendants', async () => {
+it('the trace context propagates from `add` to the runs of the job and all its descendants', async () => {
   const adds = listen('job-add:start', { traceparent: 'trace' });
   const runs = listen('job-run:start');
   const queue = new World().open().queue('q');
@@ -22,7 +22,7 @@ it('propagates the trace context from `add` to the runs of the job and all its d
   expect(runs).toMatchObject([3, 2, 1].map((result) => ({ attempt: 1, traceparent: 'trace', result })));
 });
 
-it('traces an aborted attempt as failed, even if its handler returns', async () => {
+it('an aborted attempt is traced as failed, even if its handler returns', async () => {
   const failures = listen('job-run:error');
   const world = new World();
   const queue = world.open().queue('q', { timeoutMs: 10, maxAttempts: 1 });

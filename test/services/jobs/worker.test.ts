@@ -450,7 +450,7 @@ describe('job.progress', () => {
     expect(settle).toHaveBeenCalledTimes(2);
   });
 
-  it('loses no job when large results follow it, and requests stay within 4 MiB', async () => {
+  it('followed by large results is split into requests of at most 4 MiB, without losing a job', async () => {
     const world = new World();
     const settle = vi.fn<JobEngine['settle']>((queue, all) => world.model.settle(queue, all));
     const queue = world
@@ -559,7 +559,7 @@ describe('a job that crashes its process', () => {
   });
 });
 
-it('requeues a job without using an attempt if its handler throws on worker disposal', async () => {
+it('a job is requeued without using an attempt if its handler throws while the worker is disposed', async () => {
   const world = new World();
   const queue = world.open().queue('q', { maxAttempts: 1 });
   await queue.add(1, { id: 'a' });

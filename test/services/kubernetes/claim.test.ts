@@ -5,7 +5,7 @@ import { fingerprintOf, checkStored, parseLease, type Lease } from '../../../src
 
 const metadata = { uid: 'u', resourceVersion: '1' };
 
-it('a claim releases a Lease that its first write acquired late, even if the retry conflicted', async () => {
+it('`release` frees a Lease acquired by an unanswered write, even if the retry conflicted', async () => {
   const read = vi.fn(async (): Promise<object> => ({ lease: null, holder: null }));
   const write = vi.fn(async (_current: Lease | null, spec: Lease['spec']): Promise<Lease | null> => ({
     metadata,
@@ -34,7 +34,7 @@ it.each<Partial<Lease>>([
   expect(fingerprintOf({ metadata, spec: {}, ...change })).not.toBe(fingerprintOf({ metadata, spec: {} }));
 });
 
-it('advances renewTime by one second for each renewal made at the same instant', async () => {
+it('`renew` advances `renewTime` by one second per call when the clock has not moved', async () => {
   const read = async () => ({ lease: null, holder: null });
   const write = vi.fn(async (_: unknown, spec: Lease['spec']) => ({ metadata, spec }));
   const claim = new LeaseClaim({
@@ -48,13 +48,13 @@ it('advances renewTime by one second for each renewal made at the same instant',
 });
 
 it.each(['uid', 'resourceVersion'])(
-  'rejects a Lease with an empty %s, which would make a write unconditional',
+  '`parseLease` rejects an empty %s, which would make a write unconditional',
   (field) => {
     expect(() => parseLease('k', { metadata: { ...metadata, [field]: '' } })).toThrow(field);
   },
 );
 
-it('accepts a stored Lease that omits an empty holder, but not one that omits the duration', () => {
+it('`checkStored` allows the server to omit an empty holder, but not `leaseDurationSeconds`', () => {
   const sent = { holderIdentity: '', leaseDurationSeconds: 1 };
   expect(() => checkStored('k', sent, { leaseDurationSeconds: 1 })).not.toThrow();
   expect(() => checkStored('k', sent, {})).toThrow('leaseDurationSeconds');

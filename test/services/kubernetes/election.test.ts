@@ -50,7 +50,7 @@ describe('campaign and resign', () => {
     expect((await world.settled(election.campaign())).signal.aborted).toBe(false);
   });
 
-  it('campaign, run and observe reject after close', async () => {
+  it('`campaign`, `run` and `observe` reject after `close`', async () => {
     const election = new World().pod('a').election();
     await election.close();
     for (const call of [election.campaign(), election.run(() => {}), election.observe().next()]) {
@@ -226,7 +226,7 @@ describe('LeaseElection.observe', () => {
   });
 });
 
-it('run reports an unrelated error that the work throws while stopping', async () => {
+it('`run` reports an unrelated error that the work function throws while stopping', async () => {
   const world = new World();
   const a = world.pod('a');
   const election = a.election();

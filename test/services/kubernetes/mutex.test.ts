@@ -204,7 +204,7 @@ it('tryLock does not retry a forbidden write', async () => {
   await expect(world.settled(a.mutex().tryLock())).rejects.toThrow('create');
 });
 
-it('reports once that fencing tokens went backwards after an etcd restore', async () => {
+it('a `LeaseMutex` reports once that fencing tokens went backwards after an etcd restore', async () => {
   const world = new World();
   const a = world.pod('a');
   const mutex = a.mutex();

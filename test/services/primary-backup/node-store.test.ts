@@ -19,7 +19,7 @@ function openAccess() {
   return { store, clock, onError, access, write };
 }
 
-it('each revision of the record is replaced only once, and a conflict is not reported', async () => {
+it('a second write at the same revision of the epoch record conflicts, without calling `onError`', async () => {
   const { write, onError } = openAccess();
   let revision = '0';
   for (let round = 0; round < 3; round++) {

@@ -75,7 +75,7 @@ describe('a MariaDB cluster', () => {
   it.each([
     ['read-only', 'no-primary'], // it may have been promoted since
     ['writable', 'session-lost'],
-  ] as const)('rejects a token written on an unreachable, formerly %s server with %s', async (role, code) => {
+  ] as const)('rejects a token from an unreachable server (last seen as %s) with the code %s', async (role, code) => {
     const { topology, see } = mariadbTopology();
     await see('b', role, '0-1-5');
     topology.fail('b', new Error('it is out of reach'));

@@ -115,7 +115,7 @@ describe('the reads of a session', () => {
     return { ...world, token: session.token };
   }
 
-  it('stay on the same replica until another has everything that the session may have read', async () => {
+  it('stay on one replica until another replica has caught up with what the session may have read', async () => {
     const { a, c, token, polled, serversOf } = await readAheadOfPolls();
     expect(await serversOf(token)).toEqual(['b']);
     c.catchUp(a);

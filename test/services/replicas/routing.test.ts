@@ -79,7 +79,7 @@ describe('calls of one session that finish out of order', () => {
     expect(entries.seenBy(session).marks).toEqual(marksAt(10, 20, 31));
   });
 
-  it('keep the reads and writes that came after a read began', () => {
+  it('a finishing read does not discard the reads and writes recorded after it began', () => {
     const session = sessionOf(null);
     entries.addWrite(session, { by: '1', timeMs: 5 });
     const covered = entries.seenBy(session);

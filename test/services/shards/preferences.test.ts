@@ -30,7 +30,9 @@ describe('ShardFailures', () => {
     [[0, 5000], Infinity],
     [[0, 1, 59_999], 60_000],
     [[0, 1, 60_000], Infinity],
-  ])('failures at intervals of %j decline a shard for %d ms', (gaps, ms) => expect(open()(gaps)).toBe(ms));
+  ])('after failures at intervals of %j, the member declines the shard for %d ms', (gaps, ms) =>
+    expect(open()(gaps)).toBe(ms),
+  );
 
   it('doubles the backoff up to a limit, and resets it after a minute without failures', () => {
     const failAfter = open();

@@ -6,7 +6,7 @@ import { unavailable, never, range } from '../jobs/world.js';
 import { recordOf } from './samples.js';
 import { World } from './world.js';
 
-it('aborts a batched append request only after all its callers have aborted', async () => {
+it('a batched append request is aborted only after all its callers have aborted', async () => {
   const world = new World();
   const append = vi.fn<StreamEngine['append']>(never);
   const stream = world.open({ append }).stream('s');
@@ -22,7 +22,7 @@ it('aborts a batched append request only after all its callers have aborted', as
   expect(aborted).toEqual([false, false, true]);
 });
 
-it('rejects every caller with the error of their batched append request', async () => {
+it('a failed batch of appends rejects every caller with the same error', async () => {
   const world = new World();
   const reason = new Error('broken');
   const stream = world.open({ append: () => Promise.reject(reason) }).stream('s');
@@ -30,7 +30,7 @@ it('rejects every caller with the error of their batched append request', async 
   expect(await world.end(calls)).toEqual(Array(3).fill({ status: 'rejected', reason }));
 });
 
-it('reports outcome `unknown` when the retry of a multi-partition append is refused', async () => {
+it('`append` reports outcome `unknown` when the retry of a multi-partition append is refused', async () => {
   const world = new World();
   const refused = new QuorateError('stream-full', 'full');
   const append = vi
@@ -42,7 +42,7 @@ it('reports outcome `unknown` when the retry of a multi-partition append is refu
     await expect(world.end(stream.append(records))).rejects.toMatchObject({ code: 'stream-full', outcome });
 });
 
-it('queues at most 100,000 unsent records, and accepts more once they settle', async () => {
+it('`append` queues at most 100,000 unsent records, and accepts more once they settle', async () => {
   const world = new World();
   const { appender } = world.open().stream('s').parts;
   const records = range(1000).map(() => recordOf('1'));
@@ -84,7 +84,7 @@ function faultyStream() {
   return { world, streams, held, down, written, append, add, command, free };
 }
 
-it('resends an append once its key is unlocked, without blocking other keys', async () => {
+it('an append to a locked key is resent once the key is unlocked, and does not block other keys', async () => {
   const { world, streams, held, written, append, add, free } = faultyStream();
   held.set('0a', deferred());
   const first = add('0a1');
@@ -100,7 +100,7 @@ it('resends an append once its key is unlocked, without blocking other keys', as
   expect(append).toHaveBeenCalledTimes(3);
 });
 
-it('rejects with `conflict` once a key has been locked for one second in total', async () => {
+it('`append` rejects with `conflict` once a key has been locked for one second in total', async () => {
   const { world, held, add, free } = faultyStream();
   held.set('0a', deferred());
   const ends = add('0a1');
@@ -113,7 +113,7 @@ it('rejects with `conflict` once a key has been locked for one second in total',
   expect(await world.end(add('0a3'))).toMatchObject({ added: 1 });
 });
 
-it.each([0, 5])('does not let writes issued %i ms later overtake a slow append', async (ms) => {
+it.each([0, 5])('a slow append is not overtaken by writes issued %i ms later', async (ms) => {
   const { world, down, written, add, command } = faultyStream();
   down.add(0);
   void add('0a');
@@ -126,7 +126,7 @@ it.each([0, 5])('does not let writes issued %i ms later overtake a slow append',
   expect(written.join()).toBe('0a,1a,2a');
 });
 
-it('lets other partitions overtake a slow command after 1 s, until an append queues behind it', async () => {
+it('writes to other partitions overtake a slow command after 1 s, but never a queued append', async () => {
   const { world, down, written, add, command } = faultyStream();
   down.add(0);
   void command('0a');
@@ -141,7 +141,7 @@ it('lets other partitions overtake a slow command after 1 s, until an append que
   expect(written.join()).toBe('2a,0a,0b,0c,1a');
 });
 
-it('does not split a slow request that contains a multi-partition append', async () => {
+it('a slow request is not split by partition if it contains a multi-partition append', async () => {
   const { world, down, written, add } = faultyStream();
   down.add(0);
   const ends = Promise.all([add('0a', '1a'), add('1b')]);
@@ -151,7 +151,7 @@ it('does not split a slow request that contains a multi-partition append', async
   expect(written.join()).toBe('0a,1a,1b');
 });
 
-it('keeps the order of a partition while the stream is slow to open', async () => {
+it('appends to one partition stay sequential when the stream is slow to open', async () => {
   const world = new World();
   const open: StreamEngine['open'] = (layout) => world.sleep(1500).then(() => world.engine.open(layout));
   const append = vi.fn<StreamEngine['append']>(never);

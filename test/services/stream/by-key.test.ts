@@ -44,17 +44,17 @@ async function lostDuringHandler(count: number, size: number, end = () => {}) {
   return run;
 }
 
-it('reads no more than 10,000 records ahead', async () => {
+it('a consumer reads no more than 10,000 records ahead', async () => {
   expect((await lostDuringHandler(12, 1000)).read).toHaveBeenCalledTimes(10);
 });
 
-it('does not advance past a record whose handler returns after the partition is lost', async () => {
+it('a consumer does not advance past a record whose handler returns after the partition is lost', async () => {
   const { advance, processor: handling } = await lostDuringHandler(1, 3);
   expect(advance).toHaveBeenLastCalledWith(0);
   expect(handling.counts.handled).toBe(0);
 });
 
-it('does not count a failure when a handler throws after the partition is lost', async () => {
+it('a consumer does not count a failure when a handler throws after the partition is lost', async () => {
   const { processor: handling } = await lostDuringHandler(1, 3, () => {
     throw new Error('aborted');
   });

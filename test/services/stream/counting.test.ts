@@ -11,7 +11,7 @@ it.each([
   [22, 27, 1, 5],
   [45, 42, 1, 0],
   [0, 50, 7, 5],
-])('counts offsets %i to %i, with two gaps and stride %i, as %i records', (from, end, stride, count) => {
+])('`countBetween` for offsets %i to %i, with two gaps and stride %i, returns %i', (from, end, stride, count) => {
   const gaps = [
     { partition: 1, from: 10, to: 20 },
     { partition: 2, from: 0, to: 20 },

@@ -15,7 +15,7 @@ function open() {
 }
 
 it.each(['t', 'tu', 'tx', 'xty'])(
-  'stores ids %s once and in order, even though another key already uses t and u',
+  '`append` stores the ids %s once and in order, even though another key uses ids "t" and "u"',
   async (ids) => {
     const { stream, append } = open();
     await Promise.all([append('ann', 'tu'), append('bob', ids), append('bob', 'z', ids.length)]);
@@ -26,13 +26,13 @@ it.each(['t', 'tu', 'tx', 'xty'])(
   },
 );
 
-it("deduplicates a colliding id even after the other key's id has expired", async () => {
+it('an id used by two keys is still deduplicated for the second key after it expires for the first', async () => {
   const { clock, append } = open();
   for (const key of ['ann', 'bob']) await append(key, 't').then(() => clock.run(100_000));
   expect(await append('bob', 't')).toMatchObject({ added: 0, version: 1 });
 });
 
-it('includes `actualVersion` in a version conflict', async () => {
+it('a version conflict error includes `actualVersion`', async () => {
   const { stream, append } = open();
   await append('ann', 'tu');
   await expect(append('bob', 't', 3)).rejects.toMatchObject({ code: 'conflict', actualVersion: 0 });

@@ -94,7 +94,7 @@ it('releasing a partition commits the current record and starts no other', async
   expect(await end()).toEqual(['3 to 5']);
 });
 
-it('commits nothing and counts no failure once the partition is lost', async () => {
+it('a consumer commits nothing and counts no failure after losing its partition', async () => {
   const { lost, handler, handleFailure: judge, end } = open(null, [3]);
   handler.mockImplementationOnce(() => lost.abort());
   expect(await end()).toEqual([]);
@@ -105,7 +105,7 @@ it('an empty page still advances the position', async () => {
   expect(await open(null, []).end()).toEqual(['to 11']);
 });
 
-it("completes the previous owner's unfinished dead letter without calling the handler", async () => {
+it('a new partition owner completes an unfinished dead-letter write without calling the handler', async () => {
   expect(await open('1').end()).toEqual(['dying 3', 'dead 3', 'to 5', '5 8 to 11']);
 });
 
@@ -117,7 +117,7 @@ it('only the record that makes a commit fail becomes a dead letter', async () =>
   expect(await end()).toEqual(['3 to 5', 'dying 5', 'dead 5', 'to 8', '8 to 11']);
 });
 
-it('counts attempts separately for each record', async () => {
+it('a consumer counts attempts separately for each record', async () => {
   const { handler, handleFailure: judge, end } = open();
   handler.mockImplementation((offset) => {
     if (offset > 3) throw new Error('failed');
@@ -127,7 +127,7 @@ it('counts attempts separately for each record', async () => {
 });
 
 it.each(['not-held', 'commit-unknown', 'database-unavailable', 'missing-table', 'no-permission'] as const)(
-  'stops processing the partition when a commit fails with %s',
+  'a consumer stops processing the partition when a commit fails with %s',
   async (code) => {
     const { commit, end } = open();
     commit.mockImplementationOnce(() => {
@@ -149,7 +149,7 @@ it.each([
   expect(judge).toHaveBeenCalledTimes(times);
 });
 
-it('stops processing the partition when a transaction cannot begin', async () => {
+it('a consumer stops processing the partition when a transaction cannot begin', async () => {
   const { table, end } = open();
   vi.spyOn(table.database, 'transaction').mockRejectedValueOnce(new Error('the pool has ended'));
   expect(await end()).toEqual([]);
@@ -167,7 +167,7 @@ it.each([
   expect([batching.limit, batching.tryExtend({})]).toEqual([limit, true]);
 });
 
-it('counts a deadlock against a record only after batching has been disabled', async () => {
+it("a deadlock counts as a record's failed attempt only after batching has been disabled", async () => {
   const { handler, report, end } = open();
   handler.mockImplementation((offset) => {
     if (offset === 3) throw Object.assign(new Error('deadlock detected'), { code: '40P01' });
@@ -176,7 +176,7 @@ it('counts a deadlock against a record only after batching has been disabled', a
   expect(report.mock.calls).toMatchObject([[{ code: 'conflict' }], [{ code: 'conflict' }]]);
 });
 
-it('keeps a lowered batch limit for ten minutes, and ignores a stale conflict', () => {
+it('a lowered batch limit lasts ten minutes, and is not affected by a stale conflict', () => {
   const { clock, batchLimiter: batching } = open();
   const first = {};
   batching.lower(Infinity);

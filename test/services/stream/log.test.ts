@@ -462,7 +462,7 @@ it.each<[keyof StreamEngine, (stream: Stream, signal: AbortSignal) => Promise<un
   ['trim', (stream, signal) => stream.trim('end', { signal })],
   ['erase', (stream, signal) => stream.erase('k', { signal })],
   ['delete', (stream, signal) => stream.delete({ signal })],
-])("forwards an abort to the engine's %s call", async (name, call) => {
+])("aborting a stream operation aborts the engine's %s call", async (name, call) => {
   const world = new World();
   const request = vi.fn<(...values: unknown[]) => Promise<never>>(never);
   const caller = new AbortController();

@@ -28,7 +28,7 @@ async function relayAll(options = {}): Promise<StreamRecord[]> {
   return records;
 }
 
-it('relays an outbox message as a record with its id, key, body and trace', async () => {
+it('`toStream` relays an outbox message as a record with its id, key, body and trace', async () => {
   const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
   await add({ id: 'traced', key: 'a', body: { total: 20 } });
   await outbox.database.transaction((query) => query('UPDATE quorate_outbox SET traceparent = $1', [traceparent]));
@@ -39,7 +39,7 @@ it('relays an outbox message as a record with its id, key, body and trace', asyn
   ]);
 });
 
-it('deduplicates an outbox message that is relayed twice', async () => {
+it('`toStream` deduplicates an outbox message that is relayed twice', async () => {
   const message = { id: 'once', key: 'a', body: 1 };
   await add(message);
   await relayAll();
@@ -47,7 +47,7 @@ it('deduplicates an outbox message that is relayed twice', async () => {
   expect((await relayAll()).map(({ data }) => data)).toEqual([1, 2]);
 });
 
-it('keeps per-key order while batching many keys into one request', async () => {
+it('`toStream` keeps per-key order while batching many keys into one request', async () => {
   // Freeze the clock: the batches get smaller as time passes, so their number would depend on machine load.
   const now = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
   onTestFinished(() => now.mockRestore());

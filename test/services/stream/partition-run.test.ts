@@ -30,7 +30,7 @@ function open(until = Infinity) {
   return { clock, log, commit, release, run, work };
 }
 
-it("releases each page's memory when the page is finished, and the rest when the run ends", async () => {
+it("a consumer releases each page's memory when the page is finished, and the rest when the run ends", async () => {
   const { release, run, work } = open();
   await work(async () => {
     for (const from of [0, 3, 6, 9]) await run.read(from);
@@ -40,11 +40,11 @@ it("releases each page's memory when the page is finished, and the rest when the
   expect(release).toHaveBeenCalledTimes(4);
 });
 
-it('truncates a page at the `until` offset', async () => {
+it('a consumer truncates a page at the `until` offset', async () => {
   expect(await open(5).run.read(3)).toEqual({ records: [{ offset: 3 }, { offset: 4 }], next: 5, end: 5 });
 });
 
-it('commits progress made during an earlier commit, even if processing then fails', async () => {
+it('a consumer commits progress made during an earlier commit, even if processing then fails', async () => {
   const { clock, commit, run, work } = open();
   const working = work(async () => {
     run.advance(1);
@@ -56,7 +56,7 @@ it('commits progress made during an earlier commit, even if processing then fail
   expect(commit.mock.calls.map(([offset]) => offset)).toEqual([1, 2]);
 });
 
-it('stops handlers and reads when a commit fails', async () => {
+it('a consumer stops handlers and reads when a commit fails', async () => {
   const { commit, run, work } = open();
   commit.mockRejectedValue(new Error('refused'));
   await expect(work(async () => run.advance(1))).rejects.toThrow('refused');
@@ -66,7 +66,7 @@ it('stops handlers and reads when a commit fails', async () => {
 it.each([
   [3, 3],
   [8, 5],
-])('rewinds from offset %i to %i when records are intact up to 5', async (from, to) => {
+])('a consumer rewinds from offset %i to %i when records are intact up to 5', async (from, to) => {
   const { run } = open();
   run.advance(from);
   await run.rewind();

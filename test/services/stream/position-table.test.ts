@@ -33,7 +33,7 @@ it.each([
   [{ offset: 9, isCopy: true }, 8, 'begun'],
   [{ seek: { id: 's', offset: 2 } }, 2, null],
 ])(
-  'claiming an unfinished dead letter at 8 with assignment %j gives offset %i, marker %s',
+  'with a dead letter pending at offset 8, `claim` with %j returns offset %i and marker %s',
   async (assignment, offset, death) => {
     const table = open();
     await table.claim(CLAIM, NEW, first);
@@ -66,7 +66,7 @@ it.each([
   await expect(write()).rejects.toMatchObject({ code: 'not-held' });
 });
 
-it('recreates the position table after a claim finds it missing', async () => {
+it('the position table is recreated after `claim` finds it missing', async () => {
   const table = open();
   await table.claim(CLAIM, NEW, first);
   await table.database.transaction((query) => query('DROP TABLE positions'));

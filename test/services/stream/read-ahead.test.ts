@@ -38,14 +38,14 @@ it.each([
   expect(asked()).toEqual(offsets);
 });
 
-it('requests each page only once', async () => {
+it('read-ahead requests each page only once', async () => {
   const { log, read, asked } = open();
   const offsets = [0, 1000, 2000, 3000, 4000];
   for (const from of offsets) expect((await read(from)).next).toBe(from + 1000);
   expect([asked(), log.pagesAhead]).toEqual([offsets, 0]);
 });
 
-it('drops prefetched pages when the reader jumps to another offset', async () => {
+it('read-ahead drops prefetched pages when the reader jumps to another offset', async () => {
   const { log, read } = open();
   await read(0);
   expect([(await read(3500)).next, log.pagesAhead]).toEqual([4500, 0]);
@@ -54,14 +54,14 @@ it('drops prefetched pages when the reader jumps to another offset', async () =>
 it.each([
   ['failed', () => Promise.reject(unavailable())],
   ['reached the end', async () => ({ records: [], next: 5000, end: 5000 })],
-])('refetches a prefetched page that %s', async (_, answer) => {
+])('read-ahead refetches a prefetched page that %s', async (_, answer) => {
   const { read, request, pageAt } = open();
   request.mockImplementationOnce(pageAt).mockImplementationOnce(answer);
   await read(0);
   expect((await read(1000)).next).toBe(2000);
 });
 
-it('prefetches at most 16 pages, and none after it is closed', async () => {
+it('read-ahead prefetches at most 16 pages, and none after it is closed', async () => {
   const { log, ahead, read, asked } = open({}, 3);
   for (const partition of range(20)) await read(0, partition);
   expect(asked()).toHaveLength(36);

@@ -6,7 +6,7 @@ import { unavailable, range } from '../jobs/world.js';
 
 const { signal } = new AbortController();
 
-it('allows eight concurrent reads, even after reads have failed or been aborted', async () => {
+it('`ReadLimiter` allows eight concurrent reads, even after reads have failed or been aborted', async () => {
   const limiter = new ReadLimiter(() => true);
   for (const _ of range(3)) {
     const answer = deferred();
@@ -22,16 +22,19 @@ it('allows eight concurrent reads, even after reads have failed or been aborted'
   }
 });
 
-it.each([true, false])('with 16 MiB buffered, reads more only if the consumer is idle (busy: %s)', async (isBusy) => {
-  const limiter = new ReadLimiter(() => isBusy);
-  const half = 'x'.repeat(2 ** 19);
-  const page = [{ id: '', key: null, data: half, headers: { half }, offset: 0, time: 0, version: null }];
-  const releases = range(16).map(() => limiter.hold(page));
-  const read = vi.fn(async () => {});
-  void limiter.schedule(signal, read);
-  await nextTurn();
-  expect(read).toHaveBeenCalledTimes(isBusy ? 0 : 1);
-  releases[7]!();
-  await nextTurn();
-  expect(read).toHaveBeenCalledOnce();
-});
+it.each([true, false])(
+  'with 16 MiB buffered, `ReadLimiter` allows a read only if the consumer is idle (busy: %s)',
+  async (isBusy) => {
+    const limiter = new ReadLimiter(() => isBusy);
+    const half = 'x'.repeat(2 ** 19);
+    const page = [{ id: '', key: null, data: half, headers: { half }, offset: 0, time: 0, version: null }];
+    const releases = range(16).map(() => limiter.hold(page));
+    const read = vi.fn(async () => {});
+    void limiter.schedule(signal, read);
+    await nextTurn();
+    expect(read).toHaveBeenCalledTimes(isBusy ? 0 : 1);
+    releases[7]!();
+    await nextTurn();
+    expect(read).toHaveBeenCalledOnce();
+  },
+);

@@ -240,7 +240,7 @@ describe('a consumer database that was restored or wiped', () => {
   });
 });
 
-it('persists which records finished ahead of a failing record, while still running', async () => {
+it('a consumer persists which records finished ahead of a failing record, while still running', async () => {
   const { world, stream, consume } = await numberStream(9, 9, 1);
   consume((n) => (n === 0 ? Promise.reject(new Error('down')) : Promise.resolve()));
   await world.run(5000);
@@ -249,16 +249,19 @@ it('persists which records finished ahead of a failing record, while still runni
   expect(JSON.parse(stored!.text)).toMatchObject({ offset: 0, passed: { offset: 8, open: [0] } });
 });
 
-it.each([false, true])('does not count a `RetryLaterError` as an attempt (database: %s)', async (hasDatabase) => {
-  const { stream, options, caughtUp } = await setUpLedger();
-  const attempts: number[] = [];
-  const handle = (_: unknown, { attempt }: { attempt: number }) => {
-    if (attempts.push(attempt) <= 12) throw new RetryLaterError({ delayMs: 10 });
-  };
-  stream.consume('g', handle, hasDatabase ? options : {});
-  await caughtUp();
-  expect(attempts).toEqual(Array(15).fill(1));
-});
+it.each([false, true])(
+  'a consumer does not count a `RetryLaterError` as an attempt (database: %s)',
+  async (hasDatabase) => {
+    const { stream, options, caughtUp } = await setUpLedger();
+    const attempts: number[] = [];
+    const handle = (_: unknown, { attempt }: { attempt: number }) => {
+      if (attempts.push(attempt) <= 12) throw new RetryLaterError({ delayMs: 10 });
+    };
+    stream.consume('g', handle, hasDatabase ? options : {});
+    await caughtUp();
+    expect(attempts).toEqual(Array(15).fill(1));
+  },
+);
 
 describe('a record that crashes its process', () => {
   it.each([
@@ -349,7 +352,7 @@ describe('a record that crashes its process', () => {
     expect(save).not.toHaveBeenCalled();
   });
 
-  it('runs a suspect record after waiting 30 s for a hung one, and clears it if it succeeds', async () => {
+  it('waits at most 30 s for a hung handler before rerunning, and loses its crash count on success', async () => {
     const metadata = { strikes: { 5: 1 } };
     const { clock, crashes } = open(metadata);
     const { signal } = new AbortController();
@@ -363,7 +366,7 @@ describe('a record that crashes its process', () => {
 it.each([
   ['a commit', true],
   ['only a seek', false],
-])("with `from: 'end'` and %s, reads an uncommitted partition from the start: %s", async (_, commits) => {
+])("with `from: 'end'` and %s, a consumer reads an uncommitted partition from the start: %s", async (_, commits) => {
   const { world, stream, seen, consume, caughtUp } = await numberStream(9, 9, 2);
   const info = await world.end(stream.status());
   const offset = info.bounds[0]!.end;

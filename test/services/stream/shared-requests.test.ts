@@ -25,7 +25,7 @@ it('callers that arrive while a request is in flight share the next request', as
   expect(await Promise.all(answers)).toEqual([1, 1, 2, 2, 3, 3]);
 });
 
-it('aborts a shared request only after all its callers have aborted', async () => {
+it('a shared request is aborted only after all its callers have aborted', async () => {
   const { clock, request, ask } = open();
   const callers = range(3).map(() => new AbortController());
   for (const caller of callers) void ask(caller);

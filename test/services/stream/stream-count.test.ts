@@ -10,7 +10,7 @@ it.each([
   [999, 10_000, [true, false]],
   [1000, 9999, [false, true]],
   [1000, 0, [false, true]],
-])('applies separate limits to %i streams and %i dead-letter streams', (own, dead, expected) => {
+])('`canCreateStream` counts %i streams and %i dead-letter streams against separate limits', (own, dead, expected) => {
   const streams = new Map([...names(own), ...names(dead, '.g.dead')].map((name) => [name, null]));
   expect(['s', 's.g.dead'].map((name) => canCreateStream(name, streams))).toEqual(expected);
 });
@@ -21,7 +21,7 @@ it('the memory engine accepts a dead-letter stream at the 1,000-stream limit', a
   await expect(streams.engine.open(LAYOUT)).rejects.toThrow('there may be 1000 streams;');
 });
 
-it('accepts a dead-letter stream at the stream limit once all members support format 2', async () => {
+it('a dead-letter stream can be created at the stream limit once all members support format 2', async () => {
   const { clock, engine, info, machine, outdatedMembers: outdated, node } = await bareMember();
   for (const name of names(999)) machine.state.streams.set(name, machine.state.find(info));
   await expect(engine.open({ ...LAYOUT, name: 'more' })).rejects.toThrow('there may be 1000 streams;');

@@ -15,7 +15,7 @@ function open() {
   return { clock, sweep, start: () => new Sweeper({ link, stored: async () => info } as never, info) };
 }
 
-it('sweeps each time that small appends add up to a sixteenth of maxBytes', async () => {
+it('a retention sweep runs each time small appends add up to a sixteenth of `maxBytes`', async () => {
   const { clock, sweep, start } = open();
   const sweeper = start();
   const counts = [];
@@ -27,7 +27,7 @@ it('sweeps each time that small appends add up to a sixteenth of maxBytes', asyn
   expect(counts).toEqual([1, 1, 2, 2, 2, 3]);
 });
 
-it('keeps sweeping until no work is left, even after a failure', async () => {
+it('retention sweeps repeat until no work is left, even after a failure', async () => {
   const { clock, sweep, start } = open();
   sweep.mockResolvedValueOnce(true).mockRejectedValueOnce(unavailable()).mockResolvedValueOnce(true);
   start();
@@ -35,7 +35,7 @@ it('keeps sweeping until no work is left, even after a failure', async () => {
   expect(sweep).toHaveBeenCalledTimes(4);
 });
 
-it('stops sweeping when the stream is deleted', async () => {
+it('retention sweeps stop when the stream is deleted', async () => {
   const { clock, sweep, start } = open();
   sweep.mockRejectedValue(new QuorateError('stream-deleted', 'gone'));
   start();

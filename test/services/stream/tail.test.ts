@@ -20,7 +20,7 @@ function open() {
   return { clock, unwatch, bounds, follow };
 }
 
-it("wakes a reader for each partition whose end differs from the reader's offset", async () => {
+it("polling wakes a reader for each partition whose end differs from the reader's offset", async () => {
   const { clock, follow } = open();
   const { wake } = follow();
   await clock.run(150);
@@ -30,7 +30,7 @@ it("wakes a reader for each partition whose end differs from the reader's offset
   ]);
 });
 
-it('stops polling when the last reader leaves, and restarts for a new reader', async () => {
+it('polling stops when the last reader leaves, and restarts for a new reader', async () => {
   const { clock, unwatch, bounds, follow } = open();
   for (const { leave } of range(3).map(follow)) {
     await clock.run(110);

@@ -22,13 +22,13 @@ async function checkAfterReading(from: number, to: number) {
   return check;
 }
 
-it.each([5, 65, 66, 67])('detects that the last of %i records was rewritten', async (count) => {
+it.each([5, 65, 66, 67])('the truncation check detects that the last of %i records was rewritten', async (count) => {
   const check = await checkAfterReading(0, count);
   await check.read(2, 0, pagesOf());
   await expect(check.read(1, count, pagesOf(count - 1))).rejects.toMatchObject({ code: 'foreign-position' });
 });
 
-it('resets its history when the reader jumps to another offset', async () => {
+it('the truncation check resets its history when the reader jumps to another offset', async () => {
   const check = await checkAfterReading(0, 9);
   expect(await check.read(1, 3, pagesOf(0))).toMatchObject({ records: [{ offset: 3 }], next: 4 });
 });
@@ -44,19 +44,19 @@ it.each([
   expect(await check.intactUntil(1, start, pagesOf(lostFrom))).toBe(intact);
 });
 
-it('propagates a failed verification read instead of skipping the check', async () => {
+it('the truncation check fails if its verification read fails', async () => {
   const check = await checkAfterReading(0, 5);
   await expect(check.read(1, 5, vi.fn(pagesOf()).mockRejectedValueOnce(new Error('away')))).rejects.toThrow('away');
 });
 
-it('makes progress when the reread last record fills a whole page', async () => {
+it('the truncation check makes progress when the reread last record fills a whole page', async () => {
   const check = await checkAfterReading(0, 5);
   const { records } = await pagesOf()(4);
   const read = vi.fn(pagesOf()).mockResolvedValueOnce({ records: records.slice(0, 1), next: 5, end: 200 });
   expect(await check.read(1, 5, read)).toMatchObject({ next: 7 });
 });
 
-it('rewinds to the start of an emptied partition only if it has read from the start', async () => {
+it('`intactUntil` returns the start of an emptied partition only if reading began there', async () => {
   const check = await checkAfterReading(0, 5);
   const empty = async (next: number) => ({ records: [], next, end: 0 });
   expect([await check.intactUntil(1, 0, empty), await check.intactUntil(2, 0, empty)]).toEqual([0, undefined]);

@@ -77,7 +77,7 @@ export function fenceCases(fixture: DatabaseFixture): void {
     expect(await count('disorder')).toBe(0);
   });
 
-  it('settle reports whether an operation ran, and blocks it from running later', async () => {
+  it('`settle` reports whether an operation ran, and blocks it from running later', async () => {
     const [done, missing] = [newTry(), newTry()];
     await fence.run(done, write('done'));
     expect([await fence.settle(done), await fence.settle(missing)]).toEqual([true, false]);

@@ -20,7 +20,7 @@ import {
 import { startDatabase } from './databases.js';
 import { connectionReset, intercept } from './intercept.js';
 
-it('retries and commits a transaction that first found the SQLite database busy', async () => {
+it('a transaction that finds the SQLite database busy is retried and commits', async () => {
   const host = await startDatabase('sqlite');
   const [first, second] = [host.open(), host.open()];
   await first.connection((query) => query('CREATE TABLE notes (note text)'));
@@ -42,20 +42,23 @@ it.each([
   ['INSERT INTO notes VALUES (1) RETURNING id', 'BEGIN IMMEDIATE', 'connection'],
   ['INSERT INTO notes VALUES (1)', 'BEGIN IMMEDIATE', 'transaction'],
   ['INSERT INTO notes VALUES (1)', 'BEGIN; SELECT * FROM notes', 'transaction'],
-] as const)('"%s", blocked by "%s" in a %s, leaves no lock and no row', async (text, lock, method) => {
-  const folder = mkdtempSync(join(tmpdir(), 'busy-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const other = new Sqlite(join(folder, 'db'));
-  const database = sqliteDatabase(new Sqlite(join(folder, 'db')), { maxRetries: 1 });
-  const run = (sql: string) => database.connection((query) => query(sql));
-  await run('CREATE TABLE notes (id integer)');
-  other.exec(lock);
-  await expect(database[method]((query) => query(text))).rejects.toThrow('locked');
-  other.exec('ROLLBACK');
-  await run('INSERT INTO notes VALUES (2)');
-  other.exec('INSERT INTO notes VALUES (3)');
-  expect(await run('SELECT id FROM notes')).toEqual([{ id: 2 }, { id: 3 }]);
-});
+] as const)(
+  'the statement "%s", blocked by "%s" in `%s()`, leaves no lock or row behind',
+  async (text, lock, method) => {
+    const folder = mkdtempSync(join(tmpdir(), 'busy-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const other = new Sqlite(join(folder, 'db'));
+    const database = sqliteDatabase(new Sqlite(join(folder, 'db')), { maxRetries: 1 });
+    const run = (sql: string) => database.connection((query) => query(sql));
+    await run('CREATE TABLE notes (id integer)');
+    other.exec(lock);
+    await expect(database[method]((query) => query(text))).rejects.toThrow('locked');
+    other.exec('ROLLBACK');
+    await run('INSERT INTO notes VALUES (2)');
+    other.exec('INSERT INTO notes VALUES (3)');
+    expect(await run('SELECT id FROM notes')).toEqual([{ id: 2 }, { id: 3 }]);
+  },
+);
 
 it('concurrent transactions on one SQLite handle do not interleave when they await', async () => {
   const database = sqliteDatabase(new Sqlite(':memory:'));
@@ -85,14 +88,14 @@ it('inDatabase requires a BranchFence and a `run` function', () => {
   expect(() => inDatabase(new BranchFence(database), (() => 1) as never)).toThrow('run');
 });
 
-it('still exports BranchFence under its old name, Fence', () => {
+it('`BranchFence` is still exported under its old name, `Fence`', () => {
   const fence: BranchFence = new Fence(sqliteDatabase(new Sqlite(':memory:'))) satisfies Fence;
   expect([Fence, fence]).toEqual([BranchFence, expect.any(BranchFence)]);
 });
 
 const busy = Object.assign(new Error('database is locked'), { code: 'SQLITE_BUSY' });
 
-it('keeps the process alive between the attempts of a transaction', async () => {
+it('a transaction keeps the process alive between its attempts', async () => {
   const database = sqliteDatabase(new Sqlite(':memory:'));
   const holds = processHolds();
   let isBusy = true;
@@ -106,17 +109,20 @@ it('keeps the process alive between the attempts of a transaction', async () => 
 it.each([
   [0, [0, 4, 12, 28]],
   [1, [0, 8, 24, 56]],
-])('retries a busy error wrapped by an ORM maxRetries times, with jitter (random: %d)', async (chance, times) => {
-  const clock = new VirtualClock();
-  const connect = () => ({ query: () => [], release() {} });
-  const database = new Database({ dialect: 'sqlite', connect, clock, maxRetries: 3, random: () => chance });
-  const [attempts, wrapped] = [[] as number[], new Error('Failed query', { cause: busy })];
-  const ended = database.transaction(() => (attempts.push(clock.now()), Promise.reject(wrapped)));
-  await Promise.all([expect(ended).rejects.toBe(wrapped), clock.run(1000)]);
-  expect(attempts).toEqual(times);
-});
+])(
+  'a transaction retries an ORM-wrapped busy error `maxRetries` times, with jitter (random: %d)',
+  async (chance, times) => {
+    const clock = new VirtualClock();
+    const connect = () => ({ query: () => [], release() {} });
+    const database = new Database({ dialect: 'sqlite', connect, clock, maxRetries: 3, random: () => chance });
+    const [attempts, wrapped] = [[] as number[], new Error('Failed query', { cause: busy })];
+    const ended = database.transaction(() => (attempts.push(clock.now()), Promise.reject(wrapped)));
+    await Promise.all([expect(ended).rejects.toBe(wrapped), clock.run(1000)]);
+    expect(attempts).toEqual(times);
+  },
+);
 
-it('rejects a query after its transaction has ended', async () => {
+it('a query is rejected after its transaction has ended', async () => {
   const query = await sqliteDatabase(new Sqlite(':memory:')).transaction((given) => ({ given }));
   await expect(query.given('SELECT 1')).rejects.toMatchObject({ code: 'transaction-over' });
 });
@@ -134,7 +140,7 @@ it('an inDatabase branch confirms once, and rejects a `run` that arrives after i
   expect(log).toEqual(['run', 'confirm']);
 });
 
-it("a fence throws the retry's error once it knows that the interrupted COMMIT did not apply", async () => {
+it('if an interrupted COMMIT did not apply and the retried work throws, `fence.run` rethrows the error', async () => {
   const plain = sqliteDatabase(new Sqlite(':memory:'));
   await new BranchFence(plain).createTable();
   const fence = new BranchFence(

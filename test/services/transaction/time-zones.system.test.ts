@@ -14,7 +14,7 @@ const ZONE = [
 ];
 
 onEachServer('time zones', (here) => {
-  it('clean keeps new rows, whatever the time zone of the connection that wrote them', async () => {
+  it('`clean` keeps new rows, whatever the time zone of the connection that wrote them', async () => {
     const inbox = new Inbox(here.database);
     await inbox.createTable();
     const setZone = here.dialect === 'postgres' ? "SET TIME ZONE 'Etc/GMT+8'" : "SET time_zone = '-08:00'";

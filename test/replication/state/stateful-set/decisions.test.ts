@@ -82,13 +82,13 @@ describe('the leader', () => {
     expect(steps([], followers)).toEqual(['voter app-1']);
   });
 
-  it('demotes a voter that would cost the initial members their majority', () => {
+  it('demotes an added voter if the initial members would otherwise not be a majority', () => {
     expect(steps([], [follower(4), follower(5), follower(6, { voter: false })])).toEqual(['learner app-5']);
   });
 });
 
 describe('a pod', () => {
-  it('is in its final role as a learner only if its ordinal never gets a vote', () => {
+  it('`hasRole` accepts `learner` only for a pod whose ordinal is never promoted to voter', () => {
     const roles = [1, 4, 5].map((ordinal) => hasRole(viewOf(pod(ordinal, INITIAL_VOLUMES)), 'learner'));
     expect([roles, hasRole(viewOf(pod(5, INITIAL_VOLUMES)), 'none')]).toEqual([[false, false, true], false]);
   });
@@ -105,7 +105,7 @@ describe('a pod', () => {
       ['app-0 no-majority', 'app-1 never-up'],
       viewOf(wiped(0), pod(1, INITIAL_VOLUMES, { leader: 'app-1', isUp: false }), wiped(2)),
     ],
-  ])('finds the problems %j', (problems, view) => {
+  ])("`podProblems` derives the problems %j from the pod's view of its peers", (problems, view) => {
     expect(podProblems(view, node, []).map(({ member, reason }) => `${member} ${reason}`)).toEqual(problems);
   });
 

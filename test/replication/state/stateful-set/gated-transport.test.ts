@@ -18,7 +18,7 @@ function gated() {
 it.each([
   ['one', 'x@one'],
   ['', 'x'],
-])('sends nothing until opened for cluster "%s", then uses the channel %s', (cluster, name) => {
+])('`GatedTransport` sends nothing until opened for cluster "%s", then uses the channel %s', (cluster, name) => {
   const { gate, calls } = gated();
   const channel = gate.channel('x');
   expect(channel.send('b', 1)).toBe(false);
@@ -27,7 +27,7 @@ it.each([
   expect(calls).toEqual([`send ${name} c`, `send x${name} d`]);
 });
 
-it('starts and stops listeners added before or after the gate opens', () => {
+it('`GatedTransport` starts and stops listeners added before or after `open()`', () => {
   const { gate, calls } = gated();
   const listen = (name: string) => gate.channel(name).listen({} as never);
   listen('stopped')();
@@ -38,7 +38,7 @@ it('starts and stops listeners added before or after the gate opens', () => {
   expect(calls).toEqual(['listen x@1', 'listen y@1', 'listen z@1', 'stop x@1', 'stop y@1', 'stop z@1']);
 });
 
-it('delegates channel options, limits, addresses and `close` to the wrapped transport', async () => {
+it('`GatedTransport` delegates channel options, limits, addresses and `close` to the inner transport', async () => {
   const { gate, transport } = gated();
   gate.open('1');
   expect(gate.channel('x', {}).maxBytesTo?.('four')).toBe(4);

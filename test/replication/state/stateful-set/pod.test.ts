@@ -61,14 +61,14 @@ function mocks(role: 'leader' | 'blank') {
   return { clock, status, node, transport, store, onError, open, receive, receiversOf };
 }
 
-it('rejects and closes a node whose protocol does not support `statefulSet`', async () => {
+it('opening a pod fails and closes the node if the protocol does not support `statefulSet`', async () => {
   const { node, open } = mocks('blank');
   Object.assign(node, { promote() {} });
   await expect(open()).rejects.toMatchObject({ option: 'statefulSet' });
   expect(node.close).toHaveBeenCalledOnce();
 });
 
-it('sends `hello` only to pods, and stops when its node fails', async () => {
+it('a pod sends `hello` only to other pods, and stops sending when its node fails', async () => {
   const { clock, status, open, receiversOf } = mocks('leader');
   await open();
   await clock.run(30);
@@ -77,13 +77,13 @@ it('sends `hello` only to pods, and stops when its node fails', async () => {
   expect(receiversOf('hello')).toEqual(['app-0']);
 });
 
-it('does not change the addresses of initial members or clients', async () => {
+it('opening a pod does not change the addresses of initial members or clients', async () => {
   const { transport, open } = mocks('leader');
   await open();
   expect(transport.setAddress).not.toHaveBeenCalled();
 });
 
-it('announces a new volume only once its metadata is durable', async () => {
+it('a pod with a new volume sends `hello` only once the volume metadata is durable', async () => {
   const { clock, status, store, open, receiversOf } = mocks('leader');
   status.lastIndex = 0;
   store.write.mockRejectedValue(new Error('disk'));
@@ -99,15 +99,18 @@ it.each([
   ['app-0', 1, 1],
   ['app-0', 7, 0],
   ['client', 1, 0],
-])('on volume 1, a `welcome` from %s for volume %i causes %i metadata writes', async (from, digit, writes) => {
-  const { store, open, receive } = mocks('blank');
-  await open();
-  await receive('welcome', { id: volumeId(digit), founding: [volumeId(0)] }, from);
-  expect(store.write).toHaveBeenCalledTimes(writes);
-});
+])(
+  'for a pod with volume 1, a `welcome` from %s for volume %i causes %i metadata writes',
+  async (from, digit, writes) => {
+    const { store, open, receive } = mocks('blank');
+    await open();
+    await receive('welcome', { id: volumeId(digit), founding: [volumeId(0)] }, from);
+    expect(store.write).toHaveBeenCalledTimes(writes);
+  },
+);
 
 it.each(['closes', 'fails'])(
-  'does not record the bootstrap if the pod %s before the first entry is durable',
+  'a bootstrapping pod writes no volume metadata if it %s before the first entry is durable',
   async (end) => {
     const { clock, status, node, store, open, receive } = mocks('blank');
     const pod = await open();
@@ -120,7 +123,7 @@ it.each(['closes', 'fails'])(
   },
 );
 
-it('emits no process warning for a replaced volume if it has onError', async () => {
+it("a leader with `onError` emits no process warning when a pod's volume is replaced", async () => {
   const emitWarning = vi.spyOn(process, 'emitWarning');
   onTestFinished(() => emitWarning.mockRestore());
   const { status, open, receive, receiversOf } = mocks('leader');
@@ -130,7 +133,7 @@ it('emits no process warning for a replaced volume if it has onError', async () 
   expect([receiversOf('welcome'), emitWarning.mock.calls]).toEqual([['app-0'], []]);
 });
 
-it('reports a pod of another cluster once', async () => {
+it("repeated `hello` messages from another cluster's pod cause one `journal-mismatch` error", async () => {
   const { onError, open, receive } = mocks('leader');
   await open();
   for (let count = 0; count < 3; count++) await receive('hello', { id: volumeId(7), founding: [volumeId(7)] });

@@ -40,7 +40,7 @@ async function open() {
   return { app, clock, costOf };
 }
 
-it('a put costs one commit, and acquiring and releasing a free lock costs two', async () => {
+it('a `put` costs one commit, and acquiring and releasing a free lock costs two commits', async () => {
   const { app, costOf } = await open();
   expect(await costOf(() => app.store.put('key', 'value'))).toEqual({ commits: 1, entries: 1 });
   expect(await costOf(() => new Mutex(app.store, 'lock').run(() => {}))).toEqual({ commits: 2, entries: 2 });
@@ -62,7 +62,7 @@ it('concurrent sagas share log entries, and keep their own async context', async
   expect(entries / numbers.length).toBeLessThan(0.1);
 });
 
-it('one commit adds and claims a job for an idle worker, and the handler starts after add returns', async () => {
+it('with an idle worker, a job is added and claimed in one commit, and starts after `add` returns', async () => {
   const { app, costOf } = await open();
   const queue = app.jobs.queue('mails');
   const events: string[] = [];
@@ -76,7 +76,7 @@ it('one commit adds and claims a job for an idle worker, and the handler starts 
   expect(commits).toBe(1);
 });
 
-it('stores a job even if the worker that it woke closes before claiming it', async () => {
+it('a job added while an idle worker is closing is stored as `waiting`', async () => {
   const { app, costOf } = await open();
   const queue = app.jobs.queue('mails');
   const worker = queue.work(() => {});

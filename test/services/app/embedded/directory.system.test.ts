@@ -29,7 +29,7 @@ function contentsOf(name: string): string[] {
   return files.map((file) => `${file.name} ${readFileSync(join(folder, name, file.name), 'latin1')}`);
 }
 
-it('encrypts all parts, restores them from one backup, and adds a member with one change', async () => {
+it('encryption, backup and membership changes each cover all services of an embedded app', async () => {
   const key = randomBytes(32);
   const common = { state, encryption: { keys: [key] }, maxBytes: 160_000 };
   const first = await openAppMember({ ...memberOptions('old'), ...common });

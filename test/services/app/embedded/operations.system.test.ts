@@ -35,7 +35,7 @@ it('members and clients reread their certificate files', async () => {
   expect(await client.store.get('key')).toBeNull();
 });
 
-it('secret-file can be repeated in a URL and on the command line', async () => {
+it('the `secret-file` option can be repeated in a URL and on the command line', async () => {
   const files = ['old', 'next'].map((name) => write(name, `${name.repeat(8)}\n`));
   await using _member = await open('a', `${url}?secret-file=${files[0]}&secret-file=${files[1]}`);
   await using store = await connectTo(storeChoice({ 'secret-file': files.toReversed() }, { QUORATE_URL: url }));
@@ -72,7 +72,7 @@ it.each([{}, { encryption: { keys: [new Uint8Array(32).map((_, at) => at)] } }])
   },
 );
 
-it('join does not admit a voter that lost its disk and was refused', async () => {
+it('the `join` option does not admit a voter that was refused after losing its disk', async () => {
   const all = `${url},b=${b},c=${c}`;
   await using first = await open('a', all);
   await using second = await open('b', all);

@@ -9,7 +9,7 @@ import { freePorts } from '../../../e2e/process/free-ports.js';
 const directory = mkdtempSync(join(tmpdir(), 'quorate-app-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-it('serves clients that share a certificate with each other, or with a member', async () => {
+it('a member serves clients that share a TLS certificate with each other or with the member', async () => {
   const [port] = await freePorts(1);
   const url = `quorate://a=127.0.0.1:${port}`;
   const own = await authority.issue('a');

@@ -62,7 +62,7 @@ it('`list` fails instead of returning no keys when the token loses read permissi
   await expect(store.list('a/', { limit: 1 })).rejects.toMatchObject({ code: 'unauthorized' });
 });
 
-it('reports one error when Consul marks listings as filtered by ACLs', async () => {
+it('a Consul store reports `unauthorized` once when listings are filtered by ACLs', async () => {
   const headers = new Headers({ 'x-consul-index': '1' });
   const errors: unknown[] = [];
   const fetch = async (): Promise<Response> => new Response('', { status: 404, headers });
@@ -74,7 +74,7 @@ it('reports one error when Consul marks listings as filtered by ACLs', async () 
   expect(errors).toMatchObject([{ code: 'unauthorized' }]);
 });
 
-it('reports one error for each restore that rolls revisions back', async () => {
+it("a Consul store reports one error each time the server's revision goes backwards", async () => {
   const revisions = [7, 9, 4, 5, 6, 2];
   const errors: string[] = [];
   const fetch = async (url: string): Promise<Response> =>

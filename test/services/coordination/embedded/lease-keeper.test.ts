@@ -37,20 +37,20 @@ it("the lease keeper takes over again after a former leader's delayed takeover",
   expect(expire.mock.calls).toEqual([[8, ['x']]]);
 });
 
-it('rejects a renewal when the replicated state names a different lease keeper', async () => {
+it('a lease renewal rejects with `not-leader` if the replicated state names another lease keeper', async () => {
   const { head, keeper } = await open();
   head.keeper = 7;
   await expect(keeper.renew(['x'])).rejects.toMatchObject({ code: 'not-leader', leader: null });
 });
 
-it('rejects a renewal if the leader changes while it is in flight', async () => {
+it('an in-flight lease renewal rejects with `not-leader` if the leader changes', async () => {
   const { keeper, depose } = await open();
   const renewal = keeper.renew(['x']);
   depose();
   await expect(renewal).rejects.toMatchObject({ code: 'not-leader', leader: 'b' });
 });
 
-it('does not shorten a lease when renewals complete out of order', async () => {
+it('a lease is not shortened when its renewals complete out of order', async () => {
   const { clock, node, keeper } = await open();
   const read = deferred();
   node.read.mockReturnValueOnce(read.promise);
@@ -62,7 +62,7 @@ it('does not shorten a lease when renewals complete out of order', async () => {
   expect(await keeper.remainingMs(['x'])).toEqual([1000]);
 });
 
-it('stops retrying a lease expiry after losing leadership', async () => {
+it('a leader stops retrying a failed lease expiry after losing leadership', async () => {
   const { clock, expire, depose } = await open();
   expire.mockRejectedValue(new Error('away'));
   await clock.run(1010);

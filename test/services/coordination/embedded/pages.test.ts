@@ -53,7 +53,7 @@ test("all pages are read at the first page's revision, despite concurrent writes
 });
 
 test.each([0, 1, 2, 3, 5, 6])(
-  'a limit of %d is respected across pages, and by older members that do not paginate',
+  'a listing respects a limit of %d, whether or not the member supports pagination',
   async (limit) => {
     const { read } = storeWith('abcde');
     const former = async ({ paged: _, ...request }: PageRequest): Promise<Page> => read(request as PageRequest);
@@ -82,7 +82,7 @@ test('a revision is never split across pages for an older client', () => {
   expect(pageOfChanges(rest, undefined)).toEqual(rest);
 });
 
-test('a revision larger than a page is read in parts, or whole from an older member', async () => {
+test("a revision's changes are read across pages, or at once from a member without pagination", async () => {
   const whole: WatchAnswer = { changes: backlog.changes.slice(1), revision: 9 };
   expect(pageOfChanges(whole, 0).changes).toHaveLength(2);
   expect(await readChangesPaged(async (skip) => pageOfChanges(whole, skip))).toEqual(whole);

@@ -78,7 +78,7 @@ test('history is compacted to a quarter of `maxBytes` on all members', async () 
   }
 });
 
-test.each([0, 1.5, 2048 * MIB + 1])('maxBytes %d is refused', async (maxBytes) => {
+test.each([0, 1.5, 2048 * MIB + 1])('a store rejects a `maxBytes` of %d', async (maxBytes) => {
   await expect(StoreCluster.start(1, () => ({ maxBytes }))).rejects.toMatchObject({ code: 'invalid-option' });
 });
 
@@ -144,11 +144,11 @@ test.each<[string, object[], number]>([
   }
 });
 
-test('a put that shrinks a value frees no quota for its batch, since the put may fail', async () => {
+test('a put that shrinks a value frees no quota for other puts in the same batch', async () => {
   expect(await openQuota().verdictOn(['put', 'a', ''], ['put', 'b', valueOfSize(401)])).toBe('store-full');
 });
 
-test('a follower does not apply its own limit', async () => {
+test('a follower does not enforce its own `maxBytes` on writes', async () => {
   expect(await openQuota({ isLeader: false }).verdictOn(['put', 'b', valueOfSize(401)])).toBe('admitted');
 });
 
@@ -156,7 +156,7 @@ test.each([
   [2620, 'grant', 'admitted'],
   [2621, 'grant', 'store-full'],
   [2621, 'revoke', 'admitted'],
-])('with %i leases in a small store, a %s is %s', async (leases, name, verdict) => {
+])('with %i leases in a 1 MiB store, the quota check for a lease %s returns "%s"', async (leases, name, verdict) => {
   expect(await openQuota({ maxBytes: MIB, leases }).verdictOn([name])).toBe(verdict);
 });
 

@@ -20,7 +20,7 @@ async function startAndBackUp(hasSnapshot = false) {
 }
 
 function restoreCases(hasSnapshot: boolean): void {
-  it('issues higher tokens, revisions and ids than any earlier cluster', async () => {
+  it('a restored store issues higher tokens, revisions and ids than any issued before the restore', async () => {
     const { cluster, store, backup } = await startAndBackUp(hasSnapshot);
     const fence = new Fence();
     let last: readonly number[] = [];
@@ -40,7 +40,7 @@ function restoreCases(hasSnapshot: boolean): void {
     }
   });
 
-  it('keeps keys and their revisions on all members, even after restarts', async () => {
+  it('a restored store keeps keys and their revisions on all members, even after restarts', async () => {
     const { cluster, revision, backup } = await startAndBackUp(hasSnapshot);
     await cluster.restore(backup);
     const { store } = cluster.client();
@@ -93,7 +93,7 @@ it.each([
   expect(log).toHaveBeenCalledExactlyOnceWith('warn', expect.stringContaining('restored'), { code: 'went-back' });
 });
 
-it('an id series that has jumped far past `first` jumps again after the next restore', async () => {
+it('`IdBlocks` skips the ids lost in a second restore, even with an explicit `first`', async () => {
   const { cluster, backup } = await startAndBackUp();
   const take = (options = {}) => cluster.settled(new IdBlocks(cluster.client().store, 'early', options).take());
   await cluster.restore(backup);
@@ -104,7 +104,7 @@ it('an id series that has jumped far past `first` jumps again after the next res
   expect((await take({ first: 1000 })).first).toBeGreaterThan(lost.last);
 });
 
-it('no acknowledged write is lost when a client survives from before a total data loss', async () => {
+it('no new write is lost when a client from before a total data loss writes alongside new clients', async () => {
   const cluster = await StoreCluster.start();
   const confirmed: string[] = [];
   const put = (store: CoordinationStore, key: string): Promise<unknown> =>

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { messagePackCodec } from '../../../../src/base/codec/messagepack.js';
 import { minBytesOf } from '../../../../src/services/coordination/embedded/result-size.js';
 
-test('`minBytesOf` never exceeds the encoded size, so all releases retain the same results', () => {
+test("`minBytesOf` never exceeds a result's MessagePack-encoded size", () => {
   const codec = messagePackCodec();
   const rows = fc.array(fc.tuple(fc.string(), fc.nat(), fc.constantFrom(null, true)));
   const results = fc.record({ rows, absent: fc.constant(undefined) });

@@ -40,7 +40,7 @@ describe('a follower', () => {
   );
 
   it.each(['the leader changes', 'it closes'])(
-    'catches up when a watch is ahead of it, and answers the watch when %s',
+    "catches up to a watch's later revision, and answers the watch when %s",
     async (when) => {
       const { clock, node, service } = open();
       const answered = vi.fn();
@@ -66,24 +66,21 @@ it('a failed member answers pending watches and rejects new ones', async () => {
 it.each([
   [65_535, [3, 3, 3]],
   [65_536, [0, 1, 2]],
-])(
-  'for a change of %i bytes, the leader has answered %j watches on successive event loop turns',
-  async (length, expected) => {
-    const { clock, node, service } = open();
-    const turns: (() => void)[] = [];
-    Object.assign(clock, { soon: (turn: () => void) => turns.push(turn) });
-    node.status = () => ({ id: 'a', leader: 'a' });
-    vi.spyOn(service, 'watch').mockResolvedValue({
-      changes: [['k', 5, ['x'.repeat(length), 5, 5, 1, '']]],
-      revision: 5,
-    });
-    const answered = vi.fn();
-    for (let watch = 0; watch < 3; watch++)
-      void Promise.resolve(service.answer({ watch: { from: '', after: 4 } })).then(answered);
-    for (const count of expected) {
-      await new Promise((resolve) => setImmediate(resolve));
-      expect(answered).toHaveBeenCalledTimes(count);
-      turns.shift()?.();
-    }
-  },
-);
+])('for a %i-byte change, the count of answered watches after each event loop turn is %j', async (length, expected) => {
+  const { clock, node, service } = open();
+  const turns: (() => void)[] = [];
+  Object.assign(clock, { soon: (turn: () => void) => turns.push(turn) });
+  node.status = () => ({ id: 'a', leader: 'a' });
+  vi.spyOn(service, 'watch').mockResolvedValue({
+    changes: [['k', 5, ['x'.repeat(length), 5, 5, 1, '']]],
+    revision: 5,
+  });
+  const answered = vi.fn();
+  for (let watch = 0; watch < 3; watch++)
+    void Promise.resolve(service.answer({ watch: { from: '', after: 4 } })).then(answered);
+  for (const count of expected) {
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(answered).toHaveBeenCalledTimes(count);
+    turns.shift()?.();
+  }
+});

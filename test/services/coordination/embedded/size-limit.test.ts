@@ -35,7 +35,7 @@ it('the default limit is capped at 2 GiB', () => {
   expect(defaultLimit(9000 * MIB).limit.maxBytes(8 * MIB, 1)).toBe(2048 * MIB);
 });
 
-it('warns once when the store exceeds the default limit', () => {
+it('a store warns once when its size exceeds the default limit', () => {
   const { log, limit } = defaultLimit(MIB);
   limit.maxBytes(8 * MIB);
   expect(log).not.toHaveBeenCalled();

@@ -43,7 +43,7 @@ async function openGateway() {
 
 describe('a JSON gateway whose memory is full', () => {
   it.each(['read', 'cancelled', 'aborted'])(
-    'delays a large range response, but not a small one, until the previous response is %s',
+    'delays only large range responses until the previous response is %s',
     async (how) => {
       const { cluster, send, ask, waits } = await openGateway();
       const over = new AbortController();
@@ -72,7 +72,7 @@ describe('a JSON gateway whose memory is full', () => {
     expect((await cluster.settled(second)).status).toBe(200);
   });
 
-  it('aborts an unread watch, and sends the next watch its events in one chunk', async () => {
+  it('aborts a watch whose client stops reading, so that a new watch receives its events', async () => {
     const { cluster, ask } = await openGateway();
     const watch = async () => {
       const reader = (await ask('watch', { create_request: { ...ALL, start_revision: 1 } })).body!.getReader();

@@ -33,7 +33,7 @@ it.each<[string, Headers]>([
   ['a sandbox or a file', { origin: 'null' }],
   ['a DNS-rebound host', { host: 'other.example:2379', origin: 'http://other.example:2379' }],
   ['a DNS-rebound host over HTTPS', { host: 'other.example', 'sec-fetch-site': 'same-origin' }],
-])('rejects a browser request from %s', async (_, headers) => {
+])('the etcd gateway responds with 403 to a browser request from %s', async (_, headers) => {
   expect(await put(headers)).toBe(403);
 });
 
@@ -43,17 +43,17 @@ it.each<[string, Headers]>([
   ['a non-browser client that uses a hostname', { host: 'etcd.internal:2379' }],
   ['a same-origin page', { origin: 'http://127.0.0.1:2379' }],
   ['a same-origin page behind a proxy', { origin: 'https://ops.example.com', 'sec-fetch-site': 'same-origin' }],
-])('accepts a request from %s', async (_, headers) => {
+])('the etcd gateway accepts a request from %s', async (_, headers) => {
   expect(await put(headers)).toBe(200);
 });
 
-it('accepts only the hostnames in `hosts` when that option is set', async () => {
+it('the etcd gateway accepts only the hostnames in `hosts` when that option is set', async () => {
   const options = { hosts: ['etcd.internal'] };
   expect(await put({ host: 'etcd.internal:2379', origin: 'http://etcd.internal:2379' }, options)).toBe(200);
   expect(await put({ host: 'other.example:2379' }, options)).toBe(403);
 });
 
-it('requires the configured token for API calls, but not for `/health`', async () => {
+it('the etcd gateway requires the configured token for API calls, but not for `/health`', async () => {
   const token = 'a-token-of-a-test';
   const sent = [token, `Bearer ${token}`, `${token}x`, ''];
   const statuses = [await put({}, { token })];

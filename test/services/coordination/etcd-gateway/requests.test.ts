@@ -20,7 +20,7 @@ it.each([
 });
 
 it.each(['success', 'failure'])(
-  'rejects transactions nested deeper than `MAX_OPERATIONS` in the %s branch',
+  '`toTransaction` rejects nesting deeper than `MAX_OPERATIONS` in the %s branch',
   (branch) => {
     const nested = (depth: number): object => (depth === 0 ? {} : { [branch]: [{ request_txn: nested(depth - 1) }] });
     expect(() => toTransaction(new JsonFields(nested(MAX_OPERATIONS)))).not.toThrow();

@@ -17,19 +17,19 @@ function open() {
   return { read, watched: { client: { read } as never, keys: new EtcdKeyCodec(''), prefix: '' } };
 }
 
-it('the initial checkpoint detects a different key count or newest entry', async () => {
+it("a watch's initial checkpoint does not match if the key count or the newest entry differs", async () => {
   const { isSame } = await readCheckpoint(open().watched, signal);
   const others = ['key', 'value', 'mod_revision'].map((field) => ({ ...first, kvs: [{ ...newest, [field]: '8' }] }));
   expect([first, { ...first, count: '2' }, ...others].filter(isSame)).toEqual([first]);
 });
 
-it('the checkpoint of a put detects a different value at the same revision', () => {
+it("a watch's checkpoint after a put does not match a different value at the same revision", () => {
   const { watched } = open();
   const { isSame } = checkpointOf(watched, { type: 'put', entry: watched.keys.entry(newest) });
   expect([first, { header, kvs: [{ ...newest, value: btoa('w') }] }].map(isSame)).toEqual([true, false]);
 });
 
-it('the checkpoint of a deletion verifies that the key existed at the previous revision', () => {
+it("a watch's checkpoint after a delete matches only if the key existed at the previous revision", () => {
   const { range, isSame } = checkpointOf(open().watched, { type: 'delete', key: 'a', revision: 8n });
   expect(range).toEqual({ key: newest.key, revision: '7' });
   expect([first, { header }].map(isSame)).toEqual([true, false]);

@@ -16,16 +16,19 @@ it.each([
   ['2.9.20', null],
   ['2.9.21', 8],
   ['2.10.1', 8],
-])('uses a message id to detect a lost race only if cluster version %s needs it', async (version, sequence) => {
-  const publish = async (_subject: string, _data: string, { msgID }: { msgID?: string }) => ({
-    seq: 8,
-    duplicate: msgID === 'after 7',
-  });
-  const bucket = bucketOn({ client: { publish }, connection: { info: { cluster: 'east', version } } });
-  expect(await bucket.write(signal, 'k', '', { expected: 7 })).toBe(sequence);
-});
+])(
+  'a conditional write detects conflicts by message id only if NATS version %s requires that',
+  async (version, sequence) => {
+    const publish = async (_subject: string, _data: string, { msgID }: { msgID?: string }) => ({
+      seq: 8,
+      duplicate: msgID === 'after 7',
+    });
+    const bucket = bucketOn({ client: { publish }, connection: { info: { cluster: 'east', version } } });
+    expect(await bucket.write(signal, 'k', '', { expected: 7 })).toBe(sequence);
+  },
+);
 
-it('validates a bucket that another client created concurrently', async () => {
+it('opening a bucket rejects unsupported settings even if another client just created the bucket', async () => {
   const answer = (code: number): Error => Object.assign(new Error('refused'), { code });
   const info = vi.fn(async () => ({ config: { subjects: [] } })).mockRejectedValueOnce(answer(10_059));
   const bucket = bucketOn({ manager: { streams: { info, add: () => Promise.reject(answer(10_058)) } } });
@@ -52,7 +55,7 @@ it('`FirstKeysCache` ignores new keys that sort after its last cached key', asyn
   expect((await heads.first(signal, '', false)).keys).toEqual(['new']);
 });
 
-it('out-of-order write responses neither count as data loss nor hide a real loss', async () => {
+it('`BucketIdentity` reports data loss for a reused sequence number, but not for reordered responses', async () => {
   const onLoss = vi.fn();
   const bucket = { state: () => Promise.reject(new Error('away')) };
   const origin = new BucketIdentity({ bucket, onLoss, report: () => {} } as never);

@@ -42,7 +42,7 @@ describe('sessions', () => {
     expect((await store.list('')).entries).toMatchObject([{ key: 'a', text: 'new' }]);
   });
 
-  it('resolve `untilGone` for their keys when they expire, without any write', async () => {
+  it('expire their keys without any further write, which resolves `untilGone`', async () => {
     const { time, store, own: putExpiring } = await open();
     await putExpiring('a');
     await time.settled(store.untilGone('a'));
@@ -235,7 +235,7 @@ it.each([
   expect(await keysOf(store)).toEqual(keys);
 });
 
-it('a deletion fails when reads keep showing a revision that was replaced', async () => {
+it('`delete` fails with `unavailable` if a read after a conflict still returns the old revision', async () => {
   const { nats, store } = await open();
   await store.put('a', '');
   nats.beforeWrite.push(conflict);
@@ -250,7 +250,7 @@ it('creating a missing key is attempted up to four times on conflicts', async ()
   await expect(store.put('b', '', { ifRevision: 0n })).rejects.toMatchObject({ code: 'conflict' });
 });
 
-it('a write that reached no stream is sent again', async () => {
+it('a write is retried after a "no responders" error', async () => {
   const { nats, store } = await open();
   nats.beforeWrite.push(refusal('503', { name: 'NoResponders' }));
   expect(await store.put('a', '')).toBe(1n);
@@ -321,7 +321,7 @@ it.each([
   [3, true, 1],
   [1, true, 0],
   [3, false, 0],
-])('%i replicas with `missesRaces: %s` cause %i warnings', async (replicas, missesRaces, count) => {
+])('opening a store with %i replicas and `missesRaces: %s` logs %i warnings', async (replicas, missesRaces, count) => {
   const warn = vi.fn();
   await open({ replicas, missesRaces, warn });
   expect(warn).toHaveBeenCalledTimes(count);

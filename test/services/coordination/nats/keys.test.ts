@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decodeKey, encodeKey, filterOf } from '../../../../src/services/coordination/nats/keys.js';
 
-it('encodes any key as a valid, decodable subject that matches the filters of its prefixes', () => {
+it('`encodeKey` turns any key into a valid, decodable NATS subject that matches its prefix filters', () => {
   const key = fc.string({ unit: 'grapheme', minLength: 1 }).map((text) => text.replace(/\p{Surrogate}/gu, '/'));
   fc.assert(
     fc.property(key, fc.nat(), (text, at) => {

@@ -130,7 +130,7 @@ describe('the PostgreSQL connection pool', () => {
     }
   });
 
-  it('also sends renewals on the main pool until their dedicated connection works', async () => {
+  it('sends session renewals on both pools until the dedicated renewal connection works', async () => {
     const { pools, statements } = open();
     pools[1]!.unsafe.mockRejectedValueOnce(failure('53300'));
     for (let times = 0; times < 3; times++) await statements.run('renewal', undefined, (send) => send(''));

@@ -76,7 +76,7 @@ it.each([
   ['9', []],
   ['8', ['1000009']],
 ])(
-  'after revision 9, a server restarted at %s is advanced to %j and receives the write once',
+  'a client that saw revision 9 advances a server restarted at revision %s to %j, and writes once',
   async (revision, leaps) => {
     const { store, row, texts, calls, onError } = await open();
     for (const seen of ['9', '7']) {
@@ -143,6 +143,6 @@ it.each([
   ['tls', { tls: true }],
   ['database', { database: { dialect: 'postgres' } }],
   ['database', { query: undefined, database: { dialect: 'mysql' } }],
-])('rejects an invalid %s option when the user supplies the pool: %j', async (option, options) => {
+])('`connectPostgres` with a user-supplied pool rejects an invalid %s option: %j', async (option, options) => {
   await expect(connectPostgres({ query: vi.fn(), ...options } as never)).rejects.toMatchObject({ option });
 });

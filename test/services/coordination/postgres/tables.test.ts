@@ -71,7 +71,7 @@ it.each([
   [null, { comment: 'quorate store b' }, 0],
   [null, { is_there: false }, 1],
 ])(
-  'tables with comment %s that reappear with %j at a higher revision report %i data losses',
+  'if tables with comment %s change to %j at a higher revision, `prepare` reports %i data losses',
   async (comment, later, losses) => {
     let fields: object = { comment };
     const { tables, report } = await open(() => fields);

@@ -79,7 +79,7 @@ describe('a barrier', () => {
   });
 });
 
-it("a barrier releases a process even if it opens before that process's watch starts", async () => {
+it("a barrier wait resolves even if the barrier opens before the waiter's watch starts", async () => {
   const owners = new Owners();
   const late = deferred();
   const slow = owners.open({ subscribe: (...args) => late.promise.then(() => owners.client().subscribe!(...args)) });

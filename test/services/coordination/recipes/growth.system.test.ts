@@ -71,7 +71,7 @@ describe('instances that register concurrently', () => {
     expect(((await lists.next()).value as unknown[])[0]).toBe(before);
   });
 
-  it('are removed from `endpoints` without a grace period if they flap, drain and deregister', async () => {
+  it('leave `endpoints` without a grace period after quickly re-registering, draining and deregistering', async () => {
     const owners = new Owners();
     const store = owners.open();
     const put = (isDraining: boolean): unknown =>

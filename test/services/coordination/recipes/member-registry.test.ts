@@ -98,7 +98,7 @@ describe('MemberRegistry', () => {
   });
 
   it.each(['failed', 'left'])(
-    "lists a restarted member's instances after its often-updated previous incarnation has %s",
+    'lists the new instances of a member that made many updates, %s, and restarted',
     async (state) => {
       const { fleet, first, b, registration, listed } = await startWithInstance();
       for (let weight = 1; weight <= 20; weight++) await fleet.settled(registration.update({ weight }));
@@ -111,7 +111,7 @@ describe('MemberRegistry', () => {
   );
 
   it.each(['a', 'c'])(
-    "prefers new member %s's instance at an address whose crashed owner still seems alive",
+    "prefers new member %s's instance to that of an undetected crashed member at the same address",
     async (name) => {
       const { fleet, first, b, listed } = await startWithInstance();
       await b.crash();

@@ -322,7 +322,7 @@ it('settings without `check` warn once when the stored value lacks fields of `in
   ]);
 });
 
-it('a rollback by an older release keeps the fields that its check strips', async () => {
+it("a settings rollback preserves fields that the caller's older `check` function strips", async () => {
   await using store = memoryStore();
   const newer = new Settings(store, 'shop', { initial: { discount: 0, isOpen: false } });
   for (const discount of [1, 2]) await newer.set({ discount, isOpen: true });

@@ -17,7 +17,7 @@ describe('a task', () => {
     expect(attempts).toEqual([1, 2, 1, 2]);
   });
 
-  it('has its attempt count reset when it resumes after its parts', async () => {
+  it('has its attempt count reset when it resumes after its subtasks finish', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs');
     await tasks.add('a', 1);
@@ -26,7 +26,7 @@ describe('a task', () => {
     expect(await tasks.get('a')).toMatchObject({ state: 'done', result: 1 });
   });
 
-  it('resumes when one of its parts is removed, and sees that part as rejected', async () => {
+  it('resumes when a subtask is removed, and sees that subtask as rejected', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs');
     await tasks.add('a', 1);

@@ -3,7 +3,7 @@ import { memoryStore, Tasks } from '../../../../src/entries/coordination.js';
 import { TaskTable } from '../../../../src/services/coordination/recipes/tasks/table.js';
 import { VirtualTime } from '../../../support/virtual-time.js';
 
-it('resumes the tasks of a dead worker whose clock was a day ahead, and clears their markers', async () => {
+it('a worker resumes the tasks of a dead worker whose clock was a day ahead', async () => {
   const time = new VirtualTime();
   const store = memoryStore({ clock: time.clock });
   const tasks = new Tasks(store, 'q', { ttlMs: 2000, retryMs: 10, onError: vi.fn() });

@@ -126,7 +126,7 @@ describe('store requests made by `Tasks`', () => {
   });
 });
 
-it("`gather` returns a task's parts in order, even across batches", async () => {
+it('`gather` returns subtask results in order, even across batches', async () => {
   const owners = new Owners();
   const tasks = new Tasks<number, unknown>(owners.open(), 'jobs');
   const inputs = Array.from({ length: 34 }, (_, at) => at);

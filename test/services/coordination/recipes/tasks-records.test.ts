@@ -16,7 +16,7 @@ async function keysOf(store: CoordinationStore): Promise<string[]> {
   return entries.map(({ key }) => key.slice('tasks/jobs/'.length)).filter((key) => !/^(bell|workers)/.test(key));
 }
 
-describe('the parts of a task', () => {
+describe('subtasks', () => {
   it('are not reused from an earlier task with the same id and input', async () => {
     const owners = new Owners();
     const store = owners.open();
@@ -49,7 +49,7 @@ describe('the parts of a task', () => {
     expect(run).toEqual(['same', 1, 2]);
   });
 
-  it('are not replaced by the worker of a task that was removed', async () => {
+  it('are not overwritten by the still-running handler of a removed task with the same id', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs');
     const handler = async (task: Task): Promise<unknown> => {
@@ -66,7 +66,7 @@ describe('the parts of a task', () => {
     expect((await tasks.get('all'))?.result).toEqual([1, 2]);
   });
 
-  it('do not include a task that took the id of a removed part', async () => {
+  it('count as rejected once removed, even if an unrelated task reuses the id', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs');
     await tasks.add('all', [1, 2]);
@@ -167,7 +167,7 @@ describe('a task close to `maxValueBytes`', () => {
   });
 });
 
-it('a task fails if its checkpoint leaves no space for its part count', async () => {
+it('`split` fails a task whose checkpoint leaves no space to store the number of subtasks', async () => {
   const owners = new Owners();
   const states = new Set<unknown>();
   for (let bytes = 360; bytes < 392; bytes += 2) {

@@ -27,7 +27,7 @@ describe('ReminderBuffer', () => {
   it.each([
     [[1, 2, 2], 1],
     [[1, 1, 1], 3],
-  ])('never splits reminders that are due in the same millisecond: %j', async (dues, count) => {
+  ])('reads all reminders that are due in the same millisecond together: %j', async (dues, count) => {
     const buffer = bufferOf(...dues);
     await buffer.read(1, signal);
     expect(buffer.take(9)).toHaveLength(count);
@@ -41,7 +41,7 @@ describe('ReminderBuffer', () => {
     expect(buffer.needsRefill).toBe(false);
   });
 
-  it('checks a missed task instead of starting it, for one round', async () => {
+  it('returns a reminder with `isStart: false` for one read after `markMissed`', async () => {
     const buffer = bufferOf(1);
     const starts = [];
     for (let round = 0; round < 3; round++) {
@@ -54,7 +54,7 @@ describe('ReminderBuffer', () => {
   });
 });
 
-it('`PositionAllocator` reuses a released position only if it was the latest', () => {
+it('`PositionAllocator` reuses a released position only if no later position was allocated', () => {
   const positions = new PositionAllocator();
   const taken = Array.from({ length: 18 }, () => positions.take(5));
   positions.release(5, taken[17]!);

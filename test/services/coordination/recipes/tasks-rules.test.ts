@@ -36,7 +36,7 @@ describe.each([
   ['the current run', '2', true],
   ['an older release without run ids', undefined, true],
   ['an earlier task with the same id', '1', false],
-])('a task part created by %s', (_, run, belongs) => {
+])('a subtask created by %s', (_, run, belongs) => {
   async function split() {
     const queue = open();
     await queue.write('a', { state: 'split', run: '2', parts: 9, due: 7000 });
@@ -50,7 +50,7 @@ describe.each([
     expect((await table.reminders(9)).map(({ due }) => due)).toEqual(belongs ? [500, 7000] : [7000]);
   });
 
-  it(`is removed with the parent task, even if earlier parts are missing: ${belongs}`, async () => {
+  it(`is removed with the parent task, even if earlier subtasks are missing: ${belongs}`, async () => {
     const { table, rules } = await split();
     await rules.remove('a', signal);
     expect(await table.has('a/8', signal)).toBe(!belongs);
@@ -66,14 +66,17 @@ it('a task is removed even if it changes during the removal', async () => {
   expect(await table.read('a')).toBeNull();
 });
 
-it.each(['running', 'done'] as const)('a late part does not restart a task that is %s', async (state) => {
-  const { table, rules, write } = open();
-  const task = await write('a', { state, parts: 3, partsOver: 3 });
-  await rules.gather('a', signal);
-  expect(await table.read('a')).toEqual(task);
-});
+it.each(['running', 'done'] as const)(
+  'a subtask that finishes late does not restart a parent task that is %s',
+  async (state) => {
+    const { table, rules, write } = open();
+    const task = await write('a', { state, parts: 3, partsOver: 3 });
+    await rules.gather('a', signal);
+    expect(await table.read('a')).toEqual(task);
+  },
+);
 
-it('a running task keeps a failure marker for another worker, but `failed()` omits it', async () => {
+it('`unmarkFailed` keeps the failure marker of a running task, but `failed()` omits the task', async () => {
   const { store, table, write } = open();
   const { record } = await write('a', { state: 'running' });
   await table.markFailed(record, signal, async () => false);
@@ -84,7 +87,7 @@ it('a running task keeps a failure marker for another worker, but `failed()` omi
 
 describe('a worker', () => {
   it.each([{ worker: 'other' }, { attempts: 2 }, null])(
-    'adds no parts once its task has changed to %j',
+    'rejects `split` with `not-held` after the stored task changes to %j',
     async (change) => {
       const { owners, store, table, rules, write } = open();
       const refused = vi.fn();
@@ -102,7 +105,7 @@ describe('a worker', () => {
     },
   );
 
-  it('respects its concurrency when check-only reminders find waiting tasks', async () => {
+  it('respects `concurrency` when it finds waiting tasks during status checks', async () => {
     const { owners, store, table, write } = open();
     for (const id of ['a', 'b', 'c']) await store.put(table.reminderOf((await write(id)).record).key, 'look');
     const handler = vi.fn(forever);

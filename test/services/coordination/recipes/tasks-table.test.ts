@@ -22,7 +22,7 @@ describe.each([true, false])('`TaskTable` with `guards: %s`', (guards) => {
     return { table: new TaskTable(store, 'jobs', () => {}), beforeRecord };
   }
 
-  it('a new task ends up with a reminder even if workers delete it before the task is written', async () => {
+  it('`schedule` rewrites a reminder that workers delete before the task is stored', async () => {
     const { table, beforeRecord } = open();
     const remove = (): Promise<void> => table.deleteReminder(table.reminderOf(record), null, signal);
     beforeRecord.push(remove, remove);

@@ -144,7 +144,7 @@ describe('tasks', () => {
   it.each([
     ['retried', () => Promise.reject(new Error('no paper')), { attempts: 2 }],
     ['deleted', () => 'printed', null],
-  ])('are %s even if that falls in the same millisecond as the worker liveness check', async (_, end, left) => {
+  ])('are %s even when due in the same millisecond as the worker liveness check', async (_, end, left) => {
     const owners = new Owners();
     const tasks = open(owners.open());
     await tasks.add('a', 1);
@@ -318,7 +318,7 @@ describe('a task whose worker is lost', () => {
   });
 });
 
-describe('a task with parts', () => {
+describe('a task with subtasks', () => {
   /** Splits an array into parts and gathers their results. A number returns itself, and a string fails. */
   const splitAndGather = async (task: Task): Promise<unknown> => {
     if (typeof task.input === 'number') return task.input;
@@ -328,7 +328,7 @@ describe('a task with parts', () => {
     return parts.map((part) => (part.status === 'fulfilled' ? part.value : reasonOf(part.reason)));
   };
 
-  it('gathers the results of all parts, even with a single worker', async () => {
+  it('gathers the results of all subtasks, even with a single worker', async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     const inputs = Array.from({ length: 70 }, (_, input) => input);
@@ -340,7 +340,7 @@ describe('a task with parts', () => {
     expect((await tasks.get('nothing'))?.result).toEqual([]);
   });
 
-  it('receives a rejection for each part that failed', async () => {
+  it('receives a rejection for each subtask that failed', async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     await tasks.add('sum', [1, 'two', 3]);
@@ -349,7 +349,7 @@ describe('a task with parts', () => {
     expect((await tasks.get('sum'))?.result).toEqual([1, 'the task sum/1 was given up: two is not a number', 3]);
   });
 
-  it('keeps early results until the last part is done', async () => {
+  it('keeps early results until the last subtask is done', async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     await tasks.add('sum', [1, 2]);
@@ -362,7 +362,7 @@ describe('a task with parts', () => {
     expect((await tasks.get('sum'))?.result).toEqual([1, 2]);
   });
 
-  it("fails if an unrelated task already has a part's id", async () => {
+  it("fails if an unrelated task already has a subtask's id", async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
     await tasks.add('sum/0', 7);

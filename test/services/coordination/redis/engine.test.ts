@@ -188,7 +188,7 @@ describe('writes through Redis Sentinel', () => {
     ['main a 1 b 1', 'b'],
     ['slave b:1 b 1 @ main a 1', 'b'],
     ['other a 1 b 1', 'a'],
-  ])('go to the primary that most sentinels name, and after the event "%s" to host %s', async (message, next) => {
+  ])('go to the primary reported by most sentinels, then after the event "%s" go to host %s', async (message, next) => {
     const { put, hosts, clients } = open(SENTINELS);
     await put();
     clients.find(({ host }) => host === 's3')!.emit('message', '', message);
@@ -226,13 +226,13 @@ it('`get`, `count` and `previous` call the script and parse its replies', async 
   expect(sent.map(String)).toEqual(['get,a', 'get,b', 'count,q/', 'previous,q/,8', 'previous,q/,6']);
 });
 
-it('sends only the bytes of a `Uint8Array` view, as a `Buffer`', async () => {
+it("`put` sends a `Uint8Array` view as a `Buffer` that holds only the view's bytes", async () => {
   const { engine, sent } = open();
   await engine.put('k', Uint8Array.of(1, 255, 0, 4).subarray(1, 3), {});
   expect(sent[0]![2]).toStrictEqual(Buffer.of(255, 0));
 });
 
-it('wakes a watch only for a hint with a newer revision and a matching prefix', async () => {
+it('a Redis pub/sub message wakes a watch only if the revision is newer and the prefix matches', async () => {
   const { time, engine, clients } = open();
   const woken = vi.fn();
   void engine.changed('a/', { entries: [], revision: 7n }, new AbortController().signal).then(woken);
@@ -277,7 +277,7 @@ describe('primary discovery', () => {
     ['unavailable', SENTINELS, { 'a HELLO': lost }],
     ['wrong-server', SENTINELS, { 's1 SENTINEL': null, 's2 SENTINEL': null, 's3 SENTINEL': null }],
     ['unavailable', SENTINELS, { 's1 SENTINEL': null, 's2 SENTINEL': lost, 's3 SENTINEL': denied }],
-  ])('fails an unsent write as %s for %s with the replies %j', async (code, url, given) => {
+  ])('rejects a write with %s and outcome `failed` for the URL %s and the replies %j', async (code, url, given) => {
     const { put, answers } = open(url);
     Object.assign(answers, given);
     await expect(put()).rejects.toMatchObject({ code, outcome: 'failed' });
@@ -305,7 +305,7 @@ it.each([
   });
 });
 
-it('reuses the connection to an ASK target until it closes or the target changes', async () => {
+it("the Redis engine reuses an ASK redirect's connection until it closes or the target changes", async () => {
   const { put, clients } = open(
     CLUSTER,
     ...['b', 'b', 'b', 'c'].flatMap((host) => [new Error(`ASK 1 ${host}:1`), ['', '7']]),
@@ -319,14 +319,17 @@ it('reuses the connection to an ASK target until it closes or the target changes
   expect(clients.at(-2)!.disconnect).toHaveBeenCalled();
 });
 
-it.each(['main b 1 a 1', 'nonsense'])('keeps the primary connection after the sentinel event "%s"', async (message) => {
-  const { put, clients } = open(SENTINELS);
-  await put();
-  clients[0]!.emit('message', '', message);
-  expect(clients.find(({ host }) => host === 'a')!.disconnect).not.toHaveBeenCalled();
-});
+it.each(['main b 1 a 1', 'nonsense'])(
+  'the Redis engine stays connected to the primary after the sentinel event "%s"',
+  async (message) => {
+    const { put, clients } = open(SENTINELS);
+    await put();
+    clients[0]!.emit('message', '', message);
+    expect(clients.find(({ host }) => host === 'a')!.disconnect).not.toHaveBeenCalled();
+  },
+);
 
-it('leaves no connection open after `close`, even if a failover is announced later', async () => {
+it('the Redis engine leaves no connection open after `close`, even if a failover is announced later', async () => {
   const { time, engine, put, clients } = open(SENTINELS);
   await put();
   await engine.close();

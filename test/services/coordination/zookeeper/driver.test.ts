@@ -34,7 +34,7 @@ async function open(hasSession: boolean) {
   return { manager, socket };
 }
 
-it('fails and discards all unsent requests when the connection closes', async () => {
+it('the ZooKeeper driver fails and discards all unsent requests when the connection closes', async () => {
   const { manager, socket } = await open(true);
   const unsent = [...manager.packetQueue];
   await once(socket.destroy(), 'close');
@@ -42,13 +42,16 @@ it('fails and discards all unsent requests when the connection closes', async ()
   expect(manager.packetQueue).toEqual([]);
 });
 
-it.each([true, false])('keeps the socket after an idle timeout only if it has a session: %s', async (hasSession) => {
-  const { socket } = await open(hasSession);
-  socket.emit('timeout');
-  expect(socket.destroyed).toBe(!hasSession);
-});
+it.each([true, false])(
+  'the ZooKeeper driver keeps a socket after an idle timeout only if a session exists: %s',
+  async (hasSession) => {
+    const { socket } = await open(hasSession);
+    socket.emit('timeout');
+    expect(socket.destroyed).toBe(!hasSession);
+  },
+);
 
-it('resumes sending when the socket drains', async () => {
+it('the ZooKeeper driver resumes sending when the socket drains', async () => {
   const { manager, socket } = await open(true);
   socket.emit('drain');
   expect(manager.onPacketQueueReadable).toHaveBeenCalledOnce();

@@ -38,7 +38,7 @@ describe.each<[string, (store: CoordinationStore) => Promise<unknown>]>([
   });
 });
 
-it('a plain write outlives a session that claimed the key just before the commit', async () => {
+it('a put without a session makes the key persistent, even if it races with a session-bound put', async () => {
   const { server, store, other } = await open();
   await store.put('a', '');
   const session = await other.openSession();
@@ -118,7 +118,7 @@ it('a store reconnects each time its own ZooKeeper session expires', async () =>
   expect(await keysOf(other)).toEqual(['a', 'b', 'c']);
 });
 
-it('authenticates every connection, and restricts all nodes to that user', async () => {
+it('a store with `user` authenticates every connection, and restricts all its nodes to that user', async () => {
   const server = new FakeZooKeeper(new VirtualClock());
   const store = await onFakeZooKeeper(server, { user: { name: 'ann', password: 'swordfish' } });
   await store.put('a b/c?', '', { session: await store.openSession() });

@@ -8,11 +8,11 @@ function countedAfter(...times: readonly (readonly [sentAt: number, answeredAt: 
   return renewals.countedAt;
 }
 
-it("a renewal's response alone does not prove that the leader has seen it", () => {
+it('a response to a session renewal does not by itself advance `countedAt`', () => {
   expect(countedAfter([3000, 3010])).toBe(0);
 });
 
-it('a renewal is confirmed by a successful write sent a quarter of the TTL after its response', () => {
+it('a successful write confirms a renewal if sent at least a quarter of the TTL after the response', () => {
   expect(countedAfter([3000, 3010], [5009, 5020])).toBe(0);
   expect(countedAfter([3000, 3010], [5010, 5020])).toBe(3000);
 });

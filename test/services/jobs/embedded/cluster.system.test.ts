@@ -44,7 +44,7 @@ it.each(seedsFor(1, 10))(
   },
 );
 
-it('claims jobs whose size is near the limit for command results', async () => {
+it('`claim` returns jobs whose size is near the limit for command results', async () => {
   await using member = await openTestState(jobsState());
   const engine = new EmbeddedEngine(member, member.clock);
   for (let bytes = 15_600; bytes < 16_600; bytes += 30) {
@@ -54,7 +54,7 @@ it('claims jobs whose size is near the limit for command results', async () => {
   }
 });
 
-it('wakes an idle worker after the leader crashes', async () => {
+it('an idle worker is still woken after the leader crashes', async () => {
   await using cluster = await openTestCluster(jobsState());
   const { clock } = cluster;
   const jobs = new Jobs(new EmbeddedEngine(cluster.client(), clock), { clock, pollMs: 3_600_000 });

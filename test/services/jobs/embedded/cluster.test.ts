@@ -11,20 +11,23 @@ import { jobsState } from '../../../../src/services/jobs/embedded/state.js';
 import { drive } from '../drive.js';
 import { claimOf, newJob, newJobs } from './job-builders.js';
 
-it.each(['log', 'snapshot'])('keeps leases, key order and delays after a restart from the %s', async (source) => {
-  await using before = await openTestState(jobsState());
-  await before.state.add([...newJobs(2, () => ({ key: 'k' })), newJob('later', { delayMs: 3_600_000 })]);
-  await before.state.claim('q', claimOf('c'));
-  if (source === 'snapshot') await before.snapshot();
-  const after = await before.restart();
-  const engine = new EmbeddedEngine(after, after.clock);
-  expect(await engine.counts('q')).toMatchObject({ waiting: 2, running: 1, delayed: 1 });
-  expect((await engine.claim('q', claimOf('d'))).jobs).toEqual([]);
-  expect(await engine.settle('q', [{ id: 'j0', claim: 'c', type: 'done' }])).toEqual([true]);
-  expect((await engine.claim('q', claimOf('e'))).jobs).toMatchObject([{ id: 'j1' }]);
-});
+it.each(['log', 'snapshot'])(
+  'the embedded engine keeps leases, key order and delays after a restart from the %s',
+  async (source) => {
+    await using before = await openTestState(jobsState());
+    await before.state.add([...newJobs(2, () => ({ key: 'k' })), newJob('later', { delayMs: 3_600_000 })]);
+    await before.state.claim('q', claimOf('c'));
+    if (source === 'snapshot') await before.snapshot();
+    const after = await before.restart();
+    const engine = new EmbeddedEngine(after, after.clock);
+    expect(await engine.counts('q')).toMatchObject({ waiting: 2, running: 1, delayed: 1 });
+    expect((await engine.claim('q', claimOf('d'))).jobs).toEqual([]);
+    expect(await engine.settle('q', [{ id: 'j0', claim: 'c', type: 'done' }])).toEqual([true]);
+    expect((await engine.claim('q', claimOf('e'))).jobs).toMatchObject([{ id: 'j1' }]);
+  },
+);
 
-it('returns upsert and exchange results that exceed the size limit for command results', async () => {
+it('`upsert` and `exchange` can return results above the size limit for command results', async () => {
   await using member = await openTestState(jobsState());
   const engine = new EmbeddedEngine(member, member.clock);
   const id = 'x'.repeat(255);
@@ -38,7 +41,7 @@ it('returns upsert and exchange results that exceed the size limit for command r
   expect((await engine.exchange('q', late, claimOf('c'))).claimed!.jobs).toMatchObject([{ id }]);
 });
 
-it('hides uncommitted changes from watchers, while later commands build on them', async () => {
+it('uncommitted jobs are visible to later commands, but not to watchers', async () => {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ clock });
   const options = { members: { a: null, b: null }, state: jobsState(), clock };
@@ -74,7 +77,7 @@ it.each([
   ['session-expired', 'unknown', 'unavailable'],
   ['timeout', 'unknown', 'timeout'],
   ['version-differs', 'failed', 'version-differs'],
-] as const)('maps the error %s with outcome %s to %s', async (given, outcome, code) => {
+] as const)('`EmbeddedEngine` maps the error %s with outcome %s to %s', async (given, outcome, code) => {
   const fail = (): never => {
     throw new QuorateError(given, 'as it happens', { outcome });
   };
@@ -82,7 +85,7 @@ it.each([
   await expect(engine.add([])).rejects.toMatchObject({ code, outcome });
 });
 
-it('gives workers 2.5 s to renew leases that expired during an outage', async () => {
+it('workers get 2.5 s after an outage to renew leases that expired during the outage', async () => {
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ clock });
   const members = { a: null, b: null };

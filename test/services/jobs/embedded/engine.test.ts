@@ -18,7 +18,7 @@ async function open() {
   return { clock, access, engine, calls: access.with({}) };
 }
 
-it('fetches large jobs after claiming them, omitting jobs removed or reclaimed meanwhile', async () => {
+it('`claim` omits large jobs that are removed or reclaimed before their data is fetched', async () => {
   const { clock, engine, calls } = await open();
   const { claimed } = calls;
   vi.spyOn(calls, 'claimed').mockImplementationOnce(async (...args) => {
@@ -30,7 +30,7 @@ it('fetches large jobs after claiming them, omitting jobs removed or reclaimed m
   expect((await engine.claim('q', claimOf('ours', { maxJobs: 3 }))).jobs).toMatchObject([{ id: 'j1' }]);
 });
 
-it('reports outcome `unknown` when claimed jobs cannot be fetched', async () => {
+it('`claim` rejects with outcome `unknown` when the claimed jobs cannot be fetched', async () => {
   const { engine, calls } = await open();
   vi.spyOn(calls, 'claimed').mockRejectedValue(unavailable('failed'));
   await expect(engine.claim('q', claimOf('c', { maxJobs: 3 }))).rejects.toMatchObject({ outcome: 'unknown' });
@@ -50,19 +50,19 @@ it.each([
   expect((await calls.news('q', 'ready')) !== before).toBe(wakes);
 });
 
-it('continues listing past an empty page that has a cursor', async () => {
+it('`list` continues past an empty page that has a cursor', async () => {
   const { engine, calls } = await open();
   vi.spyOn(calls, 'page').mockResolvedValueOnce({ jobs: [], next: 'j1' });
   expect((await engine.list('q', { state: 'waiting', after: null, limit: 9 })).jobs).toMatchObject([{ id: 'j2' }]);
 });
 
-it("rejects with the signal's abort reason unchanged", async () => {
+it("an aborted engine call rejects with the signal's reason unchanged", async () => {
   const { engine } = await open();
   const reason = new QuorateError('session-expired', 'of the caller');
   await expect(engine.queues({ signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
 });
 
-it('aborts all watches on close, and starts no new watches', async () => {
+it('closing the engine aborts all watches, and prevents new watches', async () => {
   const { engine, access } = await open();
   const watch = vi.spyOn(access, 'watch');
   for (const queue of ['a', 'b', 'c']) engine.watch(queue, 'ready', () => {});
@@ -71,7 +71,7 @@ it('aborts all watches on close, and starts no new watches', async () => {
   expect(watch.mock.calls.map(([, , { signal }]) => signal?.aborted)).toEqual([true, true, true]);
 });
 
-it('retries a watch with exponential backoff, which resets after a response', async () => {
+it('`watch` retries with exponential backoff, which resets after a response', async () => {
   const { access, clock } = await open();
   const times: number[] = [];
   vi.spyOn(access, 'watch').mockImplementation(async function* () {
@@ -84,7 +84,7 @@ it('retries a watch with exponential backoff, which resets after a response', as
   expect(times.slice(0, 5).map((time) => time / times[1]!)).toEqual([0, 1, 3, 7, 8]);
 });
 
-it("keeps the engine's time monotonic when the wall clock jumps back", async () => {
+it("the engine's time does not decrease when the wall clock jumps back", async () => {
   const { engine, clock } = await open();
   vi.spyOn(clock, 'wall').mockReturnValue(1.7e12);
   expect((await engine.schedules('q', null)).now).toBe(1.8e12);
@@ -117,7 +117,7 @@ it('a page holds as many schedules as fit in a message, but at least one', async
   expect(pages.map(({ schedules }) => schedules.length)).toEqual([1, 1, 2, 3]);
 });
 
-it('falls back to `settle` and `claim` for one second when the leader lacks `exchange`', async () => {
+it('`exchange` falls back to `settle` and `claim` for one second if the leader does not support it', async () => {
   const { engine, calls, clock } = await open();
   const exchange = vi.spyOn(calls, 'exchange').mockRejectedValueOnce(unknownFunction('exchange'));
   const end = (at: number) =>
@@ -132,7 +132,7 @@ it('falls back to `settle` and `claim` for one second when the leader lacks `exc
   await expect(end(2)).rejects.toMatchObject({ outcome: 'unknown' });
 });
 
-it("rejects only schedules with `dueAt` when the leader's version cannot index them", async () => {
+it('`changeSchedule` rejects `dueAt` with `not-supported` if the leader runs an older version', async () => {
   const { engine, calls } = await open();
   vi.spyOn(calls, 'changeDueSchedule').mockRejectedValue(unknownFunction('changeDueSchedule'));
   const change = { name: 's', expected: null, text: 't', jobs: [] };

@@ -196,22 +196,25 @@ describe('maxBytes', () => {
   });
 });
 
-it.each([1, 2, 99])('lists each waiting job once and in per-key order, with a page size of %i', async (limit) => {
-  const { engine } = open();
-  await engine.add([...'zyx'].map((id) => newJob(id, { key: 'k' })));
-  await engine.claim('q', claimOf('c'));
-  await engine.settle('q', [{ id: 'z', claim: 'c', type: 'retry', delayMs: 9 }]);
-  await engine.add([...'cba'].map((id) => newJob(id, { key: 'k~\n' })));
-  await engine.add(['~', '~1~z', '~~'].map((id) => newJob(id)));
-  const ids: string[] = [];
-  let after: string | null = null;
-  do {
-    const page = await engine.list('q', { state: 'waiting', after, limit });
-    ids.push(...page.jobs.map(({ id }) => id));
-    after = page.next;
-  } while (after !== null && ids.length < 99);
-  expect(ids).toEqual(['z', '~', '~1~z', '~~', ...'yxcba']);
-});
+it.each([1, 2, 99])(
+  '`list` returns each waiting job once and in per-key order, with a page size of %i',
+  async (limit) => {
+    const { engine } = open();
+    await engine.add([...'zyx'].map((id) => newJob(id, { key: 'k' })));
+    await engine.claim('q', claimOf('c'));
+    await engine.settle('q', [{ id: 'z', claim: 'c', type: 'retry', delayMs: 9 }]);
+    await engine.add([...'cba'].map((id) => newJob(id, { key: 'k~\n' })));
+    await engine.add(['~', '~1~z', '~~'].map((id) => newJob(id)));
+    const ids: string[] = [];
+    let after: string | null = null;
+    do {
+      const page = await engine.list('q', { state: 'waiting', after, limit });
+      ids.push(...page.jobs.map(({ id }) => id));
+      after = page.next;
+    } while (after !== null && ids.length < 99);
+    expect(ids).toEqual(['z', '~', '~1~z', '~~', ...'yxcba']);
+  },
+);
 
 it('a cancelled parent stays dead when its children finish, and waits for them if retried', async () => {
   const { engine } = open();
@@ -225,7 +228,7 @@ it('a cancelled parent stays dead when its children finish, and waits for them i
   expect((await engine.claim('q', claimOf('c'))).jobs).toMatchObject([{ id: 'parent' }]);
 });
 
-it('skips a due schedule that version 0.2 deleted, and removes deleted schedules from the index', async () => {
+it('`dueSchedules` skips a schedule deleted by version 0.2, and new deletions update the index', async () => {
   const { engine, store } = open();
   for (const name of 'abc') await engine.changeSchedule('q', { name, expected: null, text: 't', jobs: [], dueAt: 1 });
   store.collection('schedules', 'orderedMap').redo!('q\0a', undefined);
@@ -234,7 +237,7 @@ it('skips a due schedule that version 0.2 deleted, and removes deleted schedules
   for (const name of ['due', 'dueTimes']) expect([...store.collection(name, 'orderedMap').records()]).toHaveLength(1);
 });
 
-it('reports a queue as rate limited until its token bucket has refilled', async () => {
+it('`stalls` reports a queue as rate limited until its token bucket has a token again', async () => {
   const { engine, clock } = open();
   await engine.add(newJobs(3));
   await engine.claim('q', claimOf('c', { limits: { rate: { limit: 2, windowMs: 100 } } }));
@@ -244,7 +247,7 @@ it('reports a queue as rate limited until its token bucket has refilled', async 
   expect((await engine.stalls('q')).isRateLimited).toBe(false);
 });
 
-it("writes no commands for an idle worker's claims and sweeps", async () => {
+it('`claim`, `sweep` and `exchange` write no commands when there is nothing to do', async () => {
   const { engine, store } = open();
   await engine.add([newJob('later', { delayMs: 500 })]);
   const run = vi.spyOn(store, 'run');

@@ -11,7 +11,7 @@ function open() {
 
 const JOB = { queue: 'q', id: 'a', key: 'k', priority: 2, input: 'in', meta: 'meta' };
 
-it('sends each job before its children, at any depth', async () => {
+it('`add` sends each job before its children, at any depth', async () => {
   const { run, engine, sent, options } = open();
   const leaf = { ...JOB, delayMs: 3, runAt: 4, maxJobs: 5, children: null };
   const middle = { ...leaf, id: 'b', children: { group: 'h', jobs: [{ ...leaf, id: 'c' }] } };
@@ -28,14 +28,14 @@ it.each([
     { concurrency: 2, rate: { limit: 3, windowMs: 4 }, keyConcurrency: 5, keyRate: { limit: 6, windowMs: 7 } },
     '2,3,4,5,6,7',
   ],
-])('encodes the limits %j in a claim', async (limits, text) => {
+])('`claim` encodes the limits %j as script arguments', async (limits, text) => {
   const { run, engine, sent } = open();
   run.mockResolvedValue([[], null]);
   await engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 8, ttlMs: 9, limits });
   expect(sent()).toBe(`exchange,q,0,c,8,9,${text}`);
 });
 
-it('parses every field of claimed jobs', async () => {
+it('`claim` parses every field of the claimed jobs', async () => {
   const { run, engine } = open();
   run.mockResolvedValue([
     [],
@@ -49,7 +49,7 @@ it('parses every field of claimed jobs', async () => {
   });
 });
 
-it('encodes each settlement with its own duration, progress, checkpoint and outcome', async () => {
+it("`settle` encodes each job's duration, progress, checkpoint and outcome separately", async () => {
   const { run, engine, sent } = open();
   run.mockResolvedValue([[1, 'dead', null], null]);
   const answers = await engine.settle('q', [
@@ -61,7 +61,7 @@ it('encodes each settlement with its own duration, progress, checkpoint and outc
   expect(sent()).toBe('exchange,q,3,a,x,renew,30,0,p,,,b,y,retry,7,1,,c,,c,z,done,0,0,,,o');
 });
 
-it.each([0, 1])('parses queue counts with the pause flag %i', async (paused) => {
+it.each([0, 1])('`counts` parses a reply with the pause flag %i', async (paused) => {
   const { run, engine } = open();
   run.mockResolvedValue([2, 3, 4, 5, 6, 7, paused]);
   expect(await engine.counts('q')).toEqual({
@@ -75,7 +75,7 @@ it.each([0, 1])('parses queue counts with the pause flag %i', async (paused) => 
   });
 });
 
-it('sends `maxAgeMs` and `maxCount` with a sweep', async () => {
+it('`sweep` sends `maxAgeMs` and `maxCount` to the script', async () => {
   const { engine, sent } = open();
   await engine.sweep('q', { state: 'dead', maxAgeMs: 70, maxCount: 3 });
   expect(sent()).toBe('sweep,q,dead,70,3');
@@ -108,13 +108,13 @@ it.each([
   ['OOM command', 'queue-full'],
   ['KEYSLOST k', 'wrong-server'],
   ['OTHERFORMAT k', 'wrong-server'],
-])('maps the script error %s to %s', async (words, code) => {
+])('the Redis engine maps the script error %s to %s', async (words, code) => {
   const { run, engine } = open();
   run.mockRejectedValueOnce(new Error(words));
   await expect(engine.add([])).rejects.toMatchObject({ code });
 });
 
-it('evicts done jobs in growing batches while Redis is out of memory', async () => {
+it('`add` evicts completed jobs in growing batches while Redis is out of memory', async () => {
   const { run, engine } = open();
   for (let round = 0; round < 7; round++) run.mockRejectedValueOnce(new Error('OOM command')).mockResolvedValueOnce(1);
   await engine.add([]);
@@ -122,14 +122,14 @@ it('evicts done jobs in growing batches while Redis is out of memory', async () 
   expect(run.mock.calls.map(([args]) => args.join())).toEqual([...rounds, 'add']);
 });
 
-it('removes no done jobs for a queue that has reached maxJobs', async () => {
+it('`add` evicts no completed jobs when the queue has reached `maxJobs`', async () => {
   const { run, engine } = open();
   run.mockRejectedValueOnce(new Error('QUEUEFULL 2 q'));
   await expect(engine.add([])).rejects.toThrow('2 unfinished');
   expect(run).toHaveBeenCalledOnce();
 });
 
-it('wakes a cancellation watcher only for `cancelled` messages', () => {
+it('a watcher for cancellations is woken only by `cancelled` messages', () => {
   const { publish, engine } = open();
   const wake = vi.fn();
   engine.watchControl('q', 'cancelled', wake);
@@ -211,10 +211,13 @@ it.each<[string, (engine: RedisJobEngine, options: { signal: AbortSignal }) => P
     [9, [['n', 't']]],
     { now: 9, schedules: [{ name: 'n', text: 't' }] },
   ],
-])("sends the command %s with the caller's signal, and parses the reply", async (text, call, reply, result) => {
-  const { run, engine, sent, options } = open();
-  run.mockResolvedValue(reply);
-  expect(await call(engine, options)).toEqual(result);
-  expect(sent()).toBe(text);
-  expect(run.mock.lastCall![1]).toBe(options.signal);
-});
+])(
+  "the Redis engine sends the command %s with the caller's signal, and parses the reply",
+  async (text, call, reply, result) => {
+    const { run, engine, sent, options } = open();
+    run.mockResolvedValue(reply);
+    expect(await call(engine, options)).toEqual(result);
+    expect(sent()).toBe(text);
+    expect(run.mock.lastCall![1]).toBe(options.signal);
+  },
+);

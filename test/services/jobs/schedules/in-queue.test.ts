@@ -320,7 +320,7 @@ describe('schedule definitions', () => {
     expect((await info()).definition!.input).toBe('script');
   });
 
-  it('does not revert a definition for a day if it was written by 0.3.0, without `defended`', async () => {
+  it('a definition written by 0.3.0, without the `defended` field, is not reverted for a day', async () => {
     const { replica, info, jump, clock, engine, text } = world();
     await replica().schedule('s', { cron: '@yearly', input: 'a' });
     await (await replica().schedule('s', { cron: '@yearly', input: 'b' })).close();
@@ -539,7 +539,7 @@ it('`unschedule` succeeds even if another replica changes the schedule concurren
   expect(await queue.schedules()).toEqual([]);
 });
 
-it('an ambiguous time zone only warns if already stored, but is rejected with a new expression', async () => {
+it('an ambiguous time zone is rejected, unless already stored with the same cron expression', async () => {
   const { replica, engine, text, warnings } = world();
   await replica().schedule('s', { cron: '@daily', zone: 'Asia/Dhaka' });
   const expected = await text();

@@ -79,7 +79,7 @@ describe.each([true, false])('a store-backed schedule with `guards: %s`', (guard
   });
 });
 
-it("does not rerun a slot that finished during a store outage longer than the lock's TTL", async () => {
+it("a scheduled run that finishes during a store outage longer than the lock's TTL is not repeated", async () => {
   const { owners, replica, runs } = world({ everyMs: 10_000 }, 100);
   let isDown = false;
   await replica({}, (call) => (isDown ? Promise.reject(unavailableError('memory', 'it is away')) : call()));
@@ -91,7 +91,7 @@ it("does not rerun a slot that finished during a store outage longer than the lo
   expect(runs).toHaveLength(1);
 });
 
-it('ignores a run that finished during an outage if another replica has restarted its slot', async () => {
+it('a run that finishes during an outage is not marked done if another replica has restarted it', async () => {
   const { owners, replica, runs } = world({ everyMs: 10_000 }, 100);
   let isDown = false;
   const { store } = await replica({}, (call) =>
@@ -107,7 +107,7 @@ it('ignores a run that finished during an outage if another replica has restarte
   expect(JSON.parse((await store.get('schedules/s'))!.text).open).toHaveLength(1);
 });
 
-it('abandons a slot after five replicas die while running it', async () => {
+it('a scheduled run is abandoned after five replicas die while executing it', async () => {
   const { owners, replica, runs, codes } = world({ everyMs: 20_000 }, 60_000);
   await replica();
   await owners.run(20_000, 500);
@@ -124,21 +124,24 @@ it.each([
   ['skip', [1000, 4000], ['slot-skipped']],
   ['wait', [1000, 2000, 3000], []],
   ['allow', [1000, 2000, 3000, 4000, 5000, 6000], []],
-] as const)('applies `overlap: %s` when each run lasts 2.5 intervals', async (overlap, expected, reported) => {
-  const { owners, replica, slots, codes } = world({ everyMs: 1000, overlap }, 2500);
-  for (let at = 0; at < 2; at++) await replica();
-  await owners.run(6500);
-  expect([slots(), codes()]).toEqual([expected, reported]);
-});
+] as const)(
+  'a schedule applies `overlap: %s` when each run lasts 2.5 intervals',
+  async (overlap, expected, reported) => {
+    const { owners, replica, slots, codes } = world({ everyMs: 1000, overlap }, 2500);
+    for (let at = 0; at < 2; at++) await replica();
+    await owners.run(6500);
+    expect([slots(), codes()]).toEqual([expected, reported]);
+  },
+);
 
-it('runs at most `maxBacklog` slots concurrently', async () => {
+it('a schedule has at most `maxBacklog` concurrent runs', async () => {
   const { owners, replica, slots, codes } = world({ everyMs: 100, overlap: 'allow', maxBacklog: 2 }, 9000);
   await replica();
   await owners.run(500);
   expect([slots(), codes()]).toEqual([[100, 200], ['slot-skipped']]);
 });
 
-it('finishes the current run on close, and starts no new run', async () => {
+it('closing a schedule finishes the current run, and starts no new run', async () => {
   const { owners, replica, runs, ended } = world({ everyMs: 1000 }, 1500);
   const { schedule } = await replica();
   await owners.run(2100);
@@ -147,7 +150,7 @@ it('finishes the current run on close, and starts no new run', async () => {
   expect([await closed, runs.length, runs[0]!.signal.aborted]).toEqual([[1000], 1, false]);
 });
 
-it('hands a run to another replica after `drainMs`, without using an attempt', async () => {
+it('closing a schedule hands its run to another replica after `drainMs`, without using an attempt', async () => {
   const { owners, replica, runs } = world({ everyMs: 10_000 }, 60_000);
   const { schedule } = await replica({ drainMs: 100, ttlMs: 60_000 });
   await owners.run(10_100, 50);
@@ -159,14 +162,14 @@ it('hands a run to another replica after `drainMs`, without using an attempt', a
   expect(runs[1]).toMatchObject({ slot: 10_000, attempt: 1 });
 });
 
-it('aborts and reports a run that exceeds `timeoutMs`, then runs the next slot', async () => {
+it('a schedule aborts and reports a run that exceeds `timeoutMs`, then starts the next run', async () => {
   const { owners, replica, runs, slots, codes } = world({ everyMs: 2000 }, 60_000);
   await replica({ timeoutMs: 100, maxStuckMs: 0 });
   await owners.run(4050);
   expect([slots(), codes(), runs[0]!.signal.aborted]).toEqual([[2000, 4000], ['timeout'], true]);
 });
 
-it('runs the last missed slot once, reports a handler that throws, and can be removed', async () => {
+it('a reopened schedule makes up its last missed run, reports handler errors, and can be removed', async () => {
   const [clock, onError, log, error] = [new VirtualClock(), vi.fn(), vi.fn(), new Error('it broke')];
   const store = memoryStore({ clock, log });
   const handler = vi.fn((_: SlotRun<string>) => Promise.reject(error));
@@ -182,7 +185,7 @@ it('runs the last missed slot once, reports a handler that throws, and can be re
   expect([await schedule.remove(), await schedule.info()]).toEqual([true, null]);
 });
 
-it('refuses bad input before it stores anything', async () => {
+it('`openSchedule` rejects invalid input before storing anything', async () => {
   const owners = new Owners();
   const [store, daily, handler] = [owners.open(), { cron: '@daily' }, () => {}];
   const unfenced = owners.open({ caps: { ...store.caps, fencing: 'none' } });

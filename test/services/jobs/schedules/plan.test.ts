@@ -25,11 +25,11 @@ it.each([
   { open: [[-1, 1]] },
   { open: [[1]] },
   { replaced: [1] },
-])('treats a schedule record with %j as corrupt and replaces it', (damage) => {
+])('a schedule record with %j is treated as corrupt and replaced', (damage) => {
   expect(retime(damage)).toMatchObject({ record: { next: 1200 }, warning: { code: 'malformed' } });
 });
 
-it('plans no new slots before the last redefinition when the clock has jumped back', () => {
+it('after the clock jumps back, `advance` plans no new runs earlier than the last redefinition', () => {
   const step = advance({ ...stored, since: 750 }, timingOf({ everyMs: 100 }), { now: 350, startedAt: 0, maxRuns: 9 });
   expect(step).toMatchObject({ slots: [100], record: { next: 800 } });
 });

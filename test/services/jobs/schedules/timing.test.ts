@@ -21,7 +21,7 @@ it.each([
   ['30 2,14 * * *', NEW_YORK, '2027-03-14T00:00', '2027-03-14T07:00 2027-03-14T18:30'],
   ['30 1,13 * * *', NEW_YORK, '2027-11-07T00:00', '2027-11-07T05:30 2027-11-07T18:30'],
   ['@daily', 'UTC', '2027-01-02T00:00', '2027-01-03T00:00'],
-])('computes the next slots of %s in %s after %s', (cron, zone, from, expected) => {
+])('the next run times of the cron expression %s in %s after %s are correct', (cron, zone, from, expected) => {
   const timing = timingOf({ cron, zone });
   let time = at(from);
   for (const slot of expected.split(' ').map(at)) {
@@ -35,12 +35,15 @@ it('a cron expression for 30 February has no slots', () => {
   expect(timingOf({ cron: '0 0 30 2 *', zone: 'UTC' }).after(0)).toBeNull();
 });
 
-it.each([0, -1000, NaN])('throws if the cron library returns a next run only %d ms after the given time', (ms) => {
-  const timing = cronTiming({ nextRun: (from) => new Date(Number(from) + ms), previousRuns: () => [] });
-  expect(() => timing.after(5000)).toThrow('gives no later time');
-});
+it.each([0, -1000, NaN])(
+  '`cronTiming` throws if the cron library returns a next run only %d ms after the given time',
+  (ms) => {
+    const timing = cronTiming({ nextRun: (from) => new Date(Number(from) + ms), previousRuns: () => [] });
+    expect(() => timing.after(5000)).toThrow('gives no later time');
+  },
+);
 
-it('aligns intervals to the epoch', () => {
+it('an interval schedule aligns its run times to the Unix epoch', () => {
   const timing = timingOf({ everyMs: 700 });
   expect([0, 699, 700].map((time) => timing.after(time))).toEqual([700, 700, 1400]);
   expect(timing.between(700, 7000, 2)).toEqual({ count: 9, slots: [6300, 7000] });
@@ -55,7 +58,7 @@ it.each([999, 1000, 1001, 1002, 1004, 1e8])('`between` returns the last three of
   }
 });
 
-it('caches the next slot for repeated queries within the same interval', () => {
+it('`cronTiming` caches the next run time for repeated queries within the same interval', () => {
   const nextRun = vi.fn((from: unknown) => new Date(Math.floor(Number(from) / 10) * 10 + 10));
   const timing = cronTiming({ nextRun, previousRuns: () => [] });
   expect([10, 10, 19, 20, 19].map((time) => timing.after(time))).toEqual([20, 20, 20, 30, 20]);

@@ -134,13 +134,16 @@ describe('a claim in PostgreSQL', () => {
     [['transaction'], 2],
     [['keys', null], 1],
     [['keys', 'transaction'], 2],
-  ])('when its statements report the needs %j, uses %i transactions including token setup', async (needs, count) => {
-    const left = [...needs];
-    const { engine, transaction, sent } = open('postgres', [/AS answer/, () => answerOf({ need: left.shift() })]);
-    expect(await engine.claim('q', claimOf('c'))).toEqual({ jobs: [], nextInMs: null });
-    expect(transaction).toHaveBeenCalledTimes(count);
-    expect(sent(/freed AS/)).toHaveLength(needs.length - 1);
-  });
+  ])(
+    'when successive replies have `need` set to %j, uses %i transactions, including token setup',
+    async (needs, count) => {
+      const left = [...needs];
+      const { engine, transaction, sent } = open('postgres', [/AS answer/, () => answerOf({ need: left.shift() })]);
+      expect(await engine.claim('q', claimOf('c'))).toEqual({ jobs: [], nextInMs: null });
+      expect(transaction).toHaveBeenCalledTimes(count);
+      expect(sent(/freed AS/)).toHaveLength(needs.length - 1);
+    },
+  );
 
   it.each([
     ['done', {}, 1, 0],
@@ -235,7 +238,7 @@ describe('settling in PostgreSQL', () => {
   });
 });
 
-it('skips wake-up and size rows when another transaction holds the queue lock', async () => {
+it('compaction and claims skip queue bookkeeping while another transaction holds the queue lock', async () => {
   const { session, sent } = open(
     'postgres',
     [/SKIP LOCKED/, []],

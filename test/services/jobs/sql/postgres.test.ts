@@ -27,7 +27,7 @@ async function claim(changes: object) {
   return (await claimInPostgres(session, request)).served;
 }
 
-it('returns claimed jobs in queue order', async () => {
+it('`claim` returns jobs in queue order', async () => {
   const jobs = ['3', '1', '2'].map((id) => ({ id, wasLost: false }));
   expect(await claim({ rows })).toMatchObject({ claimed: { jobs } });
 });

@@ -66,7 +66,7 @@ it('`manifestsIn` sorts manifests from newest to oldest', () => {
   expect(manifestsIn(names)).toEqual([names[3], names[0], names[2]]);
 });
 
-it('restores a backup with a missing file only after the data loss is accepted', async () => {
+it('a backup with a missing file can be restored only after `--accept-truncated`', async () => {
   const command = { type: 'restore', cluster: 'new', members: { a: null }, keys: null, json: true } as const;
   const restore = (backup: string) =>
     runJournalCommand({ ...command, backup, target: emptyDirectory() }, { out() {}, error() {} });
@@ -78,7 +78,7 @@ it('restores a backup with a missing file only after the data loss is accepted',
   await restore(rest.directory);
 });
 
-it('keeps the last verified backup when newer backups are unverified', async () => {
+it('`backUpRegularly` keeps the last verified backup when newer backups are unverified', async () => {
   const directory = copyOriginal();
   const target = emptyDirectory();
   const stop = new AbortController();

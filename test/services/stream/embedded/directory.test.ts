@@ -11,7 +11,7 @@ import { freePorts } from '../../../e2e/process/free-ports.js';
 const folder = mkdtempSync(join(tmpdir(), 'quorate-streams-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-it('never reuses an offset after a restore, so that old positions skip no records', async () => {
+it('a restored stream never reuses an offset, so readers with old positions skip no records', async () => {
   const [port] = await freePorts(1);
   const members = { a: `127.0.0.1:${port}` };
   const backup = join(folder, 'early');
@@ -66,19 +66,19 @@ function openFiles() {
   return { directory, files };
 }
 
-it('throws on a file that cannot be opened instead of treating it as empty', async () => {
+it('`DirectoryFiles` throws on a file that cannot be opened instead of treating it as empty', async () => {
   const { directory, files } = openFiles();
   mkdirSync(join(directory, 'a'));
   await expect(files.read('a', 0, 1)).rejects.toMatchObject({ code: 'EISDIR' });
 });
 
-it('fails a sync if any of the files is missing', async () => {
+it('`DirectoryFiles.sync` rejects if any of the files is missing', async () => {
   const { files } = openFiles();
   await files.truncate('a', 0);
   await expect(files.sync(['a', 'gone', 'a'])).rejects.toMatchObject({ code: 'ENOENT' });
 });
 
-it('closes the least recently used file when too many are open', async () => {
+it('`DirectoryFiles` closes the least recently used file when too many are open', async () => {
   const { directory, files } = openFiles();
   for (const name of [...Array(MAX_OPEN_FILES).keys(), 0, 'more']) await files.truncate(`${name}`, 1);
   rmSync(directory, { recursive: true }); // only open files can still be read

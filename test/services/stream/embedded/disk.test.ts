@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { Disk } from '../../../../src/services/stream/embedded/disk.js';
 import { memorySegmentFiles } from '../../../../src/services/stream/embedded/files.js';
 
-it('reads the synced index as 0 when the sync marker is missing or corrupt', async () => {
+it('`Disk` reads the synced index as 0 when the sync marker is missing or corrupt', async () => {
   const files = memorySegmentFiles();
   const disk = new Disk(files);
   expect(await disk.readSyncedIndex()).toBe(0);
@@ -18,7 +18,7 @@ it('Disk.list returns only segment files, so that cleanup cannot delete other fi
   expect([...(await disk.list())]).toEqual([['1-0-0.records', 5]]);
 });
 
-it('syncs each changed file once, before the sync marker', async () => {
+it('`Disk` syncs each changed file once, before the sync marker', async () => {
   const files = memorySegmentFiles();
   const sync = vi.spyOn(files, 'sync');
   const disk = new Disk(files);
@@ -30,7 +30,7 @@ it('syncs each changed file once, before the sync marker', async () => {
   expect(sync.mock.calls.flat()).toEqual([['adopted', 'cut', 'extended'], ['synced.records'], [], ['synced.records']]);
 });
 
-it('writes no sync marker after a sync has failed', async () => {
+it('`Disk` writes no sync marker after a sync has failed', async () => {
   const files = memorySegmentFiles();
   vi.spyOn(files, 'sync').mockRejectedValueOnce(new Error('a bad disk'));
   const disk = new Disk(files);

@@ -14,7 +14,7 @@ const folder = mkdtempSync(join(tmpdir(), 'quorate-streams-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const pathOf = (name: string) => join(folder, name);
 
-it('keeps records encrypted through key rotation, a restore, and a join with a different key', async () => {
+it('records stay encrypted through key rotation, a restore, and a join with a different key', async () => {
   const [a, b] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
   const [oldKey, newKey, ownKey] = Array.from({ length: 3 }, () => randomBytes(32));
   const small = { segmentBytes: 500, trailingEntries: 0, maxTrailingEntries: 0 };

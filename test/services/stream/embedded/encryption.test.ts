@@ -29,7 +29,7 @@ async function open(versioned = false) {
 const bodyOf = ({ bytes, headBytes, end }: Frame) => bytes.subarray(headBytes, end);
 const hex = (frame: Frame, bytes: number) => Buffer.from(frame.ciphertext!).toString('hex', 0, bytes);
 
-it('encrypts ids, keys, data and headers, and still reads and erases by key', async () => {
+it('a stream member encrypts ids, keys, data and headers, and still reads and erases by key', async () => {
   const { engine, info, rekey, file } = await open(true);
   await rekey('a 1');
   const records = [0, 1, 2].map((n) => ({ ...record(`secret${n}`, `secret${n % 2}`), headers: { secret: 'secret' } }));
@@ -41,7 +41,7 @@ it('encrypts ids, keys, data and headers, and still reads and erases by key', as
   expect(await readAll(engine, info, 2)).toMatchObject([records[1]]);
 });
 
-it('encrypts with the newest key, and reads older records after a restart', async () => {
+it('a stream member encrypts with the newest key, and reads older records after a restart', async () => {
   const { append, rekey, machine, frames, data } = await open();
   await append(0, 'k', '0');
   for (const n of '112') await rekey(`a ${n}`).then(() => append(0, 'k', n));
@@ -52,7 +52,7 @@ it('encrypts with the newest key, and reads older records after a restart', asyn
   expect(keyIds.map((id) => keyIds.indexOf(id))).toEqual([0, 0, 2, 2]);
 });
 
-it('uses each nonce once, and writes the same bytes on each member', async () => {
+it('record encryption never reuses a nonce, and produces the same bytes on each member', async () => {
   const leader = await open();
   await leader.rekey('a 1');
   for (const call of 'xyz') {
@@ -70,7 +70,7 @@ it('uses each nonce once, and writes the same bytes on each member', async () =>
 });
 
 it.each(['changed', 'of another offset', 'of another partition', 'plain', 'erased'] as const)(
-  'detects a tampered encrypted record despite a valid checksum (body: %s)',
+  'a stream member detects a tampered encrypted record despite a valid checksum (body: %s)',
   async (how) => {
     const { append, rekey, frames, files, machine, data } = await open();
     await append(2, 'k', '1'.repeat(46)); // same length as the encrypted records
@@ -96,7 +96,7 @@ it.each([
   ['version', 28],
   ['link to the previous record', 36],
   ['leap', 44],
-])('does not decrypt a record with a changed %s', async (_, at) => {
+])('a stream member does not decrypt a record with a changed %s', async (_, at) => {
   const { append, rekey, frames, machine, info } = await open(true);
   await rekey('a 1');
   await append(0, 'k', '1');
@@ -107,16 +107,19 @@ it.each([
   expect(() => decrypt(frame, 0)).toThrow(expect.objectContaining({ code: 'journal-corrupt' }));
 });
 
-it.each([5, 70, 100])('repairs damage at byte %d from the encrypted copy of another member', async (at) => {
-  const { append, rekey, file, files, machine, sources, data } = await open();
-  for (const n of '123') await rekey(`a ${n}`).then(() => append(0, 'k', n));
-  const good = await file();
-  machine.start();
-  sources.ask.mockImplementation(async (_, { position, length }) => good.subarray(position, position + length));
-  await files.write('1-0-0.records', at, Uint8Array.of(good[at]! ^ 1));
-  expect(await data()).toEqual([...'123']);
-  expect(await file()).toEqual(good);
-});
+it.each([5, 70, 100])(
+  'a stream member repairs damage at byte %d from the encrypted copy of another member',
+  async (at) => {
+    const { append, rekey, file, files, machine, sources, data } = await open();
+    for (const n of '123') await rekey(`a ${n}`).then(() => append(0, 'k', n));
+    const good = await file();
+    machine.start();
+    sources.ask.mockImplementation(async (_, { position, length }) => good.subarray(position, position + length));
+    await files.write('1-0-0.records', at, Uint8Array.of(good[at]! ^ 1));
+    expect(await data()).toEqual([...'123']);
+    expect(await file()).toEqual(good);
+  },
+);
 
 it('the leader adds one data key and switches to format 2 when it has a new journal key', async () => {
   const { append, missingKeyLabel: keyWanted, node, machine, data } = await open();
@@ -130,7 +133,7 @@ it('the leader adds one data key and switches to format 2 when it has a new jour
   expect(await data()).toEqual([...'0123']);
 });
 
-it('rejects appends that need encryption until all members support it', async () => {
+it('a stream member rejects appends that need encryption until all members support it', async () => {
   const { append, missingKeyLabel: keyWanted, outdatedMembers: outdated, data } = await open();
   keyWanted.mockReturnValue('a 1');
   outdated.mockReturnValueOnce(['b']);
@@ -139,7 +142,7 @@ it('rejects appends that need encryption until all members support it', async ()
   expect(await data()).toEqual(['2']);
 });
 
-it('throws on `addKey` if the member has no cipher', async () => {
+it('`addKey` throws if the member has no cipher', async () => {
   const { files, stamp } = await open();
   const command = { $stream: 'addKey', madeFor: 'a 1', key: new Uint8Array(32), ...stamp } as const;
   expect(() => new StreamsState(new Disk(files)).apply(command, 1)).toThrow('open all members with openStreams');

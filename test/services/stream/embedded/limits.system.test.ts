@@ -3,7 +3,7 @@ import { MAX_RECENT_IDS, RecentRecordIds } from '../../../../src/services/stream
 import { digest } from './limits-fixtures.js';
 import { append, definition, record, World } from './world.js';
 
-it('remembers the last `MAX_RECENT_IDS` record ids and evicts older ones', () => {
+it('a stream member remembers the last `MAX_RECENT_IDS` record ids and evicts older ones', () => {
   const known = new RecentRecordIds();
   const most = 1.25 * MAX_RECENT_IDS;
   for (let n = 0; n <= most; n++) known.add(digest(n), 0, 0);

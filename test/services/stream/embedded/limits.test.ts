@@ -6,7 +6,7 @@ import { KeyIndex, RecentRecordIds } from '../../../../src/services/stream/embed
 import { append, definition, record, World } from './world.js';
 import { digest } from './limits-fixtures.js';
 
-it('remembers a record id for the two-minute deduplication window', () => {
+it('a stream member remembers a record id for the two-minute deduplication window', () => {
   const known = new RecentRecordIds();
   known.add(digest(1), 7, 0);
   known.expire(DEDUPE_WINDOW_MS);
@@ -15,7 +15,7 @@ it('remembers a record id for the two-minute deduplication window', () => {
   expect(known.versionOf(digest(1))).toBeUndefined();
 });
 
-it('remembers all ids of the last two minutes across saves and reloads', () => {
+it('a stream member remembers all ids of the last two minutes across saves and reloads', () => {
   let known = new RecentRecordIds();
   for (let n = 0; n < 40; n++) {
     known = new RecentRecordIds(known.save());
@@ -41,7 +41,7 @@ it('`KeyIndex` saves a point-in-time copy, including positions beyond 4 GiB', ()
   expect([saved.get([1, 2, 4]).version, saved.get([1, 4, 3]).version]).toEqual([0, 0]);
 });
 
-it('rejects keys beyond `maxKeys`, even after a restart, until a stream is deleted', async () => {
+it('a stream member rejects keys beyond `maxKeys`, even after a restart, until a stream is deleted', async () => {
   await using world = await World.open(['a'], { maxKeys: 2 });
   const { engine } = world.client();
   const open = (name: string) => world.run(engine.open(definition(name, { versioned: true })));

@@ -67,7 +67,7 @@ describe('serveChunk', () => {
   });
 });
 
-it("keeps record times monotonic when the leader's clock moves backwards", async () => {
+it("a stream member keeps record times monotonic when the leader's clock moves backwards", async () => {
   const { engine, info, stamp, append } = await bareMember();
   for (const time of [50, 20, 70]) {
     stamp.time = time;
@@ -76,7 +76,7 @@ it("keeps record times monotonic when the leader's clock moves backwards", async
   expect((await engine.read(info, 0, 0)).records.map(({ time }) => time)).toEqual([50, 50, 70]);
 });
 
-it('reads each partition across the offset gaps left by two restores', async () => {
+it('a stream member reads each partition across the offset gaps left by two restores', async () => {
   const { engine, info, machine, append } = await bareMember();
   for (const to of [10, 20]) {
     for (const partition of [0, 1, 1]) await append(partition);
@@ -87,7 +87,7 @@ it('reads each partition across the offset gaps left by two restores', async () 
   expect(pages.map(({ records }) => records.map(({ offset }) => offset))).toEqual([[0, 10], [0, 1, 10, 11], [20]]);
 });
 
-it('ignores a stale trim that is applied after a newer trim', async () => {
+it('a stream member ignores a stale trim that is applied after a newer trim', async () => {
   const { engine, info, node, apply, append } = await bareMember();
   for (const key of 'abc') await append(0, key);
   await engine.trim(info, 0, 1);
@@ -97,18 +97,18 @@ it('ignores a stale trim that is applied after a newer trim', async () => {
   expect((await engine.bounds(info))[0]).toMatchObject({ start: 2, end: 3 });
 });
 
-it('uses small segments when `maxBytes` is small, so that retention can free space', async () => {
+it('a stream member uses small segments when `maxBytes` is small, so that retention can free space', async () => {
   const { machine, append } = await bareMember({ maxBytes: 3 * 4 * 70_000 });
   for (const key of 'abcde') await append(0, key, '1'.repeat(36_000));
   expect(machine.state.segments().size).toBe(3);
 });
 
-it('rejects an append to a partition that does not exist', async () => {
+it('a stream member rejects an append to a partition that does not exist', async () => {
   const { append } = await bareMember();
   await expect(append(3)).rejects.toMatchObject({ code: 'invalid-option' });
 });
 
-it('rejects a new stream at `MAX_STREAMS`, but still updates existing streams', async () => {
+it('a stream member rejects a new stream at `MAX_STREAMS`, but still updates existing streams', async () => {
   const {
     engine,
     info,
@@ -120,7 +120,7 @@ it('rejects a new stream at `MAX_STREAMS`, but still updates existing streams', 
   expect(await engine.open({ ...LAYOUT, maxBytes: 9 })).toMatchObject({ maxBytes: 9 });
 });
 
-it('lowers the synced index when it restores an older snapshot', async () => {
+it('a stream member lowers the synced index when it restores an older snapshot', async () => {
   const { machine, files, append } = await bareMember();
   await append(0);
   const chunks = await toArray(machine.snapshot());
@@ -129,7 +129,7 @@ it('lowers the synced index when it restores an older snapshot', async () => {
   expect(await new Disk(files).readSyncedIndex()).toBe(2);
 });
 
-it('keeps a file dropped during a snapshot until the next snapshot is stored', async () => {
+it('a stream member keeps a file dropped during a snapshot until the next snapshot is stored', async () => {
   const { machine, engine, info, files, append } = await bareMember();
   await append(0);
   await toArray(machine.snapshot());
@@ -141,7 +141,7 @@ it('keeps a file dropped during a snapshot until the next snapshot is stored', a
   expect((await files.list()).has(FILE)).toBe(false);
 });
 
-it('applies missed erasures when it installs a snapshot, even if no records are missing', async () => {
+it('installing a snapshot applies missed erasures, even if no records are missing', async () => {
   const [ahead, behind] = [await bareMember({ versioned: true }), await bareMember({ versioned: true })];
   const text = async () => new TextDecoder().decode(await behind.files.read(FILE, 0, Infinity));
   for (const { append } of [ahead, behind]) await append(0, 'k', '"secret"');
@@ -153,7 +153,7 @@ it('applies missed erasures when it installs a snapshot, even if no records are 
   expect(await text()).not.toContain('secret');
 });
 
-it('refetches an unsynced file at startup, even if its size is correct', async () => {
+it('a stream member refetches an unsynced file at startup, even if its size is correct', async () => {
   const [other, { machine, files, sources, append }] = [await bareMember(), await bareMember()];
   await Promise.all([other.append(0), append(0)]);
   const chunks = await toArray(machine.snapshot());

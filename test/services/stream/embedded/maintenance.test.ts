@@ -28,7 +28,7 @@ function startMaintenance(
   return { ...reporting, askLeader };
 }
 
-it('enforces stored retention limits in the background without a client', async () => {
+it('a stream member enforces stored retention limits in the background without a client', async () => {
   await using world = await World.open(['a']);
   const { engine } = world.running.get('a')!;
   const stream = await world.run(engine.open(definition('s', { maxBytes: 1 })));
@@ -46,16 +46,19 @@ it.each([
   [{ maxAgeMs: 1 }, true, 25],
   [{ maxAgeMs: 16 * 3 * MAINTENANCE_INTERVAL_MS }, true, 9],
   [{ maxAgeMs: 1e9 }, true, 3],
-])('with limits %o and isLeader %s, runs a retention sweep in %i of 25 rounds', async (limits, isLeader, sweeps) => {
-  const member = await bareMember({ versioned: 'versioned' in limits });
-  await member.append(1, 'k', '1'.repeat(34));
-  await member.engine.open({ ...LAYOUT, ...limits });
-  const { askLeader } = startMaintenance(member, isLeader);
-  await member.clock.run(24.5 * MAINTENANCE_INTERVAL_MS);
-  expect(askLeader).toHaveBeenCalledTimes(sweeps);
-});
+])(
+  'with limits %o and `isLeader: %s`, %i of 25 maintenance rounds run a retention sweep',
+  async (limits, isLeader, sweeps) => {
+    const member = await bareMember({ versioned: 'versioned' in limits });
+    await member.append(1, 'k', '1'.repeat(34));
+    await member.engine.open({ ...LAYOUT, ...limits });
+    const { askLeader } = startMaintenance(member, isLeader);
+    await member.clock.run(24.5 * MAINTENANCE_INTERVAL_MS);
+    expect(askLeader).toHaveBeenCalledTimes(sweeps);
+  },
+);
 
-it('requests a missing data key in each round, and reports only permanent failures', async () => {
+it('maintenance requests a missing data key in each round, and reports only permanent failures', async () => {
   const member = await bareMember();
   const { askLeader, onError } = startMaintenance(member, false);
   member.missingKeyLabel.mockReturnValue('a 2');
@@ -72,7 +75,7 @@ it.each([
   ['append rekey', 1],
   ['append rekey trim', 0],
   ['append rekey append trim', 1],
-])('after the steps "%s", logs %i warning(s) about unencrypted records', async (steps, warnings) => {
+])('after the steps "%s", maintenance logs %i warning(s) about unencrypted records', async (steps, warnings) => {
   const member = await bareMember();
   for (const step of steps.split(' ')) {
     if (step === 'append') await member.append(1);

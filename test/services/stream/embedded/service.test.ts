@@ -4,7 +4,7 @@ import type { KeyPage } from '../../../../src/services/stream/embedded/protocol.
 import { range } from '../../jobs/world.js';
 import { bareMember, LAYOUT } from './bare-member.js';
 
-it("notifies each watcher once of a stream's deletion, and not about a recreated stream", async () => {
+it('watchers are notified once when their stream is deleted, and not about a recreated stream', async () => {
   const { service, engine, info, machine } = await bareMember();
   const followers = range(3).map(() => vi.fn());
   for (const tell of followers) service.follow(info, 0, tell);
@@ -15,7 +15,7 @@ it("notifies each watcher once of a stream's deletion, and not about a recreated
 });
 
 it.each(['maxBytes', 'maxAgeMs'])(
-  'stores a changed %s, and proposes nothing when the value is unchanged',
+  '`open` stores a changed %s, and proposes no command when the value is unchanged',
   async (limit) => {
     const { engine, node } = await bareMember({ maxBytes: 5, maxAgeMs: 5 });
     node.propose.mockClear();
@@ -29,7 +29,7 @@ it.each(['maxBytes', 'maxAgeMs'])(
   },
 );
 
-it('delays reads while segment files are being fetched', async () => {
+it('a stream member delays reads while segment files are being fetched', async () => {
   const { clock, engine, info, machine, files, append } = await bareMember();
   await append(0);
   const fetched = deferred();
@@ -42,7 +42,7 @@ it('delays reads while segment files are being fetched', async () => {
   expect(await page).toMatchObject({ next: 1 });
 });
 
-it('does not report damage when a file is trimmed during a read', async () => {
+it('a stream member does not report damage when a file is trimmed during a read', async () => {
   const { engine, info, machine, files, stamp, append, report } = await bareMember();
   await append(0);
   const { end } = machine.state.find(info).partitions[0]!;
@@ -57,7 +57,7 @@ it('does not report damage when a file is trimmed during a read', async () => {
 it.each([
   ['EDQUOT', 'journal-full'],
   ['EIO', 'journal-failed'],
-])('fails the member through a proposed command when a read hits %s', async (system, code) => {
+])("the disk error %s during a read fails both the read and the member's state machine", async (system, code) => {
   const { service, info, files, node, append } = await bareMember();
   await append(0);
   vi.spyOn(files, 'write').mockRejectedValue({ code: system });
@@ -67,7 +67,7 @@ it.each([
   await expect(node.propose.mock.results.at(-1)!.value).rejects.toMatchObject({ code });
 });
 
-it('ends a `readKey` page at the first record that takes it past 1 MiB', async () => {
+it('a `readKey` page ends with the record that takes the page past 1 MiB', async () => {
   const { engine, info, append } = await bareMember({ versioned: true });
   for (const digit of '1234') await append(1, 'k', digit.repeat(350_000));
   const { records, version } = await engine.readKey(info, { partition: 1, key: 'k', afterVersion: 0 });

@@ -21,7 +21,7 @@ function createGuard(usedMb: Record<string, number>) {
   return { propose, append: () => guard.admit(request, propose) };
 }
 
-it.each(['a', 'c'])('refuses appends until the disk of %s has space again', async (member) => {
+it.each(['a', 'c'])('appends are rejected while the disk of member %s is nearly full', async (member) => {
   const used = { a: 0, b: 0, c: 0, [member]: 79 };
   const { append, propose } = createGuard(used);
   await expect(append()).rejects.toThrow(`the disk of the member ${member} is nearly full`);
@@ -30,13 +30,13 @@ it.each(['a', 'c'])('refuses appends until the disk of %s has space again', asyn
   expect(propose).toHaveBeenCalledOnce();
 });
 
-it('counts in-flight appends against the free disk space', async () => {
+it('a stream member counts in-flight appends against the free disk space', async () => {
   const { append, propose } = createGuard({ a: 0, b: 73 });
   await Promise.allSettled(Array.from({ length: 9 }, append));
   expect(propose).toHaveBeenCalledTimes(3);
 });
 
-it('starts a new segment file after an eighth of `maxAgeMs`', async () => {
+it('a stream member starts a new segment file after an eighth of `maxAgeMs`', async () => {
   const { append, stamp, machine } = await bareMember({ maxAgeMs: 800_000 });
   for (; stamp.time < 360_000; stamp.time += 40_000) await append(1);
   expect(machine.state.segments().size).toBe(3);
@@ -45,7 +45,7 @@ it('starts a new segment file after an eighth of `maxAgeMs`', async () => {
 it.each([
   [200_000, 3_600_000],
   [400_000, RECLAIM_MS],
-])('with a snapshot of 300 kB, frees %i dropped bytes after %i ms', async (bytes, delayMs) => {
+])('with a 300 kB snapshot, trimming %i bytes triggers the next snapshot after %i ms', async (bytes, delayMs) => {
   const { append, engine, info, machine, clock, node } = await bareMember();
   machine.sizes.snapshot = 300_000;
   await append(1, 'k', '1'.repeat(bytes));

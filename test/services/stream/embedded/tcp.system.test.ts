@@ -96,7 +96,7 @@ it.runIf(isThorough)(
   240_000,
 );
 
-it.skipIf(process.platform !== 'linux')('keeps at most `MAX_OPEN_FILES` files open', async () => {
+it.skipIf(process.platform !== 'linux')('a stream member keeps at most `MAX_OPEN_FILES` files open', async () => {
   const files = new DirectoryFiles(mkdtempSync(join(folder, 'many')));
   const before = readdirSync('/proc/self/fd').length;
   for (let n = 0; n < 2 * MAX_OPEN_FILES; n++) await files.write(`${n}.records`, 0, Uint8Array.of(n));

@@ -363,7 +363,7 @@ describe('Aggregate.erase', () => {
   });
 });
 
-it('warns about a `Date` in an event, which `evolve` would receive as a string', async () => {
+it('an aggregate warns about a `Date` in an event, which `evolve` would receive as a string', async () => {
   const [world, warnings] = [new World(), catchWarnings()];
   await world.end(bankOf(world.open(), { decide: () => ({ by: 1, at: new Date(0) }) }).execute('a', []));
   expect(warnings).toMatchObject([{ code: 'not-encodable' }]);

@@ -39,7 +39,7 @@ onSqlite('`load` without `query` inside a SQLite transaction', (here) => {
   });
 });
 
-it('warns when a call waits more than 3 s for a SQLite transaction', async () => {
+it('a call logs a warning after waiting more than 3 s for a SQLite transaction', async () => {
   using warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
   const clock = new VirtualClock();
   const database = sqliteDatabase(new Sqlite(':memory:'), { clock });

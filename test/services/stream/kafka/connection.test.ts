@@ -10,7 +10,7 @@ function open() {
   return { clock, client, connection: new Connection(clock, () => connectClient(client)) };
 }
 
-it('disconnects a client that could not connect, and connects again for the next call', async () => {
+it('a Kafka client that fails to connect is disconnected, and the next call connects again', async () => {
   const { client, connection } = open();
   client.connect.mockRejectedValueOnce(new Error('refused'));
   await expect(connection.use(async () => 1)).rejects.toThrow('refused');
@@ -18,7 +18,7 @@ it('disconnects a client that could not connect, and connects again for the next
   expect(await connection.use(async () => 2)).toBe(2);
 });
 
-it('keeps the new client when a call on the previous client fails late', async () => {
+it('a Kafka connection keeps the new client when a call on the previous client fails late', async () => {
   const { client, connection } = open();
   const late = deferred();
   const call = connection.use(() => late.promise);
@@ -49,7 +49,7 @@ it.each([
   ['INVALID_RECORD', 'invalid-input'],
   ['TOPIC_DELETION_DISABLED', 'not-supported'],
   ['NOT_ENOUGH_REPLICAS', 'unavailable'],
-])('maps the Kafka error %s to %s, however it is nested', (type, code) => {
+])('a Kafka connection maps the Kafka error %s to %s, however it is nested', (type, code) => {
   const error = Object.assign(new Error('inner'), { type });
   for (const holder of [
     { cause: error },

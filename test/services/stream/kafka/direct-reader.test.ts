@@ -65,7 +65,7 @@ test("an out-of-range offset fails only that partition's read", async (world) =>
   ]);
 });
 
-test("finds a partition's new leader while another partition is leaderless", async (world) => {
+test("a Kafka reader finds a partition's new leader while another partition is leaderless", async (world) => {
   fill(world.kafka);
   await offsetsOf(world.orders.read());
   world.kafka.cluster.leaders = [-1, 2, 1];
@@ -89,7 +89,7 @@ function fetchResponse(letters: string, lastOffsetDelta = 0) {
   return { partition: 0, highWatermark: '99', messages };
 }
 
-it('omits aborted records, even if a fetch starts inside two transactions', () => {
+it('a Kafka reader omits aborted records, even if a fetch starts inside two transactions', () => {
   const abortedTransactions = [
     { producerId: 'a', firstOffset: '17' },
     { producerId: 'a', firstOffset: '1' },
@@ -100,6 +100,6 @@ it('omits aborted records, even if a fetch starts inside two transactions', () =
   expect([from(10), from(13)]).toEqual([[12, 15], [15]]);
 });
 
-it('advances past a batch whose last records were compacted', () => {
+it('a Kafka reader advances past a batch whose last records were compacted', () => {
   expect([nextOffsetOf(fetchResponse('ab', 3), 10), nextOffsetOf(fetchResponse('ab'), 20)]).toEqual([15, 21]);
 });

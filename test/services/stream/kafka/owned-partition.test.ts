@@ -32,17 +32,20 @@ async function open(marks: readonly KafkaCommit[] = [{ offset: 0, token: 0, seek
   return { clock, holder, holding: owned, assignment: await started.promise };
 }
 
-it('commits a higher fencing token before it starts, even if the clock is behind', async () => {
+it('a partition owner commits a higher fencing token before it starts, even if the clock is behind', async () => {
   const { holder, assignment } = await open();
   expect(holder.commit.mock.calls).toEqual([[1, { ...STORED, token: 42 }]]);
   expect(assignment).toMatchObject({ ...STORED, token: 42n });
 });
 
-it.each([true, undefined])('preserves the token and seek when committing with `isCopy: %s`', async (isCopy) => {
-  const { holder, assignment } = await open();
-  await assignment.commit(0, isCopy);
-  expect(holder.commit).toHaveBeenLastCalledWith(1, { ...STORED, token: 42, offset: 0, isCopy: isCopy ?? false });
-});
+it.each([true, undefined])(
+  'a partition owner preserves the token and seek when committing with `isCopy: %s`',
+  async (isCopy) => {
+    const { holder, assignment } = await open();
+    await assignment.commit(0, isCopy);
+    expect(holder.commit).toHaveBeenLastCalledWith(1, { ...STORED, token: 42, offset: 0, isCopy: isCopy ?? false });
+  },
+);
 
 const NONE = { offset: null, token: 0, seek: null };
 
@@ -57,7 +60,7 @@ function readBack(...marks: KafkaCommit[]) {
   return readCommits(topics as never, { partitions: marks.length } as never, 'g');
 }
 
-it("stores a new group's start offsets in its first commit, for existing partitions only", async () => {
+it("a new group's first commit stores start offsets only for partitions that already exist", async () => {
   const { holder, assignment } = await open([NONE, NONE]);
   await assignment.commit(9);
   const [, first] = holder.commit.mock.lastCall as unknown as [number, KafkaCommit];
@@ -65,7 +68,7 @@ it("stores a new group's start offsets in its first commit, for existing partiti
   expect((await readBack(STORED, first))[1]!.starts).toBeUndefined();
 });
 
-it("omits start offsets that would exceed the broker's metadata limit", () => {
+it("`toMetadata` omits start offsets that would exceed the broker's metadata limit", () => {
   expect(toMetadata({ ...STORED, starts: Array<number>(151).fill(1e8) })).not.toContain('starts');
 });
 
@@ -77,7 +80,7 @@ it('a seek releases the assignment, whose final commit does not undo the seek', 
   expect(holder.commit).toHaveBeenLastCalledWith(1, expect.objectContaining({ offset: 1 }));
 });
 
-it('loses the partition when Kafka refuses its generation', async () => {
+it('a consumer loses its partition when Kafka rejects a commit for a stale generation', async () => {
   const { clock, holder, assignment } = await open();
   holder.commit.mockRejectedValueOnce(staleGeneration());
   const result = assignment.commit(9).catch((error: unknown) => error);
@@ -87,7 +90,7 @@ it('loses the partition when Kafka refuses its generation', async () => {
   expect(holder.reader.forget).toHaveBeenCalledWith(1);
 });
 
-it('retries a commit that was rejected during a rejoin', async () => {
+it('a partition owner retries a commit that was rejected during a rejoin', async () => {
   const { clock, holder, assignment } = await open();
   holder.commit.mockImplementationOnce(async () => {
     holder.joins++;
@@ -97,7 +100,7 @@ it('retries a commit that was rejected during a rejoin', async () => {
   expect(holder.commit).toHaveBeenCalledTimes(3);
 });
 
-it('detects an expired session in `requireValid`, without waiting for a timer', async () => {
+it('`requireValid` throws for an expired session without waiting for a timer', async () => {
   const { holder, holding: owned, assignment } = await open();
   holder.checkSession.mockImplementation(() => owned.lose('expired'));
   expect(() => assignment.requireValid()).toThrow('expired');

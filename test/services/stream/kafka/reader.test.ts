@@ -21,7 +21,7 @@ function open(count = 3, bytes = 1) {
   return { clock, kafka, partitions, reader, read, consumer: () => [...kafka.consumers][0]! };
 }
 
-it('limits a page to 1,000 records, and continues with the next page', async () => {
+it('a Kafka reader limits a page to 1,000 records, and continues with the next page', async () => {
   const { clock, read } = open(1002);
   expect(await read(0)).toMatchObject({ next: 500, end: 1002 });
   await clock.run(300);
@@ -29,7 +29,7 @@ it('limits a page to 1,000 records, and continues with the next page', async () 
   expect(await read(1000)).toMatchObject({ records: [{ offset: 1000 }, { offset: 1001 }], next: 1002 });
 });
 
-it('limits a page by size, and pauses the partition until its records are read', async () => {
+it('a Kafka reader limits a page by size, and pauses the partition until its records are read', async () => {
   const { kafka, read } = open(4, 530_000);
   const lastOrder = () => kafka.calls.filter(([name]) => name === 'pause' || name === 'resume').at(-1);
   expect((await read(0)).next).toBe(2);
@@ -38,7 +38,7 @@ it('limits a page by size, and pauses the partition until its records are read',
   expect(lastOrder()).toEqual(['resume', [{ topic: 'orders', partitions: [0] }]]);
 });
 
-it('drops already buffered records from a redelivered batch', async () => {
+it('a Kafka reader drops already buffered records from a redelivered batch', async () => {
   const { partitions, read, consumer } = open();
   partitions[0]!.end = 2;
   await read(0);
@@ -47,7 +47,7 @@ it('drops already buffered records from a redelivered batch', async () => {
   expect((await read(0)).records.map(({ offset }) => offset)).toEqual([0, 1, 2]);
 });
 
-it('seeks ahead, and seeks again when a stale batch arrives', async () => {
+it('a Kafka reader seeks to a later requested offset, and seeks again if a stale batch arrives', async () => {
   const { kafka, read, consumer } = open(600);
   await read(0);
   await read(598);
@@ -55,7 +55,7 @@ it('seeks ahead, and seeks again when a stale batch arrives', async () => {
   expect(kafka.callsOf('seek')).toMatchObject([{ offset: '0' }, { offset: '598' }, { offset: '600' }]);
 });
 
-it('seeks and resumes every active partition after a rejoin', async () => {
+it('a Kafka reader seeks and resumes every active partition after a rejoin', async () => {
   const { kafka, reader, read, consumer } = open();
   for (const partition of range(3)) await read(0, partition);
   reader.forget(1);
@@ -66,7 +66,7 @@ it('seeks and resumes every active partition after a rejoin', async () => {
   expect(kafka.callsOf('resume')).toMatchObject([[{ partitions: [0] }], [{ partitions: [2] }]]);
 });
 
-it.each(['subscribe', 'seek'])('fails a read if %s fails, and replaces the consumer', async (call) => {
+it.each(['subscribe', 'seek'])('a Kafka reader fails a read if %s fails, and replaces the consumer', async (call) => {
   const { kafka, read } = open();
   kafka.instead.set(call, () => {
     throw protocolError('GROUP_AUTHORIZATION_FAILED');
@@ -76,7 +76,7 @@ it.each(['subscribe', 'seek'])('fails a read if %s fails, and replaces the consu
   expect(kafka.callsOf('disconnect')).toHaveLength(1);
 });
 
-it('does not join once it is closed', async () => {
+it('a Kafka reader closed during startup rejects reads and never runs its consumer', async () => {
   const { kafka, reader, read } = open();
   reader.start();
   await reader.close();

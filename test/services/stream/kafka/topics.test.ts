@@ -24,7 +24,7 @@ function open() {
   return { admin, topics: new Topics({ admin: () => admin, consumer() {} } as never, new VirtualClock()) };
 }
 
-it('sorts bounds by partition, and never returns an end before the start', async () => {
+it('`bounds` is sorted by partition, and never has an end offset before the start offset', async () => {
   expect(await open().topics.bounds(infoOf())).toEqual([
     { start: 0, end: 2 },
     { start: 3, end: 7 },
@@ -32,13 +32,13 @@ it('sorts bounds by partition, and never returns an end before the start', async
   ]);
 });
 
-it('clamps a negative timestamp to 0, because Kafka reads -1 as the end', async () => {
+it('`offsetAt` clamps a negative timestamp to 0, because Kafka reads -1 as the end', async () => {
   const { admin, topics } = open();
   expect(await topics.offsetAt(infoOf(), 1, -1)).toBe(11);
   expect(admin.fetchTopicOffsetsByTimestamp).toHaveBeenCalledWith('orders', 0);
 });
 
-it('trims within the bounds of the partition', async () => {
+it("`trim` ignores an offset before the partition's start, and clamps an offset past its end", async () => {
   const { admin, topics } = open();
   for (const before of [2, 4, 99]) await topics.trim(infoOf(), 1, before);
   expect(admin.deleteTopicRecords.mock.calls).toEqual(
@@ -46,7 +46,7 @@ it('trims within the bounds of the partition', async () => {
   );
 });
 
-it('checks the layout again right after a failure', async () => {
+it("a topic's partition count is checked again on the first call after a failure", async () => {
   const { admin, topics } = open();
   await expect(topics.withLayoutCheck(infoOf(), undefined, () => Promise.reject(new Error('failed')))).rejects.toThrow(
     'failed',
@@ -55,7 +55,7 @@ it('checks the layout again right after a failure', async () => {
   await expect(topics.bounds(infoOf())).rejects.toMatchObject({ code: 'layout-differs' });
 });
 
-it("reads full metadata from quorate's commits, and only the offset from foreign commits", async () => {
+it("`readCommits` parses quorate's commit metadata, but only the offset of other clients' commits", async () => {
   const { admin, topics } = open();
   const mark = { offset: 5, token: 3, seek: { id: 's', offset: 1 }, isCopy: true, owner: 'o', member: 'm' };
   const partitions = [

@@ -35,7 +35,7 @@ it('a small append does not overtake a large one that waits for the next request
   expect(requests).toEqual(['abe', 'cd']);
 });
 
-it("returns each append's own next offset from a batched request", async () => {
+it("the Kafka writer returns each append's own next offset from a batched request", async () => {
   const answers = await open().writer.append(infoOf(), [
     appendOf(0, 'ab'),
     appendOf(2, 'c'),
@@ -50,7 +50,7 @@ it("returns each append's own next offset from a batched request", async () => {
   ]);
 });
 
-it('does not treat a response without an offset as an acknowledgement', async () => {
+it('the Kafka writer does not treat a response without an offset as an acknowledgement', async () => {
   const { send, writer } = open();
   send.mockResolvedValueOnce([{ partition: 0, baseOffset: '-1' }]);
   await expect(writer.append(infoOf(), [appendOf(0, 'a')])).rejects.toMatchObject({ code: 'unavailable' });
@@ -70,7 +70,7 @@ it.each([
   ).rejects.toMatchObject({ code: 'too-large', outcome });
 });
 
-it('sends no further request after an abort', async () => {
+it('the Kafka writer sends no further request after an abort', async () => {
   const { requests, send, writer } = open();
   const caller = new AbortController();
   send.mockImplementationOnce(async () => {

@@ -5,7 +5,7 @@ import { jetStreamError, beforeNext, openFakeEngine } from './fixtures.js';
 const UNLIMITED = { max_bytes: -1, max_msgs: -1, max_msgs_per_subject: -1 };
 
 it.each([{ subjects: ['p.stream.s.0', 'other'] }, { no_ack: true }, { duplicate_window: 120e9 - 1 }])(
-  'rejects a JetStream partition configured with %j',
+  'opening a stream rejects a JetStream partition configured with %j',
   async (setting) => {
     const { bench, first } = await openFakeEngine();
     Object.assign(first.config, setting);
@@ -13,15 +13,18 @@ it.each([{ subjects: ['p.stream.s.0', 'other'] }, { no_ack: true }, { duplicate_
   },
 );
 
-it.each(['max_age', ...Object.keys(UNLIMITED)])('rejects a versioned partition that has a %s limit', async (limit) => {
-  const { bench, first } = await openFakeEngine({ versioned: true });
-  Object.assign(first.config, UNLIMITED);
-  await bench.open();
-  Object.assign(first.config, { [limit]: 1 });
-  await expect(bench.open()).rejects.toMatchObject({ code: 'not-supported' });
-});
+it.each(['max_age', ...Object.keys(UNLIMITED)])(
+  'opening a stream rejects a versioned partition that has a %s limit',
+  async (limit) => {
+    const { bench, first } = await openFakeEngine({ versioned: true });
+    Object.assign(first.config, UNLIMITED);
+    await bench.open();
+    Object.assign(first.config, { [limit]: 1 });
+    await expect(bench.open()).rejects.toMatchObject({ code: 'not-supported' });
+  },
+);
 
-it('warns about too few replicas and in-memory storage', async () => {
+it('opening a stream warns about too few replicas and in-memory storage', async () => {
   const { bench, first, warn } = await openFakeEngine({}, 3);
   Object.assign(first.config, { num_replicas: 2, storage: 'memory' });
   await bench.open();
@@ -32,11 +35,11 @@ it.each([
   [{ maxAgeMs: 8e12 }, 8e18],
   [{ maxAgeMs: 8e12 + 1 }, 0],
   [{ maxAgeMs: 5, versioned: true }, 0],
-])('maps %j to a JetStream max_age of %d', async (definition, nanos) => {
+])('opening a stream maps %j to a JetStream max_age of %d', async (definition, nanos) => {
   expect((await openFakeEngine(definition)).first.config.max_age).toBe(nanos);
 });
 
-it('creates each partition exactly once, even across several batches', async () => {
+it('opening a stream creates each partition exactly once, even across several batches', async () => {
   const { bench, admin } = await openFakeEngine();
   const add = vi.spyOn(admin, 'add');
   await bench.open({ name: 'wide', partitions: 33 });
@@ -46,7 +49,7 @@ it('creates each partition exactly once, even across several batches', async () 
 it.each([
   [jetStreamError(10_027), 'stream-full'],
   [unavailable(), 'unavailable'],
-])('a creation that hits %s fails with %s, and the next open completes it', async (error, code) => {
+])('stream creation interrupted by %s fails with %s, and is completed by the next `open`', async (error, code) => {
   const { bench, engine, admin, stream } = await openFakeEngine();
   vi.spyOn(admin, 'add').mockRejectedValueOnce(error);
   await expect(bench.open({ name: 't', id: 'begun' })).rejects.toMatchObject({ code });
@@ -54,13 +57,13 @@ it.each([
   expect(await bench.open({ name: 't' })).toMatchObject({ id: 'begun' });
 });
 
-it('accepts a partition that another process has just created', async () => {
+it('opening a stream accepts a partition that another process has just created', async () => {
   const { bench, admin } = await openFakeEngine();
   beforeNext(admin, 'add', () => bench.open({ name: 't' }).then(() => Promise.reject(jetStreamError(10_058))));
   expect(await bench.open({ name: 't', id: 'mine' })).toMatchObject({ id: 'mine' });
 });
 
-it('leaves no partitions behind when a stream is deleted during its creation', async () => {
+it('a stream that is deleted during its creation leaves no partitions behind', async () => {
   const { bench, engine, admin, fake } = await openFakeEngine();
   beforeNext(admin, 'add', async () => {
     await engine.delete(await bench.open({ name: 't' }));
@@ -70,7 +73,7 @@ it('leaves no partitions behind when a stream is deleted during its creation', a
   expect([...fake.streams.keys()].join()).not.toContain('old');
 });
 
-it('finishes a failed deletion before reusing the stream name', async () => {
+it('opening a stream finishes a failed deletion before reusing the stream name', async () => {
   const { bench, engine, admin, fake, stream } = await openFakeEngine();
   vi.spyOn(admin, 'delete').mockRejectedValueOnce(unavailable());
   await expect(engine.delete(stream)).rejects.toThrow('no route');
@@ -79,42 +82,45 @@ it('finishes a failed deletion before reusing the stream name', async () => {
   expect([...fake.streams.keys()]).toEqual(['p~s~new~0', 'p~s~new~1', 'p~s~new~2']);
 });
 
-it('gives a new id to a stream that has lost all partitions', async () => {
+it('`open` gives a new id to a stream that has lost all its partitions', async () => {
   const { bench, fake } = await openFakeEngine();
   fake.streams.clear();
   expect(await bench.open({ id: 'new' })).toMatchObject({ id: 'new' });
 });
 
-it('does not mistake a deletion during `open` for damage', async () => {
+it('`open` recreates a concurrently deleted stream instead of reporting damage', async () => {
   const { bench, engine, admin, stream } = await openFakeEngine();
   beforeNext(admin, 'info', () => engine.delete(stream));
   expect(await bench.open({ id: 'new' })).toMatchObject({ id: 'new' });
 });
 
-it('keeps a stream whose partitions have no leader', async () => {
+it('`open` fails without deleting the stream when its partitions have no leader', async () => {
   const { bench, engine, admin, stream } = await openFakeEngine();
   vi.spyOn(admin, 'info').mockRejectedValue(jetStreamError(10_059));
   await expect(bench.open()).rejects.toThrow('error 10059');
   expect(await engine.list()).toEqual([stream]);
 });
 
-it('does not mistake a store failure for a lost race', async () => {
+it('`open` propagates a failed catalog write instead of treating it as a conflict', async () => {
   const { bench, store } = await openFakeEngine();
   vi.spyOn(store, 'put').mockRejectedValueOnce(unavailable());
   await expect(bench.open({ maxBytes: 9000 })).rejects.toThrow('no route');
 });
 
-it('rejects a catalog entry that is not JSON', async () => {
+it('opening a stream rejects a catalog entry that is not JSON', async () => {
   const { bench, store } = await openFakeEngine();
   await store.put('streams/s', '{');
   await expect(bench.open()).rejects.toMatchObject({ code: 'state-damaged' });
 });
 
-it.each([true, false])('sets deny_purge only on versioned streams (versioned: %s)', async (versioned) => {
-  expect((await openFakeEngine({ versioned })).first.config.deny_purge).toBe(versioned);
-});
+it.each([true, false])(
+  'opening a stream sets deny_purge only on versioned streams (versioned: %s)',
+  async (versioned) => {
+    expect((await openFakeEngine({ versioned })).first.config.deny_purge).toBe(versioned);
+  },
+);
 
-it('warns about a versioned stream without deny_purge, and leaves the setting unchanged', async () => {
+it('`open` warns about a versioned stream without `deny_purge`, and leaves the setting unchanged', async () => {
   const { engine, stream, first, warn } = await openFakeEngine({ versioned: true });
   first.config.deny_purge = false;
   await engine.open(stream);
@@ -122,7 +128,7 @@ it('warns about a versioned stream without deny_purge, and leaves the setting un
   expect(first.config.deny_purge).toBe(false);
 });
 
-it("rejects appends once an operator's max_msgs limit has dropped events", async () => {
+it("the NATS engine rejects appends once an operator's max_msgs limit has dropped events", async () => {
   const { bench, stream, first } = await openFakeEngine({ versioned: true });
   first.config.max_msgs = 2;
   for (const id of 'abc') await bench.append(stream, [{ id, key: id }]);

@@ -34,7 +34,7 @@ describe('streams on a fake JetStream', () => {
   runCases(cases.map(({ name, run }) => ({ name, run: () => drive(clock, run(), 20) })));
 });
 
-it("reads one partition's bounds without querying the other partitions", async () => {
+it("the NATS engine reads one partition's bounds without querying the other partitions", async () => {
   const { fake, open } = createBackend(1);
   const engine = open();
   onTestFinished(() => engine.close());
@@ -167,7 +167,7 @@ it.each([
   expect(engine.strideOf(stream)).toBe(stride);
 });
 
-it("wakes only a stream's own watchers, and all watchers after a reconnect", async () => {
+it("the NATS engine wakes only a stream's own watchers, and all watchers after a reconnect", async () => {
   const { engine, stream, clock } = await openFakeEngine();
   const woken = new Set<string>();
   const wokenBy = async (action: () => unknown) => {
@@ -185,6 +185,6 @@ it("wakes only a stream's own watchers, and all watchers after a reconnect", asy
   expect(await wokenBy(() => engine.delete(stream))).toEqual(['a null', 'b null']);
 });
 
-it.each(['', 'a.b', '*', 'p'.repeat(33), 7])('refuses the prefix %j', async (prefix) => {
+it.each(['', 'a.b', '*', 'p'.repeat(33), 7])('the NATS engine refuses the prefix %j', async (prefix) => {
   await expect(connectNatsStreams({ servers: [], prefix: prefix as string })).rejects.toThrow('prefix is');
 });

@@ -11,7 +11,7 @@ it.each([' a', 'a ', '"a"', 'a\rb', 'a\nb', 'a Nats-Rollup'])('quotes %j in ids,
   expect(plainRecord({ ...MESSAGE, headers: new Map(headers) })).toMatchObject(record);
 });
 
-it('decodes a message from a third-party publisher', () => {
+it('the NATS engine decodes a message from a third-party publisher', () => {
   const message = { ...MESSAGE, headers: new Map(Object.entries({ open: '"a', 'not/valid': 'b' })) };
   const headers = { open: '"a', 'quorate-exact': '[null,["not/valid","b"]]' };
   const content = { id: 's.k:3', data: '1', headers, time: 5, version: null };

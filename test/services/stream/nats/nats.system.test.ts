@@ -34,12 +34,12 @@ it.runIf(hasNats).each([
   ['prefix', 'p'.repeat(33)],
   ['replicas', 6],
   ['timeoutMs', 0],
-])('rejects the invalid option %s: %s', async (option, value) => {
+])('the NATS engine rejects the invalid option %s: %s', async (option, value) => {
   const error = { code: 'invalid-option', message: expect.stringContaining(option) as string };
   await expect(connectNatsStreams({ servers: urlOf(server), [option]: value })).rejects.toMatchObject(error);
 });
 
-it.runIf(hasNats)('supports a maximum-length prefix, name and id, and isolates prefixes', async () => {
+it.runIf(hasNats)('the NATS engine supports a maximum-length prefix, name and id, and isolates prefixes', async () => {
   const given = { name: 'n'.repeat(128), id: 'i'.repeat(64) };
   for (const prefix of ['p'.repeat(32), 'q']) {
     const bench = await createFixture({ servers: urlOf(server), prefix });
@@ -286,7 +286,7 @@ describe.runIf(hasNats)('the underlying JetStream streams', () => {
   });
 });
 
-it.runIf(hasNats)('counts the lag and the size of a versioned stream in messages', async () => {
+it.runIf(hasNats)('the NATS engine counts the lag and the size of a versioned stream in messages', async () => {
   const streams = await open({ servers: urlOf(server), prefix: 'lag' });
   const stream = streams.stream('s', { versioned: true });
   for (const key of 'abc') await stream.append({ key, data: key });

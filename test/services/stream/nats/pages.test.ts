@@ -16,31 +16,31 @@ function read(sequences: number[], later = FULL, bytes = 1) {
   return readPage({ stream: infoOf(), number: 0, state, scan } as never, 0, undefined);
 }
 
-it('omits messages beyond the end that was known before the scan', async () => {
+it('a page read omits messages beyond the end that was known before the scan', async () => {
   expect(await read([1, 2, 3, 4])).toMatchObject({ records: { length: 3 }, next: 3, end: 3 });
 });
 
-it('skips no messages when a scan returns fewer than expected', async () => {
+it('a page read skips no messages when a scan returns fewer than expected', async () => {
   expect(await read([1, 2])).toMatchObject({ next: 2, end: 3 });
 });
 
-it('continues after the last record of a page that was limited by size', async () => {
+it('a page cut short by the size limit has `next` just after its last record', async () => {
   expect(await read([1, 2, 3], FULL, 530_000)).toMatchObject({ records: { length: 2 }, next: 2 });
 });
 
-it('skips a deleted message', async () => {
+it('a page read skips a deleted message', async () => {
   expect(await read([1, 3], { ...FULL, messages: 2 })).toMatchObject({
     records: [{ offset: 0 }, { offset: 2 }],
     next: 3,
   });
 });
 
-it('rejects with `trimmed` if a trim happens during the scan', async () => {
+it('a page read rejects with `trimmed` if a trim happens during the scan', async () => {
   await expect(read([2, 3], { ...FULL, first: 2, messages: 2 })).rejects.toMatchObject({ code: 'trimmed' });
 });
 
 it.each([[[1, 3]], [[]]])(
-  'rejects with `unavailable` if a scan finds only %j of three stored messages',
+  'a page read rejects with `unavailable` if a scan finds only %j of three stored messages',
   async (sequences) => {
     await expect(read(sequences)).rejects.toMatchObject({ code: 'unavailable' });
   },

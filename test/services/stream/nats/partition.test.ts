@@ -20,7 +20,7 @@ function open() {
 }
 
 it.each([stateOf(9, ''), stateOf(6)])(
-  'rejects a leaderless or stale stream state after seeing sequence 7: %j',
+  'after seeing sequence 7, `info` rejects a leaderless or stale stream state: %j',
   async (state) => {
     const { streams, partition } = open();
     streams.info.mockResolvedValueOnce(stateOf(7)).mockResolvedValue(state);
@@ -29,7 +29,7 @@ it.each([stateOf(9, ''), stateOf(6)])(
   },
 );
 
-it('rejects a stream state older than its last publish, even after a duplicate ack', async () => {
+it('`info` rejects a stream state older than the last publish, even after a duplicate ack', async () => {
   const { streams, publish, partition } = open();
   publish.mockResolvedValueOnce({ seq: 7 }).mockResolvedValueOnce({ seq: 2, duplicate: true });
   await partition.publish(undefined, [DRAFT, DRAFT]);
@@ -37,7 +37,7 @@ it('rejects a stream state older than its last publish, even after a duplicate a
   await expect(partition.info(undefined)).rejects.toMatchObject({ code: 'unavailable' });
 });
 
-it('does not accept a duplicate ack without a sequence number', async () => {
+it('`publish` rejects with `unavailable` on a duplicate ack without a sequence number', async () => {
   const { publish, partition } = open();
   publish.mockResolvedValue({ seq: 0, duplicate: true });
   await expect(partition.publish(undefined, [DRAFT])).rejects.toMatchObject({ code: 'unavailable' });
@@ -56,13 +56,13 @@ it('a scan returns each message once, and stops at the first empty response', as
   expect(await partition.scan(undefined, { from: 1, count: 5 })).toMatchObject([{ sequence: 1 }, { sequence: 3 }]);
 });
 
-it('never sends a purge that NATS would interpret as purging everything', async () => {
+it('`purge` never sends sequence 0 or 1, which NATS would interpret as purging everything', async () => {
   const { streams, partition } = open();
   for (const seq of [0, 1, 2]) await partition.purge(undefined, { first: 1 } as never, seq);
   expect(streams.purge.mock.calls).toEqual([[partition.name, { seq: 2 }]]);
 });
 
-it("counts headers and reserved bytes against the server's payload limit", () => {
+it("the NATS engine counts headers and reserved bytes against the server's payload limit", () => {
   const { partition } = open();
   const draft = { ...DRAFT, headers: [['h', '€'.repeat(1300)] as const] };
   expect(partition.sizeError(draft)).toBeUndefined();
@@ -82,11 +82,14 @@ it('a new partition starts at sequence 1, and has no limits if its config has no
   expect(await partition.state(undefined)).toMatchObject({ first: 1, last: 0, maxBytes: null, maxAgeMs: null });
 });
 
-it.each([[[1, 2]], [[1, 2, 12]]])('a search up to sequence 9 that matches none of %j returns 3', async (sequences) => {
-  const { streams, partition } = open();
-  const messages = sequences.map((seq) => ({ seq, time: new Date(0) }));
-  streams.getMessage.mockImplementation(
-    (_name, query: { seq: number }) => messages.find(({ seq }) => seq >= query.seq) ?? null,
-  );
-  expect(await partition.search(undefined, { first: 1, last: 9 }, () => false)).toBe(3);
-});
+it.each([[[1, 2]], [[1, 2, 12]]])(
+  '`search` returns the sequence after the last message if none of the messages %j matches',
+  async (sequences) => {
+    const { streams, partition } = open();
+    const messages = sequences.map((seq) => ({ seq, time: new Date(0) }));
+    streams.getMessage.mockImplementation(
+      (_name, query: { seq: number }) => messages.find(({ seq }) => seq >= query.seq) ?? null,
+    );
+    expect(await partition.search(undefined, { first: 1, last: 9 }, () => false)).toBe(3);
+  },
+);

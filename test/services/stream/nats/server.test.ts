@@ -41,7 +41,7 @@ it('a page ends before a message that was lost', async () => {
   expect(await open([replyOf(1), replyOf(3), replyOf(4)]).pull()).toMatchObject([{ sequence: 11 }]);
 });
 
-it("creates the consumer with the range's start sequence and subject filter", async () => {
+it("a page read creates the consumer with the range's start sequence and subject filter", async () => {
   const { consumers, pull } = open(['']);
   await pull();
   expect(consumers.add).toHaveBeenCalledWith(
@@ -50,7 +50,7 @@ it("creates the consumer with the range's start sequence and subject filter", as
   );
 });
 
-it('deletes an unresponsive consumer, and backs off before creating another', async () => {
+it('a page read deletes an unresponsive consumer, and backs off before creating another', async () => {
   const { clock, consumers, unsubscribe, pull } = open([]);
   expect([await pull(), await pull()]).toEqual([[], []]);
   expect(consumers.delete.mock.calls).toEqual([['s', 'c']]);
@@ -60,20 +60,20 @@ it('deletes an unresponsive consumer, and backs off before creating another', as
   expect(consumers.add).toHaveBeenCalledTimes(2);
 });
 
-it.each([0, 2])('does not wait for more than the %i messages that are pending', async (count) => {
+it.each([0, 2])('a page read does not wait for more than the %i messages that are pending', async (count) => {
   const { consumers, pull } = open([replyOf(1), replyOf(2)].slice(0, count));
   consumers.add.mockResolvedValue({ name: 'c', num_pending: count });
   expect([await pull(), await pull()]).toMatchObject([{ length: count }, { length: count }]);
   expect(consumers.delete).toHaveBeenCalledTimes(2);
 });
 
-it('returns the page even if its consumer cannot be deleted', async () => {
+it('a page read succeeds even if its JetStream consumer cannot be deleted', async () => {
   const { consumers, pull } = open([replyOf(1), '']);
   consumers.delete.mockRejectedValue(new Error('refused'));
   expect(await pull()).toHaveLength(1);
 });
 
-it("uses the connection's max_payload as its payload limit", () => {
+it("the NATS engine uses the connection's max_payload as its payload limit", () => {
   const link = { connection: { info: { max_payload: 700 } } };
   expect(new Server(link as never, { clock: new VirtualClock() } as never).maxPayloadBytes).toBe(700);
 });

@@ -107,7 +107,7 @@ describe('reading a key', () => {
   });
 });
 
-it("fails a read instead of skipping a versioned stream's missing last message", async () => {
+it('a read of a versioned stream fails if the last message is missing, instead of skipping it', async () => {
   const { engine, stream, first } = await withKey();
   first.messages.pop();
   await expect(engine.read(stream, 0, 2000)).rejects.toMatchObject({ code: 'unavailable' });

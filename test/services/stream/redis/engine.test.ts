@@ -25,7 +25,7 @@ it('`open` sends the requested limits, and returns the stored definition', async
   expect(run.mock.lastCall![0]).toEqual(['open', 'orders', 's1', 3, 'murmur2', 0, 900, '']);
 });
 
-it("routes each append to its partition's Redis key", async () => {
+it("the Redis engine routes each append to its partition's Redis key", async () => {
   const { run, engine, options } = open();
   const appends = [
     { partition: 2, expected: 0, records: [{ ...recordOf('a'), key: 'k', headers: { h: 'v' } }] },
@@ -45,7 +45,7 @@ it("routes each append to its partition's Redis key", async () => {
   expect(keys?.slice(3)).toEqual(['p:stream:orders:2', 'p:stream:orders:0']);
 });
 
-it('returns a separate result for each append in a batch', async () => {
+it('the Redis engine returns a separate result for each append in a batch', async () => {
   const { run, engine } = open();
   run.mockResolvedValue([[2, 7], [0, 9, 4], ['maxBytes', '10'], ['maxmemory']]);
   const appends = range(4).map(() => ({ partition: 0, expected: null, records: [recordOf('a')] }));
@@ -58,7 +58,7 @@ it('returns a separate result for each append in a batch', async () => {
   ]);
 });
 
-it('parses records even if their values look like field names', async () => {
+it('the Redis engine parses records even if their values look like field names', async () => {
   const { run, engine } = open();
   const entries = ['12-1 id key key data data 1 time 50 version 3 headers {"h":"v"}', '13-1 id b data 1 time 51'];
   const page = entries.map((entry) => entry.split(' ')).map(([id, ...fields]) => [id, fields]);
@@ -70,7 +70,7 @@ it('parses records even if their values look like field names', async () => {
   expect(await engine.read(infoOf(), 1, 12)).toEqual({ records, next: 14, end: 20 });
 });
 
-it('distinguishes a new key from an erased key', async () => {
+it('the Redis engine distinguishes a new key from an erased key', async () => {
   const { run, engine } = open();
   const read = () => engine.readKey(infoOf(), { partition: 1, key: 'k', afterVersion: 0 });
   run.mockResolvedValueOnce(['[]', 0]).mockResolvedValueOnce(['[]', -1]);
@@ -78,7 +78,7 @@ it('distinguishes a new key from an erased key', async () => {
   await expect(read()).rejects.toThrow('erased');
 });
 
-it('collects bounds across several script calls when there are many partitions', async () => {
+it('the Redis engine collects bounds across several script calls when there are many partitions', async () => {
   const { run, engine } = open();
   run.mockImplementation(async (_args, _signal, keys = []) =>
     keys.slice(3).map((key) => [Number(key.split(':')[3]), 99, 5]),
@@ -86,7 +86,7 @@ it('collects bounds across several script calls when there are many partitions',
   expect(await engine.bounds(infoOf(67))).toEqual(range(67).map((start) => ({ start, end: 99, bytes: 5 })));
 });
 
-it("reads one partition's bounds without touching the other partitions", async () => {
+it("the Redis engine reads one partition's bounds without touching the other partitions", async () => {
   const { run, engine } = open();
   run.mockResolvedValue([[4, 9, 70]]);
   expect(await engine.boundsOf(infoOf(67), 2)).toEqual({ start: 4, end: 9 });
@@ -104,7 +104,7 @@ it('`sweep` covers all partitions, and returns true if any has work left', async
 it.each([
   ['erase', 'k'],
   ['trim', 7],
-] as const)('repeats the %s script until no work is left', async (call, what) => {
+] as const)('the Redis engine repeats the %s script until no work is left', async (call, what) => {
   const { run, engine } = open();
   run.mockResolvedValue(0).mockResolvedValueOnce(1).mockResolvedValueOnce(1);
   await engine[call](infoOf(), 2, what as never);
@@ -113,7 +113,7 @@ it.each([
   );
 });
 
-it("wakes a watcher for its own stream's partitions, and after missed notifications", () => {
+it("the Redis engine wakes a watcher for its own stream's partitions, and after missed notifications", () => {
   const { publish, engine } = open();
   const wake = vi.fn();
   engine.watch(infoOf(), wake);
@@ -128,13 +128,13 @@ it.each([
   ['OOM command', 'stream-full'],
   ['KEYSLOST k;', 'wrong-server'],
   ['OTHERFORMAT k;', 'unknown-format'],
-])('maps the script error %s to %s', async (words, code) => {
+])('the Redis engine maps the script error %s to %s', async (words, code) => {
   const { run, engine } = open();
   run.mockRejectedValue(new Error(words));
   await expect(engine.read(infoOf(), 1, 2)).rejects.toMatchObject({ code });
 });
 
-it('omits a concurrently deleted stream from the list', async () => {
+it('the Redis engine omits a concurrently deleted stream from the list', async () => {
   const { run, engine } = open();
   run
     .mockResolvedValue(['s1', '3', 'murmur2', '0', '', ''])
@@ -143,7 +143,7 @@ it('omits a concurrently deleted stream from the list', async () => {
   expect(await engine.list()).toEqual(['b', 'c'].map((name) => ({ ...infoOf(), name })));
 });
 
-it('passes one partition key to `offsetAt`, and all partition keys to `delete`', async () => {
+it('the Redis engine passes one partition key to `offsetAt`, and all partition keys to `delete`', async () => {
   const { run, engine, options } = open();
   await engine.offsetAt(infoOf(), 2, 70, options);
   await engine.delete(infoOf(), options);
@@ -153,7 +153,7 @@ it('passes one partition key to `offsetAt`, and all partition keys to `delete`',
   ]);
 });
 
-it('distinguishes an erased key from a version conflict', async () => {
+it('the Redis engine distinguishes an erased key from a version conflict', async () => {
   const { run, engine } = open();
   run.mockResolvedValue([
     ['erased', 'j'],
@@ -169,7 +169,7 @@ it('distinguishes an erased key from a version conflict', async () => {
 it.each([
   ['ERR The ID specified in XADD is smaller', { code: 'wrong-server', outcome: 'unknown' }],
   ['away', { message: 'away' }],
-])('does not treat the error "%s" as a definite rejection', async (words, error) => {
+])('the Redis engine does not treat the error "%s" as a definite rejection', async (words, error) => {
   const { run, engine } = open();
   run.mockRejectedValue(new Error(words));
   await expect(engine.append(infoOf(), [])).rejects.toMatchObject(error);

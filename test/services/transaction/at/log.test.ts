@@ -4,19 +4,22 @@ import { releaseChanges, mergeTableAliases } from '../../../../src/services/tran
 import { parseName } from '../../../../src/services/transaction/at/names.js';
 import { scriptedDatabase } from '../scripted-database.js';
 
-it.each(['quorate_undo', 'quorate_undo_x'])('each of 1003 changes is deleted once from %s', async (table) => {
-  const seqs = Array.from({ length: 1003 }, (_, n) => String(n));
-  const { query, sent } = scriptedDatabase('postgres', { SELECT: seqs.map((seq) => ({ seq, table_name: 'x' })) });
-  await releaseChanges(postgres, query, { transaction: 't', branch: 'b' });
-  expect(
-    sent
-      .filter((text) => text.startsWith(`DELETE FROM ${table} `))
-      .join()
-      .match(/\d+/g),
-  ).toEqual(seqs);
-});
+it.each(['quorate_undo', 'quorate_undo_x'])(
+  '`releaseChanges` deletes each of 1003 changes from %s exactly once',
+  async (table) => {
+    const seqs = Array.from({ length: 1003 }, (_, n) => String(n));
+    const { query, sent } = scriptedDatabase('postgres', { SELECT: seqs.map((seq) => ({ seq, table_name: 'x' })) });
+    await releaseChanges(postgres, query, { transaction: 't', branch: 'b' });
+    expect(
+      sent
+        .filter((text) => text.startsWith(`DELETE FROM ${table} `))
+        .join()
+        .match(/\d+/g),
+    ).toEqual(seqs);
+  },
+);
 
-it('merges aliases of a table, but not a table of the same name in another schema', async () => {
+it('`mergeTableAliases` merges names for one table, but not a same-named table in another schema', async () => {
   const log = ['y', 'x', 'far.x', 'public.x'].map((text, at) => ({
     name: parseName('postgres', text),
     seqs: [String(at)],

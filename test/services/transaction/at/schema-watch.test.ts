@@ -46,7 +46,7 @@ function start(isStrict = false, lost: TableName[] | null = []) {
 }
 
 it.each([{ version: '2' }, { isWritten: false }, { doubt: 'off' }])(
-  'only the table that changes to %j is reviewed again',
+  "when one table's metadata changes to %j, only that table is checked again",
   async (change) => {
     const { seen, installer, run } = start();
     await run();
@@ -56,7 +56,7 @@ it.each([{ version: '2' }, { isWritten: false }, { doubt: 'off' }])(
   },
 );
 
-it('reinstalls lost triggers and reviews all tables once a minute', async () => {
+it('branches reinstall lost triggers and recheck all tables at most once a minute', async () => {
   const { clock, installer, run } = start(false, tables);
   for (const [ms, calls] of [
     [0, 3],

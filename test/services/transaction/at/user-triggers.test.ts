@@ -22,7 +22,7 @@ it.each([
   ['INSERT INTO installed; UPDATE plain', {}, false, ['writes to plain', 'constraint of installed']],
   ['SELECT 1 INTO variable', {}, false, []],
 ])(
-  'checks whether the trigger "%s" with %j can be suspended (%s), and warns otherwise',
+  '`onlyObstructsUndo` for the trigger "%s" with %j is %s, and risky triggers cause warnings',
   async (text, more, hinders, doubts) => {
     const trigger = { name: 'g', text, isBefore: false, isEnabled: true, ...more };
     const doubtsIn = (dialect: Dialect) =>

@@ -28,7 +28,7 @@ it('a multi-block checkpoint restores in-doubt transactions and operator settlem
   expect([again.state, again.opened.settlements.all]).toEqual([state, opened.settlements.all]);
 });
 
-it('remembers the last 10,000 commits across a checkpoint, and evicts much older commits', () => {
+it('a node remembers the last 10,000 commits across a checkpoint, and evicts much older commits', () => {
   const [twoPhase, paxos] = [twoPhaseCommit(), paxosCommit({ acceptors: ['a'] })];
   const [first, second] = [twoPhase.initialState('a'), paxos.initialState('a')];
   for (let i = 0; i < 20_005; i++) {

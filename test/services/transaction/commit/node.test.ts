@@ -92,7 +92,7 @@ it.each([
   ['two words', ['a']],
   ['t', []],
   ['t', Array.from({ length: 65 }, (_, i) => `n${i}`)],
-])('rejects the transaction %j if its id or participant list is invalid', async (name, participants) => {
+])('`commit` rejects the transaction %j for an invalid id or participant list', async (name, participants) => {
   const a = await new Cluster().open('a');
   await expect(a.commit(name, participants)).rejects.toMatchObject({ code: 'invalid-option' });
 });
@@ -109,7 +109,7 @@ it('a stopping node rejects new calls, and lets pending calls finish', async () 
   expect(await cluster.within(100, ends)).toEqual(['committed', undefined]);
 });
 
-it("retries a participant's commit with jitter, even on ClosedError, until the node closes", async () => {
+it('a node retries a failed participant commit with jitter, even on `ClosedError`, until closed', async () => {
   const [cluster, times] = [new Cluster(), [] as number[]];
   const commit = () => (times.push(cluster.clock.now()), Promise.reject(new ClosedError('the pool')));
   const a = await cluster.open('a', { participant: { ...slow, prepare: () => 'yes', commit }, onError() {} });

@@ -31,7 +31,7 @@ it.each([false, true])(
   },
 );
 
-it('a participant does not ask the decision log about an attempt that is decided outside it', () => {
+it("a participant does not query the decision log if the attempt's coordinator does not use the log", () => {
   const protocol = twoPhaseCommit({ coordinators: ['log'] });
   const state = protocol.initialState('a');
   protocol.replay(state, {

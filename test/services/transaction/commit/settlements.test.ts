@@ -32,7 +32,7 @@ describe('a transaction in doubt', () => {
     ['two-phase commit', twoPhaseCommit(), ['c']],
     ['three-phase commit', threePhaseCommit(), ['b']],
     ['Paxos Commit', paxosCommit({ acceptors: ['c', 'd', 'e'] }), ['c', 'd', 'e']],
-  ])('status lists the nodes that an in-doubt transaction waits for: %s', async (_, protocol, waitsFor) => {
+  ])('`status` lists the nodes that an in-doubt transaction waits for: %s', async (_, protocol, waitsFor) => {
     const [a] = await leaveInDoubt(protocol);
     expect(a.status()).toMatchObject({
       inDoubt: ['t'],
@@ -40,7 +40,7 @@ describe('a transaction in doubt', () => {
     });
   });
 
-  it('settle ends the transaction manually, and the settlement survives a restart', async () => {
+  it('`settle` ends the transaction manually, and the settlement survives a restart', async () => {
     const [a] = await leaveInDoubt();
     await a.settle('t', 'aborted', reason);
     expect(cluster.ledgers.a!.calls).toEqual(['prepare t', 'abort t']);
@@ -81,7 +81,7 @@ describe('a transaction in doubt', () => {
     expect(a.settlements()).toMatchObject([{ settled: 'aborted', decided: 'aborted' }]);
   });
 
-  it('settle can be retried after the participant throws, but only with the same outcome', async () => {
+  it('`settle` can be retried after the participant throws, but only with the same outcome', async () => {
     const [a] = await leaveInDoubt();
     const abort = vi.spyOn(cluster.ledgers.a!, 'abort').mockImplementationOnce(() => {
       throw new Error('the disk is full');
@@ -93,7 +93,7 @@ describe('a transaction in doubt', () => {
     expect(a.settlements()).toHaveLength(1);
   });
 
-  it('settle requires an in-doubt transaction, a valid outcome and a reason', async () => {
+  it('`settle` requires an in-doubt transaction, a valid outcome and a reason', async () => {
     const [a] = await leaveInDoubt();
     await expect(a.settle('other', 'aborted', reason)).rejects.toThrow(/other is not in doubt .*in doubt are: t/);
     await expect(a.settle('t', 'aborted', ' ')).rejects.toMatchObject({ code: 'invalid-option' });

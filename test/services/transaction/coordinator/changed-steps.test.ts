@@ -78,7 +78,7 @@ it.each(CHANGES)('a step that started as kind %s is not rerun as kind %s', async
 });
 
 it.each(CHANGES)(
-  'a finished step whose kind changes from %s to %s commits, unless it needs a confirm',
+  'a saga commits after a finished step changes kind from %s to %s, unless the step was prepared',
   async (from, to) => {
     await deploy(from, failTemporarily);
     expect(await deploy(to, () => 'sent')).toBe(from === 'prepared' ? 'needs-attention' : 'sent');

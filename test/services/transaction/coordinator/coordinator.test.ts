@@ -56,7 +56,7 @@ it('closing a coordinator undoes nothing, and the next coordinator resumes immed
   await scene.settle(second.close());
 });
 
-it('returns the same result to every call with the same id', async () => {
+it('`run` returns the same result to every call with the same transaction id', async () => {
   const kind = transfer();
   const [a, b] = [scene.open([kind]), scene.open([kind])];
   const calls = [a.run(kind, 't1', 5), a.run(kind, 't1', 5), b.run(kind, 't1', 5)];
@@ -67,7 +67,7 @@ it('returns the same result to every call with the same id', async () => {
   await scene.settle(Promise.all([a.close(), b.close()]));
 });
 
-it('runs at most maxRunning transactions at once, and queues the rest', async () => {
+it('a coordinator runs at most maxRunning transactions at once, and queues the rest', async () => {
   let [running, most] = [0, 0];
   const kind = saga('slow', (step: Step) =>
     step('work', async () => {
@@ -82,7 +82,7 @@ it('runs at most maxRunning transactions at once, and queues the rest', async ()
   await scene.settle(coordinator.close());
 });
 
-it('rejects calls beyond maxWaiting, and calls after close', async () => {
+it('a coordinator rejects calls beyond maxWaiting, and calls after close', async () => {
   const kind = transfer(() => new Promise((resolve) => scene.clock.after(200, () => resolve(null))));
   const coordinator = scene.open([kind], { maxWaiting: 1 });
   const first = coordinator.run(kind, 't1', 5);
@@ -95,7 +95,7 @@ it('rejects calls beyond maxWaiting, and calls after close', async () => {
   await expect(coordinator.start(kind, 't3', 5)).rejects.toMatchObject({ code: 'closed' });
 });
 
-it('reports transactions of unregistered sagas, and leaves them to other coordinators', async () => {
+it('a coordinator reports transactions of unregistered sagas, and leaves them to other coordinators', async () => {
   const kind = transfer();
   await scene.store.create({ id: 'old', name: 'removed', input: '{}', dueInMs: 0 });
   const coordinator = scene.open([kind]);
@@ -106,7 +106,7 @@ it('reports transactions of unregistered sagas, and leaves them to other coordin
   await scene.settle(coordinator.close());
 });
 
-it('keeps its claims for as long as a step takes', async () => {
+it('no other coordinator takes over a transaction while a slow step is running', async () => {
   const kind = transfer(async () => {
     await new Promise<void>((resolve) => scene.clock.after(60_000, resolve));
     scene.logAction('credit')();
@@ -156,7 +156,7 @@ it('an operator can retry a waiting transaction now, and settle it after a manua
   await expect(operator.abort('other')).rejects.toMatchObject({ code: 'unknown-transaction' });
 });
 
-it("asks for a manual undo of completed steps that are no longer in the saga's code", async () => {
+it('an aborted saga asks for a manual undo of completed steps that were removed from its code', async () => {
   const before = transfer(() => new Promise(() => {}));
   const dying = scene.openDying([before], 3);
   void dying.run(before, 't1', 5).catch(() => {});
@@ -170,7 +170,7 @@ it("asks for a manual undo of completed steps that are no longer in the saga's c
   await scene.settle(next.close());
 });
 
-it('continues after a temporary store outage', async () => {
+it('a coordinator continues after a temporary store outage', async () => {
   let isDown = false;
   const { store } = scene;
   const flaky = new Proxy(store, {
@@ -198,11 +198,11 @@ it.each([
   [{ transactions: [transfer(), transfer()] }, 'transactions'],
   [{ transactions: [(() => null) as never] }, 'transactions'],
   [{ maxRunning: 0 }, 'maxRunning'],
-])('rejects invalid options', (options, option) => {
+])('a coordinator rejects invalid options', (options, option) => {
   expect(() => scene.open([], options)).toThrow(expect.objectContaining({ code: 'invalid-option', option }));
 });
 
-it('reports immediately, with the cause, that it cannot determine whether a step ran', async () => {
+it('`result` rejects with the cause when `recall` cannot determine whether a step ran', async () => {
   let isMissing = true;
   const branch = {
     run: () => pauseInBackground(scene.clock, 60_000),
@@ -219,7 +219,7 @@ it('reports immediately, with the cause, that it cannot determine whether a step
   await scene.settle(coordinator.close());
 });
 
-it('keeps renewing its claims while polling a slow store for many awaited transactions', async () => {
+it('a coordinator keeps renewing its claims while polling a slow store for many awaited transactions', async () => {
   const kind = saga('slow', (step: Step) => step('wait', () => pauseInBackground(scene.clock, 60_000)));
   const get = (id: string) => pauseInBackground(scene.clock, 200).then(() => scene.store.get(id));
   const asking = scene.open([kind], { store: { ...dyingStore(scene.store, Infinity), get } });
@@ -231,7 +231,7 @@ it('keeps renewing its claims while polling a slow store for many awaited transa
   await scene.settle(Promise.all([asking.close(), other.close()]));
 });
 
-it('starts a transaction without waiting for a poll if a slot frees up while it is being stored', async () => {
+it('a new transaction starts without a poll if a slot becomes free while the transaction is stored', async () => {
   const kind = saga('short', (step: Step) => step('wait', () => pauseInBackground(scene.clock, 10)));
   const store = dyingStore(scene.store, Infinity);
   const create: typeof store.create = async (transaction) => {
@@ -254,7 +254,7 @@ it('starts a transaction without waiting for a poll if a slot frees up while it 
 it.each([
   [1, true],
   [2, false],
-])('a retried creation that finds its own row with token %i still owns the transaction: %s', async (token, isOurs) => {
+])('a retried `create` that finds its earlier row with token %i keeps ownership: %s', async (token, isOurs) => {
   const transaction = { id: 't1', name: 'transfer', input: '5', owner: 'a', dueInMs: 1000 };
   const store = { createIn: async () => null, create: async () => ({ ...transaction, token }) };
   const [beginning, later] = [

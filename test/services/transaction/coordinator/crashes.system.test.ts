@@ -135,7 +135,7 @@ it.each(cases)(
   },
 );
 
-it('runs a step again only if its result was not stored', async () => {
+it('a saga runs a step again only if its result was not stored', async () => {
   for (let writes = 1; writes <= 6; writes++) {
     const stored = await runWithCrashes(false, 0, [[writes, true]]);
     expect(stored.end).toBe('committed room 7');

@@ -36,7 +36,7 @@ it.each<[string, unknown]>([
   ['a wrapped deadlock', wrapped(Object.assign(new Error('deadlock'), { code: '40P01' }))],
   ['a database outage', unavailable(new Error('refused'))],
   ['a thrown value that is not an Error', null],
-])('retries a step after %s', async (_, error) => {
+])('a saga retries a step after %s', async (_, error) => {
   expect(await outcomeAfter(error)).toBe('done');
 });
 
@@ -47,11 +47,11 @@ it.each<[string, unknown]>([
   ['UPDATE accounts: violates check constraint', wrapped(checkViolation)],
   ['UPDATE accounts: sold-out', wrapped(requestError('sold-out'))],
   ['no database', unavailable(Object.assign(new Error('no such database'), { code: '3D000' }))],
-])('aborts when a step fails with "%s"', async (words, error) => {
+])('a saga aborts when a step fails with "%s"', async (words, error) => {
   expect(await outcomeAfter(error)).toMatch(new RegExp(`was aborted: step pay failed: .*${words}$`));
 });
 
-it('warns of a misspelled `undo` option', async () => {
+it('a coordinator warns of a misspelled `undo` option', async () => {
   const warnings = catchWarnings();
   const kind = saga('test', (step: Step) => step('pay', () => 1, { undoo: () => {} } as object));
   await using coordinator = scene.open([kind]);
@@ -59,7 +59,7 @@ it('warns of a misspelled `undo` option', async () => {
   expect(warnings).toMatchObject([{ message: 'undoo is not an option of step; did you mean undo?' }]);
 });
 
-it('needs attention when the store rejects a step result, and does not rerun the step right away', async () => {
+it("a saga needs attention, and does not rerun a step at once, if the store rejects the step's result", async () => {
   const refusal = Object.assign(new Error('no equivalent in encoding "LATIN1"'), { code: '22P05' });
   const store = storeWith({
     update: (id, token, change) =>
@@ -75,7 +75,7 @@ it('needs attention when the store rejects a step result, and does not rerun the
   expect(await coordinator.operator.list({ stuck: true })).toMatchObject([{ id: 't1', owner: null }]);
 });
 
-it('reports a write that keeps failing while other store calls succeed', async () => {
+it('a coordinator reports a write that keeps failing while other store calls succeed', async () => {
   const update = vi.fn(() => Promise.reject(new Error('the disk is full')));
   const kind = saga('test', (step: Step) => step('pay', () => 1));
   await scene.open([kind], { store: storeWith({ update }) }).start(kind, 't1');
@@ -84,7 +84,7 @@ it('reports a write that keeps failing while other store calls succeed', async (
   expect(update.mock.calls.length).toBeLessThan(30);
 });
 
-it("honours a call's abort signal while the store is unresponsive", async () => {
+it("a coordinator honours a call's abort signal while the store is unresponsive", async () => {
   const kind = saga('test', () => 1);
   await using coordinator = scene.open([kind], { store: storeWith({ create: never, get: never }) });
   const [controller, reason] = [new AbortController(), new Error('given up')];
@@ -95,7 +95,7 @@ it("honours a call's abort signal while the store is unresponsive", async () => 
   expect(await calls).toEqual(Array(3).fill({ status: 'rejected', reason }));
 });
 
-it('frees the waiting slot of an aborted call, and keeps running its transaction', async () => {
+it('a coordinator frees the waiting slot of an aborted call, and keeps running its transaction', async () => {
   const kind = saga('test', (step: Step) => step('wait', () => pauseInBackground(scene.clock, 500).then(() => 5)));
   await using coordinator = scene.open([kind], { maxWaiting: 1 });
   const controller = new AbortController();
@@ -104,7 +104,7 @@ it('frees the waiting slot of an aborted call, and keeps running its transaction
   expect(await scene.settle(coordinator.result('t1'))).toBe(5);
 });
 
-it('close rejects calls that are waiting for the store', async () => {
+it('`close` rejects calls that are waiting for the store', async () => {
   const slowly = () => pauseInBackground(scene.clock, 100);
   const store = storeWith({
     create: (transaction) => slowly().then(() => scene.store.create(transaction)),
@@ -121,14 +121,14 @@ it('close rejects calls that are waiting for the store', async () => {
   await expect(coordinator.result('t1')).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
 });
 
-it('rejects an unknown transaction id, and an invalid step', async () => {
+it('`result` rejects an unknown transaction id, and `run` rejects an invalid step', async () => {
   const kind = saga('test', (step: Step) => step('pay', {} as never));
   await using coordinator = scene.open([kind]);
   await expect(coordinator.result('t1')).rejects.toMatchObject({ code: 'unknown-transaction' });
   await expect(coordinator.run(kind, 't1')).rejects.toMatchObject({ cause: { code: 'invalid-option' } });
 });
 
-it('replays error details, and the results of twelve same-named steps in order, after a crash', async () => {
+it("a saga resumed after a crash replays error details and same-named steps' results in order", async () => {
   const kind = saga('test', async (step: Step) => {
     const refusal = new RequestError('sold-out', 'no', { details: { left: 0 } });
     const details = await step('book', () => Promise.reject(refusal)).catch((error: RequestError) => error.details);
@@ -142,7 +142,7 @@ it('replays error details, and the results of twelve same-named steps in order, 
   expect(await scene.settle(next.result('t1'))).toEqual([{ left: 0 }, Array.from({ length: 12 }, (_, i) => i + 1)]);
 });
 
-it('finishes a pivot step that may have run, even if the saga timed out during a crash', async () => {
+it('a saga resumed after its timeout still finishes a pivot step that may have run', async () => {
   const kind = saga(
     'test',
     async (step: Step) => {
@@ -158,7 +158,7 @@ it('finishes a pivot step that may have run, even if the saga timed out during a
   expect(scene.log).toEqual(['hotel', 'pay', 'pay']);
 });
 
-it('needs attention instead of aborting when the outcome of a pivot step is unknown', async () => {
+it('a saga needs attention instead of aborting when the outcome of a pivot step is unknown', async () => {
   const lost = new FinalError('no answer', { outcome: 'unknown' });
   const kind = saga('test', (step: Step) => step('pay', () => Promise.reject(lost), { pivot: true }), {
     attentionAfter: 1,
@@ -187,7 +187,7 @@ it('after close, the next coordinator runs the remaining undos and repeats none'
   expect(scene.log).toEqual(['undo b', 'undo a']);
 });
 
-it('tries `recall` three times before backing off, and undoes the step if it had run', async () => {
+it('an aborting saga tries `recall` three times before backing off, and undoes the step if it ran', async () => {
   const recall = vi.fn().mockRejectedValue(new Error('down'));
   const branch = { run: never, recall, cancel: scene.logAction('cancel') };
   const kind = saga('test', (step: Step) => step('pay', branch));
@@ -201,7 +201,7 @@ it('tries `recall` three times before backing off, and undoes the step if it had
   expect(scene.log).toEqual(['cancel']);
 });
 
-it('the operator settles as decided, keeps the first abort reason, and limits conflict retries', async () => {
+it('`settle` follows the stored decision and limits retries, and `abort` keeps the first reason', async () => {
   const { operator } = scene.open([]);
   await scene.store.create({ id: 'yes', name: 'other', input: '{}', state: 'committing', dueInMs: 0 });
   for (let i = 0; i < 2; i++) await operator.settle('yes');
@@ -214,14 +214,14 @@ it('the operator settles as decided, keeps the first abort reason, and limits co
   await expect(operator.settle('no')).rejects.toMatchObject({ code: 'conflict' });
 });
 
-it('rejects an id used by another saga, even with the same input', async () => {
+it('a coordinator rejects an id used by another saga, even with the same input', async () => {
   const [pay, refund] = [saga('pay', () => 'paid'), saga('refund', () => 'refunded')];
   await using coordinator = scene.open([pay, refund]);
   await scene.settle(coordinator.run(pay, 't1', 5));
   await expect(scene.settle(coordinator.run(refund, 't1', 5))).rejects.toMatchObject({ code: 'id-reused' });
 });
 
-it('undoes a step that fails permanently after a crash, since an earlier attempt may have run', async () => {
+it('a saga undoes a step that fails permanently after a crash, since an earlier attempt may have run', async () => {
   let calls = 0;
   const pay = () => (calls++ === 0 ? new Promise<never>(() => {}) : Promise.reject(new FinalError('no')));
   const kind = saga('test', (step: Step) => step('pay', pay, { undo: scene.logAction('undo pay') }));
@@ -232,7 +232,7 @@ it('undoes a step that fails permanently after a crash, since an earlier attempt
   expect([calls, scene.log]).toEqual([2, ['undo pay']]);
 });
 
-it('after a crash, undoes a step whose stored failure has an unknown outcome', async () => {
+it('after a crash, a saga undoes a step whose stored failure has an unknown outcome', async () => {
   const pay = () => Promise.reject(new FinalError('no', { outcome: 'unknown' }));
   const kind = saga('test', (step: Step) => step('pay', pay, { undo: scene.logAction('undo pay') }));
   void scene.openDying([kind], 3).start(kind, 't1');
@@ -242,7 +242,7 @@ it('after a crash, undoes a step whose stored failure has an unknown outcome', a
   expect(scene.log).toEqual(['undo pay']);
 });
 
-it('resets the attempt count for a step after the previous step has backed off', async () => {
+it('a saga resets the attempt count for a step after the previous step has backed off', async () => {
   const failingOnce = (name: string) => () => {
     const isFirst = !scene.log.includes(name);
     scene.log.push(name);
@@ -258,7 +258,7 @@ it('resets the attempt count for a step after the previous step has backed off',
   expect(scene.log).toEqual(['a', 'a', 'b', 'b']);
 });
 
-it('does not confirm a failed branch whose error the saga caught', async () => {
+it('a saga does not confirm a failed branch whose error the saga caught', async () => {
   const run = () => Promise.reject(new FinalError('no', { outcome: 'unknown' }));
   const kind = saga('test', (step: Step) =>
     step('seat', { run, confirm: scene.logAction('confirm') }).catch(() => 'none'),
@@ -267,14 +267,14 @@ it('does not confirm a failed branch whose error the saga caught', async () => {
   expect([await scene.settle(coordinator.run(kind, 't1', undefined)), scene.log]).toEqual(['none', []]);
 });
 
-it('an operator who retries a running transaction leaves it to its owner', async () => {
+it('`operator.retry` does not take a running transaction away from its owner', async () => {
   await scene.store.create({ id: 't1', name: 'test', input: '{}', owner: 'other', dueInMs: 5000 });
   await using coordinator = scene.open([]);
   await coordinator.operator.retry('t1');
   expect(await scene.store.get('t1')).toMatchObject({ owner: 'other', dueInMs: 5000 });
 });
 
-it('retries a step that returns an HTTP 425 response', async () => {
+it('a saga retries a step that returns an HTTP 425 response', async () => {
   const statuses = [425, 200];
   const answer = () => ({ ok: statuses[0] === 200, status: statuses.shift(), headers: new Map() });
   const kind = saga('test', (step: Step) => step('pay', answer));
@@ -282,7 +282,7 @@ it('retries a step that returns an HTTP 425 response', async () => {
   expect(await scene.settle(coordinator.run(kind, 't1', undefined))).toMatchObject({ status: 200 });
 });
 
-it('needs attention at once when an undo fails permanently, even if the next is only retryable', async () => {
+it('a saga needs attention at once if one undo fails permanently and another fails temporarily', async () => {
   const kind = saga('test', async (step: Step) => {
     await step('a', () => 1, { undo: () => Promise.reject(new Error('away')) });
     await step('b', () => 1, { undo: () => Promise.reject(new FinalError('no')) });

@@ -116,7 +116,7 @@ export function jointCases(fixture: DatabaseFixture): void {
     ]);
   });
 
-  it('run rejects immediately when the store rejects the transaction', async () => {
+  it('`run` rejects immediately when the store rejects the transaction', async () => {
     const kind = transferBy(fixture.database);
     await using coordinator = open(fixture.database, [kind]);
     await expect(coordinator.run(kind, `${id} `, 'a')).rejects.toMatchObject({ code: 'invalid-option', option: 'id' });
@@ -126,7 +126,7 @@ export function jointCases(fixture: DatabaseFixture): void {
     expect(await moves()).toEqual([]);
   });
 
-  it('run rejects if the coordinator closes before the saga is stored, and the saga resumes later', async () => {
+  it('`run` rejects if the coordinator closes before the saga is stored, and the saga resumes later', async () => {
     const kind = transferBy(fixture.database);
     const first = open(fixture.database, [kind]);
     const closed = expect(first.run(kind, id, 'a')).rejects.toMatchObject({ code: 'closed', outcome: 'unknown' });

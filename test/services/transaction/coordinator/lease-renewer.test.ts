@@ -15,14 +15,14 @@ async function startThree(): Promise<Scene> {
   return scene;
 }
 
-it('keeps renewing leases while a claim request hangs', async () => {
+it('a coordinator keeps renewing leases while a claim request hangs', async () => {
   const scene = await startThree();
   scene.store.claim = never;
   await scene.clock.run(60_000);
   expect(await scene.store.count()).toMatchObject([{ open: 3, overdueMs: 0 }]);
 });
 
-it('checks for the events of all running sagas with one store call per poll', async () => {
+it('a coordinator checks for the events of all running sagas with one store call per poll', async () => {
   const scene = await startThree();
   const woken = vi.spyOn(scene.store, 'woken');
   await scene.open([]).send('b', 'cancel');

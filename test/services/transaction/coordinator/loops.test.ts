@@ -82,7 +82,7 @@ describe('an event that is awaited repeatedly', () => {
     expect(scene.log).toEqual(['ann,ben']);
   });
 
-  it('does not redeliver an event after a wait that lost a race is awaited', async () => {
+  it('delivers an event once when its promise loses a `Promise.race` and is awaited later', async () => {
     const coordinator = await start(async (step) => {
       for (;;) {
         const paid = step.event('paid');
@@ -123,17 +123,20 @@ describe('an event that is awaited repeatedly', () => {
     expect(scene.log).toEqual(['add']);
   });
 
-  it.each([true, false])('needs attention if a replaced wait is used again (in a race: %s)', async (races) => {
-    await start(async (step) => {
-      const stop = step.event('stop');
-      await Promise.race([stop, step.sleep('rest', 0)]);
-      await step.event('stop', { timeoutMs: 0 }).catch(() => {});
-      await (races ? Promise.race([stop, step.sleep('rest', DAY)]) : stop);
-    });
-    expect((await advance(1000)).problem).toContain('has replaced');
-  });
+  it.each([true, false])(
+    'a saga needs attention if it awaits a superseded `step.event` promise (in a race: %s)',
+    async (races) => {
+      await start(async (step) => {
+        const stop = step.event('stop');
+        await Promise.race([stop, step.sleep('rest', 0)]);
+        await step.event('stop', { timeoutMs: 0 }).catch(() => {});
+        await (races ? Promise.race([stop, step.sleep('rest', DAY)]) : stop);
+      });
+      expect((await advance(1000)).problem).toContain('has replaced');
+    },
+  );
 
-  it('needs attention if an earlier, still pending wait would consume the event', async () => {
+  it('a saga needs attention if an earlier, still pending `step.event` call would consume the event', async () => {
     await start(async (step) => {
       for (;;) await Promise.race([(async () => await step.event('stop'))(), step.sleep('day', DAY)]);
     });
@@ -252,7 +255,7 @@ it('sleeps in parallel with a failing step do not shorten its backoff', async ()
   expect(run).toHaveBeenCalledOnce();
 });
 
-it('a deploy can add a step with an undo before a pending wait that then times out', async () => {
+it('a saga still aborts on an event timeout after a deploy inserts a step before the wait', async () => {
   const wait: Run = (step) => step.event('paid', { timeoutMs: DAY });
   await (await start(wait)).close();
   await start((step) => step('count', () => {}, { undo() {} }).then(() => wait(step, 0)));

@@ -61,7 +61,7 @@ function confirmations(): number[] {
   return times.map((time) => time - times[0]!);
 }
 
-it("stores a prepared branch's result before the next step, or with the decision if it is last", async () => {
+it("a prepared branch's result is stored before the next step, or with the decision if none follows", async () => {
   await run(inSequence([preparedBranch(), preparedBranch()]), slowStore());
   expect(scene.log.slice(0, 5)).toEqual([
     'store open ~begin 0',
@@ -72,13 +72,13 @@ it("stores a prepared branch's result before the next step, or with the decision
   ]);
 });
 
-it("stores a prepared branch's result immediately while another step is in flight", async () => {
+it("a saga stores a prepared branch's result immediately while another step is in flight", async () => {
   const slow = () => pauseInBackground(scene.clock, 1000).then(scene.logAction('slow ends'));
   await run((step) => Promise.all([step('fast', preparedBranch()), step('slow', slow)]), slowStore());
   expect(scene.log.slice(1, 4)).toEqual(['run fast', 'store open fast', 'slow ends']);
 });
 
-it("after the pivot, stores a prepared branch's result before confirming the branch", async () => {
+it("after the pivot, a prepared branch's result is stored before the branch is confirmed", async () => {
   await run(async (step) => {
     await step('pay', () => null, { pivot: true });
     await step('last', preparedBranch());
@@ -89,7 +89,7 @@ it("after the pivot, stores a prepared branch's result before confirming the bra
 it.each([
   ['result', preparedBranch],
   ['error', () => ({ run: () => Promise.reject(new FinalError('no')) })],
-])("starts no parallel step until the previous step's %s is stored", async (_, first) => {
+])("a saga starts no parallel step until the previous step's %s is stored", async (_, first) => {
   await run(async (step) => {
     await step('first', first()).catch(() => {});
     await Promise.all([step('a', scene.logAction('a')), step('b', scene.logAction('b'))]);
@@ -98,17 +98,17 @@ it.each([
   expect(scene.log.filter((line) => lines.includes(line))).toEqual(lines);
 });
 
-it('confirms adjacent prepared branches concurrently, and other branches in order', async () => {
+it('a coordinator confirms adjacent prepared branches concurrently, and other branches in order', async () => {
   await run(inSequence([preparedBranch(), preparedBranch(), plainBranch(), plainBranch(), preparedBranch()]));
   expect(confirmations()).toEqual([0, 0, 10, 20, 30]);
 });
 
-it('confirms at most MAX_CONCURRENT_CONFIRMS branches at once', async () => {
+it('a coordinator confirms at most MAX_CONCURRENT_CONFIRMS branches at once', async () => {
   await run(inSequence(Array.from({ length: MAX_CONCURRENT_CONFIRMS + 1 }, preparedBranch)));
   expect(confirmations()).toEqual([...Array<number>(MAX_CONCURRENT_CONFIRMS).fill(0), 10]);
 });
 
-it('returns the result stored with the decision when the final write was lost', async () => {
+it('`result` returns the value stored with the commit decision when the final write was lost', async () => {
   let runs = 0;
   const kind = saga('test', async (step: Step) => (await step('only', preparedBranch()), ++runs));
   const first = scene.open([kind], { ...timing, store: dyingStore(scene.store, 3, true) });

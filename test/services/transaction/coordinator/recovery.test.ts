@@ -44,19 +44,22 @@ it('a failed confirm is retried, and nothing is cancelled', async () => {
   await scene.settle(coordinator.close());
 });
 
-it.each(['committing', 'committed'])('recovers when the store fails while writing the state "%s"', async (state) => {
-  let failures = 3;
-  const update = scene.store.update.bind(scene.store);
-  vi.spyOn(scene.store, 'update').mockImplementation((id, token, change) =>
-    change.state === state && failures-- > 0 ? fail(new Error('down'))() : update(id, token, change),
-  );
-  const kind = saga('test', (step: Step) => step('seat', seat()));
-  const coordinator = scene.open([kind]);
-  await scene.settle(coordinator.run(kind, 't1', null));
-  expect([failures < 0, scene.log[0], scene.log.includes('cancel')]).toEqual([true, 'reserve', false]);
-  expect(scene.log).toContain('confirm');
-  await scene.settle(coordinator.close());
-});
+it.each(['committing', 'committed'])(
+  'a coordinator recovers when the store fails while writing the state "%s"',
+  async (state) => {
+    let failures = 3;
+    const update = scene.store.update.bind(scene.store);
+    vi.spyOn(scene.store, 'update').mockImplementation((id, token, change) =>
+      change.state === state && failures-- > 0 ? fail(new Error('down'))() : update(id, token, change),
+    );
+    const kind = saga('test', (step: Step) => step('seat', seat()));
+    const coordinator = scene.open([kind]);
+    await scene.settle(coordinator.run(kind, 't1', null));
+    expect([failures < 0, scene.log[0], scene.log.includes('cancel')]).toEqual([true, 'reserve', false]);
+    expect(scene.log).toContain('confirm');
+    await scene.settle(coordinator.close());
+  },
+);
 
 it('running a saga again after a crash during its rollback continues the rollback', async () => {
   let isRefused = true;
@@ -110,7 +113,7 @@ it('same-named parallel steps get their own results after a crash, whichever fin
   await scene.settle(next.close());
 });
 
-it('deletes a backlog of old transactions within a minute, in batches of at most 1000', async () => {
+it('a coordinator deletes a backlog of old transactions within a minute, in batches of at most 1000', async () => {
   const { store } = scene;
   const clean = vi.spyOn(store, 'clean');
   for (let i = 0; i < 5000; i++) {
@@ -124,7 +127,7 @@ it('deletes a backlog of old transactions within a minute, in batches of at most
   await scene.settle(coordinator.close());
 });
 
-it('on timeout, undoes the step being retried but not the next step (dtm: SagaOptionsTimeout)', async () => {
+it('a timed-out saga undoes the step being retried but not the next step (dtm: SagaOptionsTimeout)', async () => {
   const run = async (step: Step): Promise<void> => {
     for (const name of ['first', 'second'])
       await step(name, fail(new Error('ongoing')), { undo: scene.logAction(`undo ${name}`) });
@@ -133,7 +136,7 @@ it('on timeout, undoes the step being retried but not the next step (dtm: SagaOp
   expect(scene.log).toEqual(['undo first']);
 });
 
-it('undoes parallel steps in reverse order when the second fails (dtm: SagaConRollbackOrder2)', async () => {
+it('a saga undoes parallel steps in reverse order when the second fails (dtm: SagaConRollbackOrder2)', async () => {
   const refused = fail(new FinalError('no', { outcome: 'unknown' }));
   const run = (step: Step): unknown =>
     Promise.all([
@@ -144,7 +147,7 @@ it('undoes parallel steps in reverse order when the second fails (dtm: SagaConRo
   expect(scene.log).toEqual(['first', 'undo second', 'undo first']);
 });
 
-it('aborts without running a branch if the timeout expires before the first (dtm: XaTimeout)', async () => {
+it('a saga aborts without running a branch if the timeout expires before the first (dtm: XaTimeout)', async () => {
   await scene.store.create({ id: 't1', name: 'test', input: '{}', dueInMs: 0 });
   await scene.clock.run(35_000);
   // Like a database branch, it can report that it never ran.
@@ -156,7 +159,7 @@ it('aborts without running a branch if the timeout expires before the first (dtm
   await scene.settle(coordinator.close());
 });
 
-it('runs a step once even if the next step is retried many times (dtm: WorkflowResumeSkip)', async () => {
+it('a saga runs a step once even if the next step is retried many times (dtm: WorkflowResumeSkip)', async () => {
   let left = 5;
   const run = async (step: Step): Promise<void> => {
     await step('first', scene.logAction('first'));

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { saga, type Step } from '../../../../src/entries/transaction.js';
 import { Scene } from './scene.js';
 
-it('warns of a step whose response came through a redirect', async () => {
+it('a coordinator warns of a step whose response came through a redirect', async () => {
   const scene = new Scene();
   const log = vi.fn();
   const response = Object.defineProperty(new Response(), 'redirected', { value: true });

@@ -24,7 +24,7 @@ it.each([
   [[402], 'transaction-aborted'],
   [[429, 402], 'transaction-aborted'],
   [[504, 402], 'needs-attention'],
-])('a pivot that gets the statuses %j ends with %s', async (statuses, end) => {
+])('a saga whose pivot step receives the HTTP statuses %j ends with %s', async (statuses, end) => {
   const pay = () => new Response(null, { status: statuses.shift()! });
   expect(await outcomeOf((step) => step('pay', pay, { pivot: true }))).toBe(end);
 });
@@ -40,7 +40,7 @@ it.each([
   expect(await outcomeOf(run, { timeoutMs: 1000 })).toBe(end);
 });
 
-it("counts a step's attempts across backoffs when it follows a branch with `recall`", async () => {
+it('`maxAttempts` applies across backoffs to a step that follows a branch with `recall`', async () => {
   const ship = vi.fn(failTemporarily);
   await outcomeOf(async (step) => {
     await step('debit', { run: () => 1, recall: () => Promise.resolve([1]) } as never);
@@ -68,7 +68,7 @@ it.each([
   expect(await codeOf(scene.open([after]).result('t1'))).toBe(end);
 });
 
-it('finishes a transaction that it reclaimed after a stall, and reports the lost claim', async () => {
+it('a stalled coordinator reports its expired lease, then reclaims and finishes the transaction', async () => {
   const store = dyingStore(scene.store, Infinity);
   let stallMs = 0;
   const claim: typeof store.claim = async (options) => {
@@ -91,7 +91,7 @@ it('decisionOf returns `abort` for a failed step of a committed transaction', as
   expect(await Promise.all(decisions)).toEqual(['abort', 'commit']);
 });
 
-it('warns when a step result contains a Map', async () => {
+it('a coordinator warns when a step result contains a Map', async () => {
   const warnings = catchWarnings();
   await outcomeOf((step) => step('prices', () => new Map([['tea', 3]])));
   expect(warnings).toMatchObject([{ message: expect.stringContaining('prices has a Map') as string }]);

@@ -231,7 +231,7 @@ describe('a resumed run', () => {
   it.each<[string, Record<string, object>, SqlResponses]>([
     ['was stored by an older version', { pay: {} }, {}],
     ['is recorded only in the fence', {}, { quorate_fence: [{ branch: 'pay', operation: 'run' }] }],
-  ])('needs attention instead of aborting past a removed step that %s', async (_, records, answers) => {
+  ])('needs attention instead of aborting if the code no longer has a step that %s', async (_, records, answers) => {
     expect(await open(answers).run(resumed(records), refuse)).toMatchObject(stuck('pay was done'));
   });
 
@@ -281,15 +281,12 @@ describe('a resumed run', () => {
   it.each([
     [{}, aborted],
     [{ debit: {} }, stuck('may have happened')],
-  ])(
-    'treats a rejected pivot as in doubt only if an earlier claim may have run it unrecorded: %j',
-    async (records, end) => {
-      const order = (step: Step) => step('debit', () => 1).then(() => step('pay', refuse, { pivot: true }));
-      expect(await open().run(resumed(records), order)).toMatchObject(end);
-    },
-  );
+  ])('treats a rejected pivot as in doubt only if an earlier owner may have run the step: %j', async (records, end) => {
+    const order = (step: Step) => step('debit', () => 1).then(() => step('pay', refuse, { pivot: true }));
+    expect(await open().run(resumed(records), order)).toMatchObject(end);
+  });
 
-  it('does not assume that the fence is empty after an earlier claim that left no records', async () => {
+  it('does not treat a step as a first attempt, even if the previous owner stored no records', async () => {
     const order = (step: Step) => step('a', () => 1).then(() => step('b', (context) => firstCalls.has(context)));
     expect(await open().run(resumed({}), order)).toMatchObject({ output: '{"value":false}' });
   });

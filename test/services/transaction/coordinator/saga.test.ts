@@ -25,7 +25,7 @@ async function run<Result>(steps: (step: Step, input: number) => Promise<Result>
   }
 }
 
-it("runs steps in order, and resolves with the saga function's return value", async () => {
+it("a saga runs steps in order, and resolves with the saga function's return value", async () => {
   const result = await run(async (step, amount) => {
     const paid = await step('debit', scene.logAction('debit'));
     await step('credit', scene.logAction('credit'));
@@ -36,7 +36,7 @@ it("runs steps in order, and resolves with the saga function's return value", as
   expect(await scene.store.get('t1')).toMatchObject({ state: 'committed', problem: null });
 });
 
-it('requires an input only if the saga function declares one', async () => {
+it('a saga requires an input only if the saga function declares one', async () => {
   const plain = saga('plain', (step) => step('first', scene.logAction('first')));
   const other = saga('other', (_, input: number) => input);
   const coordinator = scene.open([plain, other]);
@@ -49,7 +49,7 @@ it('requires an input only if the saga function declares one', async () => {
   await scene.settle(Promise.all([coordinator.close(), open]));
 });
 
-it('undoes steps in reverse order when a step fails permanently', async () => {
+it('a saga undoes steps in reverse order when a step fails permanently', async () => {
   const failing = run(async (step) => {
     await step('debit', scene.logAction('debit'), { undo: scene.logAction('undo debit') });
     await step('book', scene.logAction('book'), { undo: (result) => scene.logAction(`undo ${result}`)() });
@@ -66,7 +66,7 @@ it('undoes steps in reverse order when a step fails permanently', async () => {
   expect(await scene.store.get('t1')).toMatchObject({ state: 'aborted' });
 });
 
-it('undoes all steps when the saga function itself throws', async () => {
+it('all steps are undone when the saga function itself throws', async () => {
   const failing = run(async (step) => {
     await step('debit', scene.logAction('debit'), { undo: scene.logAction('undo debit') });
     throw new Error('not on Sundays');
@@ -75,7 +75,7 @@ it('undoes all steps when the saga function itself throws', async () => {
   expect(scene.log).toEqual(['debit', 'undo debit']);
 });
 
-it('names the failed step even if the saga wraps its error as a `cause`', async () => {
+it("an abort names the failed step even if the saga wraps the step's error as a `cause`", async () => {
   const failing = run((step) =>
     step('hotel', fail(new FinalError('full'))).catch((cause: unknown) => {
       throw new Error('no holidays', { cause });
@@ -84,7 +84,7 @@ it('names the failed step even if the saga wraps its error as a `cause`', async 
   await expect(failing).rejects.toThrow('transaction t1 was aborted: step hotel failed: no holidays');
 });
 
-it('names the step that failed before a crash', async () => {
+it('an abort after a crash names the step that failed before the crash', async () => {
   const kind = saga('test', async (step: Step) => {
     await step('debit', scene.logAction('debit'), { undo: scene.logAction('undo debit') });
     const refused = step('hotel', fail(new FinalError('full')));
@@ -100,7 +100,7 @@ it('names the step that failed before a crash', async () => {
   await scene.settle(coordinator.close());
 });
 
-it("continues when the saga catches a step's error", async () => {
+it("a saga that catches a step's error continues", async () => {
   await run(async (step) => {
     await step('hotel', fail(new FinalError('full'))).catch(() => step('motel', scene.logAction('motel')));
   });
@@ -115,33 +115,33 @@ const retryableErrors: [string, unknown][] = [
   ['a database outage', new QuorateError('database-unavailable', 'later')],
   ['a row lock conflict', Object.assign(new Error('locked'), { code: '55P03' })],
 ];
-it.each(retryableErrors)('retries a step after %s', async (_, error) => {
+it.each(retryableErrors)('a saga retries a step after %s', async (_, error) => {
   let attempts = 0;
   await run((step) => step('debit', () => (++attempts < 3 ? fail(error)() : 'paid')));
   expect(attempts).toBe(3);
 });
 
-it.each([503, 429])('retries a step that returns a fetch Response with status %i', async (status) => {
+it.each([503, 429])('a saga retries a step that returns a fetch Response with status %i', async (status) => {
   let attempts = 0;
   await run((step) => step('debit', () => new Response(null, { status: ++attempts < 3 ? status : 204 })));
   expect(attempts).toBe(3);
 });
 
-it('aborts on an HTTP 409 response, and undoes the step since it may have had an effect', async () => {
+it('a saga aborts on an HTTP 409 response, and undoes the step since it may have had an effect', async () => {
   const refuse = () => new Response('sold out', { status: 409 });
   const failing = run((step) => step('hotel', refuse, { undo: scene.logAction('undo hotel') }));
   await expect(failing).rejects.toThrow('the service answered with status 409');
   expect(scene.log).toEqual(['undo hotel']);
 });
 
-it('retries a confirm that returns a non-ok fetch Response', async () => {
+it('a saga retries a confirm that returns a non-ok fetch Response', async () => {
   let attempts = 0;
   const confirm = () => new Response(null, { status: ++attempts < 3 ? 503 : 204 });
   await run((step) => step('hotel', { run: () => null, confirm }));
   expect(attempts).toBe(3);
 });
 
-it('does not mistake a plain object with `ok` and `status` for a fetch Response', async () => {
+it('a saga does not mistake a plain object with `ok` and `status` for a fetch Response', async () => {
   expect(await run((step) => step('ask', () => ({ ok: false, status: 409 })))).toEqual({ ok: false, status: 409 });
 });
 
@@ -150,7 +150,7 @@ const finalErrors: [string, unknown][] = [
   ['a rejection by a service', new RequestError('sold-out', 'none is left')],
   ['invalid input', new RequestError('invalid-input', 'the amount is missing')],
 ];
-it.each(finalErrors)('does not retry a step after %s', async (_, error) => {
+it.each(finalErrors)('a saga does not retry a step after %s', async (_, error) => {
   let attempts = 0;
   const failing = run((step) =>
     step('debit', () => {
@@ -162,7 +162,7 @@ it.each(finalErrors)('does not retry a step after %s', async (_, error) => {
   expect(attempts).toBe(1);
 });
 
-it('undoes all steps when a step exhausts maxAttempts', async () => {
+it('a saga undoes all steps when a step exhausts maxAttempts', async () => {
   const failing = run(async (step) => {
     await step('debit', scene.logAction('debit'), { undo: scene.logAction('undo debit') });
     await step('credit', fail(new Error('down')), { maxAttempts: 3, undo: scene.logAction('undo credit') });
@@ -171,14 +171,14 @@ it('undoes all steps when a step exhausts maxAttempts', async () => {
   expect(scene.log).toEqual(['debit', 'undo credit', 'undo debit']);
 });
 
-it('undoes a rejected step if an earlier attempt may have taken effect', async () => {
+it('a saga undoes a rejected step if an earlier attempt may have taken effect', async () => {
   const errors = [new RequestError('timeout', 'no answer', { outcome: 'unknown' }), new FinalError('no money')];
   const failing = run((step) => step('debit', () => fail(errors.shift())(), { undo: scene.logAction('undo debit') }));
   await expect(failing).rejects.toThrow('no money');
   expect(scene.log).toEqual(['undo debit']);
 });
 
-it('waits for parallel steps in flight, then undoes them in reverse order', async () => {
+it('a saga waits for parallel steps in flight, then undoes them in reverse order', async () => {
   let finish = (): void => {};
   const slow = new Promise<void>((resolve) => (finish = resolve));
   const failing = run((step) =>
@@ -222,7 +222,7 @@ it('a failing undo does not prevent the other steps from being undone', async ()
   await scene.settle(coordinator.close());
 });
 
-it('after a pivot, retries steps until they succeed, and undoes nothing', async () => {
+it('after a pivot, a saga retries steps until they succeed, and undoes nothing', async () => {
   let refusals = 1;
   const kind = saga(
     'test',
@@ -259,12 +259,12 @@ it('a timeout aborts the signals of running steps, and undoes all steps', async 
   expect(scene.log).toEqual(['debit', 'undo credit', 'undo debit']);
 });
 
-it("includes the failing step's error in the timeout message", async () => {
+it("a saga's timeout message includes the failing step's error", async () => {
   const failing = run((step) => step('credit', fail(new Error('no answer'))), { timeoutMs: 500 });
   await expect(failing).rejects.toThrow('the transaction had not ended within 500 ms; credit fails: no answer');
 });
 
-it("returns a step's result after a JSON round trip, as a replay would", async () => {
+it('`step` returns its result after a JSON round trip, as a replay would', async () => {
   const result = await run(async (step) => step('date', () => ({ at: new Date(0), none: undefined })));
   expect(result).toEqual({ at: '1970-01-01T00:00:00.000Z' });
 });
@@ -272,13 +272,13 @@ it("returns a step's result after a JSON round trip, as a replay would", async (
 const cycle: unknown[] = [];
 cycle.push(cycle);
 
-it('undoes a step whose result cannot be stored', async () => {
+it('a saga undoes a step whose result cannot be stored', async () => {
   const failing = run((step) => step('count', () => cycle, { undo: scene.logAction('undo count') }));
   await expect(failing).rejects.toThrow(/the result of count cannot be stored.*return plain data/s);
   expect(scene.log).toEqual(['undo count']);
 });
 
-it.each(['', '~debit', 'debit ', 'x'.repeat(101)])('refuses the name %j for a step', async (name) => {
+it.each(['', '~debit', 'debit ', 'x'.repeat(101)])('a saga refuses the name %j for a step', async (name) => {
   await expect(run((step) => step(name, () => null))).rejects.toMatchObject({ cause: { code: 'invalid-option' } });
 });
 
@@ -303,7 +303,7 @@ it('a step that fails before it is awaited causes no unhandled rejection', async
 it.each([
   ['a value that is too large to store', 'x'.repeat(1_000_000)],
   ['a circular value', cycle],
-])('aborts when a step or the saga function returns %s', async (_, value) => {
+])('a saga aborts when a step or the saga function returns %s', async (_, value) => {
   const undo = scene.logAction('undo');
   await expect(run((step) => step('first', () => value, { undo }))).rejects.toThrow('cannot be stored');
   const returning = saga('returning', async (step: Step) => {

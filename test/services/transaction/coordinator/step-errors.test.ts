@@ -118,7 +118,7 @@ it.each([
   expect(JSON.stringify(stored).length).toBeLessThan(100_000);
 });
 
-it("reports a replay problem when the class of an error's cause is unknown to the process", () => {
+it('`replayProblemOf` reports a stored error whose `cause` has an unknown class', () => {
   const stored = defaultCodec.store(declined({ cause: new (class Frozen extends Error {})() }));
   expect(StepErrorCodec.of(saga('other', () => null)).replayProblemOf(stored)).toContain('Frozen');
 });
@@ -129,7 +129,7 @@ it("callers receive an error's details only if they can be serialized as JSON", 
 });
 
 const errorClassNamed = (name: string) => Object.defineProperty(class extends Error {}, 'name', { value: name });
-it('marks an error with a Date as partial, since older releases would read it as a string', () => {
+it('an error with a `Date` is marked as partial, since older releases would read a string', () => {
   const stored = codecFor({ FinalError }).store(Object.assign(new FinalError('no'), { at: new Date(0) }));
   expect([stored.isPartial, codecFor({ FinalError }).replayProblemOf(stored)]).toEqual([true, undefined]);
 });

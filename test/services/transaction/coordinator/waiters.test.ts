@@ -30,7 +30,7 @@ it('awaited transactions are polled round-robin', () => {
   expect([2, 2, 2].map((count) => waiters.next(count).join(''))).toEqual(['ab', 'ca', 'bc']);
 });
 
-it('close rejects current and future waiters', async () => {
+it('`close` rejects current and future waiters', async () => {
   const waiters = new ResultWaiters(9);
   const present = [...'aab'].map((id) => waiters.wait(id));
   waiters.close(reason);

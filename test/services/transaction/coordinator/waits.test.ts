@@ -166,7 +166,7 @@ describe('step.event', () => {
     ['invalid-option', 't', '', 1],
     ['too-large', 't', 'paid', 'x'.repeat(1_000_000)],
     ['not-encodable', 't', 'paid', new Set([1])],
-  ])('send rejects an invalid call with %s', async (code, id, name, value) => {
+  ])('`send` rejects an invalid call with %s', async (code, id, name, value) => {
     await expect((await start(order)).send(id, name, value)).rejects.toMatchObject({ code });
   });
 });
@@ -414,7 +414,7 @@ class Price extends Row {
 }
 class Discount extends Price {}
 
-it('does not warn about results with a method-less class, an undefined field or a Response', async () => {
+it('results with a method-less class, an undefined field or a `Response` cause no warning', async () => {
   const log = vi.fn();
   await start((step) => step('read', () => [new Row(), { note: undefined }, null, new Response()]), {}, { log });
   expect(log).not.toHaveBeenCalled();
@@ -422,8 +422,13 @@ it('does not warn about results with a method-less class, an undefined field or 
 
 const CHANGED = [new Date(0), NaN, new Uint8Array(1), new Discount(), { list: [1, undefined] }, () => 1, Symbol('a')];
 
-it.each(CHANGED)('warns once about a result that does not survive a JSON round trip (%#)', async (part) => {
-  const log = vi.fn();
-  await start((step) => Promise.all([1, 2, 3].map(() => step('read', () => ({ part })))), {}, { log });
-  expect(log.mock.calls).toEqual([['warn', expect.stringContaining('the result of read'), { code: 'not-encodable' }]]);
-});
+it.each(CHANGED)(
+  'a coordinator warns once about a result that does not survive a JSON round trip (%#)',
+  async (part) => {
+    const log = vi.fn();
+    await start((step) => Promise.all([1, 2, 3].map(() => step('read', () => ({ part })))), {}, { log });
+    expect(log.mock.calls).toEqual([
+      ['warn', expect.stringContaining('the result of read'), { code: 'not-encodable' }],
+    ]);
+  },
+);

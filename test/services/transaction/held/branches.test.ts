@@ -154,7 +154,7 @@ it('a held branch applies the first of two concurrent decisions', async () => {
   expect([ends, server.markers]).toMatchObject([[{ status: 'fulfilled' }, { reason: { code: 'branch-lost' } }], []]);
 });
 
-it('confirm has an unknown outcome when the answer to COMMIT is lost', async () => {
+it('`confirm` has an unknown outcome when the answer to COMMIT is lost', async () => {
   const branch = open().branch(server.insertMarker('a'));
   await branch.run(contextOf('a'));
   server.before = (text) => {

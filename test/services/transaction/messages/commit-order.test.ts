@@ -21,15 +21,18 @@ it.each([
   ['a', 9, ['c', 'b']],
   ['c', null, ['a', 'b']],
   ['absent', 9, []],
-])('orders the commits before %s by timestamp only if all of them have a timestamp', (id, stamp, earlier) => {
-  expect(
-    earlierThan(id, [
-      { id: 'a', stamp: 100 },
-      { id: 'b', stamp: 20 },
-      { id: 'c', stamp },
-    ]),
-  ).toEqual(earlier);
-});
+])(
+  '`earlierThan` for message %s uses commit timestamps only if every message has a timestamp',
+  (id, stamp, earlier) => {
+    expect(
+      earlierThan(id, [
+        { id: 'a', stamp: 100 },
+        { id: 'b', stamp: 20 },
+        { id: 'c', stamp },
+      ]),
+    ).toEqual(earlier);
+  },
+);
 
 it('on MySQL, the first commit timestamp needs no UPDATE privilege', async () => {
   const { database, query } = scriptedDatabase('mysql', { UPDATE: driverError(1142) });

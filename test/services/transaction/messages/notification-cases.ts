@@ -128,7 +128,7 @@ export function notificationCases(fixture: DatabaseFixture): void {
     expect(await notifications.about('order-7', { limit: 2, after })).toMatchObject([{ id: 'c' }, { id: 'd' }]);
   });
 
-  it('status excludes received, dropped and abandoned notifications', async () => {
+  it('`status` excludes received, dropped and abandoned notifications', async () => {
     for (const id of 'abcd') await add(id);
     await using relay = notifications.relay(({ id }) => ({ ok: id === 'a' }), { pausesMs: [10], onAlarm() {} });
     await relay.idle();

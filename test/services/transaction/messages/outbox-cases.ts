@@ -125,7 +125,7 @@ export function outboxCases(fixture: DatabaseFixture): void {
     expect(sent).toEqual(['a2']);
   });
 
-  it('drop and retry affect only the given message, and preserve the order of its key', async () => {
+  it('`drop` and `retry` affect only the given message, and preserve the order of its key', async () => {
     await add('a1', 'b1', 'c1', 'a2', 'b2', 'c2');
     let isUp = false;
     await using relay = outbox.relay((message: Message<string>) => (isUp ? send(message) : { ok: false }), {
@@ -197,7 +197,7 @@ export function outboxCases(fixture: DatabaseFixture): void {
     expect(sentOf('a')).toEqual(Array.from({ length: 250 }, (_, i) => `a${i}`));
   });
 
-  it('close waits for sends in flight, and leaves the remaining messages to the next relay', async () => {
+  it('`close` waits for sends in flight, and leaves the remaining messages to the next relay', async () => {
     await add('a1', 'a2');
     const begun = new Latch();
     const end = new Latch();

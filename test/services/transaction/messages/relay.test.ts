@@ -132,7 +132,7 @@ it('a notification added while the clock is a year ahead is still sent', async (
   expect(sent).toHaveLength(2);
 });
 
-it('rejects invalid messages and pausesMs values, and warns of unknown options', async () => {
+it('an outbox rejects invalid messages and `pausesMs` values, and warns of unknown options', async () => {
   const [warnings, notifications] = [catchWarnings(), new Notifications(outbox.database)];
   await expect(add(undefined)).rejects.toMatchObject({ option: 'body' });
   await expect(notifications.add(vi.fn(), { to: '', about: 'a', body: 1 })).rejects.toMatchObject({ option: 'to' });
@@ -160,7 +160,7 @@ it("a relay's lease counts from the request, however late the response arrives",
   expect(leases.has(0)).toBe(false);
 });
 
-it('a message that has not failed is not dropped', async () => {
+it('`drop` returns false and keeps a message that has not failed', async () => {
   const id = await outbox.database.transaction((query) => outbox.add(query, { key: 'all', body: 1 }));
   expect([await outbox.drop(id), (await outbox.status()).waiting]).toEqual([false, 1]);
 });

@@ -12,13 +12,16 @@ it.each([
   [5, 'ABCabcd', 'AaBbc'],
   [5, 'ABC', 'AB'],
   [1, 'AB', 'A'],
-])('with %i slots and keys %s, sends %s: suspect groups alternate and get at most half', (concurrency, keys, sent) => {
-  expect(
-    start(concurrency, keys)
-      .sending.map(({ key }) => key)
-      .join(''),
-  ).toBe(sent);
-});
+])(
+  'with %i slots and keys %s, the scheduler sends %s, giving suspect groups at most half the slots',
+  (concurrency, keys, sent) => {
+    expect(
+      start(concurrency, keys)
+        .sending.map(({ key }) => key)
+        .join(''),
+    ).toBe(sent);
+  },
+);
 
 it('markSuspect succeeds only while a slot for suspect groups is free', () => {
   const { lanes, sending } = start(4, 'abc');

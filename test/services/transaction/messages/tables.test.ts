@@ -43,7 +43,7 @@ it.each([
   [null, [[7]]],
   ['calls: 12', [[7, 'calls: 11']]],
   ['the check failed', []],
-])("release decrements a half message's reference count only if it has one (reason: %s)", async (reason, writes) => {
+])('`release` updates a half message only if the row has a reference count (reason: %s)', async (reason, writes) => {
   const { database, sent, values } = scriptedDatabase('postgres', { 'FOR UPDATE': [{ id: 7, reason }] });
   await new HalfTable(database, 'm', 'due').release('a');
   expect(values.filter((_, at) => /^(UPDATE|DELETE)/.test(sent[at]!))).toEqual(writes);
@@ -65,7 +65,7 @@ it('the next page of half messages starts after the last row of a full page', as
   ]);
 });
 
-it('retain inserts a half message again if another call removes it concurrently', async () => {
+it('`retain` inserts a half message again if another call removes it concurrently', async () => {
   const table = new HalfTable(scriptedDatabase('postgres').database, 'm', 'due');
   const add = vi.spyOn(table, 'add').mockResolvedValueOnce(false).mockResolvedValue(true);
   expect(await table.retain({ id: 'a', key: 'k', text: '1' })).toBe(true);

@@ -92,7 +92,7 @@ it.each([
   [7, 1],
   [5000, 5001],
 ])(
-  'a node skips ballots that it may have used before a journal loss: journal %i starts round %i',
+  'a node with journal id %i starts at ballot round %i, so that a lost journal reuses no ballot',
   (identity, round) => {
     const machine = paxos.create('b', paxos.initialState('b'), identity);
     const roles = { leader: 'l', participants: ['p'], journals: [6, 7, 8] };

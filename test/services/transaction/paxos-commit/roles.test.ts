@@ -221,7 +221,7 @@ it.each<PaxosCommitMessage>([
   expect([takeSent(cluster), cluster.state('a').openCount]).toEqual([[], 0]);
 });
 
-it('a participant ignores the end of a transaction with the same name and more participants', () => {
+it('a participant ignores an `end` message with the same transaction id but different participants', () => {
   const cluster = singleNode();
   const about = (...participants: string[]) => ({ transaction, roles: { leader: 'b', participants } });
   cluster.receive('b', 'a', { type: 'prepare', ...about('a'), acceptors: ['c'] });
@@ -229,7 +229,7 @@ it('a participant ignores the end of a transaction with the same name and more p
   expect(cluster.ends).toEqual({});
 });
 
-it('a prepared participant cannot end before the decision', () => {
+it('a prepared participant ignores an `ended` command that precedes the decision', () => {
   const cluster = singleNode();
   cluster.receive('b', 'a', {
     type: 'prepare',

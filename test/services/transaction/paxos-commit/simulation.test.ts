@@ -13,11 +13,11 @@ it.each([164, 260])('all nodes agree even if an acceptor loses a chosen vote: se
   expect(simulatePaxosCommit({ seed }).committed).toBeGreaterThan(0);
 });
 
-it('an abort stands even if an acceptor that missed it later gets the old votes chosen', () => {
+it('a transaction stays aborted even if an acceptor missed the abort and its old votes are chosen', () => {
   expect(simulatePaxosCommit({ seed: 58_988_595 }).aborted).toBeGreaterThan(0);
 });
 
-it('commits most transactions under moderate faults, even though some participants vote no', () => {
+it('Paxos Commit commits most transactions under moderate faults and occasional no votes', () => {
   const { committed, aborted } = simulatePaxosCommit({ seed: 1, nodes: 3, moderate: true });
   expect(committed / (committed + aborted)).toBeGreaterThan(0.5);
 });

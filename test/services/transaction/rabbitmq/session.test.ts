@@ -32,7 +32,7 @@ it.each([
   expect([session.lost.reason, scene.connection.isClosed]).toMatchObject([{ code: 'unavailable' }, true]);
 });
 
-it('closes the connection if its channel cannot be created', async () => {
+it('an AMQP connection is closed if its channel cannot be created', async () => {
   const { clock, connection, open } = start();
   connection.createConfirmChannel = () => Promise.reject(new Error('no channel'));
   await expect(open()).rejects.toThrow('no channel');
@@ -48,7 +48,7 @@ it('the socket is destroyed if the broker does not answer a close', async () => 
   expect(destroy).toHaveBeenCalledOnce();
 });
 
-it('destroys a connection whose channel does not open in time, even if closing it fails', async () => {
+it('an AMQP connection is destroyed if its channel does not open in time, even if `close` fails', async () => {
   const { clock, connection, destroy, open } = start();
   connection.createConfirmChannel = () => new Promise(() => {});
   connection.close = () => Promise.reject(new Error('closed already'));

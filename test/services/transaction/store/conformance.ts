@@ -95,7 +95,7 @@ export function storeConformance(
       },
     );
 
-    it('suspend does not wake a transaction that the same call finishes', async () => {
+    it('`suspend` does not wake a transaction that the same call finishes', async () => {
       await create();
       await store.suspend!(id, 1, { ...paid, state: 'aborted' }, ['paid']);
       expect(await dueIds()).toEqual([]);
@@ -305,7 +305,7 @@ export function storeConformance(
 
     const records = (...names: string[]) => names.map((one) => ({ name: one, value: '{}' }));
 
-    it('woken returns the transactions that have one of their own wakeOn records', async () => {
+    it('`woken` returns the transactions that have one of their own wakeOn records', async () => {
       for (const end of 'abc') await create(id + end).then(() => store.update(id + end, 1, { steps: records(end) }));
       const waits = Object.entries({ a: 'xa', b: 'ac', c: 'c', d: 'd' }).map(([end, names]) => ({
         id: id + end,

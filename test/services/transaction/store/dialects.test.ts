@@ -139,7 +139,7 @@ it('unforced updates are never batched with forced updates', async () => {
   expect(transactions.map((sent) => sent.join().includes('synchronous_commit')).sort()).toEqual([false, true]);
 });
 
-it('claim and renew send no SQL for an empty list', async () => {
+it('`claim` and `renew` send no SQL for an empty list', async () => {
   const { database, sent } = scriptedDatabase('postgres');
   const table = new TransactionTable(database);
   await table.claim({ owner: 'me', names: [], leaseMs: 7, limit: 3 });
@@ -156,7 +156,7 @@ it('cleaning on a server locks the rows that it will delete', async () => {
 });
 
 it.each(['postgres', 'mysql', 'sqlite'] as const)(
-  'on %s, claim and clean only read when there is nothing to do',
+  'on %s, `claim` and `clean` send only read queries when there is nothing to do',
   async (dialect) => {
     const { database, sent } = scriptedDatabase(dialect);
     const table = new TransactionTable(database);
@@ -169,7 +169,7 @@ it.each(['postgres', 'mysql', 'sqlite'] as const)(
 it.each([
   ['postgres', /READ COMMITTED,UPDATE.*,SELECT transaction_id.*,COMMIT/s],
   ['mysql', /START TRANSACTION,UPDATE.*,SELECT transaction_id.*SHARE MODE,COMMIT/s],
-] as const)('suspend in %s reads the latest records while it locks the row', async (dialect, expected) => {
+] as const)('`suspend` in %s reads the latest records while it locks the row', async (dialect, expected) => {
   const { database, sent } = scriptedDatabase(dialect, { 'AND token =': [{}], ROW_COUNT: [{ changed: 1 }] });
   await new TransactionTable(database).suspend('a', 2, { dueInMs: 9 }, ['paid']);
   expect(sent.join()).toMatch(expected);

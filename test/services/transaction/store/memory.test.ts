@@ -8,7 +8,7 @@ storeConformance('a store in memory', () => {
   return { store: new MemoryTransactionStore({ clock }), pass: (ms) => clock.run(ms) };
 });
 
-it('rejects transactions beyond maxTransactions until old transactions are deleted', async () => {
+it('the memory store rejects transactions beyond maxTransactions until old transactions are deleted', async () => {
   const store = new MemoryTransactionStore({ maxTransactions: 1 });
   const create = (id: string) => store.create({ id, name: 'transfer', input: '', dueInMs: 0 });
   await create('first');
@@ -18,14 +18,14 @@ it('rejects transactions beyond maxTransactions until old transactions are delet
   await expect(create('second')).resolves.toBeNull();
 });
 
-it('counts finished transactions against maxTransactions', async () => {
+it('the memory store counts finished transactions against maxTransactions', async () => {
   const store = new MemoryTransactionStore({ maxTransactions: 2 });
   const create = (id: string) => store.create({ id, name: 'transfer', input: '', state: 'committed', dueInMs: 0 });
   for (const id of 'aba') await create(id);
   await expect(create('c')).rejects.toMatchObject({ code: 'overloaded' });
 });
 
-it('reports the maximum age and overdue time, even if they belong to different transactions', async () => {
+it('`count` reports the maximum age and overdue time, even from different transactions', async () => {
   const clock = new VirtualClock();
   const store = new MemoryTransactionStore({ clock });
   for (const dueInMs of [25, 3, 8]) {

@@ -11,7 +11,7 @@ const missingCalls = ['page', 'claimable', 'cleanable', 'listIds', 'overdueNames
 const storeWith = (calls: object) =>
   replicatedTransactions({ ...Object.fromEntries(missingCalls), get, ...calls } as never);
 
-it('falls back to reading histories when the members lack the `woken` query', async () => {
+it('a replicated store falls back to reading histories when the members lack the `woken` query', async () => {
   const store = storeWith({
     woken: refuse('unknown-function'),
     get: async ([name]: string[]) => [{ steps: [{ name }] }],
@@ -19,7 +19,7 @@ it('falls back to reading histories when the members lack the `woken` query', as
   expect(await store.woken!([...'abc'].map((id) => ({ id, wakeOn: ['a', 'c'] })))).toEqual(['a', 'c']);
 });
 
-it('claim omits a transaction that another owner has taken in the meantime', async () => {
+it('`claim` omits a transaction that another owner has taken in the meantime', async () => {
   const claim = vi.fn(async () => ['a', 'taken', 'c']);
   expect(await storeWith({ claim }).claim({ owner: 'me', names: ['n'], leaseMs: 70, limit: 3 })).toEqual(
     await get(['a', 'c']),
@@ -30,7 +30,7 @@ it('claim omits a transaction that another owner has taken in the meantime', asy
 it.each([
   [true, null],
   [false, { id: 'a', owner: 'me' }],
-])('create returns a transaction only if it already existed (new: %s)', async (isNew, found) => {
+])('`create` returns a transaction only if it already existed (new: %s)', async (isNew, found) => {
   expect(await storeWith({ create: async () => isNew }).create({ id: 'a', name: 'n', input: '1', dueInMs: 0 })).toEqual(
     found,
   );
@@ -65,12 +65,15 @@ it.each([
   ['unknown-function', 'paid', true, [3_600_000, 0]],
   ['command-unavailable', 'sent', true, [3_600_000]],
   ['unknown-function', 'paid', false, [3_600_000]],
-])('suspend falls back to updates after %s (record: %s, allowed: %s)', async (code, name, isAllowed, dues) => {
-  const update = vi.fn(async () => isAllowed);
-  const store = storeWith({ suspend: refuse(code), update, get: async () => [{ steps: [{ name }] }] });
-  expect(await store.suspend!('a', 3, { dueInMs: 1e9 }, ['paid'])).toBe(isAllowed);
-  expect(update.mock.calls).toEqual(dues.map((dueInMs) => ['a', 3, { dueInMs }]));
-});
+])(
+  '`suspend` falls back to `update` after the error %s (stored step: %s, update accepted: %s)',
+  async (code, name, isAllowed, dues) => {
+    const update = vi.fn(async () => isAllowed);
+    const store = storeWith({ suspend: refuse(code), update, get: async () => [{ steps: [{ name }] }] });
+    expect(await store.suspend!('a', 3, { dueInMs: 1e9 }, ['paid'])).toBe(isAllowed);
+    expect(update.mock.calls).toEqual(dues.map((dueInMs) => ['a', 3, { dueInMs }]));
+  },
+);
 
 it('a timeout does not trigger the fallback for older members', async () => {
   await expect(storeWith({ page: refuse('timeout') }).get('a')).rejects.toMatchObject({ code: 'timeout' });
@@ -81,7 +84,7 @@ it('overdueNames falls back to `count` on older members', async () => {
   expect(await storeWith({ count }).overdueNames!(5)).toEqual(['6']);
 });
 
-it('list omits transactions that finished or recovered between its two queries', async () => {
+it('`list` omits transactions that finished or recovered between its two queries', async () => {
   const items = [
     { id: 'a', state: 'aborted', problem: 'stuck' },
     { id: 'b', state: 'open', problem: null },
@@ -91,7 +94,7 @@ it('list omits transactions that finished or recovered between its two queries',
   expect(await store.list({ stuck: true })).toEqual([items[2]]);
 });
 
-it('works on a wrapper that has only the calls of release 0.2.0', async () => {
+it('`replicatedTransactions` works with a state that has only the methods of release 0.2.0', async () => {
   const store = replicatedTransactions({
     get,
     claim: async () => ['a'],

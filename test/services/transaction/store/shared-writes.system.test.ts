@@ -24,7 +24,7 @@ onEachServer('TransactionTable writes on a database server', (here) => {
     expect([allowed, claimed.filter(({ state }) => state === 'open')]).toEqual([[true, true, true, true], []]);
   });
 
-  it('suspend sees an event that commits after it began, even at REPEATABLE READ', async () => {
+  it('`suspend` sees an event that commits after it began, even at REPEATABLE READ', async () => {
     const [id] = newIds(1) as [string];
     const sender = new TransactionTable(here.database);
     await create(sender, id);

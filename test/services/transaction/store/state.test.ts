@@ -36,7 +36,7 @@ afterAll(() => cluster.crash('a'));
 
 storeConformance('a replicated store of one member', () => ({ store, pass: (ms) => cluster.clock.run(ms) }));
 
-it('clean counts a twice-finished transaction once, and respects its limit', async () => {
+it('`clean` counts a twice-finished transaction once, and respects its limit', async () => {
   await store.clean(0);
   for (const id of 'abc') await store.create({ id, name: 'cleaned', input: '', dueInMs: 0 });
   for (const id of 'abca') {
@@ -46,7 +46,7 @@ it('clean counts a twice-finished transaction once, and respects its limit', asy
   expect([await store.clean(0, 2), await store.clean(0, 2)]).toEqual([2, 1]);
 });
 
-it('rejects a step with an invalid name', async () => {
+it('`update` rejects a step with an invalid name', async () => {
   await expect(store.update('a', 1, { steps: [{ name: '\0', value: '' }] })).rejects.toMatchObject({ option: 'step' });
 });
 

@@ -51,7 +51,7 @@ onDatabases(ALL_SERVERS, 'an XA branch', (here) => {
     expect(await xa.prepared()).toEqual([]);
   });
 
-  it('confirm and cancel are idempotent, even when called concurrently', async () => {
+  it('`confirm` and `cancel` are idempotent, even when called concurrently', async () => {
     const [done, undone] = [await start(), await start()];
     await credit.run(done);
     await Promise.all([credit.confirm(done), credit.confirm(done), credit.confirm(done)]);

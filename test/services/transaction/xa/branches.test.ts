@@ -86,7 +86,7 @@ describe.each(['postgres', 'mysql'] as const)('an XA branch on a mock %s server'
     expect(await codeOf(markerBranch('a').run(contextOf('a')))).toBe('branch-ended');
   });
 
-  it('settle rolls a branch back only if the transaction and branch names both match', async () => {
+  it('`settle` rolls a branch back only if the transaction and branch names both match', async () => {
     await leavePrepared('a');
     const id = (await xa.prepared())[0]!;
     for (const other of [{ branch: 'other' }, { transaction: 'other' }])
@@ -102,7 +102,7 @@ describe.each(['postgres', 'mysql'] as const)('an XA branch on a mock %s server'
     expect(await server.settle(xa.recover({ store, olderThanMs: 0 }))).toMatchObject([{ state: 'rolled-back' }]);
   });
 
-  it('cancel succeeds even if the name is too long to prepare', async () => {
+  it('`cancel` succeeds even if the name is too long to prepare', async () => {
     expect(await codeOf(markerBranch('a').cancel(contextOf('é'.repeat(40))))).toBe('ok');
   });
 
@@ -154,7 +154,7 @@ describe.each(['postgres', 'mysql'] as const)('an XA branch on a mock %s server'
     expect(await xa.prepared()).toMatchObject([{ transaction: 'a' }]);
   });
 
-  it('cancel waits for running work until it times out or its signal aborts', async () => {
+  it('`cancel` waits for running work until it times out or its signal aborts', async () => {
     const [done, controller, reason] = [new Latch(), new AbortController(), new Error('given up')];
     const branch = xa.branch(() => done.comes);
     const running = branch.run(contextOf('a'));
@@ -196,7 +196,7 @@ describe.each(['postgres', 'mysql'] as const)('an XA branch on a mock %s server'
     expect([await recover({}), server.markers]).toEqual([['failed'], ['c']]);
   });
 
-  it('settle cannot change its decision, even if the first attempt failed', async () => {
+  it('`settle` cannot change its decision, even if the first attempt failed', async () => {
     await leavePrepared('a');
     const id = (await xa.prepared())[0]!;
     expect(await codeOf(xa.settle({ ...id, coordinator: 'other' }, 'abort', 'ann'))).toBe('not-prepared');
@@ -225,7 +225,7 @@ describe.each(['postgres', 'mysql'] as const)('an XA branch on a mock %s server'
 it.each([
   ['55000', 'prepare-disabled'],
   ['53200', 'overloaded'],
-])('translates the PostgreSQL error %s from PREPARE', async (code, explained) => {
+])('an XA branch maps the PostgreSQL error %s from PREPARE to its own error code', async (code, explained) => {
   start('postgres');
   server.before = (text) => {
     if (text.startsWith('PREPARE')) throw Object.assign(new Error('no'), { code });
@@ -238,7 +238,7 @@ it('an XA branch fails on PostgreSQL if its work ends the transaction', async ()
   expect(await codeOf(xa.branch((query) => query('ROLLBACK')).run(contextOf('a')))).toBe('transaction-over');
 });
 
-it('pins at most maxKept MySQL connections, and none for a while after a slow decision', async () => {
+it('XA branches hold at most `maxKept` MySQL connections, and none shortly after a slow decision', async () => {
   start('mysql', 1);
   const closedBy = async (name: string): Promise<number> => {
     const before = server.closed;
