@@ -45,7 +45,7 @@ const shares = new WeakMap<KnownPool, { readonly inPool: PoolShare; readonly ext
  *
  * @param signal - marked with `markAsMaintenance` for a renewal, which load must not starve
  */
-export function forCall(database: Database, signal?: AbortSignal): Database {
+export function scopeToCall(database: Database, signal?: AbortSignal): Database {
   const pool = knownPoolOf(database);
   if (pool === undefined) return database;
   if (!shares.has(pool)) {

@@ -4,7 +4,10 @@ import type { SqlDialect } from './database.js';
  * Column types that round-trip exactly. Names compare byte by byte, including trailing spaces. MySQL gets binary types,
  * because it would convert text to the connection's character set.
  */
-export function exactTypes(dialect: SqlDialect, maxNameBytes = 512): { readonly name: string; readonly text: string } {
+export function exactTextTypes(
+  dialect: SqlDialect,
+  maxNameBytes = 512,
+): { readonly name: string; readonly text: string } {
   if (dialect === 'mysql') return { name: `varbinary(${maxNameBytes})`, text: 'longblob' };
   return { name: dialect === 'postgres' ? 'text COLLATE "C"' : 'text', text: 'text' };
 }

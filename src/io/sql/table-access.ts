@@ -11,7 +11,7 @@ import { UNQUALIFIED, currentQualifier, locate, qualifyTables, qualifierIn, type
 import { poolOf, setsUpConnections } from './pools.js';
 import { postgresError } from './postgres-errors.js';
 import { rowsOf, type DriverQuery, type Query } from './query.js';
-import { forCall } from './pool-share.js';
+import { scopeToCall } from './pool-share.js';
 
 /** The server aborts a transaction that is idle for this many seconds, which releases its locks. */
 const IDLE_TIMEOUT_S = 3;
@@ -154,7 +154,7 @@ export class TableAccess<Session> {
     work: Work<Session, Result>,
     outcomeIfLost: Outcome = 'failed',
   ): Promise<Result> {
-    const database = forCall(this.database, signal);
+    const database = scopeToCall(this.database, signal);
     return this.#guard(
       signal,
       () => outcomeIfLost,
@@ -164,7 +164,7 @@ export class TableAccess<Session> {
 
   /** Runs PostgreSQL statements in autocommit mode, so that a frozen process holds no lock. */
   autocommit<Result>(signal: AbortSignal | undefined, work: Work<Session, Result>): Promise<Result> {
-    const database = forCall(this.database, signal);
+    const database = scopeToCall(this.database, signal);
     let outcome: Outcome = 'failed';
     const run = this.#withSession(signal, (session) => ((outcome = 'unknown'), work(session)));
     return this.#guard(
@@ -183,7 +183,7 @@ export class TableAccess<Session> {
     work: Work<Session, Result>,
     outcomeIfLost: Outcome = 'failed',
   ): Promise<Result> {
-    const database = forCall(this.database, signal);
+    const database = scopeToCall(this.database, signal);
     return this.#guard(
       signal,
       () => outcomeIfLost,
@@ -261,7 +261,7 @@ export class TableAccess<Session> {
   }
 
   async #prepare(isExplicit = false): Promise<void> {
-    const database = forCall(this.database);
+    const database = scopeToCall(this.database);
     const { what, isDurable = false, aroundCreation = (create) => create() } = this.#tables;
     await database.connection(async (query) => {
       await checkServer(database.dialect, query, what);

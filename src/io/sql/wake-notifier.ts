@@ -4,7 +4,7 @@ import { systemRandomId } from '../../base/core/system.js';
 import { pauseInBackground, unlessAborted, WakeablePause, withLimit } from '../../base/waiting/index.js';
 import type { Connections } from './table-access.js';
 import type { Listen } from './listen.js';
-import { forCall } from './pool-share.js';
+import { scopeToCall } from './pool-share.js';
 import { sql } from './template.js';
 
 /** The LISTEN/NOTIFY channel that reaches engines in other processes. */
@@ -47,7 +47,7 @@ export class WakeNotifier {
       withLimit(
         { clock: database.clock, timeoutMs: PROBE_INTERVAL_MS, what: 'NOTIFY', letsProcessEnd: true },
         (signal) =>
-          forCall(database, signal).connection((query) =>
+          scopeToCall(database, signal).connection((query) =>
             sql`SELECT pg_notify(${name}::text, value) FROM json_array_elements_text(${JSON.stringify(messages)}::text::json)`.run(
               'postgres',
               query,

@@ -129,8 +129,8 @@ export class ClockCheck {
   }
 
   /**
-   * How far a member's clock is ahead. Any reading between request and response counts as 0, so latency never looks
-   * like skew.
+   * How far a member's clock is ahead. The result is 0 if the member's time lies between the local times of the request
+   * and the response, so latency never looks like skew.
    */
   async #aheadMs(member: NodeId): Promise<number | null> {
     const { time, timeOf } = this.#options;

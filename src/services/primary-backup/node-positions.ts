@@ -44,8 +44,8 @@ export class AppliedPosition {
   }
 
   /**
-   * The last index of an epoch. Returns 0 if neither the log nor the record has the epoch: it left no entries, or is
-   * too old to be listed.
+   * The last index of an epoch. Returns 0 if neither the log nor the store's epoch record has the epoch: it left no
+   * entries, or is too old to be listed.
    */
   #endOf(state: PrimaryBackupState, epoch: number): number {
     const end = endOfEpoch(state, epoch);

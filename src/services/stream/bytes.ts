@@ -73,7 +73,7 @@ export function textOfData(data: string): string {
   return data.startsWith(PREFIX) ? lossyText(unescapeValue(data)) : data;
 }
 
-/** Maps any key to a distinct string of at most 255 bytes, which preserves per-key ordering. */
+/** Maps any key to a string of at most 255 bytes. Equal keys get equal strings, which preserves per-key ordering. */
 export function shortKey(key: Value): string {
   const text = plainText(key);
   if (text !== undefined && byteLength(key) <= MAX_KEY_BYTES) return text;

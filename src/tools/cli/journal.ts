@@ -8,7 +8,7 @@ import type { EncryptionOptions } from '../../io/storage/encrypted/keyring.js';
 import {
   backupFileJournal,
   backUpTruncated,
-  copyAttached,
+  copyAttachedFiles,
   openJournalBackup,
   type JournalBackup,
 } from '../../io/storage/file/backup.js';
@@ -79,7 +79,7 @@ async function restore(command: RestoreCommand, print: Print, layer: FileLayer):
     for (const node of Object.keys(command.members)) {
       const directory = join(target, directoryOf(node));
       groups = await seedMemberJournal(backup, `${directory}.unfinished`, node, command, { encryption, layer });
-      await copyAttached(command.backup, `${directory}.unfinished`, layer);
+      await copyAttachedFiles(command.backup, `${directory}.unfinished`, layer);
       directories.push(directory);
     }
     // Rename the directories only once all are complete, because journals from two different restores must not be

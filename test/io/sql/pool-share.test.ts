@@ -10,7 +10,7 @@ import { postgresDatabase } from '../../../src/io/sql/drivers.js';
 import { killStatement } from '../../../src/io/sql/kill-statement.js';
 import { RevocableConnection } from '../../../src/io/sql/revocable-connection.js';
 import { registerPool } from '../../../src/io/sql/pools.js';
-import { withSeparateShare, forCall } from '../../../src/io/sql/pool-share.js';
+import { withSeparateShare, scopeToCall } from '../../../src/io/sql/pool-share.js';
 
 /** Creates a mock `pg` pool whose statements block until the test answers them. */
 function setUp(max: number) {
@@ -42,7 +42,7 @@ function setUp(max: number) {
   }
   const pool = new Pool();
   const send = (name: string, signal?: AbortSignal) =>
-    forCall(postgresDatabase(pool, { clock }), signal)
+    scopeToCall(postgresDatabase(pool, { clock }), signal)
       .connection((query) => query(`${name} 1`))
       .catch((error: unknown) => error);
   const call = (name: string) => {
@@ -168,7 +168,7 @@ it('a renewal that acquires two connections at once releases both', async () => 
     connect,
     connectExtra: connect,
   });
-  const renewal = forCall(database, markAsMaintenance(new AbortController().signal)).connection((query) =>
+  const renewal = scopeToCall(database, markAsMaintenance(new AbortController().signal)).connection((query) =>
     query('SELECT 1'),
   );
   await clock.run(200);

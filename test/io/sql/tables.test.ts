@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createMissing, hasTable } from '../../../src/io/sql/create.js';
-import { createTableSql, exactTypes } from '../../../src/io/sql/schema.js';
+import { createTableSql, exactTextTypes } from '../../../src/io/sql/schema.js';
 import { SqlSession } from '../../../src/io/sql/session.js';
 import { SqlTable } from '../../../src/io/sql/table.js';
 import { sql } from '../../../src/io/sql/template.js';
@@ -44,8 +44,11 @@ it('`createMissing` creates MySQL tables with InnoDB, then restores the default 
   expect(log.join()).toMatch(/InnoDB.*CREATE TABLE.*default_storage_engine = @quorate_engine/);
 });
 
-it('`exactTypes` returns column types that compare names bytewise', () => {
-  expect([exactTypes('mysql', 77).name, exactTypes('postgres').name]).toEqual(['varbinary(77)', 'text COLLATE "C"']);
+it('`exactTextTypes` returns column types that compare names bytewise', () => {
+  expect([exactTextTypes('mysql', 77).name, exactTextTypes('postgres').name]).toEqual([
+    'varbinary(77)',
+    'text COLLATE "C"',
+  ]);
 });
 
 it.each([

@@ -11,7 +11,13 @@ import {
   type FileLayer,
   type JournalError,
 } from '../../../src/entries/storage/file.js';
-import { backUp, copyAttached, copyJournal, backupSourceOf, writeBackup } from '../../../src/io/storage/file/backup.js';
+import {
+  backUp,
+  copyAttachedFiles,
+  copyJournal,
+  backupSourceOf,
+  writeBackup,
+} from '../../../src/io/storage/file/backup.js';
 import { freeze, type DirectoryAccess } from '../../../src/io/storage/file/frozen-files.js';
 import { load, withFrozenJournal } from '../../../src/io/storage/file/inspect.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
@@ -362,12 +368,12 @@ it('a failed backup leaves a pre-existing target directory empty', async () => {
   expect(await readdir(target)).toEqual([]);
 });
 
-it('`copyAttached` copies every `.records` file of a journal to the target directory', async () => {
+it('`copyAttachedFiles` copies every `.records` file of a journal to the target directory', async () => {
   const directory = await temporaryDirectory();
   const target = await temporaryDirectory();
   await openForTest(directory);
   for (const name of ['1', '2', '3']) await writeFile(join(directory, `${name}.records`), name);
-  await copyAttached(directory, target, nodeFileLayer);
+  await copyAttachedFiles(directory, target, nodeFileLayer);
   expect(await snapshot(target)).toEqual({ '1.records': btoa('1'), '2.records': btoa('2'), '3.records': btoa('3') });
 });
 

@@ -93,7 +93,7 @@ export async function backupSourceOf(store: JournalState): Promise<BackupSource>
 /**
  * Copies a backup's attached stream record files into the directory of a journal that is bootstrapped from the backup.
  */
-export function copyAttached(backup: string, to: string, layer: FileLayer): Promise<void> {
+export function copyAttachedFiles(backup: string, to: string, layer: FileLayer): Promise<void> {
   return withFrozenJournal(checkDirectory('directory', backup), async (store) => {
     const files = await openAttachedFiles(store);
     for (const file of files) await copyFile(layer, file, join(to, file.name));

@@ -20,7 +20,7 @@ const COPY_BYTES = 1024 * 1024;
 
 /**
  * Rebuilds the in-memory state from a journal's files, truncates a torn last write, and removes the `unfinished` files.
- * If it throws, no file has changed.
+ * No file changes until the whole journal has been validated.
  *
  * If a process crashed before its fsync, the data read here may exist only in the page cache. It is about to be treated
  * as durable, so it is synced first: the directory before superseded files are removed, and the last batch before any

@@ -94,8 +94,8 @@ function rejoin(server: Server, identity: string, position: Position): void {
 }
 
 /**
- * Admits this server once enough members know its journal, or the leader lets it rejoin with a new journal. Denies this
- * server if any voter knows it by a different journal.
+ * Admits this server once enough members have recorded its journal's id, or the leader lets it rejoin with a new
+ * journal. Denies this server if any voter has recorded a different journal id for it.
  */
 export function handleIntroductionReply(server: Server, from: NodeId, reply: IntroductionReply): void {
   const { state } = server;

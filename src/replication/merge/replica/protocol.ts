@@ -15,7 +15,7 @@ export type MergeCommand =
    * `ForgottenRuns`.
    */
   | { readonly type: 'question'; readonly number: number }
-  /** Compares with all peers, to get their values or to hand over this replica's values. */
+  /** Runs anti-entropy with all peers, to get their values or to hand over this replica's values. */
   | { readonly type: 'join' | 'leave' }
   /** A part of the transfer to a peer was too large to send. */
   | { readonly type: 'too-large'; readonly peer: NodeId }

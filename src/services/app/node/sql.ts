@@ -5,7 +5,7 @@ import type { Database } from '../../../io/sql/database.js';
 import { prepareTables } from '../../../io/sql/format.js';
 import { qualifierIn } from '../../../io/sql/locate.js';
 import { knownPoolOf, shareOf } from '../../../io/sql/pools.js';
-import { withSeparateShare, forCall } from '../../../io/sql/pool-share.js';
+import { withSeparateShare, scopeToCall } from '../../../io/sql/pool-share.js';
 import { SqlRateLimiter } from '../../../traffic/resilience/fleet/sql-rate-limiter.js';
 import { limitTable } from '../../../traffic/resilience/fleet/sql-store.js';
 import { postgresStoreOn } from '../../coordination/postgres/connect.js';
@@ -97,5 +97,5 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
 
 /** Creates an optional table, and ignores errors. The table's first user retries, and reports any failure. */
 function createIfAllowed(database: Database, schema: readonly string[]): Promise<void> {
-  return prepareTables(forCall(database), schema).catch(() => {});
+  return prepareTables(scopeToCall(database), schema).catch(() => {});
 }

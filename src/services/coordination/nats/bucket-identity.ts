@@ -37,7 +37,7 @@ export class BucketIdentity {
   replicas: number | undefined;
   readonly #options: BucketIdentityOptions;
   #created: string | undefined;
-  /** The sequence of this process's last write. A server that reports a lower sequence is stale. */
+  /** The sequence of this process's last write. A server that reports a lower sequence is stale or has lost data. */
   #lastWritten = 0;
 
   constructor(options: BucketIdentityOptions) {

@@ -3,7 +3,7 @@ import type { Connections } from '../../../io/sql/table-access.js';
 import type { Database } from '../../../io/sql/database.js';
 import { withSnakeCaseColumns } from '../../../io/sql/query.js';
 import { isReadOnly } from '../../../io/sql/postgres-errors.js';
-import { forCall } from '../../../io/sql/pool-share.js';
+import { scopeToCall } from '../../../io/sql/pool-share.js';
 import type { PoolOptions } from './connections.js';
 import type { LazyQuery, Pool, PostgresQuery } from './statements.js';
 
@@ -60,7 +60,7 @@ export function queryOf(database: Database): LazyQuery {
   if (dialect !== 'postgres')
     throw new InvalidOptionError('database', dialect ?? typeof database, 'what postgresDatabase(pool) returns');
   return (text, values, signal) =>
-    forCall(database, signal)
+    scopeToCall(database, signal)
       .connection(async (query, discard) => {
         signal.throwIfAborted(); // the wait for a connection may have been long
         try {

@@ -68,6 +68,7 @@ export class RedisEngine implements StoreEngine {
     const reply = (await this.#calls.run(signal, (callSignal) =>
       this.#connections.run(args, 'bytes', callSignal),
     )) as RedisReply;
+    // The script appends two revisions to every reply, so that a rollback of the server is detected.
     for (const revision of reply.slice(-2)) checkRevision(BigInt(textOf(revision)));
     return reply.slice(0, -2);
   }

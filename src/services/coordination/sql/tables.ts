@@ -1,7 +1,7 @@
 import { fromBase64 } from '../../../base/core/binary-text.js';
 import { compareKeys } from '../../../base/hashing/sharding/partition.js';
 import type { SqlDialect } from '../../../io/sql/database.js';
-import { createTableSql, exactTypes } from '../../../io/sql/schema.js';
+import { createTableSql, exactTextTypes } from '../../../io/sql/schema.js';
 import { NOTHING, SqlSession } from '../../../io/sql/session.js';
 import { MICROS } from '../../../io/sql/time.js';
 import { joinSql, raw, sql, textOf } from '../../../io/sql/template.js';
@@ -11,7 +11,7 @@ import { DEFAULT_CAPS, type Listing } from '../store.js';
 
 /** The statements that create the tables of a store. The entries table is created last. */
 export function storeSchemaOf(dialect: SqlDialect, prefix: string): readonly string[] {
-  const { name, text } = exactTypes(dialect, DEFAULT_CAPS.maxKeyBytes);
+  const { name, text } = exactTextTypes(dialect, DEFAULT_CAPS.maxKeyBytes);
   return [
     // The single row of this table is the global write lock.
     ...createTableSql(dialect, `${prefix}_head`, {

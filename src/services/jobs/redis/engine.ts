@@ -263,8 +263,8 @@ export class RedisJobEngine implements Engine.JobEngine {
   }
 
   /**
-   * Runs the script. While Redis is out of memory, evicts done jobs and retries: only a few at first, since a single
-   * job may be large.
+   * Runs the script. While Redis is out of memory, evicts done jobs and retries. The first round evicts few jobs,
+   * because one large job may free enough memory.
    */
   async #run<Reply>(options: CallOptions | undefined, args: readonly ScriptArgument[]): Promise<Reply> {
     for (let round = 0; ; round++) {

@@ -1,5 +1,5 @@
 import type { SqlDialect } from '../../../io/sql/database.js';
-import { createTableSql, exactTypes } from '../../../io/sql/schema.js';
+import { createTableSql, exactTextTypes } from '../../../io/sql/schema.js';
 import { columnTypes } from '../../../io/sql/table.js';
 import type { JobState, Settlement } from '../engine.js';
 
@@ -66,7 +66,7 @@ const TABLES = ['queues', 'schedules', 'rates', 'sizes', 'notes', 'children', 'i
 export type Table = (typeof TABLES)[number];
 
 function columnsOf(dialect: SqlDialect): Readonly<Record<Table, string>> {
-  const { name, text } = exactTypes(dialect);
+  const { name, text } = exactTextTypes(dialect);
   const [queue, seq] = [`queue ${name} NOT NULL`, `seq ${columnTypes[dialect].serial}`];
   return {
     // A queue's row also serves as its lock.

@@ -1,6 +1,6 @@
 import type { SqlDialect } from '../../../io/sql/database.js';
 import type { Row } from '../../../io/sql/query.js';
-import { createTableSql, exactTypes, type TableShape } from '../../../io/sql/schema.js';
+import { createTableSql, exactTextTypes, type TableShape } from '../../../io/sql/schema.js';
 import type { Columns, SqlSession } from '../../../io/sql/session.js';
 import { columnTypes } from '../../../io/sql/table.js';
 import { numberOrNull, raw, textOf, textOrNull } from '../../../io/sql/template.js';
@@ -17,7 +17,7 @@ export type StreamSession = SqlSession<Table>;
  * statistics say.
  */
 function shapesOf(dialect: SqlDialect): Readonly<Record<Table, TableShape>> {
-  const { name, text } = exactTypes(dialect);
+  const { name, text } = exactTextTypes(dialect);
   const record = `appended_at bigint NOT NULL, version bigint, bytes integer NOT NULL, part ${name} NOT NULL, id ${name} NOT NULL,
     record_key ${name}, line ${name}, headers ${text} NOT NULL, data ${text} NOT NULL`;
   const byLine = ['line', 'line, version', 'line IS NOT NULL'] as const;

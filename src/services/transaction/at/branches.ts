@@ -86,7 +86,8 @@ export class AtBranches {
   /** Creates the tables that all branches share, if they are missing. `install` also creates them. */
   async createTables(): Promise<void> {
     await this.#fence.createTable();
-    // Create the shared tables in the current schema, because the triggers' helper tables are created there too.
+    // Create the tables in the connection's current schema, without looking for them elsewhere, because the triggers'
+    // helper tables are created there too.
     for (const table of this.#tables) await prepareTables(this.#database, table.schema);
   }
 

@@ -67,10 +67,10 @@ interface ParticipantRole extends Role<unknown, unknown, never, never> {
 }
 
 /**
- * A state machine whose node may be both coordinator and participant of a transaction. Messages to itself are delivered
+ * A state machine whose node may be both coordinator and participant of a transaction. Messages to itself loop back
  * within the same step, without waiting for the disk. That is safe because anything that leaves the node waits for all
- * earlier writes, including the first record. One timer runs a round of both roles every `retryMs` while any
- * transaction is open.
+ * earlier writes, including the write that such a message did not wait for. One timer runs a round of both roles every
+ * `retryMs` while any transaction is open.
  */
 export abstract class LoopingMachine<Message, Write, State extends RoundState> extends BaseMachine<
   Message,

@@ -7,7 +7,7 @@ import type { Database } from '../../../io/sql/database.js';
 import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
 import type { DriverQuery, Row } from '../../../io/sql/query.js';
 import { afterCommit } from '../../../io/sql/statements.js';
-import { forCall } from '../../../io/sql/pool-share.js';
+import { scopeToCall } from '../../../io/sql/pool-share.js';
 import { statement } from '../../../io/sql/statement.js';
 import { checkName, inAppSchema, limitOf, SqlTable, storableReason, type ColumnTypes } from '../../../io/sql/table.js';
 import { IN_XA } from '../xa/engine.js';
@@ -328,12 +328,12 @@ export class MessageTable {
   }
 
   async #write(text: string, ...values: readonly unknown[]): Promise<void> {
-    await autocommitWrite(forCall(this.database), (query) => this.run(query, text, ...values));
+    await autocommitWrite(scopeToCall(this.database), (query) => this.run(query, text, ...values));
   }
 
   async #select(text: string, ...values: readonly unknown[]): Promise<readonly StoredMessage[]> {
     await this.#table.checkFormat();
-    return (await forCall(this.database).connection((query) => this.run(query, text, ...values))).map(toMessage);
+    return (await scopeToCall(this.database).connection((query) => this.run(query, text, ...values))).map(toMessage);
   }
 
   protected run(query: DriverQuery, text: string, ...values: readonly unknown[]): Promise<readonly Row[]> {

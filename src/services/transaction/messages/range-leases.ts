@@ -3,7 +3,7 @@ import { encoder } from '../../../base/core/utf8.js';
 import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { Query, Row } from '../../../io/sql/query.js';
-import { forCall } from '../../../io/sql/pool-share.js';
+import { scopeToCall } from '../../../io/sql/pool-share.js';
 import { statement } from '../../../io/sql/statement.js';
 import { inAppSchema, SqlTable, type ColumnTypes } from '../../../io/sql/table.js';
 
@@ -51,7 +51,7 @@ export class RangeLeases {
 
   /** @param owner - a name that no other relay has */
   constructor(database: Database, table: string, owner: string, ttlMs: number, peers: PeerCallbacks = {}) {
-    this.#database = forCall(database);
+    this.#database = scopeToCall(database);
     this.#table = table;
     this.#owner = owner;
     this.#ttlMs = ttlMs;

@@ -3,7 +3,7 @@ import { markAsMaintenance } from '../../../io/client/engine-calls.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { knownPoolOf } from '../../../io/sql/pools.js';
 import type { Query } from '../../../io/sql/query.js';
-import { forCall } from '../../../io/sql/pool-share.js';
+import { scopeToCall } from '../../../io/sql/pool-share.js';
 import { statement } from '../../../io/sql/statement.js';
 import { NOW } from './bulk-writes.js';
 import { SharedWrites } from './shared-writes.js';
@@ -32,13 +32,14 @@ export function renewLeases(database: Database, renewal: Renewal): Promise<void>
     timeoutMs: Math.max(Math.ceil(renewal.leaseMs / 3), MIN_TIMEOUT_MS),
     what: 'the renewal of leases',
   };
-  return withLimit(limit, (signal) => write(forCall(database, markAsMaintenance(signal))));
+  return withLimit(limit, (signal) => write(scopeToCall(database, markAsMaintenance(signal))));
 }
 
 async function extend(dialect: SqlDialect, query: Query, renewal: Renewal): Promise<void> {
   const { table, owner, ids, leaseMs } = renewal;
   if (ids.length === 0) return;
   const run = (text: string) => statement(dialect, text)(query, owner, Math.ceil(leaseMs), ...ids);
+  // `due` is positive only while a transaction is unfinished.
   const owned = `owner = $1 AND due > 0 AND id IN (${ids.map((_, index) => `$${index + 3}`).join(', ')})`;
   const update = `UPDATE ${table} SET due = ${NOW[dialect]} + $2`;
   if (dialect !== 'postgres' || ids.length === 1) return void (await run(`${update} WHERE ${owned}`));

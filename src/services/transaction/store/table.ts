@@ -2,7 +2,7 @@ import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import type { Database } from '../../../io/sql/database.js';
 import { faultOf } from '../../../io/sql/errors.js';
 import { changedRows, type Query, type Row } from '../../../io/sql/query.js';
-import { forCall } from '../../../io/sql/pool-share.js';
+import { scopeToCall } from '../../../io/sql/pool-share.js';
 import { statement } from '../../../io/sql/statement.js';
 import { checkName, inAppSchema, SqlTable, tableOf } from '../../../io/sql/table.js';
 import {
@@ -117,7 +117,7 @@ export class TransactionTable implements TransactionStore {
       ],
       null,
     );
-    this.#calls = routes?.calls ?? forCall(database);
+    this.#calls = routes?.calls ?? scopeToCall(database);
     this.#renewals = routes?.renewals ?? database;
     this.#writes = new SharedWrites(this.#calls);
     this.#unforcedWrites = new SharedWrites(this.#calls);

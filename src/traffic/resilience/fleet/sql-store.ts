@@ -7,7 +7,7 @@ import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { faultOf } from '../../../io/sql/errors.js';
 import { prepared } from '../../../io/sql/prepared.js';
 import type { Query, Row } from '../../../io/sql/query.js';
-import { forCall } from '../../../io/sql/pool-share.js';
+import { scopeToCall } from '../../../io/sql/pool-share.js';
 import { statement, type Statement } from '../../../io/sql/statement.js';
 import { MAX_NAME_LENGTH, SqlTable } from '../../../io/sql/table.js';
 import { MICROS } from '../../../io/sql/time.js';
@@ -89,7 +89,7 @@ export class SqlStore implements LimitStore {
       if (byId.get(id)?.push(charge) === undefined) byId.set(id, [charge]);
     }
     await this.#table.checkFormat();
-    const database = forCall(this.#table.database, signal);
+    const database = scopeToCall(this.#table.database, signal);
     const rows = await this.#write(database, byId, capacity).catch(async (error: unknown) => {
       if (!isQuorateError(error, 'missing-table')) throw error;
       await this.#table.create();
