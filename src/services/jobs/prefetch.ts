@@ -64,7 +64,8 @@ export class PrefetchBuffer {
    * claim has been sent, so that the engine and the handlers work in parallel.
    */
   onClaimed({ jobs, nextInMs }: Claimed): void {
-    // The queue must be paused: otherwise `nextInMs` would be the lease expiry of the prefetched jobs.
+    // This response means that the queue is paused. Otherwise `nextInMs` would be the lease expiry of the prefetched
+    // jobs.
     if (jobs.length === 0 && nextInMs === null) this.dismissAll();
     else if (!this.#isSending) void this.#startAfterSending();
   }

@@ -104,8 +104,8 @@ const BYTES_PER_ENTRY = 16;
  */
 const BLOCK_BITS = 6;
 /**
- * All counters are halved after this many uses per block (20 per entry), so that old popularity decays. With earlier
- * halving, equally popular keys would differ by one and evict each other.
+ * All counters are halved after this many uses per block (20 per entry), so that old popularity decays. If they were
+ * halved sooner, the counts of equally popular keys would differ by one, and those keys would evict each other.
  */
 const USES_PER_BLOCK = 80;
 

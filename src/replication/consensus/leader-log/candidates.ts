@@ -65,7 +65,10 @@ export function endsBeforeJoin(
   return isBeforeJoining(state, options.id, { term, index });
 }
 
-/** Whether the candidate's log is at least as up-to-date as this server's log (section 5.4.1). */
+/**
+ * Whether the candidate's log is at least as up-to-date as this server's log (section 5.4.1), and does not end before
+ * this server joined.
+ */
 export function isUpToDate(server: Server, message: LastEntry): boolean {
   const { log } = server.state;
   if (endsBeforeJoin(server, message)) return false;

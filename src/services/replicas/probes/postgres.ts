@@ -81,9 +81,9 @@ function endOfLastRecord({ inserted, page, segment }: ProbeRow): number {
 }
 
 /**
- * Creates a function that forces a flush of lingering WAL. WAL that no commit follows, such as that of an open
- * transaction, can stay in the memory of a quiet primary for many seconds. All standbys would seem to lag. An empty
- * transaction with an id makes the server send it.
+ * Creates a function that forces a flush of lingering WAL. Until the next commit, WAL written by an open transaction,
+ * for example, can stay in the memory of a quiet primary for many seconds. All standbys would seem to lag. Committing
+ * an empty transaction that has a transaction id makes the primary send that WAL.
  */
 function createWalFlusher(): (query: Query, inserted: number, flushed: number, timeMs: number) => Promise<void> {
   let awaited = { index: 0, dueMs: Infinity };

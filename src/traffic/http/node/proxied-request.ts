@@ -20,6 +20,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   readonly request: IncomingMessage;
   /** When the current timeout (for the response headers, or the next body chunk) expires, by the pool's clock. */
   deadline = Infinity;
+  /** The position of this request in the `OpenList` of in-flight requests. */
   index = 0;
   protected readonly host: ProxyHost;
   protected body: BodyFraming;

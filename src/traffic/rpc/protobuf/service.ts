@@ -97,7 +97,7 @@ function oneOf(names: readonly string[]): string {
 
 /**
  * A service's methods by lowerCamelCase name. A method keeps its original name if the converted one is reserved or
- * taken.
+ * taken. A reserved original name gets a trailing `_`.
  */
 function methodsOf({ methods }: Service): Map<string, ServiceMethod> {
   const byName = new Map<string, ServiceMethod>();
