@@ -2,7 +2,7 @@ import { checkFewKeys, checkOptions } from '../core/options.js';
 import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
 import { jumpOfHash } from './jump.js';
 import { hashKey32, type KeyHash } from './key.js';
-import { LayoutHash, type Layout } from './layout-hash.js';
+import { LaidOut, type Layout } from './layout-hash.js';
 import { rankByRehashing } from './mix.js';
 
 /** Options of {@link JumpHash}. */
@@ -24,7 +24,7 @@ export interface JumpHashOptions {
  *
  * @throws InvalidOptionError
  */
-export class JumpHash extends LayoutHash {
+export class JumpHash extends LaidOut {
   constructor(nodes: NodesLike = [], options: JumpHashOptions = {}) {
     super(checkOptions('options', options).hash ?? hashKey32);
     checkFewKeys('JumpHash', options, 'hash');

@@ -24,7 +24,7 @@ const EMPTY: Layout = { first: () => 0, preferred: () => [] };
  * sorted nodes at the first lookup after a change, so consecutive changes share one rebuild. Nodes of weight 0 are left
  * out.
  */
-export abstract class LayoutHash implements ConsistentHash {
+export abstract class LaidOut implements ConsistentHash {
   /** The weight of each node. Not a `#private` field, so that `console.log` shows it. @internal */
   private readonly weightsByNode = new Map<string, number>();
   readonly #hash: LookupHash;

@@ -3,7 +3,7 @@ import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../core/
 import { checkSync } from '../core/callback-results.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, refuseBigint, type KeyHash } from './key.js';
-import { LayoutHash, type Layout } from './layout-hash.js';
+import { LaidOut, type Layout } from './layout-hash.js';
 import { mix32 } from './mix.js';
 
 const MAX_TABLE_SIZE = 0x100_0000;
@@ -52,7 +52,7 @@ export interface MaglevOptions {
  *
  * @throws InvalidOptionError
  */
-export class Maglev extends LayoutHash {
+export class Maglev extends LaidOut {
   /** How many slots the table has. */
   readonly tableSize: number;
   readonly #permutation: (node: string, tableSize: number) => MaglevPermutation;

@@ -1,7 +1,7 @@
 import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
 import { hashKey32, refuseBigint, type KeyHash } from './key.js';
-import { LayoutHash, type Layout } from './layout-hash.js';
+import { LaidOut, type Layout } from './layout-hash.js';
 import { derive32 } from './mix.js';
 import { PointCache, type Points } from './points.js';
 
@@ -30,7 +30,7 @@ export interface MultiProbeOptions {
  *
  * @throws InvalidOptionError
  */
-export class MultiProbe extends LayoutHash {
+export class MultiProbe extends LaidOut {
   readonly #probes: number;
   readonly #nodeHash: KeyHash;
   readonly #pointCache = new PointCache();

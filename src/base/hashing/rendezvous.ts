@@ -1,7 +1,7 @@
 import { checkFewKeys, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, refuseBigint, type KeyHash } from './key.js';
-import { LayoutHash, type Layout } from './layout-hash.js';
+import { LaidOut, type Layout } from './layout-hash.js';
 import { mix32 } from './mix.js';
 
 /** Options of {@link RendezvousHash}. */
@@ -23,7 +23,7 @@ export interface RendezvousHashOptions {
  *
  * @throws InvalidOptionError
  */
-export class RendezvousHash extends LayoutHash {
+export class RendezvousHash extends LaidOut {
   readonly #nodeHash: KeyHash;
 
   constructor(nodes: NodesLike = [], options: RendezvousHashOptions = {}) {

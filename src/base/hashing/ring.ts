@@ -3,7 +3,7 @@ import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, refuseBigint, type KeyHash } from './key.js';
-import { LayoutHash, type Layout } from './layout-hash.js';
+import { LaidOut, type Layout } from './layout-hash.js';
 import { hashSequence } from './hash-sequence.js';
 import { PointCache, type PointList, type Points } from './points.js';
 
@@ -16,7 +16,7 @@ export const MAX_POINTS = 2 ** 26;
  *
  * @group Inner
  */
-export abstract class Ring extends LayoutHash {
+export abstract class Ring extends LaidOut {
   readonly #pointCache = new PointCache();
   #ringLayout: RingLayout | null = null;
 
