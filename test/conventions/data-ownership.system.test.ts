@@ -52,23 +52,20 @@ it.each(services)('a %s data directory cannot be opened by another service, grou
   await (await open(options)).close();
 });
 
-it.each(services)(
-  'a %s directory reopens under a new group name only for the same service (never for streams)',
-  async (part, open) => {
-    const directory = await temporaryDirectory();
-    const { group: _, ...unnamed } = optionsFor(directory);
-    const first = await open(unnamed as MemberOptions);
-    await ('member' in first ? first.member : first).ready();
-    await first.close();
-    for (const group of ['labelled', 'unlabelled']) {
-      const options = optionsFor(directory, group);
-      for (const [, openOther] of services.filter(([name]) => name !== part || name === 'streams'))
-        await expect(openOther(options)).rejects.toMatchObject(mismatchError(group));
-      if (part !== 'streams') await (await open(options)).close();
-      await rm(join(directory, 'part.json'), { force: true });
-    }
-  },
-);
+it.each(services)('another service cannot open a %s data directory by using a new group name', async (part, open) => {
+  const directory = await temporaryDirectory();
+  const { group: _, ...unnamed } = optionsFor(directory);
+  const first = await open(unnamed as MemberOptions);
+  await ('member' in first ? first.member : first).ready();
+  await first.close();
+  for (const group of ['labelled', 'unlabelled']) {
+    const options = optionsFor(directory, group);
+    for (const [, openOther] of services.filter(([name]) => name !== part || name === 'streams'))
+      await expect(openOther(options)).rejects.toMatchObject(mismatchError(group));
+    if (part !== 'streams') await (await open(options)).close();
+    await rm(join(directory, 'part.json'), { force: true });
+  }
+});
 
 it('a joining member with a shared journal can restart before it is added to the cluster', async () => {
   const options = { ...optionsFor(await temporaryDirectory()), state, join: true, log() {} };

@@ -70,7 +70,7 @@ describe.each(['job', 'record', 'step', 'slot'] as const)('shutdown during a run
 
   const closed = ['store', 'jobs', 'streams', 'sagas'] as const;
   it.each(kind === 'step' ? closed.slice(0, 3) : closed)(
-    'keeps every service usable by the handler when a stop signal closes %s first',
+    'lets the handler keep using every service when a stop signal closes %s first',
     async (name) => {
       const { parts, endsWithin, used } = await openBusy();
       setStopping(() => true);
@@ -79,7 +79,7 @@ describe.each(['job', 'record', 'step', 'slot'] as const)('shutdown during a run
     },
   );
 
-  it('keeps every service usable by the handler while its app closes, and leaves other apps running', async () => {
+  it('lets the handler keep using every service while its app closes', async () => {
     const other = openParts();
     const { parts, endsWithin, closeAll, used } = await openBusy();
     expect(await endsWithin(6000, drainApp(parts).then(closeAll))).toBe(true);
@@ -202,7 +202,7 @@ it('an app finishes draining even if its saga store does not respond', async () 
   expect(await endsWithin(1500, drainApp(parts))).toBe(true);
 });
 
-it('a saga step that ignores its abort signal delays closing two services by 9 s in total', async () => {
+it('shutdown waits at most 9 s in total for a saga step that ignores its abort signal', async () => {
   const { clock, parts, handle, begin, endsWithin } = openParts();
   handle.mockImplementation(() => pause(clock, 15_000));
   await endsWithin(100, begin.step());

@@ -100,16 +100,13 @@ const scenarios: Record<string, FaultScenario> = {
   },
 };
 
-it.each(Object.keys(scenarios))(
-  'healthy work keeps completing while other work in the same service is faulty (%s)',
-  async (name) => {
-    const world = new World();
-    const done: string[] = [];
-    const work = scenarios[name]!(world, (one) => done.push(one));
-    for (let round = 0; round < 3; round++) {
-      void Promise.allSettled(['bad', 'good'].map(work));
-      await world.end(world.sleep(5000), 250);
-    }
-    expect(done).toEqual(['good', 'good', 'good']);
-  },
-);
+it.each(Object.keys(scenarios))('faulty work does not block healthy work in the same service (%s)', async (name) => {
+  const world = new World();
+  const done: string[] = [];
+  const work = scenarios[name]!(world, (one) => done.push(one));
+  for (let round = 0; round < 3; round++) {
+    void Promise.allSettled(['bad', 'good'].map(work));
+    await world.end(world.sleep(5000), 250);
+  }
+  expect(done).toEqual(['good', 'good', 'good']);
+});

@@ -20,7 +20,7 @@ async function countWarnings(act: () => unknown): Promise<number> {
 it.each([
   [9, 1],
   [10, 0],
-])('idempotency keys with a 10 ms TTL that are evicted after %i ms cause %i warning(s)', async (age, count) => {
+])('evicting idempotency keys %i ms into their 10 ms TTL logs %i warning(s)', async (age, count) => {
   const clock = new VirtualClock();
   const now = vi.spyOn(clock, 'now');
   const handle = idempotencyKeys({ clock, maxKeys: 1, ttlMs: 10 })(() => 1);

@@ -19,7 +19,7 @@ function kafkaReader() {
   return { clock, cluster, leaders: new Leaders(cluster, clock) };
 }
 
-it('a Kafka fetch names a partition once, limits its size, and asks only for committed records', async () => {
+it('a Kafka fetch request has no duplicate partitions, and uses a size limit and read-committed mode', async () => {
   const { clock, cluster, leaders } = kafkaReader();
   await drive(clock, Promise.all([0, 1, 2, 1].map((from) => leaders.fetch('t', 2, from, undefined))));
   expect(cluster.fetches).toMatchObject(

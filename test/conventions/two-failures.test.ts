@@ -15,7 +15,7 @@ describe.each(['first', 'last'])('two simultaneous failures, with the worse one 
   const inOrder = <const Value>(worse: Value, milder: Value): [Value, Value] =>
     position === 'first' ? [worse, milder] : [milder, worse];
 
-  it('an append keeps its `unknown` outcome when another partition fails definitively', async () => {
+  it('an append has the outcome `unknown` if one partition reports `unknown` and another `failed`', async () => {
     const clock = new VirtualClock();
     await using streams = memoryStreams({ clock, onError() {} });
     const events = streams.stream('events', { versioned: true, partitions: 64 });

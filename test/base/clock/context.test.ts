@@ -71,7 +71,7 @@ describe('a causal context', () => {
     expect(context).toEqual({ vector: { a: 6 }, beyond: {} });
   });
 
-  it('identifies the dots that a replica has not seen', () => {
+  it('`hasDot` returns false for events that the context does not contain', () => {
     const context = { vector: { a: 4, b: 1, c: 1, d: 14, e: 5, f: 2 }, beyond: {} };
     const dots = Object.entries({ a: 3, b: 2, d: 14, g: 22 });
     expect(dots.filter(([node, count]) => !hasDot(context, node, count))).toEqual([

@@ -22,7 +22,7 @@ describe('dotted versions', () => {
     expect(dottedVector(third)).toEqual({ a: 3 });
   });
 
-  it('a write that has read all siblings leaves a single value', () => {
+  it('a write replaces all concurrent values if the writer has read them all', () => {
     const both = mergeDotted(writeDotted({}, 'a', 'x', {}), writeDotted({}, 'b', 'y', {}));
     expect(dottedValues(both)).toEqual(['x', 'y']);
     expect(dottedValues(writeDotted(both, 'b', 'z', dottedVector(both)))).toEqual(['z']);

@@ -56,11 +56,14 @@ describe('ByteWriter and ByteReader', () => {
     expect(() => reader.end()).toThrow('2 bytes too many');
   });
 
-  it.each(['id', 'ix', 'i', 'idx', ''])('`ascii` returns the encoded string regardless of the hint %j', (likely) => {
-    expect(new ByteReader(Uint8Array.of(2, 0x69, 0x64)).ascii(likely)).toBe('id');
-  });
+  it.each(['id', 'ix', 'i', 'idx', ''])(
+    '`ascii` reads the correct string even when the caller predicts %j',
+    (likely) => {
+      expect(new ByteReader(Uint8Array.of(2, 0x69, 0x64)).ascii(likely)).toBe('id');
+    },
+  );
 
-  it('the writer rejects values that it would silently corrupt, and stays usable', () => {
+  it('the writer rejects values that cannot be encoded, and stays usable', () => {
     const writer = new ByteWriter();
     for (const text of ['x'.repeat(256), 'größe €']) expect(() => writer.ascii(text)).toThrow('at most 255 ASCII');
     expect(() => writer.block('text' as never)).toThrow('bytes is "text"; it must be a Uint8Array');
@@ -75,7 +78,7 @@ describe('ByteWriter and ByteReader', () => {
     expect(Object.getPrototypeOf(block)).toBe(Uint8Array.prototype);
   });
 
-  it('`begin` releases the buffer that grew for a huge message', () => {
+  it('`begin` shrinks the buffer after a huge message', () => {
     const writer = new ByteWriter();
     writer.block(new Uint8Array(5 << 20));
     const huge = writer.written().buffer.byteLength;

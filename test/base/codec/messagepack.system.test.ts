@@ -35,7 +35,7 @@ describe('messagePackCodec', () => {
     }
   });
 
-  it('round-trips more keys of equal length than the key cache holds', () => {
+  it('round-trips an object with enough keys to overflow the key cache', () => {
     const object = Object.fromEntries(Array.from({ length: 9000 }, (_, i) => [`key${1000 + i}`, i]));
     expect(codec.decode(codec.encode(object))).toEqual(object);
   });

@@ -49,7 +49,7 @@ describe('settings with changed sources, special names and unusual schemas', () 
     expect({}).not.toHaveProperty('polluted');
   });
 
-  it('accepts a schema that is a function and returns a non-promise thenable', async () => {
+  it('supports a callable schema whose `validate` returns a thenable', async () => {
     const result = { issues: [{ message: 'wrong' }] };
     const then = (resolve: (value: unknown) => void): void => resolve(result);
     const schema = Object.assign(() => {}, { '~standard': { version: 1, vendor: 'test', validate: () => ({ then }) } });
@@ -143,7 +143,7 @@ describe('name matching and type coercion', () => {
     },
   );
 
-  it("uses the schema's spelling for optional fields and in lists, but leaves record keys alone", async () => {
+  it("renames fields to the schema's spelling, but does not rename record keys", async () => {
     const values = { MaxSize: 1, isOn: true, servers: [{ port: 1 }, { PORT: 2 }], labels: { App: 'a', app: 'b' } };
     expect(await read(schema, values)).toEqual({
       maxSize: 1,
@@ -309,7 +309,7 @@ it('a config expands 200 references in one string without hitting the reference 
   expect(config.value.b).toBe('x'.repeat(200));
 });
 
-it('a long value that a schema quotes twice is redacted both times', async () => {
+it("a validation error redacts both occurrences of a long value in the schema's message", async () => {
   const schema = z.object({
     key: z
       .string()

@@ -189,7 +189,7 @@ describe('a config', () => {
 });
 
 describe('config edge cases', () => {
-  it('reports each distinct error, and reports it again if it recurs after a valid change', async () => {
+  it('reports an error again if the error recurs after a valid change', async () => {
     const source = new ChangingSource({ port: 1 });
     const { config, clock, errors } = await open([source]);
     for (const port of [70_000, 'x', 2, 'x']) {

@@ -38,7 +38,7 @@ describe('scaling with the number of settings', () => {
     expect(await checksOf(400)).toBeLessThan(1.1 * (await checksOf(120)));
   });
 
-  it('copies a group only once for several replacements, leaving the original unchanged', () => {
+  it('`createReplacer` copies its input only once for several replacements', () => {
     const given = Object.freeze({ all: Object.freeze({ a: '1', b: Object.freeze(['2']) }) });
     const replaceAt = createReplacer();
     const first = replaceAt(given, ['all', 'a'], 1);

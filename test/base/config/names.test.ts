@@ -58,7 +58,7 @@ describe('the keys of a record', () => {
     expect(await read(tenants, variable, written)).toEqual([{ 'big-corp': { maxSize: 5 } }, []]);
   });
 
-  it('similar keys stay separate, and a variable that matches both is rejected', async () => {
+  it('an environment variable that matches two similar keys is rejected', async () => {
     const two = [defaults({ a: { 'big-corp': {} } }), defaults({ a: { big_corp: {} } })];
     expect(Object.keys((await read(tenants, ...two))[0] as object)).toEqual(['big-corp', 'big_corp']);
     await expect(read(tenants, ...two, variable)).rejects.toThrow('matches several names');

@@ -32,18 +32,21 @@ it('a config applies each small change to a list or group, and reports the previ
   expect(config.status().version).toBe(values.length);
 });
 
-it.each(['watched', 'reloaded'])('a config ignores a %s source being briefly empty during a rewrite', async (how) => {
-  const source = new ChangingSource({ port: 1 });
-  const { clock, config, changes } = await open(source);
-  for (let i = 0; i < 3; i++) {
-    source.change({});
-    await clock.run(150);
-    source.change({ port: 1 });
-    if (how === 'reloaded') await config.reload();
-    await clock.run(1000);
-  }
-  expect(changes).toEqual([]);
-});
+it.each(['watched', 'reloaded'])(
+  'a config emits no change when a %s source is briefly empty during a rewrite',
+  async (how) => {
+    const source = new ChangingSource({ port: 1 });
+    const { clock, config, changes } = await open(source);
+    for (let i = 0; i < 3; i++) {
+      source.change({});
+      await clock.run(150);
+      source.change({ port: 1 });
+      if (how === 'reloaded') await config.reload();
+      await clock.run(1000);
+    }
+    expect(changes).toEqual([]);
+  },
+);
 
 it('a config watches each of its sources until it is closed', async () => {
   const sources = ['a', 'b', 'c'].map((name) => new ChangingSource({}, name));

@@ -69,7 +69,7 @@ describe('shell-style references', () => {
     await expect(read(defaults({ a: '${KEY:?ask Ann}' }))).rejects.toThrow('a (defaults): needs KEY: ask Ann');
   });
 
-  it('does not mistake a misspelled hyphenated name for a name with a default', async () => {
+  it('rejects the misspelled reference `max-siez` instead of reading `-siez` as a default', async () => {
     await expect(read(defaults({ a: '${max-siez}', maxSize: 5 }))).rejects.toThrow('an unknown setting');
   });
 
@@ -84,7 +84,7 @@ describe('shell-style references', () => {
   });
 
   it.each(['port', 'PORT'])(
-    'resolves a self-reference in the setting %s to the variable of that name',
+    'reads the environment variable `PORT` when the setting %s refers to its own name',
     async (name) => {
       const source = defaults({ [name]: '${PORT:8080}' });
       expect(await read(source)).toEqual({ value: { [name]: '8080' }, warnings: [] });
@@ -92,7 +92,7 @@ describe('shell-style references', () => {
     },
   );
 
-  it('prefers the default of an unset variable to a setting with a similar name', async () => {
+  it('uses the default for an unset variable, even if a setting has a similar name', async () => {
     expect(await read(defaults({ port: 80, db: { port: '${PORT:5432}' }, url: 'h:${PORT}' }))).toEqual({
       value: { port: 80, db: { port: '5432' }, url: 'h:80' },
       warnings: [expect.stringMatching(/^db\.port .*PORT is not set/), expect.stringMatching(/^url .*PORT is not set/)],
@@ -178,7 +178,7 @@ describe('secret leak detection', () => {
     ['supplies the secret', () => defaults({ url: 'pg://${SET}@db', password: '${SET}' }), 1],
     ['supplies only part of the secret', () => defaults({ url: 'pg://${SET}', password: 'x${SET}' }), 0],
     ['is only tested for presence', () => defaults({ url: '${SET:+a}${password:+b}', password: '${SET}' }), 0],
-  ])('warns only if a secret is exposed, given a referenced variable that %s', async (_, source, count) => {
+  ])('warns only about real leaks when a referenced variable %s', async (_, source, count) => {
     const warnings: string[] = [];
     await using _config = await openConfig({
       schema,
@@ -212,10 +212,13 @@ describe('an environment variable', () => {
     await expect(openConfig({ schema, sources: [...sources, set({ HOSTS__2: 'd' })] })).rejects.toThrow('hosts (');
   });
 
-  it.each(['${base}', '{"host":"h"}'])('causes a warning when it replaces the group written as %s', async (db) => {
-    const { warnings } = await read(defaults({ base: { host: 'h' }, db }), set({ DB__PORT: '1' }));
-    expect(warnings).toEqual([expect.stringMatching(/^db \(defaults\): is replaced/)]);
-  });
+  it.each(['${base}', '{"host":"h"}'])(
+    'causes a warning when it replaces a whole group of settings defined as %s',
+    async (db) => {
+      const { warnings } = await read(defaults({ base: { host: 'h' }, db }), set({ DB__PORT: '1' }));
+      expect(warnings).toEqual([expect.stringMatching(/^db \(defaults\): is replaced/)]);
+    },
+  );
 
   it('keeps its leading zeros in a union that accepts a string', async () => {
     const login = z.object({ pin: z.union([z.string(), z.number()]), port: z.number() });

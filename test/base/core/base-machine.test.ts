@@ -55,7 +55,7 @@ describe('BaseMachine', () => {
     expect(machine.take()).toBe(NOTHING);
   });
 
-  it('holds messages and outputs for all writes of the same step, including later writes', () => {
+  it('delays messages and outputs until all writes of the same step are stored', () => {
     const { messages, outputs } = effectsOf(new ScriptedMachine({}), (machine) => {
       machine.send('b', 'hello');
       machine.output('done');
@@ -66,7 +66,7 @@ describe('BaseMachine', () => {
     expect(outputs).toEqual([{ output: 'done', after: 2 }]);
   });
 
-  it('holds effects for the writes of earlier steps', () => {
+  it('delays a message until the writes of earlier steps are stored', () => {
     const { messages } = effectsOf(
       new ScriptedMachine({}),
       (machine) => machine.write('one'),

@@ -6,7 +6,7 @@ it.each([
   [new Map([[1, 2]]), 1],
   [new Set(), 0],
   [{}, 0],
-])('warnOfJsonLoss on a value containing %o logs %i warnings', (part, count) => {
+])('given a value that contains %o, `warnOfJsonLoss` logs %i warning(s)', (part, count) => {
   const log = vi.fn();
   const value = [{ part }, 'more'];
   warnOfJsonLoss('the job', value, JSON.stringify(value), { log });

@@ -54,7 +54,7 @@ describe('checkOptionKeys', () => {
   });
 
   it.each(['secrets', 'secrett', 'sercet', 'SECRET', 'sharedSecret', 'ssl', 'TLS', 'tlsOptions', 'authToken', 'key'])(
-    'warns about the misnamed security option %s, for which checkProtectedKeys throws',
+    'warns about the misnamed security option %s, whereas `checkProtectedKeys` throws',
     (key) => {
       const warnings = catchWarnings();
       check({ [key]: 'a' });

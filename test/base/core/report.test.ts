@@ -39,7 +39,7 @@ describe('reporter', () => {
     expect(warnings.map(({ code }) => code)).toEqual([undefined, 'timeout', undefined, 'timeout']);
   });
 
-  it('throttles warnings separately for final (`isDead`) and retried failures, and counts repeats', () => {
+  it('throttles warnings about final failures separately from warnings about retried failures', () => {
     const warnings = catchWarnings();
     const clock = new VirtualClock();
     const report = reporter({ clock }, 'it failed', (isDead: boolean) => ({ isDead }));

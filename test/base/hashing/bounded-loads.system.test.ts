@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { BoundedLoads } from 'quorate/hashing';
 
 describe('BoundedLoads', () => {
-  it('falls back to the preferred node when only a node without virtual nodes has capacity', () => {
+  it("overloads the preferred node if the other node's weight rounds to zero", () => {
     // A weight of 0.001 times 160 virtual nodes rounds to zero.
     const bounded = new BoundedLoads(
       [

@@ -167,7 +167,7 @@ it.each<[string, (loads: BoundedLoads) => unknown, Record<string, number>]>([
   expect(Object.fromEntries(loads.loads)).toEqual(expected);
 });
 
-it('BoundedLoads keeps the preferred node if only nodes without virtual nodes have capacity', () => {
+it('`BoundedLoads` assigns no keys to an added node whose weight rounds to zero', () => {
   const placement = (nodes: Nodes) => new HashRing(nodes, { pointsPerNode: 1 });
   const loads = new BoundedLoads(['a'], { epsilon: 0, placement });
   loads.add('light', 0.4);

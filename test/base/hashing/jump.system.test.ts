@@ -3,7 +3,7 @@ import { JumpHash } from 'quorate/hashing';
 import { movedKeys, names } from './moved-keys.js';
 
 describe('JumpHash', () => {
-  it('moves the minimum of keys if the last node is removed, but most keys if the first is', () => {
+  it('moves few keys when the last node is removed, but most keys when the first node is removed', () => {
     const ten = new JumpHash(names(10));
     expect(movedKeys(ten, new JumpHash(names(9)))).toMatchObject({ extra: 0 });
     const withoutFirst = movedKeys(ten, new JumpHash(names(10).slice(1)));

@@ -31,7 +31,7 @@ describe('a ring', () => {
   it.each([
     [2 ** 32 - 1, ['a', 'a', 'b', 'b']],
     [2 ** 32 - 2, ['a', 'a', 'b', 'a']],
-  ])('wraps around after the last virtual node, placed at %i by a custom hash', (last, expected) => {
+  ])('wraps around to the start when the last virtual node is at position %i', (last, expected) => {
     const places: Record<string, number> = { 'a#0': 100, 'b#0': last, low: 50, middle: 101, at: 100 };
     const ring = new HashRing(['a', 'b'], { pointsPerNode: 1, hash: (key) => places[key as string] ?? 2 ** 32 - 1 });
     const keys = ['low', 'at', 'middle', 'high'];

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { TurnSchedule } from '../../../src/base/hashing/maglev.js';
 
-it('`TurnSchedule` does not read the weights of low-weight nodes on turns that skip them', () => {
+it('`TurnSchedule.nodesAt` does not scan all node weights on every turn', () => {
   let reads = 0;
   const weights = new Proxy([1000, ...new Array<number>(999).fill(1)], {
     get: (target, name, receiver): unknown => {
@@ -17,17 +17,14 @@ it('`TurnSchedule` does not read the weights of low-weight nodes on turns that s
   expect(turns.nodesAt(1000)).toHaveLength(1000);
 });
 
-it.each([0.1, 0.3, 0.35, 0.7])(
-  'TurnSchedule gives a node of weight %d the same turns as a naive per-turn check',
-  (weight) => {
-    for (const highest of [0.9, 1, 2.1]) {
-      const turns = new TurnSchedule([highest, weight], 200);
-      let due = 0;
-      for (let turn = 1; turn <= 100; turn++) {
-        const isDue = turn * weight >= due;
-        if (isDue) due += highest;
-        expect(turns.nodesAt(turn).includes(1)).toBe(isDue);
-      }
+it.each([0.1, 0.3, 0.35, 0.7])('`TurnSchedule` matches a naive implementation for a node of weight %d', (weight) => {
+  for (const highest of [0.9, 1, 2.1]) {
+    const turns = new TurnSchedule([highest, weight], 200);
+    let due = 0;
+    for (let turn = 1; turn <= 100; turn++) {
+      const isDue = turn * weight >= due;
+      if (isDue) due += highest;
+      expect(turns.nodesAt(turn).includes(1)).toBe(isDue);
     }
-  },
-);
+  }
+});

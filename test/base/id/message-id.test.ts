@@ -19,7 +19,7 @@ describe('messageIds', () => {
     expect([ids.next(), ids.next(), ids.next()]).toEqual([`${text}/1`, `${text}/2`, `${text}/3`]);
   });
 
-  it('shares one counter among all generators for a local gpid, whether object or string', () => {
+  it('shares one counter among all generators for the same local gpid', () => {
     const gpid = localGpid({ port: 1 });
     const generators = [gpid, localGpid({ port: 1 }), formatGpid(gpid)].map((one) => messageIds(one));
     const counted = [...generators, ...generators].map((ids) => parseMessageId(ids.next()).counter);

@@ -67,7 +67,7 @@ describe('tally', () => {
     expect(tally(majority(['a', 'b', 'c']), { a: false, x: false, y: false })).toBe('pending');
   });
 
-  it('reports a joint vote as lost once one group rejects it, before the other has voted', () => {
+  it('reports a joint vote as lost as soon as either group has a majority against', () => {
     const system = joint(majority(['a', 'b', 'c']), majority(['x', 'y', 'z']));
     expect(tally(system, { x: false, y: false })).toBe('lost');
     expect(tally(system, { a: true, b: true, x: false })).toBe('pending');

@@ -345,7 +345,7 @@ describe('aborting gather', () => {
     ['at the start', {}, ['a', 'b']],
     ['as a substitute', { first: ['a'], mayAsk: (member: NodeId) => member !== 'a' }, ['b']],
     ['by the hedge timer', { first: ['a', 'c'], hedgeAfterMs: 5 }, ['a', 'c', 'b']],
-  ])('sends no more requests after a request made %s aborts the signal', async (_, options, expected) => {
+  ])('stops sending requests if the signal aborts during a request sent %s', async (_, options, expected) => {
     const controller = new AbortController();
     const { clock } = new ScriptedMembers({});
     const asked: NodeId[] = [];

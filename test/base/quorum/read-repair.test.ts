@@ -76,7 +76,7 @@ describe('readRepair', () => {
     expect(written.map(([member, version]) => `${member} ${version}`)).toEqual(['b 2', 'c 2']);
   });
 
-  it('writes to more replicas when the stale responders are too few, fail or are slow', async () => {
+  it('writes back to additional replicas when needed to reach a write quorum', async () => {
     const systems = readWriteCounts(['a', 'b', 'c', 'd'], { read: 2, write: 3 });
     const few = await run({ a: [3, 1, 4], b: [7, 5, 1], c: [3, 9, 6], d: [3, 9, 1] }, systems);
     expect([few.value!.repaired, few.written]).toEqual([
@@ -134,7 +134,7 @@ describe('readRepair', () => {
     expect([stopped.error, stopped.clock.armed, stopped.aborted]).toEqual(['enough', 0, ['c', 'a']]);
   });
 
-  it('reads from `first` and hedges', async () => {
+  it('reads from the `first` members, and from another member after `hedgeAfterMs`', async () => {
     const options = { first: ['a'], hedgeAfterMs: 30 };
     const { at, value } = await run({ a: [7, 5, 1], b: [7, 99, 1], c: [7, 5, 1] }, three, options);
     expect([at, value]).toEqual([35, { value: 7, repaired: [] }]);

@@ -104,7 +104,7 @@ describe('sloppyQuorum', () => {
     expect(members.aborted.length).toBe(6);
   });
 
-  it('aborts requests to home nodes and fallbacks on the signal, and with `stopRest`', async () => {
+  it('aborts pending requests when the signal aborts or `stopRest` is set', async () => {
     const controller = new AbortController();
     const members = new ScriptedMembers(script('a:- b:- c:f1 x:-'));
     const { clock, request } = members;

@@ -182,7 +182,7 @@ describe('tree', () => {
     expect(quorumsOf(tree([...'abcd'], 3))).toEqual(['ab', 'ac', 'ad', 'bcd']);
   });
 
-  it('has its only member as the quorum when there is one member', () => {
+  it('a one-member tree has that member as its only quorum', () => {
     expect(quorumsOf(tree(['a']))).toEqual(['a']);
   });
 

@@ -37,7 +37,7 @@ describe('retryTemporary', () => {
     );
   });
 
-  it('makes its last error the `cause` of an enclosing withLimit timeout', async () => {
+  it('reports the last error as the `cause` when an enclosing `withLimit` times out', async () => {
     const clock = new VirtualClock();
     const call = withLimit({ clock, timeoutMs: 1000, what: 'the call' }, (signal) =>
       retryTemporary({ ...backoff, clock, signal }, () => Promise.reject(temporary)),

@@ -87,7 +87,7 @@ it('Deadlines cancels its timer on close', () => {
   expect(calls.counting.armed).toBe(0);
 });
 
-it('Deadlines purges answered calls queued behind an open call, and keeps the open calls', () => {
+it('`Deadlines` purges answered calls even while an earlier call is still pending', () => {
   const calls = new Calls();
   for (let call = 0; call < 1000; call++) {
     calls.add(call, 100 + call);

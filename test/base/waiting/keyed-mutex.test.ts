@@ -37,7 +37,7 @@ it('`KeyedMutex` reports the outcome `failed` for a call that times out in the q
   expect((await ends)[2]).toMatchObject({ reason: { code: 'timeout', outcome: 'failed' } });
 });
 
-it('`KeyedMutex` queues a new call behind a running call that was itself queued', async () => {
+it('`KeyedMutex` stays locked after the lock passes to a queued call', async () => {
   const clock = new VirtualClock();
   const turns = new KeyedMutex('calls');
   const first = turns.run('t', undefined, async () => {});

@@ -18,7 +18,7 @@ const errorOf = (call: Promise<unknown>): Promise<unknown> => call.catch((error:
 const reason = new Error('given up');
 
 describe('withLimit', () => {
-  it('rejects at the timeout without awaiting the action, and aborts it with the same error', async () => {
+  it("rejects on timeout, and aborts the action's signal with the timeout error", async () => {
     const clock = new VirtualClock();
     const action = vi.fn((_: AbortSignal) => never());
     const ended = errorOf(withLimit({ clock, timeoutMs: 100, what: 'the server' }, action));

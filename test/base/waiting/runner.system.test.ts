@@ -3,7 +3,7 @@ import { deferred } from '../../../src/base/waiting/index.js';
 import { Runner } from '../../../src/base/waiting/runner.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 
-it('Runner reports stuck handlers every minute, and replaces at most 1,000 at a time', async () => {
+it('`Runner` reports stuck handlers every minute, and calls `onStuck` for at most 1,000 at a time', async () => {
   const clock = new VirtualClock();
   const counts = { reports: 0, replaced: 0 };
   const runner = new Runner({ name: 'it', warnOnce() {}, clock, timeoutMs: 100, report: () => void counts.reports++ });

@@ -80,7 +80,7 @@ describe('a process without a signal handler of its own', () => {
     expect([stopped.join(''), exit.mock.calls, events.listenerCount(signal)]).toEqual(['cba', [[code]], 0]);
   });
 
-  it('reports components that fail or time out, stops the others, and waits for all', async () => {
+  it('stops the remaining components when a component fails or times out, and reports the errors', async () => {
     const { stopOnSignals, terminate, exitsWithin, stopSlowly } = await mockProcess();
     const onError = vi.fn();
     const last = vi.fn();

@@ -21,7 +21,7 @@ it('an onAbort callback can unregister another callback during the abort', () =>
   expect(second).not.toHaveBeenCalled();
 });
 
-it('onAbort removes its listener with the last callback, so that the signal can be collected', () => {
+it('`onAbort` removes its listener when the last callback is unregistered', () => {
   const controller = new AbortController();
   const { signal } = controller;
   const [added, removed] = [vi.spyOn(signal, 'addEventListener'), vi.spyOn(signal, 'removeEventListener')];

@@ -18,7 +18,7 @@ it('`WaitingCalls.until` removes its abort listener once the condition is met', 
 it.each([
   ['fulfilled', (waiters: WaitingCalls) => waiters.check()],
   ['rejected', (waiters: WaitingCalls) => waiters.rejectAll(new Error('closed'))],
-])('all remaining waits are %s after one wait was aborted', async (status, end) => {
+])('aborting one `WaitingCalls.until` call does not prevent the other calls from being %s', async (status, end) => {
   const waiters = new WaitingCalls();
   const controller = new AbortController();
   const others = Promise.allSettled([1, 2, 3].map(() => waiters.until({ clock }, () => true)));

@@ -14,7 +14,7 @@ describe('verdictOn', () => {
     return verdictOn(report, '/test', [{ reason: 'warns less', change: '', tests }]);
   }
 
-  it('accepts a failure only if both its file and its full name are listed', () => {
+  it('accepts a test failure only if the allowlist has both the file and the full test name', () => {
     const result = verdict({ adds: 'failed', 'adds two': 'failed' }, { 'a.ts': ['adds'], 'b.ts': ['adds two'] });
     expect(result).toEqual({ accepted: 1, broken: [{ test: 'a.ts > adds two' }], stale: [] });
   });
@@ -23,7 +23,7 @@ describe('verdictOn', () => {
     expect(verdict({}, {}).broken).toEqual([{ test: 'a.ts > (the file)' }]);
   });
 
-  it('reports an accepted failure as stale when the test passes', () => {
+  it('reports an allowlist entry as stale when its test passes', () => {
     expect(verdict({ adds: 'passed' }, { 'a.ts': ['adds'] }).stale).toEqual(['a.ts > adds']);
   });
 });
@@ -81,7 +81,7 @@ describe('restoreOldNames', () => {
     expect(JSON.parse(output)).toEqual(expected);
   });
 
-  it('throws if a row names a file that does not exist', () => {
+  it('throws if the new path of a moved file does not exist', () => {
     expect(() => restoreOldNames(folderWith({}), [{ file: 'a.ts', movedTo: 'b.ts' }])).toThrow(
       'src/b.ts does not exist',
     );

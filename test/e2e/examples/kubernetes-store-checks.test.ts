@@ -48,7 +48,7 @@ describe('the checker of the kubernetes-store example', () => {
     expect(findings).toEqual([{ kind: 'lost', text: 'write 2 of x is not in a, c' }]);
   });
 
-  it('does not match a write to the same content stored at another revision', () => {
+  it('reports a write as lost if its content is stored at a different revision', () => {
     expect(verdictOf([acknowledged(1, 11)], [change(1, 15)], [FIRST]).kinds).toEqual(['unexpected', 'lost']);
   });
 

@@ -50,7 +50,7 @@ describe('the own-protocol example', () => {
   });
 
   it.runIf(isThorough)(
-    'finds the bug planted in the guide, and prints the faults and events that trigger it',
+    "finds the guide's deliberate bug, and prints the faults and events that led to the failure",
     async () => {
       const forgetful = machine.replace('this.write(value);', '');
       expect(forgetful).not.toBe(machine);

@@ -22,7 +22,7 @@ describe('the read-replicas example', () => {
   });
 
   describe.each(['postgres' as const].filter(isInstalled))('on %s', () => {
-    it('has stale reads only without tokens, avoids a lagging replica, and follows a failover', async () => {
+    it('prevents stale reads with session tokens, despite replica lag and a failover', async () => {
       const { ended, temporary } = start('--json', '--reads', '40');
       const { code, stdout, stderr } = await ended;
       expect([code, stderr]).toEqual([0, expect.stringContaining('fails with session-lost')]);

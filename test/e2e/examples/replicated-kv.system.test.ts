@@ -94,7 +94,7 @@ describe('verify', () => {
     expect(await verdictOn(more, more)).toEqual({ lost: [], foreign: ['b'], unequal: [] });
   });
 
-  it('checks only that replicas agree for keys with unpredictable values', async () => {
+  it('accepts any value for an unpredictable key as long as all replicas agree', async () => {
     const [one, other]: Entry[][] = [
       [...good, ['x', 1]],
       [...good, ['x', 2]],
@@ -197,15 +197,18 @@ describe('RecordedHistory', () => {
     expect(listProblems(open)).toEqual([expect.stringContaining('could not be told')]);
   });
 
-  it.each([10, 10_000_000])('matches out-of-order returns to their calls when sized for %d calls', (expected) => {
-    const history = new RecordedHistory(noHistory, expected);
-    const keys = Array.from({ length: 100 }, (_, i) => `k#${i}`);
-    const puts = keys.map((key, i) => history.call(put(key, i)));
-    for (const id of puts.reverse()) history.returned(id, done);
-    const gets = keys.map((key) => history.call(get(key)));
-    for (let i = gets.length - 1; i >= 0; i--) history.returned(gets[i]!, found(i));
-    expect(history.check().linearizable).toBe(true);
-  });
+  it.each([10, 10_000_000])(
+    'pairs out-of-order results with their calls when the expected call count is %d',
+    (expected) => {
+      const history = new RecordedHistory(noHistory, expected);
+      const keys = Array.from({ length: 100 }, (_, i) => `k#${i}`);
+      const puts = keys.map((key, i) => history.call(put(key, i)));
+      for (const id of puts.reverse()) history.returned(id, done);
+      const gets = keys.map((key) => history.call(get(key)));
+      for (let i = gets.length - 1; i >= 0; i--) history.returned(gets[i]!, found(i));
+      expect(history.check().linearizable).toBe(true);
+    },
+  );
 
   it('samples keys in a very long run, keeping the full history of each sampled key', () => {
     const calls = Array.from({ length: 1000 }, (_, i) => [put(`k#${i}`, i), done] as const);

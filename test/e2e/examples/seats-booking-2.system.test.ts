@@ -13,7 +13,7 @@ it('version 2 of the seats example limits each user to two seats, but keeps exis
   expect(await next.state.taken()).toEqual({ A3: { user: 'ann', isSold: true } });
 });
 
-it('a hold survives an upgrade and a rollback, and still expires', async () => {
+it('a seat reservation survives an upgrade and a rollback, and then expires on time', async () => {
   await using cluster = await openTestCluster(booking);
   await cluster.state.hold('A1', 'ann', 600_000);
   for (const release of [booking2, booking]) {

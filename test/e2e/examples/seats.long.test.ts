@@ -8,7 +8,7 @@ import { exampleForTests } from '../process/example.js';
 const start = exampleForTests('seats', 'child');
 
 describe('the seats example', () => {
-  it('keeps every seat through a release and a rollback, and no call fails', { timeout: 300_000 }, async () => {
+  it('loses no booking and fails no call during an upgrade and a rollback', { timeout: 300_000 }, async () => {
     const { ended, temporary } = start('--json');
     const { code, stdout, stderr } = await ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -26,7 +26,7 @@ describe('the seats example', () => {
     expect(readdirSync(temporary)).toEqual([]);
   });
 
-  it('leaves no process and no file when it is interrupted during the release', async () => {
+  it('leaves no processes or files behind when interrupted during the upgrade', async () => {
     const { child, ended, temporary } = start();
     const lines = createInterface({ input: child.stdout! });
     lines.on('line', (line) => line.includes('a runs release 2') && child.kill('SIGINT'));

@@ -84,7 +84,7 @@ describe('expressRateLimitStore', () => {
     ]);
   });
 
-  it('refunds successful requests, but not rate-limited requests with a status below 400', async () => {
+  it('with `skipSuccessfulRequests`, does not treat a rate-limited 302 response as a success', async () => {
     const { statuses } = await serve(limit({ skipSuccessfulRequests: true, statusCode: 302 }));
     expect(await statuses(200, 200, 200, 200, 401, 401, 401, 401, 401, 401)).toEqual([
       200, 200, 200, 200, 401, 401, 401, 302, 302, 302,

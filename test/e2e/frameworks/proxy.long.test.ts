@@ -46,7 +46,7 @@ describe.each(['express', 'express-4'])('the proxy in %s', (name) => {
     expect(errors).toMatchObject([{ message: expect.stringContaining('before any body parser') }]);
   });
 
-  it("prefers the allowed origin set by cors() to the upstream server's", async () => {
+  it('keeps the `Access-Control-Allow-Origin` header from `cors()` instead of the upstream header', async () => {
     const { url } = await mountBehind(cors({ origin: 'https://shop.example' }));
     expect((await fetch(url)).headers.get('access-control-allow-origin')).toBe('https://shop.example');
   });

@@ -64,7 +64,7 @@ onEachDatabase(
       beforeAll(() => void (orm = open(fixture.address)));
       afterAll(() => orm.close());
 
-      it('commits and rolls back with an inbox transaction, and reports affected rows', async () => {
+      it('commits or rolls back ORM writes together with the inbox transaction', async () => {
         const message = { consumer: 'bank', id: 'm1' };
         await expect(inbox.run(message, (query) => orm.payIn(query)(1, 7).then(refuse))).rejects.toThrow('refused');
         const work = async (query: Query) => [await orm.payIn(query)(1, 5), await orm.payIn(query)(3, 5)];

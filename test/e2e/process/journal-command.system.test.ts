@@ -82,7 +82,7 @@ describe('`quorate journal backup` and `restore`', () => {
     for (const server of servers) await server.stop();
   });
 
-  it('restores a journal that cannot be opened under the old cluster name', async () => {
+  it('a journal restored with `--as-new-cluster` cannot be opened under the old cluster name', async () => {
     const root = await temporaryDirectory();
     const [port] = await freePorts(1);
     const server = start({

@@ -41,7 +41,7 @@ async function start(): Promise<{ child: ChildProcess; said: { output: string; e
 }
 
 describe.runIf(!skipped)(`three servers, each in a network namespace${skipped}`, () => {
-  it('stays linearizable while replacing a leader partitioned from its peers, or from clients too', async () => {
+  it('elects a new leader and stays linearizable when the leader is partitioned', async () => {
     const { child, said } = await start();
     await once(child, 'close');
     expect(said.errors).toBe('');

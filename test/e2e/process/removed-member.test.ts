@@ -32,7 +32,7 @@ async function remove(nodes: readonly ReplicatedLog[], member: string): Promise<
   await vi.waitFor(() => expect(others.map((node) => node.status().members.length)).toEqual([2, 2]), WAIT_OPTIONS);
 }
 
-it('a removed member stays connected, and is dialed until every group has removed it', async () => {
+it('the transport keeps dialing a member until every group has removed that member', async () => {
   const open = (id: string): Promise<TcpTransport> =>
     openTcpTransport({ id, cluster: 'test', listen: { host: '127.0.0.1', port: 0 } });
   const transports = await Promise.all(['a', 'b', 'c'].map(open));

@@ -42,15 +42,18 @@ describe('stopOnSignals', () => {
     expect(await ended).toMatchObject({ end: 'SIGTERM', lines: [...IN_ORDER, 'flushed'] });
   });
 
-  it.each(['once', 'on'])('lets a handler added with `process.%s` run once and finish its request', async (how) => {
-    const { child, said, ended } = await start([how]);
-    child.kill('SIGTERM');
-    await said('store');
-    child.stdin.end();
-    const { end, lines, errors } = await ended;
-    expect({ end, errors }).toEqual({ end: 0, errors: '' });
-    expect(lines.toSorted()).toEqual([...IN_ORDER, 'handler', 'request finished'].sort());
-  });
+  it.each(['once', 'on'])(
+    "waits for the program's own `process.%s` signal handler to finish a request",
+    async (how) => {
+      const { child, said, ended } = await start([how]);
+      child.kill('SIGTERM');
+      await said('store');
+      child.stdin.end();
+      const { end, lines, errors } = await ended;
+      expect({ end, errors }).toEqual({ end: 0, errors: '' });
+      expect(lines.toSorted()).toEqual([...IN_ORDER, 'handler', 'request finished'].sort());
+    },
+  );
 
   it('terminates the process on a signal that the program does not handle itself', async () => {
     const { child, ended } = await start(['on']);
@@ -69,7 +72,7 @@ describe('stopOnSignals', () => {
     expect(await ended).toEqual({ end: 'SIGTERM', lines, errors: expect.stringMatching(errors) });
   });
 
-  it('stops the next component after `timeoutMs`, but waits for the slow one before exiting', async () => {
+  it('moves on when a component exceeds `timeoutMs`, but waits for that component before exiting', async () => {
     const { child, said, ended } = await start(['hangs', 'limit', 'onError']);
     child.kill('SIGTERM');
     await said('store');

@@ -32,7 +32,7 @@ describe('EngineCalls', () => {
     expect(passed!.reason).toBe(reason);
   });
 
-  it("passes a call a signal for which `isMaintenance` matches that of the caller's signal", async () => {
+  it("copies the `isMaintenance` flag from the caller's signal to the call's signal", async () => {
     const { calls } = start();
     const signals = [undefined, markAsMaintenance(new AbortController().signal), new AbortController().signal];
     const marks = signals.map((given) => calls.run(given, async (signal) => isMaintenance(signal)));

@@ -116,7 +116,7 @@ describe('Driver turns', () => {
     expect(harness.left).toEqual(['store record', 'hello to b', 'decision']);
   });
 
-  it('delivers outputs, in order, only after a write deferred to a microtask has started', async () => {
+  it('starts a write before delivering outputs, even if the journal defers the write by a microtask', async () => {
     const harness = new Harness();
     harness.store = () =>
       new Promise(() => {
@@ -187,7 +187,7 @@ describe('Driver write dependencies', () => {
     expect(harness.left.slice(3)).toEqual(['waits to b', 'also waits']);
   });
 
-  it("holds effects that depend on an earlier turn's write, even if their turn writes nothing", async () => {
+  it('delays effects until a write from an earlier turn is durable', async () => {
     const harness = new Harness();
     harness.command({ writes: ['w'] });
     await harness.settle();
@@ -306,7 +306,7 @@ describe('Driver write dependencies', () => {
   });
 });
 
-it("measures `diskSilentMs` from the disk's last progress, even as more writes arrive", async () => {
+it("`Driver` measures `diskSilentMs` from the disk's last progress, not from the latest write", async () => {
   const harness = new Harness();
   const silentAfter = async (ms: number): Promise<number> => {
     await harness.settle();
@@ -523,7 +523,7 @@ describe('Driver wake-up timer', () => {
     expect(harness.counting.total).toBe(1);
   });
 
-  it('re-arms without waking the machine when it fires before a postponed deadline', async () => {
+  it('does not wake the machine at the old deadline after `wakeAt` is postponed', async () => {
     const harness = new Harness();
     harness.puppet.wakeAt = 50;
     harness.driver.start();

@@ -64,7 +64,7 @@ describe('Emitter', () => {
     expect(called).toEqual(['first', 'second', 'third', 'second', 'third']);
   });
 
-  it("preserves other listeners' `this` and `once` on prepend, and restores no removed listener", () => {
+  it('`prependListener` does not change the behaviour of existing or removed listeners', () => {
     const emitter = newEmitter();
     const called: string[] = [];
     function note(this: { readonly name: string }): void {

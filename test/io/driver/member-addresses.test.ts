@@ -36,7 +36,7 @@ describe('MemberAddresses', () => {
     expect([...addresses.keys()]).toEqual(['c']);
   });
 
-  it('keeps an address while another group has the member, even if that group set no address', () => {
+  it("keeps a member's address until every group has removed the member", () => {
     const { transport: shared, addresses } = transport();
     const groups = [new MemberAddresses(shared), new MemberAddresses(shared)] as const;
     groups[0].add(members('b', 'c'));

@@ -52,7 +52,7 @@ describe('ScriptClient', () => {
     expect(script).toHaveBeenCalledWith([3, 'first', 'second', 'third', 0, '', '\0', '\0']);
   });
 
-  it('doubles the timeout each time it expires, and resets it after a minute without slow calls', async () => {
+  it('doubles its timeout after a call times out, and resets it after a minute without slow calls', async () => {
     const { client, script, clock } = open();
     const callFor = async (ms: number) => {
       script.mockImplementation(() => new Promise((resolve) => void clock.after(ms, () => resolve('done'))));
@@ -198,7 +198,7 @@ it('`findDataLossRisks` returns nothing for a server with AOF enabled and evicti
   expect(await client.findDataLossRisks('jobs')).toEqual([]);
 });
 
-it('a connection that is already closed when the dial resolves rejects calls', async () => {
+it('a Redis `Connection` rejects calls if its socket closed while connecting', async () => {
   const connection = new Connection(async () => ({ status: 'end', once() {} }) as never);
   await expect(connection.run(undefined, async () => {})).rejects.toMatchObject({ outcome: 'failed' });
   expect(connection.acceptsCalls).toBe(false);

@@ -75,7 +75,7 @@ describe('an oversized reply', () => {
     ]);
   });
 
-  it('is resent without details and with a truncated message if it is an error', () => {
+  it('is truncated and resent without `details` if it is an error reply', () => {
     const handler = (): never => {
       throw new RequestError('not-leader', 'x'.repeat(10_000), { details: 'large' });
     };
@@ -115,7 +115,7 @@ it('a request sent before its peer becomes reachable stays pending', () => {
   expect(requests.status().pending).toBe(1);
 });
 
-it('sends no cancel message at the deadline of an answered request', async () => {
+it('`Requests` sends no cancel message at the deadline of an answered request', async () => {
   const [clock, channel] = [new VirtualClock(), new DroppingChannel()];
   const answer = openRequests(channel, { clock, timeoutMs: 100 }).request('server', null);
   channel.listener.message('server', { ...channel.sent[0], type: 'reply', body: 'in time' });
@@ -152,7 +152,7 @@ describe('serving requests', () => {
     expect(channel.sent).toEqual([]);
   });
 
-  it('returns an aborted signal if the handler first reads it after cancellation', () => {
+  it('gives the handler an aborted `signal` even if `signal` is first read after cancellation', () => {
     const { contexts, receive } = server();
     receive('request');
     receive('cancel');

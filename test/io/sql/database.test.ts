@@ -14,7 +14,7 @@ const failingAt = (at: string, code: string | number) => mockDatabase('mysql', (
 
 describe('a MySQL connection with autocommit off', () => {
   it.each(['UPDATE,SELECT', 'SELECT,UPDATE', 'INSERT INTO a SELECT 1'])(
-    'reports a lost COMMIT after %s',
+    'rejects with `commit-unknown` if the connection drops at COMMIT after the statements %s',
     async (texts) => {
       const { database } = failingAt('COMMIT', 'EPIPE');
       await expect(database.connection(running(...texts.split(',')))).rejects.toMatchObject({ code: 'commit-unknown' });
@@ -100,7 +100,7 @@ describe('Database.transaction', () => {
   it.each([
     ['TRUNCATE a', 'begin,begin,UPDATE,UPDATE'],
     ['LOCK TABLES a', 'begin,UPDATE,UPDATE'],
-  ])('continues after the implicit commit of %s, sending %s', async (text, expected) => {
+  ])('continues after %s causes an implicit commit (statements sent: %s)', async (text, expected) => {
     muteWarnings();
     const { database, sent } = mockDatabase('mysql');
     await database.transaction(running(text, 'UPDATE', 'UPDATE'), bounds);

@@ -61,7 +61,7 @@ describe.each(['pg', 'mysql'] as const)('%s pool', (driver) => {
   });
 });
 
-it('does not commit on PostgreSQL after the callback swallows an error', async () => {
+it('a PostgreSQL transaction is not committed if its callback swallows an error', async () => {
   const { log, pg } = pools((text) => (text.startsWith('SELECT') ? Promise.reject(new Error(text)) : []));
   await expect(pg.transaction((query) => query('SELECT nonsense').catch(() => {}))).rejects.toThrow('nonsense');
   expect(log).not.toContain('COMMIT');
@@ -80,7 +80,7 @@ it.each([
   },
 );
 
-it('normalizes rows, row counts and column names across drivers', async () => {
+it('`Database` normalizes rows, row counts and column names across drivers', async () => {
   const rows = [{ a: 1 }, { a: 2 }];
   for (const result of [rows, { rows }, [rows, ['a']]]) expect(rowsOf(result)).toEqual(rows);
   const ask = () => [{ changed: 7n }];
@@ -97,7 +97,7 @@ it.each([mysqlDatabase, postgresDatabase, sqliteDatabase])(
   },
 );
 
-it('skips further MySQL statements and retries if the callback swallows a deadlock', async () => {
+it('a MySQL transaction is retried if its callback swallows a deadlock error', async () => {
   const deadlock = Object.assign(new Error('deadlock'), { errno: 1213 });
   const { log, mysql } = pools(() => (log.length === 2 ? Promise.reject(deadlock) : []));
   await mysql.transaction(async (query) => {
@@ -106,13 +106,13 @@ it('skips further MySQL statements and retries if the callback swallows a deadlo
   expect(log.join()).toBe('START TRANSACTION,UPDATE a,ROLLBACK,kept,START TRANSACTION,UPDATE a,UPDATE b,COMMIT,kept');
 });
 
-it('enables MySQL autocommit for a single write, and disables it again even on failure', async () => {
+it('`Database` enables MySQL autocommit for a single write, and restores it even on failure', async () => {
   const { log, mysql } = pools((text) => (text === 'UPDATE' ? Promise.reject(new Error('no')) : [{ autocommit: 0 }]));
   await expect(autocommitWrite(mysql, (query) => query('UPDATE'))).rejects.toThrow('no');
   expect(log.slice(1, 4)).toEqual(['SET autocommit = 1', 'UPDATE', 'SET autocommit = 0']);
 });
 
-it('binds booleans as numbers on SQLite', async () => {
+it('the SQLite adapter binds booleans as numbers', async () => {
   const all = vi.fn();
   await sqliteDatabase({ prepare: () => ({ all, run() {} }) }).connection((query) =>
     query('SELECT', [true, false, '1']),
@@ -120,7 +120,7 @@ it('binds booleans as numbers on SQLite', async () => {
   expect(all.mock.calls).toEqual([[1, 0, '1']]);
 });
 
-it('caches the 100 most recently used SQLite statements', async () => {
+it('the SQLite adapter caches the 100 most recently used statements', async () => {
   const prepare = vi.fn((_text: string) => ({ reader: false, all() {}, run() {} }));
   await sqliteDatabase({ prepare }).connection(async (query) => {
     for (let n = 0; n < 100; n++) await query(`UPDATE ${n}`);

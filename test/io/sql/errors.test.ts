@@ -16,7 +16,7 @@ import { statement } from '../../../src/io/sql/statement.js';
 
 const error = (fields: object, message = ''): Error => Object.assign(new Error(message), fields);
 
-it('wraps a connection error only once when one Database is layered on another', async () => {
+it('a connection error is wrapped only once when one `Database` wraps another', async () => {
   const below = new Database({ dialect: 'postgres', connect: () => Promise.reject(error({}, 'refused')) });
   const above = new Database({ dialect: 'postgres', connect: () => below.connection(() => expect.unreachable()) });
   await expect(above.transaction(() => null)).rejects.toThrow(/^the database cannot be reached: refused; try again$/);
@@ -41,7 +41,7 @@ it.each<[string, Error]>([
   expect(isPermanent(found)).toBe(false);
 });
 
-it('treats a read-only SQLite file as a permanent error', () => {
+it('a write to a read-only SQLite file is classified as a permanent error', () => {
   expect(isPermanent(error({ code: 'SQLITE_READONLY' }))).toBe(true);
   expect(isPermanent(error({ code: 'ERR_SQLITE_ERROR', errcode: 8 }))).toBe(true);
 });
@@ -61,7 +61,7 @@ it.each([
     expect([faultOf(found), isPermanent(found)]).toEqual([fault, permanent]);
 });
 
-it('does not reclassify the cause of a QuorateError', () => {
+it('SQL error classification ignores the `cause` of a `QuorateError`', () => {
   const timeout = new QuorateError('lock-timeout', 'it waited too long', { cause: error({ code: '55P03' }) });
   expect([faultOf(timeout), faultOf(wrapInOrmError(timeout))]).toEqual(['other', 'other']);
 });
@@ -96,7 +96,7 @@ it('`statement` treats $1 as a placeholder only outside identifiers and quotes',
   expect(rows).toEqual([{ written: text.replace('$2 AND b=$1', '? AND b=?'), values: ['two', 'one'] }]);
 });
 
-it("suggests checking the connection settings when mysql2 cannot get the server's public key", async () => {
+it('the error for a missing MySQL server public key suggests checking the connection settings', async () => {
   const refusal = Object.assign(new Error('no key'), { code: 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED', fatal: true });
   const database = new Database({ dialect: 'mysql', connect: () => Promise.reject(refusal) });
   await expect(database.transaction(() => null)).rejects.toThrow(/check host, user, password and database/);
@@ -162,7 +162,7 @@ it.each([
   expect([yes, no].map((fields) => holds(wrapInOrmError(error(fields))))).toEqual([true, false]);
 });
 
-it('classifies prepared transaction errors from PostgreSQL and MySQL', () => {
+it('prepared transaction errors from PostgreSQL and MySQL are classified correctly', () => {
   expect(['42704', '55000', '53200'].map((code) => preparedFaultOf({ code }))).toEqual(['absent', 'not-now', 'full']);
   const ofMysql = [1397, 1402, 1440].map((errno) => preparedFaultOf({ errno, code: 'ER_XA' }));
   expect(ofMysql).toEqual(['absent', 'rolled-back', 'exists']);

@@ -98,7 +98,7 @@ export function formatCases(here: DatabaseFixture): void {
     expect(sent.filter((text) => text.startsWith('SELECT name, format'))).toHaveLength(1);
   });
 
-  it('repeats a format check that hangs, but not a successful check', async () => {
+  it('retries a hung table format check, and caches a successful check', async () => {
     const clock = new VirtualClock();
     const retryConflicts = vi
       .fn()

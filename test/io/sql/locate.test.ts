@@ -34,7 +34,7 @@ it.each([
   ['jobs', 'my-shop', '`my-shop`.'],
   ['jobs', 'a`b', ''],
   ['work.jobs', 'shop', ''],
-])('in MySQL, %s in the database %s gets the qualifier "%s"', async (table, name, qualifier) => {
+])('on MySQL, `locate` gives the table %s in the database %s the qualifier "%s"', async (table, name, qualifier) => {
   expect(await locate(mockDatabase('mysql', () => []).database, async () => [{ name }], table)).toMatchObject({
     qualifier,
   });
@@ -64,25 +64,22 @@ it.each([
   [{}, undefined, ['"one".q_a', '"one".q_a', '"one".q_a']],
   [{ other: 'tenant' }, undefined, ['"one".q_a', '"one".q_a', 'q_a']],
   [{}, 'url', ['"url".q_a', '"url".q_a', '"url".q_a']],
-])(
-  'with search path %j and schema %s, two engines and a user transaction use the tables %j',
-  async (more, schema, names) => {
-    const paths = ['one', 'two'].map((first) => ({ first, visible: first, ...more }));
-    const { database, query, sent } = mockDatabase('postgres', (text) => {
-      if (text.includes('search_path')) return [paths.shift()];
-      return text.includes('format >') ? [] : [{ value: 'UTF8' }];
-    });
-    const connections = { database, listen: undefined, schema };
-    const tables = { what: 'queue', schema: ['CREATE TABLE IF NOT EXISTS q_a (id)'], lastTable: 'q_a' };
-    const open = () =>
-      new TableAccess(connections, { ...tables, sessionOf: (...given) => new SqlSession('postgres', 'q', ...given) });
-    const work = (session: SqlSession<string>) => session.run`${session.table('a')}`;
-    await open().read(undefined, work);
-    await open().read(undefined, work);
-    await open().inUserTransaction(query, undefined, work);
-    expect(sent(/q_a$/)).toEqual(names);
-  },
-);
+])('with search path %j and schema %s, `TableAccess` queries the tables %j', async (more, schema, names) => {
+  const paths = ['one', 'two'].map((first) => ({ first, visible: first, ...more }));
+  const { database, query, sent } = mockDatabase('postgres', (text) => {
+    if (text.includes('search_path')) return [paths.shift()];
+    return text.includes('format >') ? [] : [{ value: 'UTF8' }];
+  });
+  const connections = { database, listen: undefined, schema };
+  const tables = { what: 'queue', schema: ['CREATE TABLE IF NOT EXISTS q_a (id)'], lastTable: 'q_a' };
+  const open = () =>
+    new TableAccess(connections, { ...tables, sessionOf: (...given) => new SqlSession('postgres', 'q', ...given) });
+  const work = (session: SqlSession<string>) => session.run`${session.table('a')}`;
+  await open().read(undefined, work);
+  await open().read(undefined, work);
+  await open().inUserTransaction(query, undefined, work);
+  expect(sent(/q_a$/)).toEqual(names);
+});
 
 it.each([
   ['', '', undefined],
@@ -103,26 +100,29 @@ it.each([
   [[], { options: { onConnect() {} } }, '"a".q_a'],
   [['a', 'a'], {}, '"a".q_a'],
   [['a', 'b', 'b'], {}, 'q_a'],
-])('with SET search_path, after createTables in schemas %j on pool %o, queries use %s', async (tenants, pool, name) => {
-  catchWarnings();
-  const path = { first: 'a', visible: 'public', writable: true, switched: true };
-  const { database, sent } = mockDatabase('postgres', (text) => {
-    if (text.includes('search_path')) return [path];
-    return text.includes('format >') ? [] : [{ value: 'UTF8' }];
-  });
-  const access = new TableAccess(
-    { database: registerPool(pool, database, undefined), listen: undefined },
-    {
-      what: 'queue',
-      schema: ['CREATE TABLE IF NOT EXISTS q_a (id)'],
-      lastTable: 'q_a',
-      sessionOf: (...given) => new SqlSession<string>('postgres', 'q', ...given),
-    },
-  );
-  for (const tenant of tenants) {
-    path.first = tenant;
-    await access.createTables();
-  }
-  await access.read(undefined, (session) => session.run`${session.table('a')}`);
-  expect(sent(/q_a$/)).toEqual([name]);
-});
+])(
+  'after `createTables` in the tenant schemas %j on pool %o, `TableAccess` queries %s',
+  async (tenants, pool, name) => {
+    catchWarnings();
+    const path = { first: 'a', visible: 'public', writable: true, switched: true };
+    const { database, sent } = mockDatabase('postgres', (text) => {
+      if (text.includes('search_path')) return [path];
+      return text.includes('format >') ? [] : [{ value: 'UTF8' }];
+    });
+    const access = new TableAccess(
+      { database: registerPool(pool, database, undefined), listen: undefined },
+      {
+        what: 'queue',
+        schema: ['CREATE TABLE IF NOT EXISTS q_a (id)'],
+        lastTable: 'q_a',
+        sessionOf: (...given) => new SqlSession<string>('postgres', 'q', ...given),
+      },
+    );
+    for (const tenant of tenants) {
+      path.first = tenant;
+      await access.createTables();
+    }
+    await access.read(undefined, (session) => session.run`${session.table('a')}`);
+    expect(sent(/q_a$/)).toEqual([name]);
+  },
+);

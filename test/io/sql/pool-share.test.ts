@@ -95,15 +95,18 @@ it.each([
   ['a', 260, ['closed', 'kept']],
   ['X', 1990, ['kept']],
   ['X', 2010, ['closed', 'kept']],
-])('when call %s is answered %i ms after its abort, the connections end up %j', async (name, ms, expected) => {
-  const { call, after, answer, log } = setUp(4);
-  await after(1).then(call(name).giveUp);
-  await after(ms).then(() => answer(name));
-  await after(1);
-  expect(log).toEqual(expected);
-});
+])(
+  'a shared pool cleans up when call %s completes %i ms after being aborted (events: %j)',
+  async (name, ms, expected) => {
+    const { call, after, answer, log } = setUp(4);
+    await after(1).then(call(name).giveUp);
+    await after(ms).then(() => answer(name));
+    await after(1);
+    expect(log).toEqual(expected);
+  },
+);
 
-it('an aborted statement holds its slot until it ends on the server, and its tag is not reused', async () => {
+it('an aborted statement occupies its pool slot until the server stops running the statement', async () => {
   const { call, after, server, running } = setUp(1);
   const [first] = [...'ab'].map(call);
   server.keeps = true;
@@ -118,23 +121,20 @@ it('an aborted statement holds its slot until it ends on the server, and its tag
 it.each([
   [3, 3],
   [Infinity, 20],
-])(
-  'after a timeout with %d unresponsive connections, admits only renewals until %i are closed',
-  async (silent, closed) => {
-    const { call, after, server, log } = setUp(10);
-    server.silent = silent;
-    await after(1).then(call('a').giveUp);
-    await after(1);
-    for (const name of 'bX') call(name);
-    expect([await after(closed * 1000), await after(300)]).toEqual(['aX', 'aXb']);
-    expect(log.filter((entry) => entry === 'closed')).toHaveLength(1 + closed);
-  },
-);
+])('a pool with %d unresponsive connections runs only lease renewals until %i are closed', async (silent, closed) => {
+  const { call, after, server, log } = setUp(10);
+  server.silent = silent;
+  await after(1).then(call('a').giveUp);
+  await after(1);
+  for (const name of 'bX') call(name);
+  expect([await after(closed * 1000), await after(300)]).toEqual(['aX', 'aXb']);
+  expect(log.filter((entry) => entry === 'closed')).toHaveLength(1 + closed);
+});
 
 it.each([
   ['SELECT', ['closed', 'kept']],
   ['CREATE', []],
-])('when a %s without a signal hangs for 30 s, the connections end up %j', async (name, expected) => {
+])('a shared pool handles a %s that hangs for 30 s without an abort signal (events: %j)', async (name, expected) => {
   const { send, after, log } = setUp(4);
   void send(name);
   await after(29_000);
@@ -158,7 +158,7 @@ it('only lease renewals open an extra connection when the pool is exhausted, one
   expect(log.filter((entry) => entry === 'kept')).toHaveLength(3);
 });
 
-it('a renewal that acquires two connections at once releases both', async () => {
+it('a lease renewal that gets both a pooled and an extra connection releases both', async () => {
   const clock = new VirtualClock();
   const free = deferred();
   let releases = 0;
@@ -178,7 +178,7 @@ it('a renewal that acquires two connections at once releases both', async () => 
   expect(releases).toBe(2);
 });
 
-it('kills a statement over an extra connection when the application has exhausted the pool', async () => {
+it('an aborted statement is killed through an extra connection when the pool is exhausted', async () => {
   const { pool, call, after, server, running } = setUp(4);
   await after(1).then(call('a').giveUp);
   pool.free = deferred().promise;
@@ -213,7 +213,7 @@ it('a failed connection attempt frees its pool slot for the next call', async ()
 it.each([
   ['SyncRepWaitForLSN', { code: 'unavailable', outcome: 'unknown' }],
   ['exec_stmt_raise', []],
-])('a statement that receives a notice from %s results in %j', async (routine, expected) => {
+])('when the PostgreSQL routine %s sends a notice, the running statement ends with %j', async (routine, expected) => {
   const { call, after, answer, running } = setUp(1);
   const { result } = call('a');
   await after(1);
@@ -223,7 +223,7 @@ it.each([
   expect([await result, client.listenerCount('notice')]).toMatchObject([expected, 0]);
 });
 
-it('does not tag a MySQL COMMIT, and rejects queries after release', async () => {
+it('`RevocableConnection` adds its tag comment to a MySQL UPDATE, but not to a COMMIT', async () => {
   const loan = new RevocableConnection({ query: (text) => text, release() {} }, 'mysql', 'tag');
   expect([await loan.query('COMMIT', []), await loan.query('UPDATE a', [])]).toEqual(['COMMIT', 'UPDATE /* tag */ a']);
   loan.release(true);

@@ -182,7 +182,7 @@ describe('a connection shared with an ORM', () => {
   });
 });
 
-it('a borrowed database listens through its pool', async () => {
+it('`borrowConnections` delegates `listen` to the underlying pool', async () => {
   const pool = { reserve: vi.fn(), listen: vi.fn() };
   await borrowConnections(postgresDatabase(pool)).listen!('jobs', vi.fn(), vi.fn());
   expect(pool.listen).toHaveBeenCalledOnce();

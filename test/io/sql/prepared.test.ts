@@ -19,7 +19,7 @@ it("a prepared statement's name is derived from its text, and other statements s
   expect(query.mock.calls[0]).toMatchObject([{ text: prepared('A') }, [7]]);
 });
 
-it('sends plain SQL strings to a pool that is not from pg', async () => {
+it('statements are sent as plain SQL strings if the pool is not a `pg` pool', async () => {
   const { run, names } = open({});
   await run(prepared('A'));
   expect(names()).toEqual([null]);
@@ -35,7 +35,7 @@ it.each(['26000', '42P05'])(
   },
 );
 
-it('does not retry a prepared statement after an unrelated error', async () => {
+it('a prepared statement is not retried after an error unrelated to preparation', async () => {
   const { query, run } = open();
   query.mockRejectedValueOnce(new Error('refused'));
   await expect(run(prepared('A'))).rejects.toThrow('refused');

@@ -6,7 +6,7 @@ import { ignore, muteWarnings } from './statement-cases.js';
 import { MICROS } from '../../../src/io/sql/time.js';
 import { NOW } from '../../../src/services/transaction/store/bulk-writes.js';
 
-it('warns when a callback ends its own transaction, and does not retry it', async () => {
+it('`Database` warns and does not retry when a callback ends its own transaction', async () => {
   const warnings = muteWarnings();
   const busy = Object.assign(new Error('deadlock'), { errno: 1213 });
   const database = new Database({ dialect: 'mysql', connect: () => ({ query: () => [], release: ignore }) });

@@ -69,7 +69,7 @@ it.each([
   ['CREATE TABLE', '42501', 'no-permission'],
   ['UPDATE', '42501', 'no-permission'],
   ['UPDATE', '22003', '22003'],
-])('maps a failure of %s with SQLSTATE %s to the code %s', async (text, state, code) => {
+])('when %s fails with SQLSTATE %s, `TableAccess.read` rejects with the code %s', async (text, state, code) => {
   await expect(setUp({ [text]: () => fail(state) }).access.read(undefined, work)).rejects.toMatchObject({ code });
 });
 
@@ -132,7 +132,7 @@ it("`inUserTransaction` runs statements in the user's transaction, but creates t
   expect([sent(/^CREATE.* a |UPDATE/), user.sent(/^CREATE|UPDATE/)]).toEqual([tables.schema, ['UPDATE']]);
 });
 
-it('within() rejects after close()', async () => {
+it('`TableAccess.within` rejects after `close`', async () => {
   const { access, query } = setUp();
   access.close();
   await expect(access.inUserTransaction(query, undefined, work)).rejects.toMatchObject({ code: 'closed' });
@@ -149,7 +149,7 @@ it('a transaction that loses its connection at COMMIT has an unknown outcome', a
   await expect(access.transaction(undefined, work)).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
 });
 
-it('reports outcome `failed` if the connection is lost before a single statement is sent', async () => {
+it('`TableAccess.autocommit` reports the outcome `failed` if the connection is lost at BEGIN', async () => {
   const { access } = setUp({
     transaction_isolation: () => [{ value: 'false' }],
     'BEGIN ISOLATION': () => fail('EPIPE'),
@@ -174,7 +174,7 @@ it('a `TableAccess` call fails if the connection is lost while checking the tabl
   await expect(access.read(undefined, work)).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
 });
 
-it("skips the format check in a user's MySQL transaction, to avoid starting its snapshot", async () => {
+it('`inUserTransaction` skips the table format check on MySQL', async () => {
   const { access, query, sent } = setUp({}, 'mysql');
   await access.inUserTransaction(query, undefined, work);
   expect(sent(/quorate_formats/)).toEqual([]);
@@ -184,7 +184,7 @@ it.each([
   ['password authentication failed', 'unauthorized'],
   ['no such database', 'wrong-server'],
   ['no more connections allowed', 'unavailable'],
-])('reports the pooler error "%s" as %s', async (message, code) => {
+])('`TableAccess` reports the connection pooler error "%s" as %s', async (message, code) => {
   const { access } = setUp({
     server_encoding: () => Promise.reject(Object.assign(new Error(message), { code: '08P01' })),
   });

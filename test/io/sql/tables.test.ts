@@ -25,7 +25,7 @@ it.each([
   expect(sent(/ROLLBACK/)).toHaveLength(attempts);
 });
 
-it('adds missing indexes to a schema-qualified table, even if another process adds one first', async () => {
+it('`createMissing` continues with the next index if another process creates an index first', async () => {
   const { database, sent } = mockDatabase('postgres', (text, values) =>
     values.join() === 's,a' ? [{}] : text === schema[1] && fail('42P07'),
   );
@@ -60,15 +60,22 @@ it.each([
   expect(sent(pattern)).toHaveLength(1);
 });
 
-it.each(['mysql', 'postgres'] as const)('applies the requested row locking mode in first() on %s', async (dialect) => {
-  const { query, log } = mockDatabase(dialect);
-  const session = new SqlSession(dialect, 'q', query);
-  for (const locking of [undefined, 'wait', 'skip'] as const)
-    await session.run`${session.first(3, sql`SELECT`, locking)}`;
-  expect(log.map((text) => /FOR[A-Z ]+/.exec(text)?.[0])).toEqual([undefined, 'FOR UPDATE', 'FOR UPDATE SKIP LOCKED']);
-});
+it.each(['mysql', 'postgres'] as const)(
+  '`SqlSession.first` adds the requested FOR UPDATE clause on %s',
+  async (dialect) => {
+    const { query, log } = mockDatabase(dialect);
+    const session = new SqlSession(dialect, 'q', query);
+    for (const locking of [undefined, 'wait', 'skip'] as const)
+      await session.run`${session.first(3, sql`SELECT`, locking)}`;
+    expect(log.map((text) => /FOR[A-Z ]+/.exec(text)?.[0])).toEqual([
+      undefined,
+      'FOR UPDATE',
+      'FOR UPDATE SKIP LOCKED',
+    ]);
+  },
+);
 
-it('each() collects the rows from all batches of a long list', async () => {
+it('`SqlSession.each` collects the rows from all batches of a long list', async () => {
   const session = new SqlSession('postgres', 'q', (text) => [{ text }]);
   const ids = Array.from({ length: 803 }, (_, id) => id);
   const rows = await session.runBatched(ids, (part) => sql`${part}`);
@@ -92,14 +99,14 @@ it('`SqlSession.delete` on MySQL filters by both the keys and the extra conditio
   expect(log[0]).toMatch(/^DELETE q_a FROM \(SELECT 1 AS wanted UNION ALL SELECT 2 .* WHERE id = wanted AND done$/);
 });
 
-it('declares MySQL indexes inside CREATE TABLE', () => {
+it('MySQL indexes are declared inside the CREATE TABLE statement', () => {
   const indexes = [['x', 'x'] as const, ['both', 'y, x', 'y > 0'] as const];
   expect(createTableSql('mysql', 'a', { columns: 'x, y', indexes })).toEqual([
     'CREATE TABLE IF NOT EXISTS a (x, y, INDEX by_x (x), INDEX by_both (y, x))',
   ]);
 });
 
-it('warns when it lacks permission to add an index, and continues with the next', async () => {
+it('`createMissing` warns and skips an index if permission to create the index is denied', async () => {
   const warnings = catchWarnings();
   const { database, log } = mockDatabase('postgres', (text, values) =>
     values.join() === 's,a' ? [{}] : text === schema[1] && fail('42501'),

@@ -37,7 +37,7 @@ it('`announce` wakes watchers in another process, even if called while a send is
   expect([await wokenIn(100), listeners.size]).toEqual(['', 0]);
 });
 
-it('watchers poll whenever the LISTEN connection goes silent, until a new connection works', async () => {
+it('watchers fall back to polling until an unresponsive LISTEN connection is replaced', async () => {
   const { wokenIn, listeners, listen } = setUp();
   await wokenIn(100);
   for (const connections of [2, 3]) {
@@ -64,7 +64,7 @@ it('a watcher that is cancelled at once is never woken', async () => {
   expect(await wokenIn(100)).toMatch(/^(ac)+$/);
 });
 
-it('keeps sending announcements after a failure', async () => {
+it('`announce` still wakes watchers after an earlier notification failed', async () => {
   const { sender, wokenIn, listeners } = setUp();
   await wokenIn(100);
   listeners.set(
@@ -78,7 +78,7 @@ it('keeps sending announcements after a failure', async () => {
   expect(await wokenIn(100)).toBe('b');
 });
 
-it('close() closes the LISTEN connection', async () => {
+it('closing a wake notifier closes its LISTEN connection', async () => {
   const { sender, wokenIn, listeners } = setUp();
   sender.watch('a', () => {});
   await wokenIn(100);

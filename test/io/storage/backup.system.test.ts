@@ -377,7 +377,7 @@ it('`copyAttachedFiles` copies every `.records` file of a journal to the target 
   expect(await snapshot(target)).toEqual({ '1.records': btoa('1'), '2.records': btoa('2'), '3.records': btoa('3') });
 });
 
-it('freeze rethrows a permission error instead of treating it as a concurrent change', async () => {
+it('`freeze` rethrows a permission error instead of treating it as a concurrent change', async () => {
   const error = systemError('EACCES');
   const access = { list: async () => ['journal.json'], open: () => Promise.reject(error), inode: async () => 1 };
   await expect(freeze('/journal', access)).rejects.toBe(error);

@@ -127,7 +127,7 @@ describe('a file journal with damaged files', () => {
     expect(await outcome(layer)).toEqual(expected(2));
   });
 
-  it('treats a blank middle sector as a torn write, but as corruption if a later write follows', async () => {
+  it('treats a zeroed sector as a torn write only if the sector is part of the last write', async () => {
     const layer = new ForgetfulFileLayer(seededRandom(1));
     const options = journalOptions('/journal', { fileLayer: layer });
     const batch = Array.from({ length: 60 }, (_, i) => entry('g', i + 2, content(i + 2)));
@@ -162,7 +162,7 @@ describe('a file journal with damaged files', () => {
     expect(await outcome(layer)).toMatchObject({ code: 'journal-missing-file', path: `/journal/${segments[0]}` });
   });
 
-  it('refuses a damaged checkpoint, at the latest when it is read', async () => {
+  it('reports `journal-corrupt` for a corrupted or truncated checkpoint', async () => {
     const layer = new ForgetfulFileLayer(seededRandom(1));
     await withJournal(journalOptions('/journal', { fileLayer: layer }), async (journal) => {
       await journal.append([entry('g', 1)]);

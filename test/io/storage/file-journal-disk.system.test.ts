@@ -95,7 +95,7 @@ describe('system errors in a file journal', () => {
   });
 });
 
-it('close() truncates nothing after a disk failure', async () => {
+it('closing a file journal after a disk failure truncates no files', async () => {
   const { journal, faults } = await openFaulty();
   await journal.append([entry('g', 1)]);
   faults.write = () => Promise.reject(systemError('EIO'));
@@ -241,7 +241,7 @@ describe('journal directory', () => {
     await journal.close();
   });
 
-  it('fails the first append if the directory was removed before it', async () => {
+  it('fails the first append if the directory is removed right after opening', async () => {
     const { journal, options } = await openFaulty();
     await rm(options.directory, { recursive: true });
     await expect(journal.append([entry('g', 1)])).rejects.toMatchObject({ code: 'journal-missing-file' });

@@ -134,7 +134,7 @@ describe('a future version that supports a newer format', () => {
     });
   });
 
-  it('writes the newer format once journal.json selects it, which the current version rejects', async () => {
+  it('writes the newer format once journal.json selects that format', async () => {
     const layer = await prepare();
     editFile(layer, 'journal.json', (content) => {
       const { checksum: _, ...metadata } = JSON.parse(content.toString()) as Record<string, unknown>;
@@ -181,7 +181,7 @@ describe('damage that a torn write cannot explain', () => {
   });
 });
 
-it('truncates a torn write, and keeps the records acknowledged before it', async () => {
+it('a file journal truncates a torn write, and keeps the earlier acknowledged records', async () => {
   const layer = await prepare();
   editFile(layer, SEGMENT, (segment) => segment.subarray(0, -1));
   expect(await withJournal(journalOptions('/journal', { fileLayer: layer }), replayed)).toEqual([

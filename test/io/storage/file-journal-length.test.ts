@@ -108,7 +108,7 @@ describe('closing a journal', () => {
   });
 });
 
-it('rejects a backup that was truncated at a record boundary', async () => {
+it('a journal backup is rejected if it was truncated at a record boundary', async () => {
   const journal = await openForTest(await temporaryDirectory());
   await journal.append([1, 2, 3].map((index) => entry('g', index)));
   const { directory } = await backupFileJournal(journal.directory, await temporaryDirectory());

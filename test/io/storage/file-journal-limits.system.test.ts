@@ -36,7 +36,7 @@ describe('file journal write queue', () => {
     expect((await journal.read('g', 1, 9)).map(({ index }) => index)).toEqual([1, 2, 3]);
   });
 
-  it("rejects a group's later appends in the same turn as a rejected append, even if they fit", async () => {
+  it("after rejecting an append, rejects the group's other appends in that event loop turn", async () => {
     await using journal = await openFileJournal(
       journalOptions('/journal', { fileLayer: inMemory(), maxQueuedBytes: 4096 }),
     );
@@ -91,7 +91,7 @@ describe('groups that share a file journal', () => {
 });
 
 describe('group commit of a file journal', () => {
-  it('uses one sync for the appends of a turn, and one for the appends made during that sync', async () => {
+  it('batches concurrent appends into one sync, and later appends into the next sync', async () => {
     const layer = inMemory();
     await using journal = await openFileJournal(journalOptions('/journal', { fileLayer: layer }));
     await journal.append([entry('g', 1)]);

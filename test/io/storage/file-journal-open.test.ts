@@ -82,7 +82,7 @@ describe('opening a file journal', () => {
     await (await openForTest(directory)).close();
   });
 
-  it('reports the directory as locked if another process removes its claim file as stale', async () => {
+  it('reports the directory as locked if another process deletes the lock claim file during the open', async () => {
     const directory = join(await temporaryDirectory(), 'journal');
     await (await openForTest(directory)).close();
     const other = spawn('sh', ['-c', 'while :; do rm -f claim-*; done'], { cwd: directory, stdio: 'ignore' });
@@ -120,7 +120,7 @@ describe('opening a file journal', () => {
     expect((await stat(join(directory, name))).mode & 0o222).toBe(0o222);
   });
 
-  it("names another user's lock when it lacks permission to probe it", async () => {
+  it('rejects with `journal-permission` if the lock belongs to another user', async () => {
     const root = await temporaryDirectory();
     const lock = join(root, 'lock-77-abc');
     const holder = createServer().listen(lock);

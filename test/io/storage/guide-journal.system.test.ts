@@ -57,7 +57,7 @@ describe('the example journal in the storage guide', () => {
   for (const { name, run } of journalCases({ place }, { persistent: true, exclusive: false, crashes: true }))
     it(name, run);
 
-  it('does not resurrect overwritten entries when a checkpoint drops their replacement', async () => {
+  it('does not resurrect overwritten entries when reopened after a checkpoint', async () => {
     const { open } = place();
     const journal = await open();
     await journal.append([...entries('g', 1, 5), entry('g', 2, 'new')]);

@@ -50,7 +50,7 @@ describe('a file opened with synchronous writes', () => {
   });
 });
 
-it.runIf(process.platform === 'linux')('opens a file without O_DSYNC by default', async () => {
+it.runIf(process.platform === 'linux')('the Node.js file layer opens a file without O_DSYNC by default', async () => {
   const path = join(await temporaryDirectory(), 'file');
   const file = await nodeFileLayer.open(path, 'create');
   expect(flagsOf(path) & constants.O_DSYNC).toBe(0);

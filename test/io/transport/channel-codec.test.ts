@@ -48,15 +48,15 @@ function delivered([a, b]: readonly Transport[], ...codecs: readonly Codec[]): P
   });
 }
 
-it('uses the codec passed to channel() over TCP', async () => {
+it('a TCP transport uses the codec passed to `channel()`', async () => {
   expect(await delivered(await overTcp(), taggingCodec('own'))).toBe('own: word');
 });
 
-it('keeps the first codec when a channel is opened twice', async () => {
+it('a channel that is opened twice keeps its first codec', async () => {
   expect(await delivered(await overTcp(), taggingCodec('first'), taggingCodec('second'))).toBe('first: word');
 });
 
-it("prefers the transport's `codecs` option to the codec passed to channel()", async () => {
+it("a transport's `codecs` option overrides the codec passed to `channel()`", async () => {
   expect(await delivered(await overTcp({ c: taggingCodec('named') }), taggingCodec('own'))).toBe('named: word');
 });
 
@@ -65,7 +65,7 @@ it("a memory transport uses a channel's codec only if the network has a codec to
   expect(await delivered(inMemory(), taggingCodec('own'))).toBe('word');
 });
 
-it("passes a channel's codec through RecordingTransport", async () => {
+it("`RecordingTransport` passes a channel's codec to the wrapped transport", async () => {
   const recorded = inMemory(general).map((transport) => new RecordingTransport(transport, { clock: systemClock }));
   expect(await delivered(recorded, taggingCodec('own'))).toBe('own: word');
 });

@@ -40,17 +40,17 @@ it.each([
   [undefined, [200, 299, 600, '500']],
   ['refused', [300, 404, 413, 500, 599]],
   ['unreachable', [408, 429, 502, 503, 504]],
-])('reports the problem %s for the HTTP statuses %j', (reason, statuses) => {
+])('`failureOfResult` returns the reason %s for the HTTP statuses %j', (reason, statuses) => {
   for (const response of statuses.flatMap((status) => [{ status }, { statusCode: status }]))
     expect(failureOfResult(response, 'b', 1)?.problem.reason).toBe(reason);
 });
 
-it('classifies an HTTP client error with status 413 as too large', () => {
+it('a custom transport treats an HTTP client error with status 413 as an oversized packet', () => {
   const errors = [{ response: { status: 413 } }, { response: { status: 500 } }, null];
   expect(errors.map((error) => failureOfError(error).isTooLarge)).toEqual([true, false, false]);
 });
 
-it('drains the bodies of error responses from undici and node:http', () => {
+it('a custom transport drains the bodies of error responses from undici and node:http', () => {
   const release = vi.fn();
   failureOfResult({ statusCode: 500, body: { dump: release } }, 'b', 1);
   failureOfResult({ statusCode: 500, resume: release }, 'b', 1);
@@ -61,7 +61,7 @@ it('`asByteArray` respects the offset and length of a DataView', () => {
   expect(asByteArray(new DataView(Uint8Array.of(1, 2, 3, 4).buffer, 1, 2))).toEqual(Uint8Array.of(2, 3));
 });
 
-it('accepts a cluster name of 255 characters at most', () => {
+it('a custom transport limits the cluster name to 255 characters', () => {
   const packet = { from: 'a', replyTo: '', to: 'b', channel: 'c', body: Uint8Array.of(1) };
   const parsed = [255, 256].map((length) => parsePacket(encodePacket({ ...packet, cluster: 'x'.repeat(length) })));
   expect(parsed).toMatchObject([packet, null]);

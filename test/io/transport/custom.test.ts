@@ -74,7 +74,7 @@ describe('a small maxMessageBytes', () => {
     await (await RegisterNode.open(options)).close();
   });
 
-  it('makes a broadcast report each value that does not fit, once', async () => {
+  it('causes one `too-large` error for each oversized `CausalBroadcast` value', async () => {
     const onError = vi.fn();
     const transport = createTransport({ id: 'a', send() {}, maxMessageBytes: 1000 });
     const broadcast = new CausalBroadcast({ transport, members: ids, onError });
@@ -138,7 +138,7 @@ describe('custom transport status and limits', () => {
   });
 });
 
-it("replies to a peer's latest reply address, unless setAddress() overrides it", async () => {
+it("a custom transport replies to a peer's latest `replyTo` address unless `setAddress` was called", async () => {
   const used: string[] = [];
   await using node = createTransport({ id: 'a', address: 'here', send: (_, to) => void used.push(to.address) });
   const channel = node.channel('c');
@@ -151,7 +151,7 @@ it("replies to a peer's latest reply address, unless setAddress() overrides it",
   expect(used).toEqual(['first', 'second', 'given']);
 });
 
-it('frees queue capacity after each failed send', async () => {
+it('a custom transport frees queue capacity after each failed send', async () => {
   const send = () => Promise.reject(new Error('no'));
   await using node = createTransport({ id: 'a', send, onError() {} });
   for (const message of [1, 2, 3]) node.channel('c').send('b', message);
@@ -159,7 +159,7 @@ it('frees queue capacity after each failed send', async () => {
   expect(node.status().peers).toMatchObject([{ sent: 3, queuedBytes: 0 }]);
 });
 
-it("frees queue capacity even if `send` transfers the packet's buffer", async () => {
+it("a custom transport frees queue capacity even if `send` transfers the packet's buffer", async () => {
   await using node = createTransport({
     id: 'a',
     send: (packet) => void structuredClone(packet, { transfer: [packet.buffer] }),
@@ -169,7 +169,7 @@ it("frees queue capacity even if `send` transfers the packet's buffer", async ()
   expect(node.status().peers).toMatchObject([{ sent: 3, dropped: 0, queuedBytes: 0 }]);
 });
 
-it('keeps messages intact when the caller of receive reuses its buffer', async () => {
+it('a custom transport keeps messages intact when the buffer passed to `receive` is reused', async () => {
   const sent = [10, 5000, 9000].map((length) => new Uint8Array(length).fill(7));
   const received: unknown[] = [];
   await using receiver = createTransport({ id: 'b', send() {} });
@@ -222,7 +222,7 @@ describe("a custom transport's `cluster` option", () => {
   });
 });
 
-it('cancels the body of an error Response', async () => {
+it('a custom transport cancels the body of an error `Response`', async () => {
   const cancel = vi.fn();
   const send = () => new Response(new ReadableStream({ cancel }), { status: 503 });
   createTransport({ id: 'a', send }).channel('c').send('b', 1);

@@ -38,7 +38,7 @@ function createFailingDialer(error: Error): { readonly node: StreamNode; readonl
   });
 }
 
-it('reports the error for each address when dialing a host with several addresses fails', async () => {
+it('a failed dial to a host with several addresses reports the error for each address', async () => {
   const reasons = ['connect ECONNREFUSED ::1:7', 'connect ECONNREFUSED 127.0.0.1:7'];
   const { told } = createFailingDialer(new AggregateError(reasons.map((reason) => new Error(reason))));
   await vi.advanceTimersByTimeAsync(10);

@@ -15,7 +15,7 @@ it('`IdentityProbes` matches each reply to its probe, and stops resending after 
   expect(vi.getTimerCount()).toBe(0);
 });
 
-it('sends an identity probe only after the host name has resolved', async () => {
+it('an identity probe is sent only after the host name has resolved', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const asked: unknown[] = [];

@@ -14,7 +14,7 @@ describe('a gossip packet', () => {
       expect(parsePacket(packet.subarray(0, length))).toBeNull();
   });
 
-  it('must name a recipient, except for an identity probe, which must not', () => {
+  it('has a recipient if and only if it is not an identity probe', () => {
     expect(parsePacket(encodePacket({ ...header, to: '' }, new Uint8Array()))).toBeNull();
     const question = { ...header, kind: 'question', to: '', channel: '' } as const;
     expect(parsePacket(encodePacket(question, new Uint8Array()))).toMatchObject(question);

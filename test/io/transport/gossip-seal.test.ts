@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { GossipKeyring } from '../../../src/io/transport/gossip/keyring.js';
 import { Sealer } from '../../../src/io/transport/gossip/seal.js';
 
-it('never reuses a nonce: equal plaintexts encrypt differently, within and across senders', () => {
+it('gossip encryption never reuses a nonce, so equal plaintexts give different ciphertexts', () => {
   const keys = new GossipKeyring(new Uint8Array(32).map((_, i) => i));
   const encrypted = [new Sealer(keys), new Sealer(keys)].flatMap((sealer) =>
     Array.from({ length: 300 }, () =>

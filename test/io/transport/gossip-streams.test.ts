@@ -59,7 +59,7 @@ it("a gossip connection is destroyed if it sends a message under another peer's 
   expect(deliver).toHaveBeenCalledOnce();
 });
 
-it("replies on a peer's newer connection after its older connection closes", () => {
+it("a gossip transport replies on a peer's newer connection after the older connection closes", () => {
   const { accept, send } = setUp();
   const older = accept('greeting a');
   const newer = accept('greeting a');
@@ -84,7 +84,7 @@ it('a gossip connection counts bytes as queued until they are written or lost', 
   expect(peer).toMatchObject({ queuedBytes: 0, sent: 2, dropped: 1 });
 });
 
-it('half-closes an inbound connection after twice the idle timeout, then destroys it', () => {
+it('an inbound gossip connection is half-closed after twice the idle timeout, then destroyed', () => {
   const socket = setUp().accept('greeting a');
   socket.emit('timeout');
   expect([socket.timeout, socket.end.mock.calls.length, socket.destroyed]).toEqual([60, 1, false]);
@@ -92,7 +92,7 @@ it('half-closes an inbound connection after twice the idle timeout, then destroy
   expect(socket.destroyed).toBe(true);
 });
 
-it('does not send on a connection whose greeting arrived after it timed out', () => {
+it("a timed-out gossip connection is not used even if the peer's greeting arrives later", () => {
   const { accept, send } = setUp();
   const socket = accept();
   socket.emit('timeout');

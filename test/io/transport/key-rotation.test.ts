@@ -6,7 +6,7 @@ const SECRETS = ['a', 'b', 'c'].map((letter) => letter.repeat(32));
 const holders = () => SECRETS.map((secret) => new Sealer(new GossipKeyring(secret)));
 const seal = (sealer: Sealer) => sealer.seal(new Uint8Array(), Uint8Array.of(7));
 
-it('encrypts gossip with the current primary key after each rotation', () => {
+it('gossip is encrypted with the new primary key after each key rotation', () => {
   const keys = new GossipKeyring(SECRETS);
   const ids = keys.status().map(({ id }) => id);
   const sender = new Sealer(keys);
@@ -16,7 +16,7 @@ it('encrypts gossip with the current primary key after each rotation', () => {
   }
 });
 
-it('stops decrypting gossip with a removed key, but not with the remaining keys', () => {
+it('after a gossip key is removed, only the remaining keys can decrypt packets', () => {
   const keys = new GossipKeyring(SECRETS);
   const receiver = new Sealer(keys);
   const opened = () => holders().map((holder) => receiver.open(seal(holder), 0)?.[0]);

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { Liveness } from '../../../src/io/transport/stream/liveness.js';
 import { TICK_MS, type Ticker } from '../../../src/io/transport/stream/ticker.js';
 
-it('`Liveness` times out from the first unanswered message, rounding up to a whole tick', () => {
+it('`Liveness` measures its timeout from the first unanswered message, in whole ticks', () => {
   const events: string[] = [];
   let beat = 0;
   const liveness: Liveness = new Liveness({ add: () => {} } as unknown as Ticker, true, 6.3 * TICK_MS, {

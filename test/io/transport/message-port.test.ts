@@ -8,7 +8,7 @@ it.each([
   ['exit', 'gone'],
   ['close', 'gone'],
   ['messageerror', 'unreadable'],
-] as const)('reports the %s event as `%s`, and removes its listeners on close()', (name, event) => {
+] as const)("`openPort` reports a worker's %s event as `%s`, and removes its listeners on close", (name, event) => {
   const worker = Object.assign(new EventEmitter(), { postMessage() {} });
   const events = listeners();
   const port = openPort(worker, events);
@@ -17,7 +17,7 @@ it.each([
   expect([events[event].mock.calls.length, worker.eventNames()]).toEqual([1, []]);
 });
 
-it("stops reading a worker's global scope on close(), without terminating the worker", () => {
+it("closing a port on a worker's global scope stops reading without terminating the worker", () => {
   const scope = Object.assign(new EventTarget(), { postMessage() {}, close: vi.fn() });
   const events = listeners();
   const port = openPort(scope, events);
@@ -27,7 +27,7 @@ it("stops reading a worker's global scope on close(), without terminating the wo
   expect([events.message.mock.calls, scope.close.mock.calls]).toEqual([[[1]], []]);
 });
 
-it('starts and closes a MessagePort', () => {
+it('`openPort` starts a `MessagePort`, and `close` closes it', () => {
   const port = Object.assign(new EventTarget(), { postMessage() {}, start: vi.fn(), close: vi.fn() });
   openPort(port, listeners()).close();
   expect([port.start.mock.calls.length, port.close.mock.calls.length]).toEqual([1, 1]);

@@ -34,7 +34,7 @@ it.each([openTcpTransport, openWebSocketTransport])('%o warns about a misspelled
   }
 });
 
-it('warns of unknown keys in listen, tls and the options of channels', async () => {
+it('a transport warns about unknown keys in its `listen`, `tls` and channel options', async () => {
   const warnings = catchWarnings();
   for (const [i, open] of all.entries()) {
     await (await open({ ...options, listen: { ...listen, [`backlog${i}`]: 1 } })).close();
@@ -87,6 +87,6 @@ it.each<[string, object]>([
   expect(() => checkWebSocketOptions({ ...options, ...wrong })).toThrow(expect.objectContaining({ option }));
 });
 
-it("trims a secret's trailing newline only if at least 16 bytes remain", () => {
+it("a secret's trailing newline is trimmed only if at least 16 bytes remain", () => {
   expect([15, 16].map((length) => trimSecret(Buffer.from(`${'x'.repeat(length)}\r\n`)).length)).toEqual([17, 16]);
 });

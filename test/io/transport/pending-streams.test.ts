@@ -33,7 +33,7 @@ it('`PendingStreams.take` returns each stream once, matched by both addresses an
 });
 
 it.each([0, 1])(
-  'removes a closed socket, but not a newer socket with the same address (socket %i closes)',
+  '`PendingStreams` tracks the newer of two sockets with the same address (socket %i closes)',
   (closing) => {
     const arrivals = new PendingStreams();
     const sockets = [socketOf(), socketOf()];
@@ -43,7 +43,7 @@ it.each([0, 1])(
   },
 );
 
-it('destroys an upgraded stream that is attached after its socket failed', () => {
+it('upgrading a pending stream after its socket has failed destroys the upgraded stream', () => {
   const { socket, stream, closed, carrier } = createPendingStream();
   socket.emit('error', new Error('reset'));
   socket.emit('close');
@@ -79,7 +79,7 @@ it('`handleUpgrades` serves each path until it is unregistered, then restores th
 });
 
 it.each(['end', 'destroy'] as const)(
-  '%s() destroys the raw socket before the upgrade, and is delegated afterwards',
+  '`%s` on a pending stream destroys the raw socket only before the upgrade',
   (method) => {
     const calls = [false, true].map((hasArrived) => {
       const { socket, stream, carrier } = createPendingStream();
@@ -101,7 +101,7 @@ it.each([
   { upgrade: 'h2c', isAllowed: true, hasOthers: false, upgrades: false },
   { upgrade: 'h2c', isAllowed: true, hasOthers: true, upgrades: true },
 ])(
-  'a shared server upgrades only if its owner allows it and a listener can handle it: %j',
+  '`handleUpgrades` allows an upgrade only if the server permits it and has a handler: %j',
   ({ upgrade, isAllowed, hasOthers, upgrades }) => {
     const server = Object.assign(new EventEmitter(), { shouldUpgradeCallback: (_request: object) => isAllowed });
     if (hasOthers) server.on('upgrade', () => {});

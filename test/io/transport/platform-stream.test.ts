@@ -22,7 +22,7 @@ function dial() {
   return { socket, stream, listener, emit };
 }
 
-it('completes each write to a full WebSocket only after its buffer drains', async () => {
+it('a write to a full WebSocket completes only after the send buffer drains', async () => {
   const { socket, stream } = dial();
   for (let i = 0; i < 2; i++) {
     const written = vi.fn();
@@ -47,14 +47,14 @@ it('a destroyed WebSocket stream reports `closed` once, stops sending and clears
   expect([listener.closed.mock.calls, socket.send.mock.calls.length, vi.getTimerCount()]).toEqual([[[null]], 1, 0]);
 });
 
-it('closes the WebSocket on an oversized message, and ignores later messages', () => {
+it('a WebSocket stream closes on an oversized message, and ignores later messages', () => {
   const { socket, listener, emit } = dial();
   for (const bytes of [MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES + 1, 1]) emit('message', new ArrayBuffer(bytes));
   expect([listener.data.mock.calls.length, socket.close.mock.calls.length]).toEqual([1, 1]);
   expect(listener.closed.mock.calls).toEqual([[null, expect.objectContaining({ reason: 'bad-frame-length' })]]);
 });
 
-it('reports an error when the WebSocket closes after an error event', () => {
+it('a WebSocket stream reports an error when its socket closes after an `error` event', () => {
   const { listener, emit } = dial();
   emit('error');
   emit('close');

@@ -86,7 +86,7 @@ it.each(['onConnectionProblem', 'onRefused'])(
   },
 );
 
-it('counts and reports a failure to accept connections', () => {
+it('a transport counts and reports a failure to accept connections', () => {
   const [onError, full] = [vi.fn(), new Error('too many open files')];
   const edge = {
     address: 'a',
@@ -96,7 +96,7 @@ it('counts and reports a failure to accept connections', () => {
   expect([onError.mock.calls, node.status().refused]).toEqual([[[full]], { 'accept-failed': 1 }]);
 });
 
-it('reports a dial that throws once, and retries with backoff', async () => {
+it('a transport reports a dial exception only once, and retries with backoff', async () => {
   const [onError, dial] = [vi.fn(), vi.fn(() => new URL('not a URL'))];
   const edge = { address: null, dial, listen() {}, close() {} } as unknown as StreamConnector;
   const options = checkStreamOptions({ id: 'a', cluster: 'test', addresses, onError }, (_, address) => String(address));

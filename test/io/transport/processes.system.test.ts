@@ -39,7 +39,7 @@ it('a gossip transport leaves nothing that keeps the process alive', async () =>
     `);
 });
 
-it('a client that dials keeps the process alive between its attempts, and not after it is closed', async () => {
+it('a TCP client keeps the process alive between dial attempts until the client is closed', async () => {
   await expectExit(`
     import { once } from 'node:events';
     import { createServer } from 'node:net';

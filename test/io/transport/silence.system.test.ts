@@ -252,7 +252,7 @@ describe('a connection to a legacy peer without ping support', () => {
     expect(Buffer.concat(received.flat()).includes(Buffer.of(0, 0, 0, 3, 0, 0, 0))).toBe(false);
   });
 
-  it('is dropped when the peer cannot be dialed, and re-established when it can', async () => {
+  it('is dropped during a partition, and re-established after the partition heals', async () => {
     const a = wire.node('a', { addresses: { x: 'x' } });
     const atA = listen(a);
     sendHeartbeats(a, 'x');

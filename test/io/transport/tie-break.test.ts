@@ -22,7 +22,7 @@ describe('duplicate connection tie-break', () => {
     expect(keepsCurrent({ dialer: 'a', incarnation: run }, { dialer: 'b', incarnation: 'run 2' }, 1, 2000)).toBe(false);
   });
 
-  it('holds an inbound connection only if this node has the smaller id and has sent its hello', () => {
+  it('defers an inbound connection only if the local node has the smaller id and has sent its hello', () => {
     expect(resolveDialRace('a', 'b', true)).toBe('wait');
     expect(resolveDialRace('a', 'b', false)).toBe('take');
     expect(resolveDialRace('b', 'a', true)).toBe('take');

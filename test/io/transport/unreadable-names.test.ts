@@ -2,7 +2,7 @@ import type { X509Certificate } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { namesIn } from '../../../src/io/transport/tcp/certificate.js';
 
-it("does not fall back to the common name when a certificate's alternative names are unreadable", () => {
+it("TLS name matching ignores the common name if a certificate's alternative names are unreadable", () => {
   const certificate = {
     get subjectAltName(): string {
       throw new Error('Failed to format subject alternative name');

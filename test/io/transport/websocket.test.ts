@@ -26,7 +26,7 @@ function portOf(server: Server): number {
   return (server.address() as AddressInfo).port;
 }
 
-it('includes the built-in WebSocket in the test matrix on Node.js 22 and later', () => {
+it('the test matrix includes the built-in WebSocket on Node.js 22 and later', () => {
   const version = Number(process.versions.node.split('.')[0]);
   expect(platformWebSockets).toHaveLength(version >= 22 ? 2 : 1);
 });

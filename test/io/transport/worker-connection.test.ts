@@ -64,7 +64,7 @@ it('a worker connection is dropped when a message cannot be deserialized', () =>
   expect(node.status()).toMatchObject({ peers: [{ id: 'c' }, { id: 'd' }], refused: { malformed: 1 } });
 });
 
-it('trySend returns `closed` after close()', async () => {
+it('`trySend` on a closed worker connection returns `closed`', async () => {
   const { node, channel } = setUp();
   await node.close();
   expect(channel.trySend!('b', 1)).toBe('closed');

@@ -53,7 +53,7 @@ it('an outbound WebSocket without TLS enables TCP keep-alive, and reports no val
   expect([setKeepAlive.mock.calls, stream.certificate?.problem]).toEqual([[[true, 2000]], 'it came without TLS']);
 });
 
-it('rejects a peer that violates the WebSocket protocol', () => {
+it('a WebSocket stream rejects a peer that violates the WebSocket protocol', () => {
   const { ws, closed } = dial();
   const error = Object.assign(new Error('opcode 3'), { code: 'WS_ERR_INVALID_OPCODE' });
   ws.emit('error', error);

@@ -49,7 +49,7 @@ describe('CausalBroadcast', () => {
     expect(await resumed).toBe('a');
   });
 
-  it('delivers values from a restarted member that had sent more than one per millisecond', async () => {
+  it('delivers new values from a member that restarts right after sending a burst', async () => {
     const { clock, open, got } = setup();
     const [a] = [open('a'), open('b'), open('c')];
     for (let i = 0; i < 50; i++) a.send(i);

@@ -86,7 +86,7 @@ it('a member reports a sender that restarts in the middle of its first handshake
 
 const late = { type: 'seen', seen: { a: 0, b: 0 }, run: 0, knows: 0, first: 1, asks: false } as const;
 
-it('a stale message from its previous incarnation does not make a restarted member miss values', () => {
+it('a restarted member misses no values when a peer receives a message from before the restart', () => {
   const group = new Group(['a', 'b']);
   group.start('b', ['a', 'b'], 1000);
   group.settle();

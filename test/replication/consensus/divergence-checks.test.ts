@@ -51,7 +51,7 @@ it.each([
   [{ conflictTerm: 2 }, true],
   [{ conflictTerm: 3 }, false],
   [{ conflictTerm: 2, prevLogIndex: 4 }, false],
-])('`lacks` decides whether an append rejection with %j proves that entry 6 was lost: %s', (fields, lacks) => {
+])('given an append rejection with %j, `lacks` reports whether the follower lost an entry: %s', (fields, lacks) => {
   const reply = { type: 'appendEntriesReply', term: 5, round: 2, conflictTerm: 0, prevLogIndex: 9, ...fields };
   expect(checks.lacks(reply as never, { reign: 5, index: 6, round: 1 })).toBe(lacks);
 });

@@ -8,7 +8,7 @@ it.each([
   [12, 346, false, false],
   [13, 1, false, false],
 ])(
-  "the log position at term %i, index %i is compared with a member's join position by term first",
+  '`isBeforeJoining` and `existedAtJoin` compare terms before indexes (term %i, index %i)',
   (term, index, ...expected) => {
     const state = { acquaintances: { a: 'joined 12 345' } };
     expect([isBeforeJoining, existedAtJoin].map((compare) => compare(state, 'a', { term, index }))).toEqual(expected);

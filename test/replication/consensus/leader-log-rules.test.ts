@@ -5,7 +5,7 @@ import { configurationEntry, configurationOf, entries, Server } from '../raft/sc
 it.each([
   [false, 'leader'],
   [true, 'follower'],
-])('with leaseReads %s, the sole voter left by an uncommitted removal starts as %s', (leaseReads, role) => {
+])('with `leaseReads` %s, the only voter of an uncommitted configuration starts as %s', (leaseReads, role) => {
   const server = new Server('a', { members: ['a', 'b'], leaseReads });
   server.append('b', { entries: [configurationEntry(1, 1, configurationOf(['a']))] });
   server.stored();

@@ -62,7 +62,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     expect(await cluster.settled(leader.node.lead().then(() => [...leader.notebook.lines]))).toEqual(['before']);
   });
 
-  it('waits for a command that is committed only after the leader was confirmed', async () => {
+  it('waits until a proposal delayed by slow follower disks is applied', async () => {
     const { cluster, leader } = await start();
     await cluster.run(50);
     // Followers answer heartbeats at once, and entries only when their disks have them.
@@ -130,7 +130,7 @@ describe.each(protocols.slice(0, budget(1, 3)))('lead() on %s', (_, opener) => {
     expect(leader.notebook.lines).toHaveLength(1);
   });
 
-  it('rejects a small update that follows an update whose rejection is still pending', async () => {
+  it('rejects an update sent one microtask after an update that fails with `overloaded`', async () => {
     const { cluster, leader, turn } = await startLeading({ maxUncommittedBytes: 1000 });
     const sent = [];
     for (const text of ['a'.repeat(500), 'b'.repeat(500), 'c']) {

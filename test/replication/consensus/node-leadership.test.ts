@@ -23,7 +23,7 @@ it('a leadership ends when the node is re-elected in a later term', async () => 
   expect(signal.reason).toMatchObject({ code: 'leadership-ended' });
 });
 
-it("a leader's update is proposed with its leadership's term even if a read is prepared first", async () => {
+it("`prepare` attaches the leadership's term to a proposal, but not to a preceding read", async () => {
   const { leaderships } = setUp();
   await (await leaderships.lead()).send(Uint8Array.of(1));
   expect(leaderships.prepare({ type: 'read', id: 1 })).toBeUndefined();
@@ -35,7 +35,7 @@ it('lead() does not retry after an unexpected error', async () => {
   await expect(leaderships.lead()).rejects.toThrow('broken');
 });
 
-it('the first queued `lead` call resolves when a leadership ends, and `close` rejects the others', async () => {
+it('only the first queued `lead` call resolves when the current leadership ends', async () => {
   const { leaderships } = setUp();
   const turn = await leaderships.lead();
   const calls = [1, 2, 3].map(() => leaderships.lead());

@@ -48,7 +48,7 @@ it.each([
   ['e', {}, 'none'],
   ['a', { role: 'follower' }, 'none'],
   ['a', { role: 'follower', admitted: false }, 'voter'],
-])('node %s, with no election timer and the state %j, reports its membership as %s', (id, fields, membership) => {
+])('node %s with the state %j reports its membership as %s', (id, fields, membership) => {
   const own = { ...state, ...fields } as never;
   expect([machineStatus(id, own, 0).membership, diagnosticsOf(id, own, 0).isMember]).toEqual([
     membership,

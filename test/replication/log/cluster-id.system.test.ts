@@ -51,7 +51,7 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
   });
 
   it.each([true, false])(
-    'the `journal-lost` error says whether a wiped member accepted writes on its own: %s',
+    'the `journal-lost` error says whether the member has writes that the cluster lacks: %s',
     async (hasWritten) => {
       const cluster = await start('ours');
       const alone = await start('lost', ['a']);
@@ -125,7 +125,7 @@ it('a restored cluster keeps its id', async () => {
 });
 
 describe('a client', () => {
-  it('reports `wrong-cluster` if its only member is bootstrapped again, and switches after a delay', async () => {
+  it('reports `wrong-cluster` when its single-member cluster is recreated with an empty journal', async () => {
     const state = defineState(
       { seats: map<string, string>() },
       { book: ({ seats }, user: string) => void seats.set('1A', user) },

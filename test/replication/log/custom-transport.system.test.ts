@@ -146,7 +146,7 @@ describe.each<[string, Open]>([
     expect(notebook.lines).toHaveLength(20);
   });
 
-  it('commits any command that fits, after a 413 for a batch', async () => {
+  it('still commits commands near the size limit after a batch is rejected with HTTP 413', async () => {
     const { cluster, leader, carrier } = await start(open);
     carrier.refuse = () => ({ status: 413 });
     await cluster.settled(

@@ -6,7 +6,7 @@ import { replaySnapshot } from '../../../src/replication/consensus/leader-log/st
 import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.js';
 import { Server } from '../raft/script.js';
 
-it('a leader reports `journal-reverted` only on a reply to a later heartbeat in the same term', () => {
+it('a leader ignores stale replies when deciding whether to report `journal-reverted`', () => {
   const state = initialState({ id: 'a', seed: 1, incarnation: 1 });
   replaySnapshot(state, { index: 9, term: 2, configuration: configurationOf([]) });
   Object.assign(state, { role: 'leader', round: 5 });
@@ -27,7 +27,7 @@ it('a leader reports `journal-reverted` only on a reply to a later heartbeat in 
   expect(witness.problems).toMatchObject([{ member: 'b', reason: 'journal-reverted' }]);
 });
 
-it("reports divergence if the leader's read index is below the follower's earlier commit index", () => {
+it("a follower reports divergence if the leader's read index is below the follower's commit index", () => {
   let committed = 0;
   const diverged: unknown[] = [];
   const witness = new DivergenceDetector<object>({
@@ -63,7 +63,7 @@ it.each([
   [3, [3], 3],
   [4, [3, 3], 0],
 ])(
-  'an append from index %i with terms %j conflicts with committed entry %i (0 for none)',
+  '`contradicts` for an append after index %i with terms %j returns conflict index %i (0 if none)',
   (prevLogIndex, terms, index) => {
     const { state } = new Server('a', { log: [1, 2, 2, 2], committed: 3 });
     const entries = terms.slice(1).map((term) => ({ term }));

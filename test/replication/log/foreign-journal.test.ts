@@ -119,7 +119,7 @@ describe.each(pairs)('a log written by %s and opened with %s', (writer, reader, 
 });
 
 it.each(pairs.filter((pair) => pair.includes('Zab')))(
-  'a %s journal is rejected by %s even with default groups, instead of starting empty',
+  'a journal written by %s cannot be opened by %s when both use their default group',
   async (writer, reader, code) => {
     const journal = await writtenBy(writer);
     const before = await contentsOf(journal);
@@ -133,14 +133,14 @@ it.each<[Protocol, Protocol, Partial<Options>]>([
   ['Raft', 'Multi-Paxos', {}],
   ['Multi-Paxos', 'Raft', {}],
   ['Multi-Paxos', 'Raft', { group: 'zab' }],
-])('%s and %s share a journal as in version 0.1.0, with %o', async (writer, reader, more) => {
+])('a journal written by %s can be opened by %s, as in version 0.1.0 (options %o)', async (writer, reader, more) => {
   await using node = await openAlone(reader, await writtenBy(writer, more));
   await node.ready!();
   expect(await node.propose(line('new'))).toBe('1: new');
 });
 
 it.each(pairs)(
-  '%s members commit without a member that runs %s, and both sides report the mismatch',
+  'a %s cluster keeps committing and reports the mismatch when one member runs %s',
   async (most, other) => {
     const open = (options: Options) => logs[options.transport.id === 'c' ? other : most](options);
     const cluster = await startLogCluster(open, { group: 'shop', newCluster: true });

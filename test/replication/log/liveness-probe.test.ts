@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { LivenessProbe } from '../../../src/replication/log/liveness-probe.js';
 
-it('a liveness probe counts each member once, and only replies to later heartbeats', async () => {
+it('`LivenessProbe` ignores duplicate replies and replies to heartbeats sent before the probe', async () => {
   const clock = new VirtualClock();
   const roundsOf = { asked: Number, answered: Number };
   const calls = new LivenessProbe<number>({ clock, roundsOf, electionTimeoutMs: 100, triggerHeartbeat() {} });

@@ -94,22 +94,25 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
   it.each([
     [true, []],
     [false, ['first']],
-  ])('omits the first command only if an older peer is connected (connected: %s)', async (connected, lines) => {
-    const openBesideOlder = (options: Options) => {
-      const status = options.transport.status.bind(options.transport);
-      const peers = [
-        { id: 'b', connected, features: [] },
-        { id: 'stranger', connected: true, features: [] },
-      ] as never;
-      options.transport.status = () => ({ ...status(), peers });
-      options.stateMachine.firstCommand = () => line('first');
-      return open(options);
-    };
-    const cluster = await startLogCluster<Node, Options>(openBesideOlder, { ids: ['a', 'b'] });
-    const leader = await cluster.leader();
-    await write(cluster, leader, 'x');
-    expect(leader.notebook.lines).toEqual([...lines, 'x']);
-  });
+  ])(
+    'skips `firstCommand` only if a member on an older version is connected (connected: %s)',
+    async (connected, lines) => {
+      const openBesideOlder = (options: Options) => {
+        const status = options.transport.status.bind(options.transport);
+        const peers = [
+          { id: 'b', connected, features: [] },
+          { id: 'stranger', connected: true, features: [] },
+        ] as never;
+        options.transport.status = () => ({ ...status(), peers });
+        options.stateMachine.firstCommand = () => line('first');
+        return open(options);
+      };
+      const cluster = await startLogCluster<Node, Options>(openBesideOlder, { ids: ['a', 'b'] });
+      const leader = await cluster.leader();
+      await write(cluster, leader, 'x');
+      expect(leader.notebook.lines).toEqual([...lines, 'x']);
+    },
+  );
 
   it('times out adding an unresponsive voter, then accepts the next change', async () => {
     const { cluster, node } = await start({ callTimeoutMs: 50 });

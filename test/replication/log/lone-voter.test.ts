@@ -121,7 +121,7 @@ describe.each(protocols)('%s: the only voter', (_, open) => {
   it.each([
     [false, 'leader'],
     [true, 'follower'],
-  ])('restarts after the leader removed itself: with leaseReads %s it starts as %s', async (leaseReads, role) => {
+  ])('with `leaseReads` %s, restarts as %s after the former leader has left the cluster', async (leaseReads, role) => {
     catchWarnings();
     const cluster = await start({ ids: ['a', 'b'], leaseReads });
     const leader = await cluster.leader();

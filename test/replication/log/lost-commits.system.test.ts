@@ -38,7 +38,7 @@ describe.each(protocols)('%s', (_, open) => {
   });
 
   it.each([4, 5, 6, 7])(
-    "a diverged member halts if the leader's snapshot ends near its last entry (%i commands)",
+    'a diverged member halts when the leader has taken a snapshot after %i new commands',
     async (count) => {
       for (const goodTakesSnapshot of [false, true]) {
         const { failures } = await runDataLossScenario(open, { goodTakesSnapshot, meanwhile: [count, 'snapshot', 2] });

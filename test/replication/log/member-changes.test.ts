@@ -59,7 +59,7 @@ describe('a membership change while a voter is down', () => {
     await expect(changes.change(add('b', 'd:1'))).rejects.toMatchObject({ code: 'no-live-majority' });
   });
 
-  it('probes liveness again if it depends on a learner that has just stopped responding', async () => {
+  it('rejects with `no-live-majority` if a second liveness probe finds too few members', async () => {
     const { changes, rollCall } = leader();
     rollCall.mockResolvedValueOnce(['a', 'b']).mockResolvedValueOnce(['a']);
     await expect(changes.change(add('d'))).rejects.toMatchObject({ code: 'no-live-majority' });

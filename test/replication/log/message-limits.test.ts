@@ -53,7 +53,7 @@ it.each([
   [6999, Infinity, false],
   [7000, undefined, false],
 ])(
-  'the error for a replaced %i-byte command (advised bytes: %s) blames its size: %s',
+  'the error for a replaced command of %i bytes (advised limit %s) says "too large": %s',
   (bytes, advisedBytes, suspects) => {
     expect(limitsWith(advisedBytes).limits.replaced(bytes).message.includes('too large')).toBe(suspects);
   },

@@ -40,7 +40,7 @@ describe.each(protocols)('%s', (_, open) => {
   });
 
   it.each([0, 2, 30])(
-    'halts a member whose committed commands the others lost, after %i new commands',
+    'halts a member with `journal-diverged` if its peers lost committed commands (%i new commands)',
     async (count) => {
       const { cluster, leader, one, other, copy } = await start();
       await cluster.stop(other);

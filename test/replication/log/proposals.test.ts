@@ -39,7 +39,7 @@ it('a proposal fails with `proposal-lost` when a later proposal gets its log ind
   expect(node.ends).toMatchObject([{ code: 'proposal-lost', outcome: 'unknown' }]);
 });
 
-it('an installed snapshot fails only the proposals it covers with `proposal-lost`', async () => {
+it('installing a snapshot rejects only the proposals up to the snapshot index with `proposal-lost`', async () => {
   const node = new ProposalsHarness();
   await node.proposeAt(7, 1);
   await node.proposeAt(8, 1);

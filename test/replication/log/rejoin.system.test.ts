@@ -92,27 +92,30 @@ describe.each(protocols)('%s: a member that rejoins under the same id with an em
     await cluster.stop(id);
   }
 
-  it.each([1, 5])('forms no majority with a lagging member under an outdated membership (%i lines)', async (lines) => {
-    const { cluster, leader, one, other } = await start('abc');
-    for (const id of 'de') await cluster.start(id, { members: {} });
-    await cluster.settled(leader.node.changeMembers(add('d', 'learner')));
-    await write(cluster, leader, ...numberedLines(lines === 1 ? 20 : 2, 'early'));
-    await cluster.run(30);
-    await cluster.stop(other);
-    await write(cluster, leader, ...numberedLines(40));
-    for (const id of 'de') await cluster.settled(leader.node.changeMembers(add(id)));
-    await rejoinPartly(cluster, leader.node, one, lines);
-    for (const id of [leader.id, 'd', 'e']) await cluster.stop(id);
-    for (const id of [one, other]) await cluster.start(id);
-    await cluster.run(1500);
-    expect([one, other].map((id) => cluster.get(id).node.status().leader)).toEqual([null, null]);
-    for (const id of [leader.id, 'd', 'e']) await cluster.start(id, { members: {} });
-    await write(cluster, await cluster.leader(), 'last');
-    await cluster.until('all have it', () => cluster.get(one).notebook.lines.at(-1) === 'last');
-    expect(cluster.get(one).notebook.lines).toEqual([...leader.notebook.lines, 'last']);
-  });
+  it.each([1, 5])(
+    'cannot elect a leader with a lagging member under an outdated configuration (%i commands)',
+    async (lines) => {
+      const { cluster, leader, one, other } = await start('abc');
+      for (const id of 'de') await cluster.start(id, { members: {} });
+      await cluster.settled(leader.node.changeMembers(add('d', 'learner')));
+      await write(cluster, leader, ...numberedLines(lines === 1 ? 20 : 2, 'early'));
+      await cluster.run(30);
+      await cluster.stop(other);
+      await write(cluster, leader, ...numberedLines(40));
+      for (const id of 'de') await cluster.settled(leader.node.changeMembers(add(id)));
+      await rejoinPartly(cluster, leader.node, one, lines);
+      for (const id of [leader.id, 'd', 'e']) await cluster.stop(id);
+      for (const id of [one, other]) await cluster.start(id);
+      await cluster.run(1500);
+      expect([one, other].map((id) => cluster.get(id).node.status().leader)).toEqual([null, null]);
+      for (const id of [leader.id, 'd', 'e']) await cluster.start(id, { members: {} });
+      await write(cluster, await cluster.leader(), 'last');
+      await cluster.until('all have it', () => cluster.get(one).notebook.lines.at(-1) === 'last');
+      expect(cluster.get(one).notebook.lines).toEqual([...leader.notebook.lines, 'last']);
+    },
+  );
 
-  it('does not elect itself under the single-member configuration that it bootstrapped', async () => {
+  it("does not elect itself after replaying the cluster's initial single-member configuration", async () => {
     const { cluster, leader: founder } = await start('a');
     for (const id of 'bc') await cluster.start(id, { members: {} });
     await cluster.settled(founder.node.changeMembers(add('b', 'learner')));
@@ -129,7 +132,7 @@ describe.each(protocols)('%s: a member that rejoins under the same id with an em
     expect(node.status().leader).toBeNull();
   });
 
-  it('cannot bootstrap again, even if all peers that knew its first journal were wiped too', async () => {
+  it('fails with `journal-lost` if it bootstraps again, even after all its peers were wiped and re-added', async () => {
     const { cluster, leader, errors, one, other } = await start('abc');
     for (const id of [one, other]) await rejoin(cluster, leader.node, id);
     await cluster.run(30);
@@ -163,7 +166,7 @@ describe.each(protocols.slice(0, 3))(
       return { cluster, leader, errors, lost, other, lose, change, remove };
     }
 
-    it.each(['before', 'after'])('rejoins after removal if it starts %s it is added again', async (order) => {
+    it.each(['before', 'after'])('rejoins after being removed, when started %s being re-added', async (order) => {
       const { cluster, leader, errors, lost, lose, change, remove } = await start();
       await lose();
       await remove();

@@ -35,7 +35,7 @@ describe.each([
   }
   const diskFull = new Error('no room');
 
-  it('reports a failed snapshot each time, unless a listener or a caller gets the error', async () => {
+  it('reports a failed automatic snapshot to `onError` unless there is a `snapshotFailed` listener', async () => {
     const { cluster, leader, onError } = await start({ snapshotEveryEntries: 10 });
     vi.spyOn(leader.journal, 'checkpoint').mockRejectedValue(diskFull);
     expect(await cluster.failure(leader.node.snapshot())).toBe(diskFull);

@@ -191,7 +191,7 @@ describe.each(Object.entries(logs))('%s', (_, open) => {
     expect(warnings).toEqual([expect.stringContaining('snapshotIsFrozen')]);
   });
 
-  it('abandons a hung snapshot only when it blocks commands, before those commands time out', async () => {
+  it('abandons a hung snapshot only when the snapshot blocks a command', async () => {
     const { node, clock, add, errors, restarted } = await afterThreeCommands(hanging);
     node.snapshot().catch((error: unknown) => errors.push(error));
     await clock.run(8000);

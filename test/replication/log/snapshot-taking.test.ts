@@ -78,7 +78,7 @@ class Host {
 }
 
 describe('taking snapshots', () => {
-  it('reuses a snapshot for a second `take()`, even before the protocol machine knows of it', async () => {
+  it('takes only one snapshot when `take()` is called twice with no new entries', async () => {
     const host = new Host();
     await host.apply(3);
     expect(await host.taking.take()).toBe(3);
@@ -224,7 +224,7 @@ describe('taking snapshots', () => {
     expect(host.taking.last).toBeNull();
   });
 
-  it('does not resubmit a dropped snapshot, which would displace the next snapshot', async () => {
+  it('does not resubmit a snapshot that failed while waiting for another checkpoint', async () => {
     const journal = new MemoryJournal();
     const other = deferred();
     journal.checkpoint = () => other.promise;

@@ -80,7 +80,7 @@ it.each<[string, unknown, string]>([
   ['nothing', undefined, 'a Uint8Array, or a list or generator of them; it returned undefined'],
   ['texts', ['state'], 'each chunk of snapshot must be a Uint8Array; it returned "state"'],
   ['holes', [undefined], 'each chunk of snapshot must be a Uint8Array; it returned undefined'],
-])('rejects with a clear error if `snapshot` returns %s', async (_, returned, message) => {
+])("a node rejects with a clear error if its state machine's `snapshot` returns %s", async (_, returned, message) => {
   for (const wrap of [(inner: StateMachine) => inner, withSessions]) {
     const { log, clock } = await openAlone('RaftNode', wrap(machine({ snapshot: () => returned })));
     await failureOf(clock, log.propose(plainCommand(command)));
@@ -102,7 +102,7 @@ it.each(kinds)('%s suggests `for await` if `restore` treats its chunks as an arr
   await expect(openAlone(kind, machine({ restore: () => Promise.reject(own) }), store)).rejects.toBe(own);
 });
 
-it('rejects with a clear error if `checkCommand` returns `false` or a promise', async () => {
+it('a node rejects with a clear error if `checkCommand` returns `false` or a promise', async () => {
   const message =
     /^checkCommand must throw to refuse a command, and not be async; it returned (false|a value of type Promise)$/;
   for (const returned of [() => false, () => Promise.reject(new Error('not this one'))]) {

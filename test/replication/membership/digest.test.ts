@@ -140,7 +140,7 @@ describe('anti-entropy sync between two members', () => {
   it.each([
     [128, false],
     [129, true],
-  ])('after matching digests with %i updates queued, syncs again soon: %s', (updates, isSoon) => {
+  ])('decides whether to sync again early after the digests match (%i queued updates: %s)', (updates, isSoon) => {
     const known = many.slice(0, updates);
     const solo = new MembershipHarness().meet(...known);
     const state = solo.machine.state();

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { create } from '../../../src/entries/membership.js';
 import { eventAt, memberOf, NO_GOSSIP, runOf, MembershipHarness } from './machine-harness.js';
 
-it('a restored machine behaves identically, with suspects, relayed pings and evicted events', () => {
+it('a membership machine restored from saved state behaves like the original machine', () => {
   const solo = new MembershipHarness().meet(...['a', 'b', 'c', 'd'].map((name) => memberOf(name)));
   for (let time = 1; time <= 1100; time++) solo.receive('a', { type: 'gossip', updates: [], events: [eventAt(time)] });
   solo.gossip('a', memberOf('b', { state: 'suspect' }), 'a').gossip('a', memberOf('c', { state: 'left' }));

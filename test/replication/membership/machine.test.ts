@@ -117,7 +117,7 @@ describe('a remote member', () => {
     expect(solo.outputsOf('left')).toHaveLength(1);
   });
 
-  it('is not suspected when its own sync lists it as suspect', () => {
+  it('is not suspected when it lists itself as a suspect in a `sync` message', () => {
     const members = [memberOf('b', { state: 'suspect' })];
     expect(inGroup().receive('b', { type: 'sync', ask: false, time: 0, members }).outputsOf('suspected')).toEqual([]);
   });

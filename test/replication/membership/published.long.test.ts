@@ -11,7 +11,7 @@ function runs<Run>(count: number, run: (seed: number) => Run): Run[] {
 }
 
 describe('results from the SWIM paper', () => {
-  it('a crash is first noticed in period e / (e - 1), within three standard errors', () => {
+  it('a crash is detected after about e / (e - 1) protocol periods on average', () => {
     const periods = runs(budget(300, 2000), (seed) => swim.periodsToDetect(16, seed));
     const standardError = Math.sqrt(Math.E) / (Math.E - 1) / Math.sqrt(periods.length);
     expect(Math.abs(mean(periods) - swim.expectedPeriodsToDetect(16))).toBeLessThan(3 * standardError);
@@ -21,7 +21,7 @@ describe('results from the SWIM paper', () => {
     expect(swim.measureIdle(size, 1).messages).toBeCloseTo(2, 2);
   });
 
-  it('a member pings each other one within 2n - 1 periods', () => {
+  it('a member pings every other member within 2n - 1 protocol periods', () => {
     expect(swim.measureIdle(16, 1).longestGap).toBeLessThanOrEqual(31);
   });
 
@@ -60,7 +60,7 @@ describe('results from the Lifeguard paper', () => {
     },
   );
 
-  it("Lifeguard has under 2 % of SWIM's false positives, but exceeds that with a lower β", () => {
+  it("Lifeguard cuts SWIM's false positives by over 98 %, unless its β parameter is lowered", () => {
     const alarms = (configuration: Configuration): number =>
       blockRepeatedly(configuration, 4, 32_768, 64, 1).falseAlarms;
     const most = 0.02 * alarms(configurations.SWIM);

@@ -211,7 +211,7 @@ it('`hasLeft` is false after a member rejoins', async () => {
   expect(b.hasLeft).toBe(false);
 });
 
-it('rejects broadcasts beyond 1024 in one burst, and accepts more once the queue drains', async () => {
+it('a member rejects broadcasts beyond 1024 in one burst until its queue drains', async () => {
   const scene = new TestGroup();
   const [a, b] = await scene.pair();
   const received = vi.fn();

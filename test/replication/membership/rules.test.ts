@@ -95,7 +95,7 @@ describe('updates about the local member', () => {
     expect(solo.machine.self.incarnation).toBeLessThan(MAX_INCARNATION);
   });
 
-  it('a newer process with the same name at another address is a conflict until it fails', () => {
+  it('a name conflict with a newer process lasts until that process fails', () => {
     const solo = new MembershipHarness().meet(...others);
     const other = memberOf('self', { run: runOf(200), address: 'elsewhere:1' });
     solo.gossip('b', other);
@@ -254,7 +254,7 @@ describe('a member of a group', () => {
     for (const round of [pinged.slice(0, 6), pinged.slice(6)]) expect(new Set(round).size).toBe(6);
   });
 
-  it('acks only pings for its current run id, and corrects pings for an old one', () => {
+  it('answers a ping for an old run id with its current state instead of an ack', () => {
     const solo = new MembershipHarness().meet(...others).clear();
     const ping = { type: 'ping', sequence: 7, updates: [], events: [] } as const;
     solo.receive('b', { ...ping, run: runOf(50) });

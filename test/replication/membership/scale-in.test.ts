@@ -19,7 +19,7 @@ async function scaleIn(options: Partial<MembershipOptions>, waitMs: number) {
   return { all, closed };
 }
 
-it('members that leave together close in time despite a large gossip backlog', async () => {
+it('members that leave simultaneously finish closing promptly despite a large gossip backlog', async () => {
   expect((await scaleIn({ metadata: { large: 'x'.repeat(480) }, retransmitMultiplier: 8 }, 5500)).closed).toBe(27);
 });
 

@@ -79,7 +79,7 @@ it.each([
   ['invalid', 1000, ['b:1']],
   ['b:1', 1000, ['b:1']],
 ])(
-  'gossip about an older process at %s (`maxDatagramBytes` %s) sends corrections to %j',
+  'a member corrects stale gossip about address %s (`maxDatagramBytes` %s) by notifying %j',
   async (address, maxDatagramBytes, expected) => {
     const { gossip, channel, addresses, sentTo, onError } = start();
     channel.supports.maxDatagramBytes = maxDatagramBytes;

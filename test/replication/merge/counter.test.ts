@@ -19,14 +19,14 @@ function exchange(...replicas: ReturnType<typeof replica>[]): number | undefined
 it.each([
   ['once if two replicas adopted it', [102, 1, [['x', 1, 100, 1]]], 103],
   ['as zero if it was concurrently removed', [100, 'x', 1], 1],
-])('a counter share adopted by version 0.3.0 counts %s', (_, other, value) => {
+])('a counter entry taken over from another writer by version 0.3.0 counts %s', (_, other, value) => {
   const { state, count } = replica('c');
   for (const [actor, entry] of Object.entries({ a: [101, 1, [['x', 1, 100, 1]]], b: other }))
     state.store.write(actor, ['counts', 'n'], messagePackCodec().encode(entry), []);
   expect(count.value).toBe(value);
 });
 
-it('a removal does not subtract from a counter share that was concurrently reset', () => {
+it('a counter that is removed and incremented again is unaffected by a concurrent removal', () => {
   const a = replica('a');
   const b = replica('b');
   a.count.add(5);
@@ -37,7 +37,7 @@ it('a removal does not subtract from a counter share that was concurrently reset
   expect(exchange(a, b)).toBe(2);
 });
 
-it('a stale counter share is ignored if it arrives after a newer share was removed', () => {
+it('a removed counter is not resurrected when an older state arrives late', () => {
   const a = replica('a');
   const b = replica('b');
   const late = replica('c');

@@ -34,7 +34,7 @@ it('out-of-order deltas are each released once, in order, up to the next missing
   expect([learn(1), learn(5)]).toEqual([[2, 3, 4], [6]]);
 });
 
-it('`takePeerToAsk` returns each sender once, most recent first, until it sends another delta', () => {
+it('`takePeerToAsk` returns each sender of out-of-order deltas once, most recent first', () => {
   const { add, early } = setup();
   for (const from of 'bcdc') add(from, 2);
   expect([1, 2, 3, 4].map(() => early.takePeerToAsk())).toEqual(['c', 'd', 'b', undefined]);

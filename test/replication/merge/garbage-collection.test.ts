@@ -113,7 +113,7 @@ describe('a session', () => {
     }
   });
 
-  it("keeps a shard's position in its token when a response prunes only an older position", () => {
+  it('keeps a position in its token when a response asks to prune only an older position', () => {
     const session = new Session();
     for (const token of ['1:x=0.7;y=0.5', '1:a=0.1;x=00.5;y=00.5']) session.receive(token);
     expect(session.token).toBe('1:a=0.1;x=0.7');

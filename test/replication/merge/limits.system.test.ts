@@ -163,7 +163,7 @@ describe('a replica that is more than `maxIncomingBytes` behind', () => {
     expect(printed.length).toBeLessThan(3);
   });
 
-  it('does not serve a session that has seen the missing values', async () => {
+  it('rejects a read from a session that depends on values the replica has not received', async () => {
     const { group, b, token } = await start();
     const sessions = new SessionReplica({ positions: b.positions, onChange: b.onChange, clock: group.clock });
     const read = vi.fn();

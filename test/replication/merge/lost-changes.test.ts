@@ -105,7 +105,7 @@ describe('a replica', () => {
   });
 
   it.each([[{ a: null }], [{ a: null, c: null }]])(
-    "preserves its peers' counts when it increments while its members are only %o",
+    "loses no peer's count when incrementing a counter with the incomplete member list %o",
     async (members) => {
       const journal = new MemoryJournal();
       const { b, c, open, close, time } = await setUp({ journal });

@@ -11,7 +11,7 @@ function deltaOf(actor: string): Delta {
 }
 
 it.each([[['c']], [['c', 'd']]])(
-  'a transfer truncated by a crash is not replayed with the later transfer %j',
+  'journal replay skips a transfer truncated by a crash, but applies the later transfer %j',
   (later) => {
     const store = new MergeStore();
     const torn = recordsOf(['a', 'b'].map(deltaOf)).slice(0, 1);

@@ -90,7 +90,7 @@ describe('a session on CRDT replicas, after a lost message', () => {
 });
 
 describe('a session on CRDT replicas', () => {
-  it('keeps waiting for a writer despite duplicates of stale `compare` messages', async () => {
+  it('rejects with `replica-behind` on a stale replica despite duplicated `compare` messages', async () => {
     const group = await Group.start(['a', 'b']);
     group.delays = (from, _, { type }) => (from === 'b' && type === 'compare' ? [3000, 3001, 3002, 3003, 3004] : []);
     await group.clock.run(2500);

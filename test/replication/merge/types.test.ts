@@ -76,7 +76,7 @@ describe('a CRDT set', () => {
 });
 
 describe('a CRDT counter', () => {
-  it('keeps a later increment after two removals, the second of which saw a stale sum', () => {
+  it('keeps an increment that is concurrent with two removals on other replicas', () => {
     const [a, b, c] = replicas({ visits: map(counter()) });
     const change = (state: typeof a, how: (visits: NonNullable<typeof a>['data']['visits']) => unknown): Uint8Array => {
       how(state!.data.visits);
@@ -115,7 +115,7 @@ describe('a CRDT counter', () => {
     for (const { data } of [a!, b!, c!]) expect(data.visits.get('x').value).toBe(1);
   });
 
-  it('leaves no tombstone once its writer has changed it again', () => {
+  it('discards the tombstone of a removal once the original writer increments again', () => {
     const [a, b] = replicas({ visits: map(counter()) });
     a!.data.visits.get('x').add(5);
     exchange([a!, b!]);
@@ -185,7 +185,7 @@ describe('a last-writer-wins register', () => {
     expect([a.data.title.get(), b.data.title.get()]).toEqual(['later', 'later']);
   });
 
-  it("keeps a replica's last write after a clock rollback, even if a delta in between is missing", () => {
+  it("keeps a replica's last write after its clock is set back, even if an earlier delta is lost", () => {
     const [shape, wrong] = [{ title: register<string>() }, skewedClock(clock)];
     const [a, b] = [new MergeState(shape, { id: 'a', random, clock: wrong }), replicas(shape, ['b'])[0]!];
     const [first, , third] = [YEAR_MS, 0, 0].map((aheadMs, i) => {

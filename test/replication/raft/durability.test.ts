@@ -43,7 +43,7 @@ describe('term and vote (figure 2: updated on stable storage before responding)'
     expect(taken.after('appendEntriesReply')).toEqual([1]);
   });
 
-  it('delay all outgoing messages until their write completes, but no later messages', () => {
+  it('delay outgoing messages only while their write is pending', () => {
     const server = new Server('a', { log: [1] });
     server.append('b', { term: 4 });
     expect(server.append('b', { round: 2 }).after('appendEntriesReply')).toEqual([1]);

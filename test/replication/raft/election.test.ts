@@ -504,7 +504,7 @@ describe('leader stickiness (thesis, section 4.2.3)', () => {
     expect(server.receive('c', ask).sent('requestVoteReply')).toMatchObject([{ voteGranted: true }]);
   });
 
-  it('a follower votes without `checkQuorum`, so an unreachable leader cannot block elections', () => {
+  it('with `checkQuorum: false`, a follower grants a vote even while it has a live leader', () => {
     const server = new Server('a', { log: [1], checkQuorum: false });
     server.append('b');
     expect(server.receive('c', ask).sent('requestVoteReply')).toMatchObject([{ voteGranted: true }]);
@@ -634,7 +634,7 @@ it.each([
   [8, false],
   [9, true],
 ])(
-  'a member that joined at index 9 votes only for logs that long (last index %i, granted: %s)',
+  'a member that joined at index 9 refuses votes to shorter logs (last index %i, granted: %s)',
   (lastLogIndex, isGranted) => {
     const b = new Server('b');
     b.append('c', { term: 3, leaderCommit: 9, entries: entries(0, 1) });

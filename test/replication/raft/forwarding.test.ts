@@ -37,7 +37,7 @@ it.each(['c', null])(
 );
 
 it.each(['answers', 'times out'])(
-  'a follower sends one drain request, and treats the leader as overloaded until the leader %s',
+  'after an `overloaded` reply, a follower considers the leader overloaded until the leader %s',
   async (end) => {
     const { clock, room: capacity, host, drained, follower, propose } = refusedWith(new OverloadedError('the log', 1));
     for (let i = 0; i < 3; i++) expect(await propose()).toMatchObject({ code: 'overloaded' });

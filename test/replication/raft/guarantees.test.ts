@@ -143,7 +143,7 @@ describe('committed means durable on a quorum (commit, durability)', () => {
     expect(server.stored().outputsOf('apply')).toHaveLength(1);
   });
 
-  it("a late write confirmation does not cover a newer leader's replacement entry (ABA)", () => {
+  it('a late confirmation of an overwritten entry does not mark the replacement as durable (ABA)', () => {
     const server = new Server('a', { log: [1] });
     server.append('b', { entries: entries(1, 1) });
     server.append('c', { term: 3, prevLogIndex: 1, entries: entries(1, 3) });
@@ -161,7 +161,7 @@ describe('disks fail (durability, node-failures, storage)', () => {
     expect(server.state.role).toBe('follower');
   });
 
-  it('a failed write closes the node, so no index is reused; pending outcomes are unknown', async () => {
+  it('a failed write closes the node, and pending proposals get an unknown outcome', async () => {
     const cluster = await startCluster({ ids: ['a'] });
     const { node, journal } = await cluster.leader();
     const heard = recordEvents(node);

@@ -146,7 +146,7 @@ describe('a restored log', () => {
     await time.until(() => all.every((node) => node.status().appliedIndex > 1e14));
   });
 
-  it('jumps its index only once across restarts', async () => {
+  it('does not advance `appliedIndex` again on a second start', async () => {
     const { time, open } = await restored(['x', 'y']);
     const first = await open('x', jumping);
     const { appliedIndex } = first.status();
@@ -155,7 +155,7 @@ describe('a restored log', () => {
     expect((await open('x', jumping)).status().appliedIndex).toBe(appliedIndex);
   });
 
-  it('jumps its index at the next start if the snapshot failed', async () => {
+  it('advances `appliedIndex` on the next start if the first start failed to write a snapshot', async () => {
     const { open } = await restored(['x']);
     const snapshot = (): never => {
       throw new Error('no room');
@@ -164,7 +164,7 @@ describe('a restored log', () => {
     expect((await open('x', jumping)).status().appliedIndex).toBeGreaterThan(1e14);
   });
 
-  it('does not jump its index after an older version of the library has campaigned', async () => {
+  it('leaves `appliedIndex` at 0 if the journal contains a vote cast after the restore', async () => {
     const { journals, open } = await restored(['x', 'y']);
     await journals.get('x')!.append([encodeRecord('raft', { type: 'hardState', term: 5, votedFor: 'x' })]);
     expect((await open('x', jumping)).status().appliedIndex).toBe(0);
@@ -173,7 +173,7 @@ describe('a restored log', () => {
   it.each([
     { type: 'hardState', term: 5, votedFor: null },
     { type: 'noop', index: 3, term: 4, data: null },
-  ] as const)('does not jump its index after an older version of the library has written a $type', async (record) => {
+  ] as const)('leaves `appliedIndex` at 0 if a $type record was written after the restore', async (record) => {
     const { journals, open } = await restored(['x', 'y']);
     await journals.get('x')!.append([encodeRecord('raft', record)]);
     await using node = await open('x', jumping);

@@ -76,7 +76,7 @@ it('`BlockedCallers` signals `drained` once, and only after a refusal', () => {
   expect(told).toHaveLength(1);
 });
 
-it('close() rejects blocked callers, and stops all timers and notifications', async () => {
+it('`BlockedCallers.close` rejects blocked callers, and stops all timers and notifications', async () => {
   const { counting, held, told } = setUp();
   held.refused();
   const waiting = held.wait();
@@ -107,7 +107,7 @@ it('`BlockedCallers` sets no timer for a refusal after `close`', () => {
   expect(counting.armed).toBe(0);
 });
 
-it('close() rejects every blocked caller', async () => {
+it('`BlockedCallers.close` rejects every blocked caller', async () => {
   const { held } = setUp();
   held.refused();
   const ends = Promise.allSettled([1, 2, 3].map(() => held.wait()));

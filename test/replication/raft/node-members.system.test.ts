@@ -303,7 +303,7 @@ it('a removed member emits `removed` once, however many peers notify it', async 
   expect(emitted.filter(([name]) => name === 'removed')).toHaveLength(1);
 });
 
-it('a member restarted with its removal in the log emits `removed` once that commits', async () => {
+it('a member that restarts during its removal emits `removed` once the removal commits', async () => {
   const cluster = await startCluster();
   const leader = await cluster.leader();
   await write(cluster, leader, 'for a snapshot');

@@ -51,7 +51,7 @@ describe('RaftNode after a restart', () => {
     expect([...sent]).toEqual([lastIndex, lastIndex - 1]); // the no-op of the new term, and one command to compare
   });
 
-  it('waits for a heartbeat before retrying a journal read left empty by compaction', async () => {
+  it('does not immediately retry a journal read that returns no entries', async () => {
     const cluster = await startCluster({ ids: ['a'], logMemoryBytes: 0 });
     await write(cluster, await cluster.leader(), 'one');
     await cluster.stop('a');

@@ -172,7 +172,7 @@ describe('a membership change by joint consensus (figure 11)', () => {
     expect(seen()).toBe('s3 s4 s5 at 3');
   });
 
-  it('a leader that is not in the new configuration steps down when that is committed', () => {
+  it('a leader excluded from the new configuration steps down once that configuration commits', () => {
     const server = new Server('s1', { members: ['s1', 's2', 's3'], learners: ['s4', 's5'] }).lead();
     server.change({ type: 'set', voters: membersOf(['s3', 's4', 's5']), learners: [] });
     server.stored();

@@ -35,7 +35,7 @@ describe('electionPriority', () => {
     }
   });
 
-  it('does not stop a preferred server from voting for another', () => {
+  it('does not stop a preferred server from voting for another candidate', () => {
     const server = new Server('a', { electionPriority: 1, log: [1] });
     const taken = server.receive('b', {
       type: 'requestVote',

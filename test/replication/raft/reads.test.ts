@@ -23,7 +23,7 @@ function roundOf(taken: StepResult): number {
 }
 
 describe('a read (section 8; thesis, section 6.4)', () => {
-  it('gets the commit index once a majority answered a heartbeat that was sent after it', () => {
+  it('is confirmed at the commit index once a majority answers a new heartbeat', () => {
     const server = leader();
     const taken = read(server);
     expect(taken.outputsOf('readable')).toEqual([]);
@@ -33,7 +33,7 @@ describe('a read (section 8; thesis, section 6.4)', () => {
     ]);
   });
 
-  it('is not confirmed by the answer to a heartbeat that was sent before it', () => {
+  it('is not confirmed by a reply to a heartbeat sent before the read', () => {
     const server = leader();
     const earlier = roundOf(server.passToWake());
     read(server);
@@ -55,7 +55,7 @@ describe('a read (section 8; thesis, section 6.4)', () => {
     expect(taken.outputsOf('readable')).toHaveLength(1);
   });
 
-  it("is not confirmed by the refusal of a heartbeat from this server's earlier term", () => {
+  it('is not confirmed when a follower rejects a stale heartbeat from an earlier term', () => {
     // The follower is in the new term already when the heartbeat arrives, so its refusal is of this term.
     const follower = new Server('b', { term: 2 });
     const late = {
@@ -126,7 +126,7 @@ describe('a read before the leader has committed an entry of its term', () => {
     expect(server.accept('b', 2, beat).outputsOf('readable')).toEqual([]);
   });
 
-  it("is confirmed at that entry's index by a heartbeat round started after the commit", () => {
+  it("is confirmed by the first heartbeat round after the leader's first commit", () => {
     const server = new Server('a', { log: [1, 1], committed: 1 });
     server.elect();
     server.stored();

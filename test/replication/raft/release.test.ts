@@ -52,7 +52,7 @@ describe('readmitting a wiped initial member that is now a learner', () => {
     expect(leader.receive('c', introduction).sent('introductionReply')).toEqual([]);
   });
 
-  it('the leader denies a member that has already acknowledged entries to it', () => {
+  it('the leader refuses readmission if the member has already acknowledged entries', () => {
     const leader = leading();
     leader.accept('c');
     expect(leader.receive('c', introduction).sent('introductionReply')).toEqual([reply('old c')]);
@@ -106,7 +106,7 @@ describe('readmitting a wiped initial member that is now a learner', () => {
 });
 
 describe('a wiped member that receives a readmission', () => {
-  it('refuses pre-votes to candidates whose log ends before the readmission', () => {
+  it("refuses a pre-vote if the candidate's log ends before the index at which the member rejoined", () => {
     const server = wipedMember();
     server.receive('b', reply('joined 3 8'));
     const answers = [7, 8].flatMap((lastLogIndex) =>

@@ -22,7 +22,7 @@ function leader(options: ServerOptions = {}): Server {
 it.each([
   ['alone', ['a', 'b', 'c']],
   ['together with voters', ['b']],
-])('a learner removed %s learns of its removal from the voters if it missed the commit', (_, voters) => {
+])('a learner that was removed %s emits `removed` even if it missed the commit', (_, voters) => {
   const ids = ['a', 'b', 'c'];
   const group = new Group(...[...ids, 'd'].map((id) => new Server(id, { members: ids, learners: ['d'] })));
   group.campaign('a');
@@ -140,7 +140,7 @@ describe('a leader that is removed (thesis, section 4.2.2)', () => {
 });
 
 describe('a follower that is removed', () => {
-  it('is sent its removal and the commit of that entry, but nothing further', () => {
+  it('receives no more appends after being told that its removal is committed', () => {
     const server = leader();
     const [append] = remove(server, 'c').sent('appendEntries', 'c');
     expect(append!.entries).toMatchObject([{ type: 'configuration', index: 2 }]);

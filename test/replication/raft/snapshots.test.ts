@@ -63,7 +63,7 @@ describe('storing a snapshot', () => {
     expect(server.stored(2).outputsOf('checkpoint')).toMatchObject([{ index: 3, term: 1 }]);
   });
 
-  it('carries a term that changed in the same batch, after writing it', () => {
+  it('includes the new term in the checkpoint if the term changed in the same input batch', () => {
     const server = new Server('a', { log: [1], committed: 1, checkQuorum: false });
     server.machine.step(
       {

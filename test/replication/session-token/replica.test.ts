@@ -102,7 +102,7 @@ describe('SessionReplica', () => {
     await answer;
   });
 
-  it('rejects with `session-lost` only if the token is past the end of its epoch', async () => {
+  it("rejects with `session-lost` only if the token's index exceeds the last index of its epoch", async () => {
     const { sessions } = new Shard(
       { epoch: 2, index: 900 },
       { endOf: (_shard, epoch) => (epoch === 1 ? 700 : undefined) },
@@ -154,7 +154,7 @@ describe('the response token', () => {
     expect(await tokenOf('1:old=0.3;other=0.3', { isRetired })).toBe('1:s=1.5;old=00.0');
   });
 
-  it('does not repeat a retired marker that the client merely echoed', async () => {
+  it('omits a shard that the request token already marks as retired', async () => {
     expect(await tokenOf('1:s=1.5;old=00.0', { isRetired })).toBe('1:s=1.5');
   });
 
@@ -230,7 +230,7 @@ it("`SessionReplica` resumes a waiting call after reaching the token's position 
   await answer;
 });
 
-it('a call still runs at its timeout if the replica caught up without a notification', async () => {
+it('a waiting call runs instead of timing out if the replica caught up without signalling it', async () => {
   const clock = new VirtualClock();
   const status = { appliedIndex: 1 };
   using replica = new SessionReplica({ ...positionsOf({ status: () => status, onApplied: () => () => {} }), clock });

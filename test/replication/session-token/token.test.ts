@@ -79,7 +79,7 @@ describe('session tokens', () => {
     expect(session.token).toBe('1:s=1.5');
   });
 
-  it('parse a retired marker, as kept by an older client or a cookie, as position zero', () => {
+  it('treat a shard that is marked as retired as position zero when parsed', () => {
     expect(parseToken('1:s=00.0')).toEqual({ s: at(0, 0) });
   });
 });

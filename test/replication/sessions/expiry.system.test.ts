@@ -155,7 +155,7 @@ describe('opening a session beyond `maxSessions`', () => {
     expect(log.machine.status().sessions).toBe(3);
   });
 
-  it('eventually succeeds even if only refused clients advance the log time', async () => {
+  it('eventually succeeds even if the only commands in the log are refused open requests', async () => {
     const log = new Log();
     await log.append(three);
     for (const id of ['a', 'b', 'c']) await log.open(id);

@@ -48,7 +48,7 @@ describe('an idle session under the version 1 rules', () => {
     expect(log.machine.status().sessions).toBe(1);
   });
 
-  it('stays open if its own command is the one that advances the log time past its expiry', async () => {
+  it('stays open if it sends the first command after its timeout has elapsed', async () => {
     const log = await shortSessions();
     const [idle, busy] = [await log.open('idle'), await log.open('busy')];
     await advance(log, busy, TIMEOUT);

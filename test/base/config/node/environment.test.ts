@@ -144,7 +144,7 @@ it('`environment` rejects two variables that map to the same nested setting', as
   await expect(read(environment({ prefix: 'S_', variables }))).rejects.toThrow('is set twice');
 });
 
-it('`environment` reads Kubernetes-style service variables that hold user-defined values', async () => {
+it('`environment` reads a variable with a Kubernetes-style name if the user set its value', async () => {
   const variables = { S_PORT_80_TCP_ADDR: '10.0.0.1', S_SERVICE_HOST: 'mine', S_SERVICE_PORT: '81' };
   await using config = await openConfig({ schema: z.unknown(), sources: [environment({ prefix: 'S_', variables })] });
   expect(config.value).toEqual({ serviceHost: 'mine', servicePort: '81' });

@@ -46,7 +46,7 @@ describe('newerMap', () => {
     );
   });
 
-  it('keeps the local map if both are equal, and throws if maps of the same epoch differ', () => {
+  it('throws `epoch-conflict` only if two maps with the same epoch differ', () => {
     const ours = history[2]!;
     expect(newerMap(ours, ShardMap.from(ours.toJSON()))).toBe(ours);
     expect(thrownBy(() => newerMap(ours, history[1]!.assign(0, ['other'])))).toMatchObject({ code: 'epoch-conflict' });
@@ -81,7 +81,7 @@ describe('plain JSON passed instead of a ShardMap', () => {
   });
 });
 
-it('`ShardMap.byRange` rejects a string of split keys, and `rebalance` an undefined zone', () => {
+it('`ShardMap.byRange` and `rebalance` reject split keys and zones of the wrong type', () => {
   expect(() => ShardMap.byRange('gp')).toThrow('splitKeys is "gp"; it must be a list of keys, such as an array');
   const options = { replicas: 1, zoneOf: () => undefined as never };
   expect(() => rebalance(ShardMap.byHash(4), ['a'], options)).toThrow(

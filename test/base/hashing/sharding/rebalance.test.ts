@@ -165,7 +165,7 @@ describe('rebalance', () => {
     );
   });
 
-  it('spreads first replicas over all nodes, and pairs a node with many different nodes', () => {
+  it('spreads primary replicas over all nodes, and varies which nodes share a shard', () => {
     const map = ShardMap.byHash(300).move(...rebalance(ShardMap.byHash(300), names(10), { replicas: 3 }));
     const first = new Map<string, number>();
     const partners = new Set<string>();
@@ -263,7 +263,7 @@ describe('fairShares and zoneLimits', () => {
     expect(fairShares(30, claims(0.1, 0.2, 0.7))).toEqual([10, 10, 10]);
   });
 
-  it('shares sum to the total, and deviate from proportional only at a limit', () => {
+  it('shares sum to the total, and are proportional to weights unless clamped by a limit', () => {
     const limited = fc.record({
       weight: fc.double({ min: 0.01, max: 100, noNaN: true }),
       min: fc.nat(5),

@@ -25,7 +25,7 @@ describe('ShardMap.byHash', () => {
     expect([map.epoch, map.by, map.shards.length, map.nodes]).toEqual([1, 'hash', 1000, []]);
   });
 
-  it('distributes the keys of a shard independently of a HashRing', () => {
+  it("hashes independently of `HashRing`, so one shard's keys spread over all ring nodes", () => {
     const map = ShardMap.byHash(16);
     const ring = new HashRing(['a', 'b', 'c', 'd']);
     const counts = new Map<string, number>();

@@ -38,7 +38,7 @@ function naiveFailure(system: QuorumSystem, probability: Readonly<Record<string,
 }
 
 describe('resilience', () => {
-  it('is one less than the fewest failures that leave no quorum, for any system', () => {
+  it('matches a brute-force count of tolerated failures for random systems', () => {
     fc.assert(
       fc.property(anySystem(7), (system) => {
         expect(resilience(system)).toBe(naiveResilience(system));
@@ -65,7 +65,7 @@ describe('resilience', () => {
     expect(resilience(system)).toBe(expected);
   });
 
-  it('is Infinity if every set is a quorum, and -1 if no set is', () => {
+  it('is Infinity if every set is a quorum, and -1 if no quorum exists', () => {
     expect(resilience(and())).toBe(Infinity);
     expect(resilience({ ...majority(['a', 'b']), threshold: 3 })).toBe(-1);
   });

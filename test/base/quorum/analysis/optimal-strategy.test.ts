@@ -77,7 +77,7 @@ describe('published results for the grid with rows abc and def', () => {
     ['the grid', 1, 1000, rows],
     ['write 2 of 5', 0, 2000, readWrite({ write: choose(2, ...'abcde') })],
     ['write 2 of 5', 1, 4000 / 3, readWrite({ write: choose(2, ...'abcde') })],
-  ])('%s, writes only: with resilience %i the capacity is %d', async (_name, resilience, expected, system) => {
+  ])('a write-only workload on %s with resilience %i has capacity %d', async (_name, resilience, expected, system) => {
     expectNearRatio(await capacity({ system, readFraction: 0, resilience, members }), expected);
   });
 
@@ -90,7 +90,7 @@ describe('published results for the grid with rows abc and def', () => {
     expectNearRatio(strategy.latencyMs(readFraction), expected);
   });
 
-  it('the lowest latency with a capacity of 1500 is 3666.67 ms', async () => {
+  it('the optimal latency is 3666.67 ms when the required capacity is 1500', async () => {
     const limits = { load: 1 / 1500 };
     const strategy = await optimalStrategy({
       system: rows,
@@ -103,7 +103,7 @@ describe('published results for the grid with rows abc and def', () => {
     expectNearRatio(strategy.capacity(0.5), 1500);
   });
 
-  it('the highest capacity within 4000 ms is 3856.2092', async () => {
+  it('the optimal capacity is 3856.2092 when latency is limited to 4000 ms', async () => {
     const strategy = await optimalStrategy({ system: rows, readFraction: 0.5, members, limits: { latencyMs: 4000 } });
     expectNearRatio(strategy.capacity(0.5), 3856.2092);
     expectNearRatio(strategy.load(0.5), 0.000259322);
@@ -213,14 +213,14 @@ describe('results published in the paper', () => {
       expectNearRatio(await capacity({ ...options, readFraction }), expected);
   });
 
-  it('with resilience 1, the capacity is 100 for the grid and 200 for 2 of 4', async () => {
+  it('with resilience 1, the capacity is 100 for the grid and 200 for a 2-of-4 system', async () => {
     expectNearRatio(await capacity({ ...options, readFraction: 1, resilience: 1 }), 100);
     const two = { ...options, system: readWrite({ read: choose(2, ...'abcd') }), readFraction: 1 };
     expectNearRatio(await capacity(two), 300);
     expectNearRatio(await capacity({ ...two, resilience: 1 }), 200);
   });
 
-  it('the fastest strategy with a capacity of 150 reads from ab a third of the time', async () => {
+  it('the lowest-latency strategy for capacity 150 sends a third of reads to quorum {a, b}', async () => {
     const limits = { load: 1 / 150, network: 2 };
     const { reads } = await optimalStrategy({ ...options, readFraction: 1, optimize: 'latencyMs', limits });
     expect(reads.map(({ quorum }) => quorum.join(''))).toEqual(['ab', 'cd']);

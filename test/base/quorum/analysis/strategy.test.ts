@@ -23,7 +23,7 @@ describe('a Strategy with explicit weights', () => {
     [1, 2 / 3],
     [0, 1 / 3],
     [0.25, 5 / 12],
-  ])('with rows 2:1 and columns 1:1:1, read fraction %d gives the published load %d', (readFraction, expected) => {
+  ])('with read fraction %d, the load of a weighted grid matches the published value %d', (readFraction, expected) => {
     expect(strategy.load(readFraction)).toBeCloseTo(expected, 12);
     expect(strategy.capacity(readFraction)).toBeCloseTo(1 / expected, 12);
   });

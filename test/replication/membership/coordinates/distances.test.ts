@@ -38,7 +38,7 @@ it.each([
   ['too large an error', at(1, 0, 1.6)],
   ['a string', at('1')],
   ['too few numbers', [1]],
-])('has no estimate for a member whose coordinate has %s', (_, coordinate) => {
+])('`Distances` has no estimate for a member whose coordinate has %s', (_, coordinate) => {
   let answered: (ping: object) => void = () => {};
   const on = (_: string, listener: typeof answered) => (answered = listener);
   const distances = new Distances({ on, locate() {} } as never, () => 0.9);

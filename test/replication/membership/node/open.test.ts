@@ -35,7 +35,7 @@ it('a member stops waiting for a seed on timeout or abort', async () => {
   await expect(b.ready({ signal: AbortSignal.abort(new Error('enough')) })).rejects.toThrow('enough');
 });
 
-it('rejects `rotateKey()` with `no-secret` if no secret is configured', async () => {
+it('`rotateKey` rejects with `no-secret` if no secret is configured', async () => {
   const member = await open('a');
   await expect(member.rotateKey('sixteen or more other bytes')).rejects.toMatchObject({ code: 'no-secret' });
 });
@@ -77,7 +77,7 @@ it('`rotateKey` warns about failed members that did not receive the new key', as
   expect(JSON.stringify(log.mock.calls)).toContain('failed members (b)');
 });
 
-it('warns about a query only if it is sent before any seed has responded', async () => {
+it('a member warns about a query only if the query is sent before any seed has responded', async () => {
   const log = vi.fn();
   const a = await open('a', { log });
   await a.query('version', null, { timeoutMs: 1 });

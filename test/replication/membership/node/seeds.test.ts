@@ -22,7 +22,7 @@ describe('a member whose seed is gone', () => {
 it.each([
   [false, [{ code: 'no-seed' }]],
   [true, []],
-])('reports `no-seed` once, unless `ready()` was called (called: %s)', async (asks, expected) => {
+])('a member reports `no-seed` once, unless `ready()` was called (called: %s)', async (asks, expected) => {
   const [scene, warnings] = [new SeedScenario(), catchWarnings()];
   const { membership, crash } = scene.start('web');
   onTestFinished(crash);
@@ -112,7 +112,7 @@ describe('a member with several seeds', () => {
   });
 });
 
-it("joins members that appear later under a seed's DNS name", async () => {
+it("a member joins peers that are added later to a seed's DNS name", async () => {
   const scene = new SeedScenario();
   const members = ['web', 'a', 'b'].map((name) => scene.start(name));
   for (const { crash } of members) onTestFinished(crash);

@@ -175,7 +175,7 @@ describe('a range comparison message', () => {
   });
 });
 
-it('finds all differences when the ranges do not fit into one message', () => {
+it('a range comparison finds all differences when the ranges do not fit into one message', () => {
   // Neighbours share a long prefix, so the bounds of ranges are long.
   const names = Array.from({ length: 600 }, (_, at) => `${at % 60}${'\u4e2d'.repeat(200)}${at}`);
   const a = new Map(names.map((name) => [name, '1']));
@@ -184,7 +184,7 @@ it('finds all differences when the ranges do not fit into one message', () => {
   for (const side of found.keys) expect([...new Set(side)].sort()).toEqual(missing(a, b));
 });
 
-it('refuses a key that is too long for a message', () => {
+it('a range comparison rejects a key that is too long for a message', () => {
   const set = new RangeSet();
   set.set('x'.repeat(512), '1');
   expect(() => set.set('x'.repeat(513), '1')).toThrow(InvalidOptionError);

@@ -9,7 +9,7 @@ const promise = (acceptedIn: unknown) => ({
   accepted: { ballot: acceptedIn, value: Uint8Array.of(7) },
 });
 
-it("parses a promise's accepted value, and allows a fast-round value only in Fast Paxos", () => {
+it('only the Fast Paxos parser accepts a promise that reports a fast-round value', () => {
   const given = [promise(ballot), promise(null), promise('first')];
   expect(given.map(parseFastPaxosMessage)).toEqual([promise(ballot), promise(null), undefined]);
   expect(given.map(parsePaxosMessage)).toEqual([promise(ballot), undefined, undefined]);

@@ -74,7 +74,7 @@ it('a leader that became the only voter through a membership change yields to a 
   expect(member.state).toMatchObject({ leader: 'b', admitted: true });
 });
 
-it('a checkpoint does not mark an unfinished introduction as complete', () => {
+it('a checkpoint omits the `introduced` record until the member has introduced itself to its peers', () => {
   const entries = [{ type: 'noop', index: 1, ballot: first, data: null }] as const;
   const member = new Member(bootstrapRecords().slice(0, 1));
   member.receive('b', { type: 'accept', ballot: first, entries, chosenIndex: 1, round: 1 }).flush();

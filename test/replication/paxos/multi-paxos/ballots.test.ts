@@ -108,7 +108,7 @@ describe('Multi-Paxos acceptor', () => {
   });
 
   it.each(['while it runs', 'after a restart'])(
-    'reports the ballot in which it accepted an entry, not the proposing ballot, %s',
+    "reports an entry's acceptance ballot rather than the entry's original ballot (%s)",
     (when) => {
       const member = new Member().receive('b', accept(2, 'b', entry(1, ballot(1, 'c')))).flush();
       const told = when === 'while it runs' ? member.at(5000) : new Member(member.records);
@@ -118,7 +118,7 @@ describe('Multi-Paxos acceptor', () => {
     },
   );
 
-  it('does not vote with a new journal until all peers confirm they know no earlier journal', () => {
+  it('never votes if a peer has recorded a different journal identity for this member', () => {
     const member = new Member(bootstrapRecords(false));
     const prepare: MultiPaxosMessage = { type: 'prepare', ballot: ballot(1, 'b'), from: 1 };
     expect(member.receive('b', prepare).messages).toEqual([]);

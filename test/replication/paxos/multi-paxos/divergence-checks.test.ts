@@ -40,7 +40,7 @@ it('`confirms` counts only current-ballot replies for entries that this leader a
   ]);
 });
 
-it('`lacks` reports data loss only if a later same-ballot reply acknowledges fewer entries', () => {
+it('`lacks` detects data loss when a member acknowledges fewer entries than before in one ballot', () => {
   const { evidence } = leader();
   const answers = [accepted(5, 2), accepted(6, 2), accepted(5, 1), accepted(5, 2, 4)];
   expect(answers.map((one) => evidence.lacks(one, { reign: 5, index: 6, round: 1 }))).toEqual([
@@ -76,7 +76,7 @@ it('a leader resends a sample log entry only after missed rounds, a reconnection
   expect(sent).toEqual(['b4', 'b4', 'b4', 'b5']);
 });
 
-it("a late-replying member also gets the last entry chosen before this leader's election", () => {
+it('the log sample sent to a late member includes the last entry chosen before the election', () => {
   const { samples, sent, state } = leader();
   samples.received('b', accepted(1));
   state.chosenIndex = 7;
@@ -88,7 +88,7 @@ it.each([
   [{}, ['b3']],
   [{ role: 'follower' }, []],
   [{ ballot: ballot(6) }, []],
-])('a log sample read from disk is sent only if role and ballot are unchanged: %j sends %j', (change, expected) => {
+])('a leader discards a log sample if its role or ballot changes during the read (%j sends %j)', (change, expected) => {
   const { samples, sent, state, reads } = leader();
   samples.received('b', accepted(3));
   Object.assign(state, change);

@@ -111,7 +111,7 @@ describe('new Multi-Paxos leader', () => {
 it.each([
   [1, 3, 3],
   [3, 1, 3],
-])("with its own vote from round %i and a peer's from round %i, a new leader picks round %i", (own, other, kept) => {
+])('a new leader keeps the vote with the higher round (own: %i, peer: %i, kept: %i)', (own, other, kept) => {
   const voteIn = (round: number): Vote => {
     const ballot = { round, proposer: 'c' };
     return { ballot, entry: { type: 'command', index: 1, ballot, data: Uint8Array.of(round) } };
@@ -140,14 +140,17 @@ it.each([
   [true, null, 'leader'],
   [true, 'a', 'leader'],
   [true, 'b', 'follower'],
-])('the only voter, with leaseReads %s and a last promise to %s, starts as %s', (leaseReads, proposer, role) => {
-  const membership = { voters: [{ id: 'a', address: null }], learners: [] };
-  const records: MultiPaxosRecord[] = [
-    { type: 'founding', membership, identity: 'mine', admitted: true },
-    { type: 'ballots', promised: proposer === null ? null : { round: 1, proposer }, begun: null, chosenIndex: 0 },
-  ];
-  expect(new Member(records, { leaseReads }).command({ type: 'leadIfAlone' }).state.role).toBe(role);
-});
+])(
+  'the only voter starts in the expected role (`leaseReads`: %s, last promised to: %s, role: %s)',
+  (leaseReads, proposer, role) => {
+    const membership = { voters: [{ id: 'a', address: null }], learners: [] };
+    const records: MultiPaxosRecord[] = [
+      { type: 'founding', membership, identity: 'mine', admitted: true },
+      { type: 'ballots', promised: proposer === null ? null : { round: 1, proposer }, begun: null, chosenIndex: 0 },
+    ];
+    expect(new Member(records, { leaseReads }).command({ type: 'leadIfAlone' }).state.role).toBe(role);
+  },
+);
 
 it.each([
   [2, []],

@@ -172,7 +172,7 @@ it('a leader steps down once no quorum has answered for an election timeout', ()
   expect(member.at(member.state.timers.quorum).state.role).toBe('follower');
 });
 
-it("a deposed leader refuses its own pending calls, but not a follower's read request", () => {
+it("a deposed leader emits `refused` for local calls, but not for a follower's `readIndex` request", () => {
   const member = beat(leaderOf(), 0).command(remove(1, 'c')).command({ type: 'read', id: 2 });
   member.receive('b', { type: 'readIndex', ask: 7, incarnation: 1 });
   member.command({ type: 'read', id: 3 }).command(propose(4)).command(propose(5));

@@ -213,7 +213,7 @@ describe('Multi-Paxos leader when a partitioned minority rejoins', () => {
     return member.receive('b', promised(first)).receive('c', promised(first)).flush();
   }
 
-  it("picks a ballot above the minority's highest promise, even if that promise is reported last", () => {
+  it('moves to a ballot higher than every promise that the minority reports', () => {
     const member = leaderOfFive()
       .receive('d', refused(first, 4))
       .receive('d', refused(first, 8))

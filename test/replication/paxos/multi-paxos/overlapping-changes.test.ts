@@ -78,7 +78,7 @@ describe('Multi-Paxos', () => {
     expect(member.outputs.at(-1)).toMatchObject({ output: { type: 'fetchCheckpoint', carry } });
   });
 
-  it('lets a non-voter lead temporarily, since it alone may know the current membership', () => {
+  it('lets a non-voter become a temporary leader if no voter campaigns', () => {
     const membership = { voters: members('b', 'c'), learners: [] };
     const records: MultiPaxosRecord[] = [
       { type: 'founding', membership, identity: 'mine', admitted: true },

@@ -132,7 +132,7 @@ it('a leader requests a snapshot only once for an oversized entry, and reports `
   ]);
 });
 
-it('a leader does not step down over an oversized entry if a blocked member is unresponsive', () => {
+it('a leader ignores unresponsive members when deciding to step down over an oversized entry', () => {
   const member = leader(1000).command(limit('b', 500));
   const { quorum } = member.state.timers;
   member

@@ -155,7 +155,7 @@ describe('register acceptor', () => {
     expect(node.items('accepted').map(({ key }) => key)).toEqual(['k']);
   });
 
-  it("replies with `undecided` when it accepts a peer's value while its own change is pending", () => {
+  it('sets `undecided` in its `accepted` reply while a local change to the register is pending', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
     node.completePrepare();

@@ -57,19 +57,19 @@ describe('a deleted register', () => {
     expect(node.takeOutputs()).toMatchObject([{ type: 'done', value: 5 }]);
   });
 
-  it("keeps its tombstone while a member's own earlier change is undecided", () => {
+  it('keeps its tombstone while any member has an undecided change to the register', () => {
     const { node, proposal } = startDeletion(true);
     completeDeletion(node, proposal);
     expect(node.items('collect')).toEqual([]);
   });
 
-  it('keeps its tombstone even if the undecided member is the last to accept the deletion', () => {
+  it('keeps its tombstone if the last `accepted` reply has the `undecided` flag', () => {
     const { node, proposal } = startDeletion();
     node.receive('c', 'accepted', { key: 'k', ballot: proposal.ballot, undecided: true });
     expect(node.items('collect')).toEqual([]);
   });
 
-  it('is garbage-collected if a member was undecided only in an earlier round', () => {
+  it('is garbage-collected if only a reply to an earlier ballot had the `undecided` flag', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
     const { ballot: changed } = node.completePrepare();
@@ -113,7 +113,7 @@ describe('a deleted register', () => {
     expect(node.completePrepare({ value: null }).value).toBeNull();
   });
 
-  it('is re-proposed even if deleted long after startup, while further deletions keep arriving', () => {
+  it('is re-proposed on schedule even while other registers keep being deleted', () => {
     const node = new ScriptedNode({ collectEveryMs: 1000 });
     node.wake(2000);
     for (const key of ['k', 'l', 'm', 'n']) {

@@ -31,7 +31,7 @@ describe('a change whose proposal was refused', () => {
     expect(node.takeOutputs()).toEqual([{ type: 'done', id, value: 101 }]);
   });
 
-  it('commits the current value before reporting that the change was rejected on retry', () => {
+  it('is reported as rejected on retry only after a quorum accepts the current value', () => {
     const node = new ScriptedNode();
     const id = node.change('k', 'swap', [null, 1]);
     const { round } = node.completePrepare().ballot;

@@ -61,7 +61,7 @@ describe('a node that lost its journal', () => {
     expect(node.items('prepare')).toHaveLength(1);
   });
 
-  it('skips ballots that it may have used without any peer seeing them', () => {
+  it('recovers with a ballot far above the highest ballot that its peers have seen', () => {
     const node = blankNode();
     reply(node, 'b', recoverRequest(node, 'b'), { refusedBy: ballot(5_000_000, 'c') });
     expect(recoverRequest(node, 'b').ballot.round).toBeGreaterThan(6_000_000);
@@ -132,7 +132,7 @@ describe('a member that receives `recover`', () => {
     return node.sent().at(-1)!.message as Registers;
   };
 
-  it('first fences all older ballots, even for registers that do not exist', () => {
+  it('refuses older ballots from then on, even for registers that do not exist', () => {
     const node = new ScriptedNode();
     node.completeChange('k', 'set', 7);
     node.sent();
@@ -230,7 +230,7 @@ function scanCountingNode(size: number): { node: ScriptedNode; count: { listed: 
   return { node, count };
 }
 
-it("register recovery completes even if a peer's first page arrives again after its last", () => {
+it("register recovery completes despite a late duplicate of a peer's first page", () => {
   const node = blankNode();
   const asked = recoverRequest(node, 'b');
   reply(node, 'b', asked, { next: 'k' });

@@ -23,7 +23,7 @@ describe('a node with a new journal', () => {
     expect(node.records).toContainEqual({ type: 'identity', identity: 'new', admitted: true });
   });
 
-  it('emits `denied` and stays out if any member knows it by a different journal', () => {
+  it('emits `denied` and sends nothing if a peer has recorded another journal identity for the node', () => {
     const node = new ScriptedNode({ records: [NEW_IDENTITY] });
     node.propose(1);
     node.receive('b', { type: 'inquiryReply', identity: 'new', known: 'old' });
@@ -47,7 +47,7 @@ describe('a node with a new journal', () => {
     expect(node.machine.state().admitted).toBe(false);
   });
 
-  it('abandons its ballot if it turns out to have been admitted wrongly', () => {
+  it('abandons its ballot if a peer reports a different journal identity after admission', () => {
     const node = new ScriptedNode({ records: [{ ...NEW_IDENTITY, admitted: true }] });
     const mine = node.prepare(1);
     node.receive('b', { type: 'inquiryReply', identity: 'new', known: 'old' });

@@ -342,7 +342,7 @@ describe('PaxosNode options and status', () => {
   });
 });
 
-it('propose() copies a Buffer, so later writes do not change the value', async () => {
+it('`PaxosNode.propose` copies a Buffer, so mutating the Buffer does not change the value', async () => {
   const members = new Members();
   const [a] = await members.all();
   const mutable = Buffer.from([1, 2, 3]);
@@ -351,14 +351,14 @@ it('propose() copies a Buffer, so later writes do not change the value', async (
   expect(await members.after(100, proposal)).toEqual([Uint8Array.of(1, 2, 3)]);
 });
 
-it('propose() accepts a Uint8Array from another realm', async () => {
+it('`PaxosNode.propose` accepts a Uint8Array from another realm', async () => {
   const members = new Members();
   const [a] = await members.all();
   const foreign = runInNewContext('new Uint8Array([1, 2, 3])') as Uint8Array;
   expect(await members.after(100, a.propose(foreign))).toEqual([Uint8Array.of(1, 2, 3)]);
 });
 
-it('a second stop() call also lets pending proposals finish', async () => {
+it('a second `PaxosNode.stop` call also lets pending proposals finish', async () => {
   const network = new MemoryNetwork();
   const open = (id: string) => PaxosNode.open({ ...memoryNodeOptions(id, ['a', 'b'], network), newCluster: true });
   await using a = await open('a');
@@ -367,14 +367,14 @@ it('a second stop() call also lets pending proposals finish', async () => {
   expect(chosen).toEqual(Uint8Array.of(1));
 });
 
-it('learn() resolves immediately when the value is already chosen', async () => {
+it('`PaxosNode.learn` resolves immediately when the value is already chosen', async () => {
   const members = new Members();
   await using node = await members.open('a', { members: { a: null } });
   await Promise.all([node.propose(value(1)), members.clock.run(100)]);
   expect(await node.learn()).toEqual(value(1));
 });
 
-it('close() rejects all pending learn() calls', async () => {
+it('`PaxosNode.close` rejects all pending `learn` calls', async () => {
   const node = await new Members().open('a');
   const calls = Promise.allSettled([node.learn(), node.learn(), node.learn()]);
   await node.close();
