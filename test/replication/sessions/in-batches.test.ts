@@ -56,7 +56,7 @@ it('`inBatches` sends each command as a separate request', async () => {
 describe('a batch of commands from a version 0.1 client', () => {
   const list = [1, 2, 3].map((number) => Uint8Array.of(number));
 
-  it('gets a list of results, with `send-alone` for a refused command', async () => {
+  it('gets one result per command, and the result of a refused command is `send-alone`', async () => {
     const { applied, route } = start(refusing(2, new QuorateError('too-large', 'no')));
     expect([await route.ask(list), applied]).toEqual([
       [10, 'send-alone', 30],
@@ -71,7 +71,7 @@ describe('a batch of commands from a version 0.1 client', () => {
     await expect(start(refusing(2, error)).route.ask(list)).rejects.toMatchObject({ outcome: 'unknown' });
   });
 
-  it('is proposed with 2048 commands, but rejected entirely with 2049', async () => {
+  it('may contain at most 2048 commands', async () => {
     const { applied, route, together } = start();
     const ask = (count: number) => route.ask(Array(count).fill(Uint8Array.of(1))).catch((error: unknown) => error);
     const [, refusal] = await Promise.all([ask(2048), ask(2049), together()]);

@@ -77,7 +77,7 @@ describe('a `LeaderRoute` waiting for a response', () => {
     return seen;
   }
 
-  it('fails a sent command with an unknown outcome only once a new leader is elected', async () => {
+  it('keeps waiting until a new leader is elected, then rejects with an unknown outcome', async () => {
     const { clock, network, logs, route } = start();
     await route.propose(Uint8Array.of(1));
     network.silent.add('a');
@@ -89,7 +89,7 @@ describe('a `LeaderRoute` waiting for a response', () => {
     expect([seen.end, route.knownLeader]).toMatchObject([{ code: 'not-leader', outcome: 'unknown' }, 'c']);
   });
 
-  it('redirects an unsent command to the new leader, even a previously unknown member', async () => {
+  it('redirects an unsent command to a newly elected leader', async () => {
     const { clock, network, logs, route } = start();
     network.silent.add('a');
     for (const log of logs) log.elect('c');
@@ -105,7 +105,7 @@ describe('a `LeaderRoute` waiting for a response', () => {
   });
 });
 
-it('a member reports the new leader if leadership changes during its confirming read', async () => {
+it('`LeaderNotifier` reports the newest leader if leadership changes during a read', async () => {
   const log = fakeLog('a', 'b');
   log.read = async () => log.elect('c');
   const news = new LeaderNotifier(log as unknown as ReplicatedLog, new VirtualClock(), 2);

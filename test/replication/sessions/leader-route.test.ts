@@ -58,7 +58,7 @@ describe('LeaderRoute', () => {
     expect(await settled(clock, waiting)).toBe(answer);
   });
 
-  it('fails a command at a silent member with an unknown outcome after a leader change', async () => {
+  it('rejects an unanswered command with an unknown outcome when the leader changes', async () => {
     const clock = new VirtualClock();
     const network = new MemoryNetwork({ clock });
     const open = (transport: Transport) => openRequests(transport.channel('clients'), { clock });
@@ -77,7 +77,7 @@ describe('LeaderRoute', () => {
     expect(route.members).toEqual(['a', 'b']);
   });
 
-  it('evicts the oldest members beyond 256, but never those being added', () => {
+  it('evicts the oldest members when its member list exceeds 256 entries', () => {
     const { route } = start(() => 'a', { a: null });
     for (let i = 0; i < 300; i++) route.addMembers(['a', `m${i}`]);
     expect(route.members).toEqual(['a', ...Array.from({ length: 255 }, (_, i) => `m${45 + i}`)]);
@@ -89,7 +89,7 @@ describe('LeaderRoute', () => {
     expect(asked).toEqual(['a', 'b']);
   });
 
-  it('abandons an unresponsive member within a second, without having sent it the call', async () => {
+  it('gives up on an unresponsive member within a second', async () => {
     const clock = new VirtualClock();
     const network = new MemoryNetwork({ clock });
     network.transport('a'); // a is still starting, so nothing listens yet
@@ -103,7 +103,7 @@ describe('LeaderRoute', () => {
     expect(route.leader).toBe('b');
   });
 
-  it('rejects with `unreachable`, without sending the call, if a restarted member is unresponsive', async () => {
+  it('rejects a call with `unreachable` if a restarted member does not respond', async () => {
     const clock = new VirtualClock();
     const network = new MemoryNetwork({ clock });
     const [member, transport] = [network.transport('a'), network.transport('client')];
@@ -139,7 +139,7 @@ describe('LeaderRoute', () => {
   });
 });
 
-it("a call can be aborted while it waits for a silent member's member list", async () => {
+it('a call can be aborted while `LeaderRoute` is fetching the member list', async () => {
   const [network, giveUp] = [new MemoryNetwork(), new AbortController()];
   network
     .transport('a')
@@ -186,13 +186,13 @@ it('`LeaderRoute` polls a member again after the member reports that it knows no
   expect(route.knownLeader).toBe('b');
 });
 
-it.each(['a', 'stranger'])('a route moves to the next member when member a redirects to %s', async (named) => {
+it.each(['a', 'stranger'])('`LeaderRoute` moves to the next member when member `a` redirects to %s', async (named) => {
   const { clock, route } = routeTo((_, body) => (body === 'members' ? {} : Promise.reject(new NotLeaderError(named))));
   await expect(settled(clock, route.propose(Uint8Array.of(1)))).rejects.toMatchObject({ code: 'not-leader' });
   expect([route.leader, route.knownLeader]).toEqual(['b', null]);
 });
 
-it('a route never evicts the local member', () => {
+it('`LeaderRoute` never evicts the local member from its member list', () => {
   const { route } = start(() => 'a', { a: null });
   route.addMembers(['client']);
   route.addMembers(Array.from({ length: 256 }, (_, i) => `m${i}`));

@@ -17,7 +17,7 @@ function start(given: string | null) {
   };
 }
 
-it('learning an invalid member address throws only if the member has no configured address', async () => {
+it('`learn()` throws on an invalid address only if the member has no configured address', async () => {
   const { clock, peer, addresses } = start('ws://given');
   addresses.learn('a', 'told:4000');
   await clock.run(5000);

@@ -63,7 +63,7 @@ describe('a new log', () => {
     expect(new Log().machine.status().rules).toBe(2);
   });
 
-  it("applies the wrapped state machine's first command, and returns its result", async () => {
+  it('applies the `firstCommand()` of the wrapped state machine', async () => {
     const ledger = Object.assign(new Ledger(), { firstCommand: () => bytes('begin') });
     const machine = withSessions(ledger);
     expect(await machine.apply([{ index: 3, data: machine.firstCommand() }])).toEqual([result('1: begin')]);

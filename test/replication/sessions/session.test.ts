@@ -147,7 +147,7 @@ describe('a command', () => {
     expect(proposer.attempts.map(({ at }) => Math.round(at))).toEqual([0, 5, 15]);
   });
 
-  it('is retried and applied after being refused because `maxOutstanding` was lowered', async () => {
+  it('is retried if the log refuses it because `maxOutstanding` was lowered', async () => {
     const proposer = new ScriptedProposer();
     const session = await proposer.open();
     await proposer.log.append(sessionLimits({ maxOutstanding: 1 }));
@@ -201,7 +201,7 @@ describe('a command', () => {
     expect(applied).toBe(1);
   });
 
-  it('rejects with `malformed` if the answer is not a result', async () => {
+  it('rejects with `malformed` if the response has the wrong type', async () => {
     const proposer = new ScriptedProposer();
     const session = await proposer.open();
     proposer.propose = async () => ({ type: 'done' });
@@ -303,7 +303,7 @@ describe('an abort signal', () => {
     expect(proposer.attempts).toHaveLength(1);
   });
 
-  it('cancels an in-flight command, which cannot be applied after the next command', async () => {
+  it('cancels an in-flight command, so that the command is ignored if it arrives late', async () => {
     const proposer = new ScriptedProposer();
     const session = await proposer.open();
     proposer.fates = ['pending'];
@@ -556,7 +556,7 @@ describe('an expired session under the version 1 rules', () => {
     expect(types(proposer).filter((type) => type === 'open')).toHaveLength(1);
   });
 
-  it('rejects a command that may already have been applied, and continues with the rest', async () => {
+  it('does not retry a command that may already have been applied', async () => {
     const proposer = new ScriptedProposer('long ago');
     const session = await proposer.open();
     proposer.fates = ['unanswered'];
@@ -599,7 +599,7 @@ describe('an expired session under the version 1 rules', () => {
     expect(await session.propose(bytes('y'))).toBe('1: y');
   });
 
-  it('rejects the command as `failed`, with the cause, if reopening fails', async () => {
+  it('rejects a command with `session-expired` if the session cannot be reopened', async () => {
     const proposer = new ScriptedProposer('long ago');
     const session = await proposer.open();
     await proposer.log.append(proposer.log.close(session.number));
@@ -656,7 +656,7 @@ describe('opening a session beyond `maxSessions`', () => {
     expect(String(error)).toContain('maxSessions');
   });
 
-  it('evicts another session under the version 1 rules, which then reopens itself', async () => {
+  it('evicts another session under the version 1 rules, and both clients keep working', async () => {
     const proposer = new ScriptedProposer('long ago');
     await proposer.log.append(sessionLimits({ maxSessions: 1 }));
     const sessions = [await proposer.open({ id: 'a' }), await proposer.open({ id: 'b' })];
@@ -712,7 +712,7 @@ describe('keep-alive', () => {
     expect(proposer.attempts).toMatchObject([{ type: 'command' }, { type: 'keepAlive', lowest: proposer.first + 1 }]);
   });
 
-  it('does not prevent reopening a session by id if the session has sent no commands', async () => {
+  it('does not cause `session-in-use` when the same session id is opened again', async () => {
     const proposer = new ScriptedProposer();
     const first = await proposer.open({ id: 'me', keepAlive: true });
     await proposer.clock.run(HOUR / 20);
@@ -845,14 +845,14 @@ describe('a session that has outlived its log', () => {
 
   const bothOrders = [[['p', 'q']], [['q', 'p']]] as const;
 
-  it.each(bothOrders)('never exchanges cached results with a new session that has the same number: %j', async (ids) => {
+  it.each(bothOrders)('does not share cached results with a new session that has the same number: %j', async (ids) => {
     const { way: proposer, old, young } = await sharingANumber(ids);
     const results = await Promise.allSettled([old.propose(bytes('old')), young.propose(bytes('young'))]);
     const answered = results.flatMap((result, i) => (result.status === 'fulfilled' ? [['old', 'young'][i]] : []));
     expect(answered).toEqual(proposer.lines.slice(1));
   });
 
-  it.each(bothOrders)('when a new session has the same number, exactly one of the two expires: %j', async (ids) => {
+  it.each(bothOrders)('exactly one session expires if a new session reuses the session number: %j', async (ids) => {
     const { old, young } = await sharingANumber(ids);
     await Promise.allSettled([old.propose(bytes('old')), young.propose(bytes('young'))]);
     expect([old, young].filter((session) => session.status().expired)).toHaveLength(1);

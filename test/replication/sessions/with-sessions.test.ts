@@ -3,7 +3,7 @@ import { plainCommand, resultOf, sessionLimits, withSessions } from '../../../sr
 import { bytes, Ledger, Log, refused, result } from './ledger.js';
 
 describe('a session command', () => {
-  it('reaches the state machine as it was proposed, at its index', async () => {
+  it('reaches the state machine with its original payload and log index', async () => {
     const log = new Log();
     const session = await log.open('a');
     expect(await log.appendOne(log.command(session, 1, 'x'))).toEqual(result('1: x'));
@@ -114,7 +114,7 @@ describe('acknowledgements', () => {
     expect(log.ledger.lines).toEqual(['x', 'y']);
   });
 
-  it('a command is never applied if the client abandoned it before it arrived', async () => {
+  it('an abandoned command is not applied if it arrives late', async () => {
     const log = new Log();
     const session = await log.open('a');
     const givenUp = log.command(session, 1, 'x');
@@ -132,7 +132,7 @@ describe('acknowledgements', () => {
     expect(log.machine.status().results).toBe(1);
   });
 
-  it('eviction within one batch gives the same state as applying commands singly', async () => {
+  it('the same results are evicted whether commands are applied in a batch or one by one', async () => {
     const [batched, single] = [new Log(), new Log()];
     const commands = [
       { type: 'open', stampMs: batched.nowMs, id: 'a' } as const,
@@ -170,7 +170,7 @@ describe('`result-not-kept`', () => {
   it.each([
     ['the result cannot be encoded', () => nan],
     ['the result is too large', () => 'x'.repeat(99)],
-  ])('is returned for a command and its duplicates, without reapplying the command, if %s', async (_, answer) => {
+  ])('is returned for a command and its duplicates if %s', async (_, answer) => {
     const log = new Log();
     await log.append(sessionLimits({ maxResultBytes: 99 }));
     log.ledger.answer = answer;
@@ -181,7 +181,7 @@ describe('`result-not-kept`', () => {
     expect(log.ledger.lines).toHaveLength(1);
   });
 
-  it("depends on the size limit at the command's index, not a later limit in the batch", async () => {
+  it('depends on the `maxResultBytes` in effect when the command was applied', async () => {
     const log = new Log();
     log.ledger.answer = () => 'four';
     const session = await log.open('a');
@@ -322,7 +322,7 @@ describe('sessionLimits', () => {
     expect(() => sessionLimits({ [name]: value })).toThrow(new RegExp(`${name} is ${value}`));
   });
 
-  it('lowering `maxSessions` closes no session, but lets new sessions evict unused ones', async () => {
+  it('lowering `maxSessions` evicts idle sessions only when a new session opens', async () => {
     const log = new Log();
     const sessions = [await log.open('a'), await log.open('b'), await log.open('c')];
     await log.append(sessionLimits({ maxSessions: 2 }), log.keepAlive(sessions[0]!));

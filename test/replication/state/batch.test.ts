@@ -62,7 +62,7 @@ describe('a batch of commands', () => {
     expect(textsOf(log)).toEqual(['x', 'y']);
   });
 
-  it('gets only its own answers when it is applied together with other entries', () => {
+  it('keeps its results separate from the results of adjacent log entries', () => {
     const log = logWithBatches();
     const entries = [batchOf(log, 'a', 'b'), log.callOf('note', 'c'), batchOf(log, 'd', 'e')];
     const answer = (value: string): unknown => ({ type: 'result', result: { value } });
@@ -79,7 +79,7 @@ describe('a batch of commands', () => {
     expect(textsOf(log)).toEqual(['a', 'b', 'c', 'd', 'e', 'f']);
   });
 
-  it('produces the same state wherever a snapshot and restore splits the log', async () => {
+  it('produces the same state after a snapshot restore at any log position', async () => {
     const log = logSupportingBatches();
     const entries = [log.callOf(BATCHES), batchOf(log, 'a', 'b'), log.callOf('note', 'c'), batchOf(log, 'd', 'e')];
     void log.machine.apply(entries);
@@ -132,7 +132,7 @@ describe('enabling batches in a log', () => {
     expect(log.machine.programs.areReadyForBatches(['a', 'b'])).toBe(false);
   });
 
-  it('is never automatic if a member once ran a release without batches', async () => {
+  it('is not automatic if any member has ever run a release without batch support', async () => {
     const log = logSupportingBatches();
     log.announce('b', ['note']);
     log.announce('b', ['note', BATCHES]);

@@ -48,7 +48,7 @@ describe('an unanswered query', () => {
     expect(cluster.clock.now()).toBe(50);
   });
 
-  it('rejects as soon as its client closes, even with a signal and during a backoff', async () => {
+  it('rejects immediately if the client closes during a backoff', async () => {
     const cluster = new StateCluster<typeof adds>();
     const client = cluster.client(adds);
     const asked = client.with({ signal: new AbortController().signal }).adds();
@@ -88,7 +88,7 @@ describe('Caller', () => {
     expect(route.propose).toHaveBeenCalledTimes(3);
   });
 
-  it('stops a query from following new leaders after an attempt with an unknown outcome', async () => {
+  it('stops redirecting a query to new leaders once an attempt has an unknown outcome', async () => {
     const { time, route, state } = start();
     for (const outcome of ['failed', 'unknown'] as const)
       route.ask.mockRejectedValueOnce(new QuorateError('not-leader', 'replaced', { outcome }));

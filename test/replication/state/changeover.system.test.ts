@@ -57,7 +57,7 @@ describe('a cluster that replicates calls', () => {
     expect(seats(cluster)).toEqual(['1A', '1A', '1A']);
   });
 
-  it('reports a member that diverged before the switch, even after it restarts', async () => {
+  it('reports `state-differs` for a member that diverged before the switch to replicating updates', async () => {
     const [cluster, onError] = [await withCalls(), vi.fn()];
     await restart(cluster, ['a', 'b'], booking, { onError });
     await restart(cluster, ['c', 'c'], edited, { onError() {} });
@@ -89,7 +89,7 @@ describe('a cluster that replicates calls', () => {
     expect(replicates(cluster)).toBe('updates');
   });
 
-  it('reports `updates` only once the snapshot for the switch is durable', async () => {
+  it("reports `replicates: 'updates'` only after taking a snapshot", async () => {
     const cluster = await withCalls();
     await restart(cluster, ['a', 'b'], booking);
     const member = cluster.replicas.get('a')!;
@@ -159,7 +159,7 @@ describe("the option replicate: 'calls'", () => {
     expect(seats(cluster)[0]).toBe('1A');
   });
 
-  it('switches back from updates, keeping data and index order, with a snapshot on each member', async () => {
+  it('switches a cluster back from replicating updates without losing data', async () => {
     const cluster = await StateCluster.start(booking);
     const { state } = cluster.client(booking);
     const before = await cluster.settled(Promise.all(Array.from({ length: 50 }, () => state.book('1A'))));
@@ -172,7 +172,7 @@ describe("the option replicate: 'calls'", () => {
     }
   });
 
-  it('waits to switch back until no entry has an expiry, and reports why', async () => {
+  it('does not take effect while any entry has an expiry, and reports why', async () => {
     const cluster = await StateCluster.start(booking);
     await cluster.settled(cluster.client(booking).state.hold('1A'));
     await restart(cluster, ids, booking, { ...CALLS, onError() {} });

@@ -26,7 +26,7 @@ function setup(ahead: Record<string, number | null>) {
   return { clock, time, askedAt, check, reachQuorum };
 }
 
-it("`ClockCheck` reports a peer's clock offset while it exceeds one second plus the round trip", async () => {
+it('`ClockCheck` reports a peer whose clock is off by more than a second plus the round-trip time', async () => {
   const ahead = { b: 1100, c: 3100, d: -2000 };
   const { clock, check } = setup(ahead);
   await clock.run(2200);
@@ -71,14 +71,17 @@ it.each([
   [-1001, 0, 100],
   [-1001, -5000, 250],
   [-1001, null, 2000],
-])('with the log time %i ms ahead and a peer %s ms ahead, `confirm()` takes %i ms', async (aheadMs, b, expected) => {
-  const { clock, time, check } = setup({ b, c: null });
-  time.aheadMs = aheadMs;
-  const confirmedAt = Promise.resolve(check.confirm()).then(() => clock.now());
-  await clock.run(2500);
-  expect(await confirmedAt).toBe(expected);
-  expect(check.confirm()).toBeNull();
-});
+])(
+  "when the log time is %i ms ahead and a peer's clock is %s ms ahead, `confirm()` takes %i ms",
+  async (aheadMs, b, expected) => {
+    const { clock, time, check } = setup({ b, c: null });
+    time.aheadMs = aheadMs;
+    const confirmedAt = Promise.resolve(check.confirm()).then(() => clock.now());
+    await clock.run(2500);
+    expect(await confirmedAt).toBe(expected);
+    expect(check.confirm()).toBeNull();
+  },
+);
 
 it('`ClockCheck` reports `clock-differs` if the log time is over a second ahead of the clocks', () => {
   const { time, check } = setup({});

@@ -50,7 +50,7 @@ describe('clusterCalls', () => {
     ['b', 'a', []],
     ['b', 'c', ['c']],
   ])(
-    'a leadership transfer from %s to %s makes the current leader, a, hand over to %j',
+    'when member `a` leads, a request to move leadership from %s to %s transfers it to %j',
     async (leader, to, expected) => {
       const { node, ask, calls } = setup();
       ask.mockResolvedValueOnce({ leader });

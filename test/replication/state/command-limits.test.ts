@@ -99,7 +99,7 @@ it.each([
   [[60_000], false],
   [[10_000, 9999], false],
   [[10_000, 10_000], true],
-])('after uncommitted executions of %j ms, further attempts at the call are refused: %s', (times, isGivenUp) => {
+])('after a call has run for %j ms without committing, `LostRuns` refuses a retry: %s', (times, isGivenUp) => {
   const lost = new LostRuns();
   lost.add({ id: 'other', call: 'other', ms: 60_000 });
   for (const [at, ms] of [...times.entries(), ...times.entries()]) lost.add({ id: `${at}`, call: 'report', ms });

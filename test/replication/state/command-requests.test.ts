@@ -118,7 +118,7 @@ describe('falling back from batches', () => {
 it.each([
   ['reply-dropped', [3, 1, 1, 1]],
   ['timeout', [3, 3]],
-])('after a batch fails with %s, its commands are retryable and the request sizes are %j', async (code, sizes) => {
+])('after a batch fails with %s, its commands can be retried (commands per request: %j)', async (code, sizes) => {
   const error = new RequestError(code, 'lost', { outcome: 'unknown', details: { reason: 'too-large' } });
   const propose = vi.fn((_: Uint8Array) => Promise.reject(error));
   const requests = new CommandRequests({ propose }, new VirtualClock());

@@ -11,7 +11,7 @@ function setup() {
 }
 
 describe('the switch from replicating calls to updates', () => {
-  it('waits for every announced member, and is then proposed once for all callers', async () => {
+  it('is proposed only once, after every member has responded', async () => {
     const { service, ask, log } = setup();
     ask.mockResolvedValueOnce().mockRejectedValueOnce(new Error('away'));
     await service.changeOver();
@@ -20,14 +20,14 @@ describe('the switch from replicating calls to updates', () => {
     expect(log.propose).toHaveBeenCalledOnce();
   });
 
-  it('is not proposed if a read of the latest log shows that it is no longer due', async () => {
+  it('is not proposed if the latest log shows that the switch is no longer needed', async () => {
     const { service, kind, log } = setup();
     log.read.mockImplementation(() => (kind.isChangeoverDue = false));
     await service.changeOver();
     expect(log.propose).not.toHaveBeenCalled();
   });
 
-  it('makes a waiting command reject as `failed`, not `unknown`, if the switch times out', async () => {
+  it('rejects a waiting command with a `failed` outcome if the switch times out', async () => {
     const { service, kind, log } = setup();
     kind.announced = [];
     log.propose.mockRejectedValue(new QuorateError('timeout', 'late', { outcome: 'unknown' }));

@@ -21,7 +21,7 @@ async function afterSlowCommand() {
   return { clock, peers, ask, submit: () => dispatcher.submit([Uint8Array.of(1)]) };
 }
 
-it('the dispatcher keeps delegating to a busy follower that disconnects, with a longer timeout', async () => {
+it('the dispatcher keeps delegating commands to a busy follower that appears unreachable', async () => {
   const { clock, peers, ask, submit } = await afterSlowCommand();
   peers.reachable = (ids) => ids.filter((id) => id > 'b');
   await clock.run(500);
@@ -32,12 +32,15 @@ it('the dispatcher keeps delegating to a busy follower that disconnects, with a 
 it.each([
   [0, 'd'],
   [1501, 'b'],
-])('if delegating to b times out, and to c %i ms later, the dispatcher next delegates to %s', async (ms, deputy) => {
-  const { clock, ask, submit } = await afterSlowCommand();
-  for (const pauseMs of [ms, 0]) {
-    ask.mockRejectedValueOnce(new TimeoutError('the deputy', 1));
-    await expect(submit()).rejects.toMatchObject({ code: 'timeout' });
-    await clock.run(pauseMs);
-  }
-  expect(await submit()).toEqual([deputy]);
-});
+])(
+  'if followers `b` and `c` time out %i ms apart, the dispatcher delegates the next command to %s',
+  async (ms, deputy) => {
+    const { clock, ask, submit } = await afterSlowCommand();
+    for (const pauseMs of [ms, 0]) {
+      ask.mockRejectedValueOnce(new TimeoutError('the deputy', 1));
+      await expect(submit()).rejects.toMatchObject({ code: 'timeout' });
+      await clock.run(pauseMs);
+    }
+    expect(await submit()).toEqual([deputy]);
+  },
+);

@@ -173,7 +173,7 @@ describe('a client', () => {
     expect(sent.get('one')).toBeLessThanOrEqual(20);
   });
 
-  it('finds the new leader without sending leader polls to members on an older version', async () => {
+  it('does not send leader polls to members that run an older version', async () => {
     const asked: unknown[] = [];
     const features = ['first-command', 'state-updates'];
     const cluster = await Cluster.start({ features, more: { onRequest: (body: unknown) => asked.push(body) } });

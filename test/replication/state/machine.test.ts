@@ -236,7 +236,7 @@ describe('members running different releases', () => {
   );
   const unavailable = { code: 'command-unavailable', message: expect.stringContaining('member b has no name') };
 
-  it('reject a command until every member that lacks it is upgraded or removed', () => {
+  it('reject a command until all members define that command', () => {
     const log = new StateLog(newer);
     log.announce('a', ['add', 'name']);
     log.announce('b', ['add']);
@@ -272,7 +272,7 @@ describe('members running different releases', () => {
     expect(() => new StateLog(older).machine.checkCommand(data)).toThrow(refusal);
   });
 
-  it('fail with `unknown-command` on applying a command that only other members have', () => {
+  it('throw `unknown-command` when applying a command that their own release does not define', () => {
     const unknown = new StateLog(newer).callOf('name', 'x');
     expect(() => new StateLog(older).apply([unknown])).toThrow(expect.objectContaining({ code: 'unknown-command' }));
   });
@@ -320,12 +320,12 @@ describe('a retried session command', () => {
     return log;
   }
 
-  it('is omitted by `newCallsIn`, as are unparseable commands', () => {
+  it('is omitted from the result of `newCallsIn`', () => {
     const batch = encodeBatch([command(1), Uint8Array.of(0), plainCommand(Uint8Array.of(1)), command(2)]);
     expect(afterFirstCommand().machine.newCallsIn(batch)).toEqual([{ name: 'run', args: [2] }]);
   });
 
-  it('gets its cached result after the switch to updates, while a new command is not applied', () => {
+  it('still gets its cached result after the switch to replicating updates', () => {
     const log = afterFirstCommand();
     log.call(UPDATES);
     const data = stampedBatch(encodeBatch([command(1), command(2)]), 0);

@@ -44,7 +44,7 @@ describe('data at version 2', () => {
     ['1211', '-1--'],
     ['31121', '---1-'],
     ['123', '---'],
-  ])('migrates only with a majority: members at versions %s migrate to %s', (versions, migrations) => {
+  ])('is migrated only if a majority is upgraded (member versions: %s, migrations: %s)', (versions, migrations) => {
     expect(planFor(running(versions)).migrations).toBe(migrations);
   });
 
@@ -73,7 +73,7 @@ describe('data at version 2', () => {
     [['5 x', '5 y', '5 y', '5 x'], '0123'],
     [['5 x', '9 y', '5 x'], '012'],
     [['5 x', null, null], '012'],
-  ])('with checksums %j at the switch to replicating updates, is served by members %s', (origins, serving) => {
+  ])('members with the data checksums %j let only members %s serve the data', (origins, serving) => {
     expect(planFor(origins.map((origin) => ({ origin }))).serving).toBe(serving);
   });
 });
@@ -88,20 +88,23 @@ it.each([
   [[-90, -70, 30, -80], -70],
   [[60], 0],
   [[-60], -60],
-])('`context.time` follows the majority of clocks: peers %j s ahead shift it by %i s', async (ahead, seconds) => {
-  const clock = new VirtualClock(0, 1_700_000_000_000);
-  const time = new StateClock(clock);
-  const walls = ahead.map((by) => () => (by === null ? null : clock.wall() + 1000 * by));
-  const timeOf = async (id: string) => walls[Number(id)]!();
-  const check = new ClockCheck({
-    id: 'a',
-    clock,
-    time,
-    others: () => Object.keys(ahead),
-    timeOf,
-    reachQuorum: async () => {},
-  });
-  await clock.run(2500);
-  check.close();
-  expect(time.read() - clock.wall()).toBe(1000 * seconds);
-});
+])(
+  'when peer clocks are %j s ahead, `context.time` follows the majority and shifts by %i s',
+  async (ahead, seconds) => {
+    const clock = new VirtualClock(0, 1_700_000_000_000);
+    const time = new StateClock(clock);
+    const walls = ahead.map((by) => () => (by === null ? null : clock.wall() + 1000 * by));
+    const timeOf = async (id: string) => walls[Number(id)]!();
+    const check = new ClockCheck({
+      id: 'a',
+      clock,
+      time,
+      others: () => Object.keys(ahead),
+      timeOf,
+      reachQuorum: async () => {},
+    });
+    await clock.run(2500);
+    check.close();
+    expect(time.read() - clock.wall()).toBe(1000 * seconds);
+  },
+);

@@ -24,7 +24,7 @@ it.each([
   ["a peer's address is unchanged", { members: { ...NEW, c: OLD.c } }, OLD, 0],
   ['the node is not a member yet', { id: 'd', members: { ...NEW, d: 'new:4' } }, OLD, 0],
 ])(
-  'a member started without `moved` chooses between stored and configured addresses when %s',
+  'a member started without the `moved` option dials the right addresses when %s',
   (_, options, expected, warnings) => {
     const log = vi.fn();
     const redirect = isolateFromOriginal({ id: 'a', log, ...options }, { setAddress() {} }, resolve);
@@ -39,7 +39,7 @@ it.each([
   ['alias:9', null],
   ['new:2', null],
   ['unknown:2', null],
-])('a member dials a peer missing from `members` only if the configured and stored hosts match: %s', async (b, c) => {
+])('a member dials an unlisted peer only if the hosts in `members` match the stored hosts: %s', async (b, c) => {
   const setAddress = vi.fn();
   const redirect = isolateFromOriginal({ id: 'a', members: { a: 'alias:1', b }, log() {} }, { setAddress }, resolve);
   dialed(redirect, OLD);
@@ -54,7 +54,7 @@ it('the only member of a cluster logs no warning when its address changes', () =
   expect(log).not.toHaveBeenCalled();
 });
 
-it('a moved member dials a configured address until the address is in the log and a leader is known', async () => {
+it('a moved member prefers a configured address until the cluster has stored that address', async () => {
   const clock = new VirtualClock();
   const status = { leader: null as string | null, addresses: { ...OLD, b: NEW.b } };
   const member = {

@@ -122,7 +122,7 @@ class Pair {
 }
 
 describe('one update', () => {
-  it('gives each of three requests its own answers', async () => {
+  it('can combine three requests, and returns the right results to each request', async () => {
     const pair = await Pair.start();
     const requests = [2, 1, 3].map((count) => pair.submit(...Array.from({ length: count }, () => call('add'))));
     await pair.commit(1);
@@ -217,7 +217,7 @@ describe.each(['the log', 'a snapshot'])('a new primary whose state came from %s
     pair.expectBoth('sum', 4);
   });
 
-  it('continues the command index, even though it is far ahead of the log index', async () => {
+  it("continues counting from the previous primary's command index", async () => {
     const pair = await Pair.start();
     const answers = await pair.run(...Array.from({ length: 30 }, () => call('stamp')));
     const [index, time] = (answers as { result: { value: [number, number] } }[]).at(-1)!.result.value;
@@ -295,22 +295,25 @@ it('a command waits while the window is full, and runs when it drains', async ()
 it.each([
   [[100, 100, 100], 200],
   [[520], 512],
-])('%j due scheduled commands all run before a new request, %i of them in the first update', async (counts, first) => {
-  const pair = await Pair.start();
-  const texts = counts.map((count) => Array<string>(count).fill('due'));
-  await pair.run(...texts.map((some) => call('later', some)));
-  pair.clock.advance(100);
-  void pair.submit(call('push', 'last'));
-  await pair.commit(1);
-  pair.expectBoth('line', texts.flat().slice(0, first));
-  await pair.commit();
-  pair.expectBoth('line', [...texts.flat(), 'last']);
-});
+])(
+  'due scheduled commands run before a new request (scheduled: %j, run in the first update: %i)',
+  async (counts, first) => {
+    const pair = await Pair.start();
+    const texts = counts.map((count) => Array<string>(count).fill('due'));
+    await pair.run(...texts.map((some) => call('later', some)));
+    pair.clock.advance(100);
+    void pair.submit(call('push', 'last'));
+    await pair.commit(1);
+    pair.expectBoth('line', texts.flat().slice(0, first));
+    await pair.commit();
+    pair.expectBoth('line', [...texts.flat(), 'last']);
+  },
+);
 
 it.each<CommandAnswer>([
   { type: 'refused', code: 'overloaded' },
   { type: 'result', result: { value: 99 } },
-])('a primary runs nothing unless the current epoch is its own: %j', async (beginning) => {
+])('a primary rejects commands with `replaced` if it does not own the current epoch: %j', async (beginning) => {
   const pair = await Pair.start();
   pair.failOver();
   const request = pair.submit(call('add'));
@@ -350,7 +353,7 @@ describe('with more expired entries than one update deletes', () => {
     return { pair, stored: () => pair.members[1]!.machine.contents.store.scheduler.size };
   }
 
-  it('a command runs in the first update, and expired entries are hidden from then on', async () => {
+  it('a command runs without waiting for the deletions, and sees no expired entries', async () => {
     const { pair, stored } = await expired();
     const looked = pair.submit(call('look', 'k899'));
     await pair.commit(0);
@@ -367,14 +370,14 @@ describe('with more expired entries than one update deletes', () => {
     expect(await pair.run(call('setInLoop', 'k899'))).toEqual([answer([[live], [live, ['k899', 'new']]])]);
   });
 
-  it('a scheduled command does not wait, and sees only the entries that expire after it', async () => {
+  it('a scheduled command runs immediately, and sees only unexpired entries', async () => {
     const { pair } = await expired(call('countLater'), call('fill', 'later', 3, 100), call('countLater'));
     void pair.submit(call('count'));
     await pair.commit(1);
     pair.expectBoth('line', ['4 4', '1 1', '1 1']);
   });
 
-  it('deletions run one batch at a time, and a batch grows by the number of entries added meanwhile', async () => {
+  it('each batch of deletions grows by the number of entries added since the previous batch', async () => {
     const { pair, stored } = await expired();
     void pair.submit(call('add'));
     await pair.commit(0);

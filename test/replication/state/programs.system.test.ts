@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { announcement, Programs } from '../../../src/replication/state/programs.js';
 
-it('`Programs` tracks at most 256 members, and still accepts their updates when full', () => {
+it('`Programs` tracks at most 256 members', () => {
   const programs = new Programs({}, false);
   programs.announce(announcement(7 as never, ['add']));
   for (let i = 0; i < 300; i++) programs.announce(announcement(`m${i}`, ['add']));

@@ -18,7 +18,7 @@ it.each([
   expect(await cluster.rejection(dropped())).toMatchObject({ code: 'command-unavailable' });
 });
 
-it('a program counts as announced only with the same commands, in any order', () => {
+it('`Programs.has` is true only for exactly the commands that a member announced, in any order', () => {
   const programs = new Programs({ a: ['x', 'y', 'z'] }, false);
   expect(['zxy', 'xy', 'xyw', 'xyzw'].filter((names) => programs.has('a', [...names]))).toEqual(['zxy']);
 });

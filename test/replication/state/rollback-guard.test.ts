@@ -24,7 +24,7 @@ it('rollback confirmations expire three seconds after their poll started', async
   expect(rollback.confirmed).toEqual([]);
 });
 
-it('a member that starts among older releases refuses to roll back, once it has caught up', async () => {
+it('a member refuses to roll back the data if its peers already ran an older release at startup', async () => {
   const { rollback, catchUp, changed } = open();
   catchUp.mockRejectedValueOnce(new Error('no leader'));
   for (const isRefused of [false, true, true]) {

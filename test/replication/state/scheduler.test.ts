@@ -103,7 +103,7 @@ describe('a scheduled command', () => {
     ]);
   });
 
-  it('is reported while the running release lacks it, and runs once a release defines it', async () => {
+  it('is postponed, with an error report, until the running release defines the command', async () => {
     const onError = vi.fn();
     await using one = await openTestState(state, { onError });
     await one.state.later('note', ['late'], { delayMs: 10_000 });

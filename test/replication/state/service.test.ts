@@ -34,7 +34,7 @@ function outdatedMember() {
   return { answer, peers, log, onRequest, ...cluster };
 }
 
-it('a member answers time and effects requests, and hides addresses on a client-only transport', () => {
+it('a member answers metadata requests, but hides member addresses on a client-only transport', () => {
   const { answer } = outdatedMember();
   expect([TIME_OF_DAY, EFFECTS, 'effects', 'members'].map((body) => answer(body))).toEqual([
     7,
@@ -53,14 +53,14 @@ it("a member accepts proposed updates only from members, and only on the members
   expect(() => answer(body)).toThrow('does not know client');
 });
 
-it('an outdated member forwards queries round-robin, but never re-forwards one', async () => {
+it('an outdated member forwards queries round-robin, unless they were already forwarded', async () => {
   const { answer } = outdatedMember();
   const body = { query: bytes };
   expect(await Promise.all([answer(body), answer(body), answer(body, 'b', false)])).toEqual([...'bcb']);
   await expect(answer(body, 'b')).rejects.toThrow('outdated');
 });
 
-it('an outdated member forwards a watch with the same digest, `round: 0` and a 40 s timeout', async () => {
+it('an outdated member forwards a watch request to another member', async () => {
   const { answer, peers, log } = outdatedMember();
   const body = { $watch: bytes, digest: 'seen', round: 7 };
   await answer(body);

@@ -24,7 +24,7 @@ function share(count: number) {
   return { shared, machines };
 }
 
-it('a shared log routes each entry to one state machine, and the first command to all machines', () => {
+it('a shared log routes each entry to the state machine that owns the entry', () => {
   const { shared, machines } = share(3);
   const entries = [shared.firstCommand(), [0xa2, 1], [0xa2, 2], [5, 3], [0xa1, 4]];
   const answers = shared.apply(entries.map((bytes, index) => ({ index, data: Uint8Array.from(bytes) })));

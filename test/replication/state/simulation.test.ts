@@ -133,29 +133,26 @@ describe.each(Object.entries(logs).slice(0, budget(1, 3)))('mixed releases under
   );
 });
 
-it.each(seeds)(
-  'deploying an old release everywhere, then undoing it under faults, reverts no data (seed %i)',
-  async (seed) => {
-    const revert = vi.fn();
-    const newer = { ...release(1, 2), revert };
-    const history: History = { drawn: new Map(), failed: [], stale: [] };
-    await using cluster = await openTestCluster<State>(newer, { seed, callTimeoutMs: 120_000, onError() {} });
-    const draw = await cluster.state.draw('first');
-    for (const id of cluster.ids) await cluster.crash(id);
-    await Promise.allSettled(cluster.ids.map((id) => cluster.restart(id, release(0, 1))));
-    await cluster.advance(2000);
-    // An old member is never ready, so the faults continue until they have replaced each one.
-    const replaced = new Set<string>();
-    const workUntilReplaced = async () => {
-      for (let turn = 0; replaced.size < cluster.ids.length; turn++) await runClient(cluster, `x${turn}`, history);
-    };
-    await cluster.withFaults(workUntilReplaced, {
-      definitionFor(id) {
-        replaced.add(id);
-        return newer;
-      },
-    });
-    for (const id of cluster.ids) await cluster.crash(id).then(() => cluster.restart(id, newer));
-    expect([revert.mock.calls, (await cluster.state.all()).draws[0]]).toEqual([[], ['first', draw]]);
-  },
-);
+it.each(seeds)('revert no data if all members briefly run an old release (seed %i)', async (seed) => {
+  const revert = vi.fn();
+  const newer = { ...release(1, 2), revert };
+  const history: History = { drawn: new Map(), failed: [], stale: [] };
+  await using cluster = await openTestCluster<State>(newer, { seed, callTimeoutMs: 120_000, onError() {} });
+  const draw = await cluster.state.draw('first');
+  for (const id of cluster.ids) await cluster.crash(id);
+  await Promise.allSettled(cluster.ids.map((id) => cluster.restart(id, release(0, 1))));
+  await cluster.advance(2000);
+  // An old member is never ready, so the faults continue until they have replaced each one.
+  const replaced = new Set<string>();
+  const workUntilReplaced = async () => {
+    for (let turn = 0; replaced.size < cluster.ids.length; turn++) await runClient(cluster, `x${turn}`, history);
+  };
+  await cluster.withFaults(workUntilReplaced, {
+    definitionFor(id) {
+      replaced.add(id);
+      return newer;
+    },
+  });
+  for (const id of cluster.ids) await cluster.crash(id).then(() => cluster.restart(id, newer));
+  expect([revert.mock.calls, (await cluster.state.all()).draws[0]]).toEqual([[], ['first', draw]]);
+});

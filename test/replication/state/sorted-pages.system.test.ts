@@ -116,7 +116,7 @@ describe('SortedPages', () => {
     fc.assert(property, { numRuns: budget(4, 300) });
   });
 
-  it('finds string keys when there are enough pages for their bounds to be abbreviated', () => {
+  it('finds the right keys after 20,000 inserts and many deletes', () => {
     const pages = new SortedPages<string, number>();
     const numbers = Array.from({ length: 20_000 }, (_, i) => (i * 7919) % 20_000);
     const stays = (n: number): boolean => n % 1000 < 300;
@@ -182,7 +182,7 @@ describe('`SortedPages` with two full pages and one extra entry', () => {
   });
 });
 
-it('looks up a tuple key correctly after the caller mutates and reuses the array', () => {
+it('`SortedPages` finds tuple keys when the caller reuses one array for every lookup', () => {
   const pages = new SortedPages<readonly number[], number>();
   for (const part of [1, 2, 3]) pages.set([part], part);
   const tuple = [0];

@@ -63,7 +63,7 @@ it('a `ReferenceError` in a command is reported as `function-failed`', () => {
   expect(warn.mock.calls).toMatchObject([[{ code: 'function-failed' }]]);
 });
 
-it('a migration may leave data in a dropped collection, but not in a collection that changes kind', () => {
+it('a migration fails if it leaves data in a collection whose kind has changed', () => {
   const store = new Store(defineState({ moved: queue(), left: queue() }, {}), null);
   store.collection('dropped', 'map').load(['a', 1]);
   store.collection('moved', 'map');

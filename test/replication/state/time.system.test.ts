@@ -4,15 +4,18 @@ import { ids } from './cluster.js';
 import { timeErrorOf, restartAll, state, YEAR_MS } from './time-setup.js';
 
 describe.each([YEAR_MS, -YEAR_MS])('a clock that is off by %i ms', (ms) => {
-  it.each(ids)('does not affect `context.time` if %s starts with it after a day-long outage', async (id) => {
-    await using cluster = await openTestCluster(state);
-    await cluster.state.time();
-    cluster.setClockOffset(id, ms);
-    await restartAll(cluster, 86_400_000);
-    expect(await timeErrorOf(cluster)).toBe(0);
-  });
+  it.each(ids)(
+    'does not affect `context.time` when member %s restarts with that clock after a day-long outage',
+    async (id) => {
+      await using cluster = await openTestCluster(state);
+      await cluster.state.time();
+      cluster.setClockOffset(id, ms);
+      await restartAll(cluster, 86_400_000);
+      expect(await timeErrorOf(cluster)).toBe(0);
+    },
+  );
 
-  it('does not affect `context.time` if only the leader has it, however long it lasts', async () => {
+  it("does not affect `context.time` if only the leader's clock is wrong", async () => {
     await using cluster = await openTestCluster(state);
     cluster.setClockOffset(await cluster.leader(), ms);
     for (let i = 0; i < 40; i++) expect(await cluster.advance(500).then(() => timeErrorOf(cluster))).toBe(0);

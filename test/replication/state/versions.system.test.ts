@@ -41,7 +41,7 @@ describe("a leader whose state version differs from the data's", () => {
 
 describe('revert', () => {
   it.each([[[ids]], [[['a'], ['b'], ['c']]]])(
-    'does not run when an old image on all members is replaced: %j',
+    'does not run if all members briefly run an old release (redeploy order: %j)',
     async (steps) => {
       await using cluster = await openTestCluster(stateV2, { onError() {} });
       await cluster.state.book('1A', 'ann');
@@ -54,7 +54,7 @@ describe('revert', () => {
     },
   );
 
-  it('waits for an old member that is down, and is logged once', async () => {
+  it('does not run until a crashed member on the old release restarts', async () => {
     const log = vi.fn();
     await using cluster = (await openTestCluster<AnyState>(stateV2, { log })) as Cluster;
     await cluster.state.book('1A', 'ann');

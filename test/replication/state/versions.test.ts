@@ -82,7 +82,7 @@ describe('a failing migration', () => {
     expect(onError).toHaveBeenCalledWith(expect.objectContaining(failure));
   });
 
-  it('halts the rollout at the second member, on every restart, until it is fixed', async () => {
+  it('keeps a second upgraded member from becoming ready until the migration is fixed', async () => {
     await using cluster = await booked({ onError() {} });
     await deploy(cluster, 'a', broken);
     for (let start = 0; start < 3; start++)

@@ -57,7 +57,7 @@ it.each([[['a', 'a', 'a']], [['ax', 'ay', 'az']]])(
   },
 );
 
-it.each([...'abc'])('a query of three ranges is woken by a key in range %s', async (key) => {
+it.each([...'abc'])('a watched query that reads three ranges reruns when a key in range %s changes', async (key) => {
   const { watch, put } = openHub();
   const watcher = await watch('counts', 'abc');
   await put(key, 1);
@@ -88,7 +88,7 @@ it('closing the hub releases all waiting watches with an empty result', async ()
   expect(watchers.map(({ next }) => next)).toEqual([undefined, undefined, undefined]);
 });
 
-it('a query that reads more ranges than are tracked is still woken by its last range', async () => {
+it('a watched query still sees changes when it reads more ranges than can be tracked', async () => {
   const { watch, put } = openHub();
   const watcher = await watch('counts', `${'a'.repeat(256)}b`);
   await put('b', 1);
@@ -102,7 +102,7 @@ it('a watched query that reads a key twice reruns when that key changes', async 
   expect(watcher.next).toBe(2);
 });
 
-it('a watch is released when its query starts reading the time, even with the same result', async () => {
+it('a pending watch is answered when its query starts to depend on the time', async () => {
   const { watch, put } = openHub();
   const watcher = await watch('isDue');
   await put('a', Number.MAX_SAFE_INTEGER);

@@ -72,7 +72,7 @@ it.each([
   expect(probe).toHaveBeenCalledTimes(probes);
 });
 
-it('a round of watch requests is resent only if the member lacks a request from that round', async () => {
+it('a group of watch requests is resent only if the member is missing one of the requests', async () => {
   const sent = new SentRounds();
   const held = new HeldRounds();
   const signals: AbortSignal[] = [];

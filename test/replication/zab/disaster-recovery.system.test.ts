@@ -69,7 +69,7 @@ it('restoring a Zab backup bootstraps a new Zab cluster whose indexes jump forwa
   expect(await c!.state.note('next')).toBeGreaterThan(1e6 * lost);
 });
 
-it('a member of Zab that has lost its disk returns with rejoin, and votes again', async () => {
+it('a Zab member that lost its disk becomes a voter again with the `rejoin` option', async () => {
   const { root, open, all } = await startEnsemble();
   const index = await all[2]!.applied(() => all[2]!.state.note('before'));
   await all[2]!.close();
@@ -81,7 +81,7 @@ it('a member of Zab that has lost its disk returns with rejoin, and votes again'
   expect(await c.state.note('after')).toBeGreaterThan(index);
 });
 
-it('the restore of a store on Zab does not advise "quorate cluster start", which runs Raft', async () => {
+it('restoring a Zab backup does not suggest the Raft-only command `quorate cluster start`', async () => {
   const root = await temporaryDirectory();
   const [directory, backup] = [join(root, 'a'), join(root, 'backup')];
   await using journal = await openFileJournal({ directory, cluster: 'old', node: 'a' });

@@ -76,7 +76,7 @@ describe('a server that receives `leaderInfo`', () => {
     expect(done.after('ackEpoch')).toEqual([1]);
   });
 
-  it('persists a promise for an epoch that it knew of but had not promised', () => {
+  it('persists a promise for its current epoch if it has not promised that epoch yet', () => {
     const done = new Server('b', { log: [1], term: 4 }).leaderInfo('a', 4);
     expect(done.writes).toEqual([{ type: 'hardState', term: 4, votedFor: 'a' }]);
   });
@@ -145,7 +145,7 @@ describe('a server that receives `leaderInfo`', () => {
     expect(new Server('b', { members: [] }).leaderInfo('a', 2).messages).toEqual([]);
   });
 
-  it('makes no promise to a proposer whose history ends before this server joined', () => {
+  it('ignores a proposer whose log ends before the index at which this server joined', () => {
     const b = new Server('b');
     b.append('c', { term: 3, leaderCommit: 9, entries: entries(0, 1) });
     b.now += 100;
@@ -252,7 +252,7 @@ describe('the successor in a leadership transfer', () => {
     expect(b.passToWake().sent('leaderInfo', 'c')).toMatchObject(proposed);
   });
 
-  it('does not take over while its history ends before its own join position', () => {
+  it('does not take over until its log reaches the index at which it joined', () => {
     const b = new Server('b');
     b.append('a', { term: 3, leaderCommit: 9, entries: entries(0, 1) });
     expect(b.receive('a', { type: 'timeoutNow', term: 3 }).messages).toEqual([]);

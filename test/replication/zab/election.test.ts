@@ -60,7 +60,7 @@ describe('a server whose election timeout fires', () => {
     expect(x.state.role).toBe('follower');
   });
 
-  it('is sent `removed` if it is no longer a member, whether it was a voter or a learner', () => {
+  it('receives a `removed` reply if it is no longer a member', () => {
     const a = new Server('a', { log: [1], committed: 1 });
     expect(a.receive('x', { type: 'observerInfo' }).sent('removed', 'x')).toHaveLength(1);
     expect(a.vote('x', 'x').sent('removed', 'x')).toHaveLength(1);
@@ -97,7 +97,7 @@ describe('the order of votes', () => {
     expect(ensemble.leaders).toEqual(['1']);
   });
 
-  it('a server uses its real log position when a vote for it claims a later position', () => {
+  it("a server corrects a vote that overstates the server's own log position", () => {
     const a = looking('a', { members: FIVE });
     a.vote('b', 'a', { index: 9 });
     expect(a.state.election.vote).toEqual({ leader: 'a', epoch: 1, index: 2 });
@@ -105,7 +105,7 @@ describe('the order of votes', () => {
 });
 
 describe('a server in the `looking` state', () => {
-  it('broadcasts a better vote, including to its candidate if that is not a known voter', () => {
+  it('broadcasts a better vote to all voters and to the candidate', () => {
     const done = looking('a', { members: FIVE }).vote('b', 'x', { index: 3 });
     expect(receivers(done)).toEqual(['b', 'c', 'd', 'e', 'x']);
     expect(done.sent('notification', 'c')).toMatchObject([{ leader: 'x', index: 3 }]);
@@ -209,7 +209,7 @@ describe('a follower', () => {
     expect(new Server('a', { members: [] }).vote('c', 'c').sent('notification')).toEqual([]);
   });
 
-  it("as a learner, supports a vote only if the candidate's history is not behind its own", () => {
+  it('that is a learner ignores candidates whose log is behind its own', () => {
     const x = new Server('x', { log: [1, 1], learners: ['x'] });
     expect(x.vote('a', 'a').sent('notification', 'a')).toMatchObject([{ state: 'following', leader: 'a' }]);
     expect(x.vote('a', 'a', { state: 'leading' }).sent('followerInfo', 'a')).toHaveLength(1);
@@ -306,7 +306,7 @@ describe('a follower without a leader', () => {
   it.each([
     ['looking', 'looking'],
     ['leading', 'joining'],
-  ] as const)('keeps its round on a `%s` notification from an earlier round, and becomes `%s`', (state, role) => {
+  ] as const)('ignores the older round number in a `%s` notification, and takes the role `%s`', (state, role) => {
     const a = new Server('a', { log: [1, 1] });
     a.state.election.round = 5;
     a.vote('b', 'b', { state, round: 2 });

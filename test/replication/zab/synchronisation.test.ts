@@ -59,7 +59,7 @@ describe('the epoch of a history', () => {
     expect(b.timeOut().sent('notification', 'c')).toMatchObject([{ epoch: 1, index: 1 }]);
   });
 
-  it("reaches the leader's epoch only with the full history, wherever a crash stops the writes", () => {
+  it("advances to the leader's epoch only after the leader's whole history is written", () => {
     const { writes } = new Server('b', { log: [1, 1, 1, 1] }).append('a', TRUNC);
     const histories = [0, 1, 2, 3].map((kept) => {
       const state = initialState({ id: 'b' });
@@ -76,19 +76,19 @@ describe('a follower', () => {
     expect(b.append('a', TRUNC).after('appendEntriesReply')).toEqual([b.written]);
   });
 
-  it('does not mistake pending writes of truncated entries for writes of the new history', () => {
+  it('acknowledges entries that replace truncated entries only once the new entries are durable', () => {
     const b = new Server('b', { log: [1, 1] });
     b.append('c', { entries: entries(2, 1, 1) });
     expect(b.append('a', TRUNC).after('appendEntriesReply')).toEqual([b.written]);
   });
 
-  it('acknowledges a snapshot that its log covers only when that log is durable', () => {
+  it('acknowledges a redundant snapshot only once its own log is durable', () => {
     const b = new Server('b', { log: [1, 1, 1, 1, 1, 1, 1, 1] });
     b.append('a', { term: 3, entries: entries(8, 2) });
     expect(deliverChunk(b, 0, false).after('installSnapshotReply')).toEqual([b.written]);
   });
 
-  it("commits only entries known to match the leader's when a commit overtakes its proposal", () => {
+  it("does not commit beyond the last entry that is known to match the leader's log", () => {
     const b = new Server('b', { log: [1, 1, 1] });
     b.append('a', { term: 3, prevLogIndex: 2, leaderCommit: 4 });
     expect(b.state.commitIndex).toBe(2);

@@ -7,7 +7,7 @@ import { startLogCluster, write } from '../log/log-cluster.js';
 
 const start = () => startLogCluster((options: ZabNodeOptions<string>) => ZabNode.open(options), {});
 
-it('raftMetrics collects metrics from a ZabNode', async () => {
+it('`raftMetrics` collects metrics from a `ZabNode`', async () => {
   const cluster = await start();
   const leader = await cluster.leader();
   await write(cluster, leader, 'one', 'two');
@@ -19,7 +19,7 @@ it('raftMetrics collects metrics from a ZabNode', async () => {
   expect(lines).toContain('quorate_metrics_errors_total 0');
 });
 
-it("logEvents logs a ZabNode's leader changes", async () => {
+it('`logEvents` logs the leader changes of a `ZabNode`', async () => {
   const cluster = await start();
   const log = vi.fn();
   logEvents(cluster.get('a').node, log);
@@ -27,7 +27,7 @@ it("logEvents logs a ZabNode's leader changes", async () => {
   expect(log).toHaveBeenLastCalledWith('info', 'leader changed', { leader: id });
 });
 
-it('raftMetrics and logEvents accept primary-backup nodes, and keep their types for Raft', () => {
+it('the types of `raftMetrics` and `logEvents` accept both primary-backup and Raft nodes', () => {
   const observe = (node: PrimaryBackupNode | AsyncPrimaryBackupNode) => (logEvents(node, console), raftMetrics(node));
   expectTypeOf(observe).returns.toHaveProperty('metrics');
   expectTypeOf((node: RaftNode) => raftMetrics(node)).returns.toEqualTypeOf<Collector<MemberReading>>();

@@ -172,7 +172,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     });
 
     it.each(['', path('shop,public')])(
-      'keeps using its existing tables, which are later on the search path: %s',
+      'keeps using existing tables in a schema that comes later in the search path: %s',
       async (query) => {
         expect([await touchAllParts(urlFor('shop', `prefix=shop&${query}`)), warnings()]).toEqual([5, '[]']);
       },

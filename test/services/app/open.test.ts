@@ -130,7 +130,7 @@ describe('the parts of an app', () => {
     expect([{ ...without }.sagas, { ...running }.sagas]).toEqual([undefined, running.sagas]);
   });
 
-  it('rateLimiter returns one limiter per name and rule, and its tokens refill', async () => {
+  it('`rateLimiter()` returns one limiter per name and rule, whose tokens refill over time', async () => {
     const clock = new VirtualClock();
     await using app = await openApp('memory:', { clock });
     const limiter = app.rateLimiter('a', { limit: 3, windowMs: 3000 });
@@ -170,7 +170,7 @@ it.each<[string, AppOptions, boolean]>([
   ['far.invalid:3', { secret: SECRET }, true],
   ['far.invalid:3', { tls: { ca: 'PEM' } }, true],
   ['far.invalid:3', { tls: { ca: 'PEM', clientCertificates: false } }, false],
-])('a cluster with a member at %s and %j is protected: %s', (c, options, isProtected) => {
+])('`requireProtection` accepts a member at %s with the options %j: %s', (c, options, isProtected) => {
   const check = expect(() => requireProtection({ a: '127.0.0.1:1', b: 'localhost:2', c }, options));
   (isProtected ? check.not : check).toThrow();
 });

@@ -101,7 +101,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
   });
 });
 
-it.runIf(isThorough && isInstalled('mariadb'))('an app on MariaDB has all parts', async () => {
+it.runIf(isThorough && isInstalled('mariadb'))('an app on MariaDB supports all services', async () => {
   const server = await startMariadb();
   onTestFinished(() => server.stop());
   await expectAllParts(`mariadb://root@127.0.0.1:${server.port}/test`);

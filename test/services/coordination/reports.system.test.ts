@@ -89,7 +89,7 @@ describe('an outage', () => {
     expect(codes).toEqual(['unavailable', 'unavailable', 'unavailable']);
   });
 
-  it('without `onError`, warns once for all locks, and `session-lost` includes the last error', async () => {
+  it('emits one warning per error code, not per lock, if there is no `onError`', async () => {
     const warnings = catchWarnings();
     const lockTwo: Use = (store) => Promise.all(['a', 'b'].map((name) => new Mutex(store, name).lock()));
     await runOutage(lockTwo, 16_000, { onError: undefined });

@@ -136,7 +136,7 @@ it.each([
   ['finds the session expired', async () => false, null],
   ['fails', () => Promise.reject(new Error('away')), null],
   ['succeeds', async () => true, 40],
-])("`renewEarly` returns the engine's `countedAt` only on success (the renewal %s)", async (_, renew, time) => {
+])('`renewEarly` returns a renewal time only if the renewal succeeds (the renewal %s)', async (_, renew, time) => {
   const session = { id: 'a', ttlMs: 3000, renew, countedAt: () => 40, end: async () => {} };
   expect(await renewEarly(session, new Owners().clock)).toBe(time);
 });

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { closeOnSignals } from '../../../src/services/engine-client/node/close-on-signals.js';
 
-it('closeOnSignals listens for signals only with `stopOnSignals`, and only until closed', async () => {
+it('`closeOnSignals` installs signal handlers only with `stopOnSignals`, and removes them on close', async () => {
   const before = process.listenerCount('SIGTERM');
   const close = vi.fn(async () => {});
   closeOnSignals({ close }, {});

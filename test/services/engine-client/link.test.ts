@@ -52,7 +52,7 @@ it('a client logs an outage once a minute, but does not throttle other failures 
   expect(onError).toHaveBeenCalledTimes(4);
 });
 
-it('closing a client twice closes its components, flushes and closes the engine once, in that order', async () => {
+it('a client runs its shutdown steps once and in order, even if `close` is called twice', async () => {
   const { clock, engine, link } = open();
   const steps: string[] = [];
   const slowly = (name: string, ms: number) => () =>
@@ -92,7 +92,7 @@ it('an engine call is not retried after an `UnconfirmedError`, and has an unknow
   await expect(drive(clock, link.call(undefined, request), 100)).rejects.toMatchObject({ outcome: 'unknown' });
 });
 
-it('slow background requests raise the attempt timeout for a minute, up to timeoutMs', async () => {
+it('slow background requests temporarily raise the per-attempt timeout, up to `timeoutMs`', async () => {
   const { clock, link } = open();
   const taking = (seconds: number) =>
     drive(

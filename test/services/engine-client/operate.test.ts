@@ -2,13 +2,13 @@ import { expect, it, vi } from 'vitest';
 import { countInBatches } from '../../../src/services/engine-client/operate.js';
 import { range } from '../jobs/world.js';
 
-it('countInBatches counts each name once, in order, across several batches', async () => {
+it('`countInBatches` counts each name once, in order, across several batches', async () => {
   expect(
     await countInBatches(range(9).map(String), new AbortController().signal, async (name) => Number(name)),
   ).toEqual(range(9));
 });
 
-it('countInBatches starts no more batches after an abort', async () => {
+it('`countInBatches` starts no more batches after an abort', async () => {
   const caller = new AbortController();
   const count = vi.fn(async () => caller.abort(new Error('left')));
   await expect(countInBatches(range(9).map(String), caller.signal, count)).rejects.toThrow('left');

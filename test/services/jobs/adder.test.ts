@@ -61,7 +61,7 @@ it('after `queue-full`, a batched `add` sends the remaining jobs if the id looku
   expect(ends).toEqual({ j0: 'queue-full', j1: true, j2: true });
 });
 
-it("an `add` blocked by a transaction delays only jobs that share a key with the job's children", async () => {
+it('a blocked `add` of a parent job also delays jobs that share a key with a child job', async () => {
   const { send, ends } = open((jobs, options) => (options?.givesWay ? refusing('conflict')(jobs) : never()));
   await send(newJob('j0', { children: { group: 'g', jobs: [newJob('child', { key: 'k' })] } }));
   await send(newJob('same', { key: 'k' }), newJob('none'), newJob('elsewhere', { queue: 'r', key: 'k' }));

@@ -8,7 +8,7 @@ import { range, World } from './world.js';
 import { manyJobs, MIB, recordingAdd } from './adding-fixtures.js';
 
 describe('add', () => {
-  it('is overloaded while 100,000 jobs are unsent, and recovers once they are sent', async () => {
+  it('rejects with `overloaded` while 100,000 jobs are waiting to be sent', async () => {
     const { model, clock } = new World();
     const adder = new Adder(new JobsLink('Jobs', overlay(model, { add: async () => [] }), { clock }));
     const jobs = newJobs(1000);

@@ -183,7 +183,7 @@ describe('add', () => {
     await expect(world.end(added)).rejects.toMatchObject({ code: 'queue-full', outcome: 'failed' });
   });
 
-  it("delays only same-key jobs and `close` while a transaction locks a job's id", async () => {
+  it('still sends jobs with other keys while a transaction blocks one job', async () => {
     const [world, free, { requests, add }] = [new World(), deferred(), recordingAdd()];
     const held: JobEngine['add'] = async (jobs, options) => {
       if (jobs.some(({ id }) => id === 'held')) {
@@ -241,7 +241,7 @@ describe('add', () => {
     expect(requests).toEqual([[3]]);
   });
 
-  it("rejects a burst to a full queue in few requests, but accepts duplicates and other queues' jobs", async () => {
+  it('needs only a few requests to reject a burst of jobs for a full queue', async () => {
     const world = new World();
     const add = vi.fn(world.model.add.bind(world.model));
     const jobs = world.open({ add });

@@ -24,7 +24,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
   const claimIds = async (claim: Parameters<JobFixture['claim']>[0] = {}) =>
     idsOf((await fixture.claim(claim)).jobs).join('');
 
-  it('ends a page or claim with the job that exceeds the response size limit', async () => {
+  it('stops adding jobs to a `list` or `claim` response once the size limit is exceeded', async () => {
     await fixture.add(...numbers(3).map((id) => ({ id, input: LARGE })), '3', '4');
     expect((await fixture.pages('waiting', 9)).map((page) => idsOf(page).join(''))).toEqual(['012', '34']);
     expect([await claimIds(), await claimIds()]).toEqual(['012', '34']);
@@ -72,7 +72,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     expect([await claimIds({ maxJobs: 2 }), await claimIds()]).toEqual(['ab', 'c']);
   });
 
-  it('returns the earliest `nextInMs` among lost jobs whose keys are rate limited', async () => {
+  it('returns the shortest wait as `nextInMs` when jobs with expired leases are rate limited', async () => {
     const claim = { ttlMs: 5, limits: { keyRate: { limit: 1, windowMs: 100 } } };
     for (const id of ['a', 'b', 'c']) {
       await fixture.add({ id, key: id });

@@ -81,7 +81,7 @@ describe.each(['embedded', 'sqlite'])('prefetch on %s', (engine) => {
   });
 });
 
-it.each([-1, 0.5, 10_001])('refuses a prefetch of %d', (prefetch) => {
+it.each([-1, 0.5, 10_001])('a worker rejects a `prefetch` option of %d', (prefetch) => {
   const queue = new World().open().queue('q');
   expect(() => queue.work(() => {}, { prefetch })).toThrow('prefetch');
 });

@@ -14,7 +14,7 @@ class EmbeddedWorld extends World {
 
 const SAME_KEY_JOBS = ['a', 'b', 'c'].map((id) => ({ id, input: 1, key: 'k' }));
 
-it('`RetryLaterError` delays a job without using an attempt, reporting or reordering its key', async () => {
+it('`RetryLaterError` delays a job without using an attempt or reporting an error', async () => {
   const world = new EmbeddedWorld();
   const starts: string[] = [];
   const queue = world.open().queue('q', { maxAttempts: 1 });
@@ -60,16 +60,19 @@ describe('an expired lease', () => {
     ['never reads its signal', () => {}, () => {}, 'done'],
     ['reads its signal only after the next renewal', () => {}, (job: Job) => job.signal, 'done'],
     ['reads its signal at the start', (job: Job) => job.signal, () => {}, 'dead'],
-  ])('fails the job only if the handler already has its signal (the handler %s)', async (_, before, after, state) => {
-    const world = new EmbeddedWorld();
-    const exchange: Exchange = (...all) =>
-      world.clock.now() < 2500 ? Promise.reject(unavailable()) : world.engine.exchange(all[0], all[1], all[2]);
-    const queue = world.open({ exchange }).queue('q', { maxAttempts: 1 });
-    await queue.add(1, { id: 'a' });
-    queue.work((job) => (before(job), world.sleep(4000).then(() => void after(job))), { ttlMs: 1000 });
-    await world.run(5000);
-    expect(await queue.get('a')).toMatchObject({ state });
-  });
+  ])(
+    'fails the job only if the handler has already read `job.signal` (the handler %s)',
+    async (_, before, after, state) => {
+      const world = new EmbeddedWorld();
+      const exchange: Exchange = (...all) =>
+        world.clock.now() < 2500 ? Promise.reject(unavailable()) : world.engine.exchange(all[0], all[1], all[2]);
+      const queue = world.open({ exchange }).queue('q', { maxAttempts: 1 });
+      await queue.add(1, { id: 'a' });
+      queue.work((job) => (before(job), world.sleep(4000).then(() => void after(job))), { ttlMs: 1000 });
+      await world.run(5000);
+      expect(await queue.get('a')).toMatchObject({ state });
+    },
+  );
 
   it('is renewed after an event loop stall, without aborting or reclaiming the job', async () => {
     const world = new EmbeddedWorld();
@@ -125,7 +128,7 @@ describe('a stuck handler', () => {
     expect((await queue.get('a'))!.runAt! - (await queue.get('free'))!.runAt!).toBe(15_000);
   });
 
-  it("of a keyed job stops counting toward the queue's concurrency limit after one lease period", async () => {
+  it('frees its queue concurrency slot after one lease period if the job has a key', async () => {
     const world = new EmbeddedWorld();
     const starts: string[] = [];
     const queue = world.open().queue('q', { timeoutMs: 200, limits: { concurrency: 1 } });
@@ -138,7 +141,7 @@ describe('a stuck handler', () => {
     expect(starts).toEqual(['a 0', 'x 3200', 'y 3300', 'z 3400']);
   });
 
-  it('of a keyed job leaves no extra queue concurrency slot after the job is removed', async () => {
+  it('does not let the queue exceed its concurrency limit after the job is removed', async () => {
     const world = new EmbeddedWorld();
     const clock = freezableClock(world.clock);
     const starts: string[] = [];
@@ -157,7 +160,7 @@ describe('a stuck handler', () => {
     expect(starts).toEqual(['a', 'x']);
   });
 
-  it("of a job without a key counts toward the queue's concurrency limit for one lease period", async () => {
+  it('frees its queue concurrency slot after one lease period if the job has no key', async () => {
     const world = new EmbeddedWorld();
     const queue = world.open().queue('q', { timeoutMs: 100, maxAttempts: 1, limits: { concurrency: 1 } });
     await queue.addMany(['a', 'b'].map((id) => ({ id, input: 1 })));

@@ -450,7 +450,7 @@ describe('job.progress', () => {
     expect(settle).toHaveBeenCalledTimes(2);
   });
 
-  it('followed by large results is split into requests of at most 4 MiB, without losing a job', async () => {
+  it('does not stop large results from being split into requests of at most 4 MiB', async () => {
     const world = new World();
     const settle = vi.fn<JobEngine['settle']>((queue, all) => world.model.settle(queue, all));
     const queue = world
@@ -541,7 +541,7 @@ describe('a job that crashes its process', () => {
   }
 
   it.each(['poison a b', 'a poison b', 'a b poison'])(
-    'is dead-lettered without the jobs that ran beside it: %s',
+    'is dead-lettered, but other jobs in the same process are not: %s',
     async (ids) => {
       expect(await runCrashLoop(3, ids.split(' '))).toEqual(['poison 3']);
     },
@@ -554,7 +554,7 @@ describe('a job that crashes its process', () => {
     expect(await runCrashLoop(maxAttempts, ['a', 'poison', 'b'])).toEqual([`poison ${crashes}`]);
   });
 
-  it("is not isolated after a single crash, since that would serialize all the process's jobs", async () => {
+  it('still runs alongside other jobs after only one crash', async () => {
     expect(await runCrashLoop(2, ['poison', 'a', 'b'])).toHaveLength(3);
   });
 });

@@ -5,7 +5,7 @@ import { fingerprintOf, checkStored, parseLease, type Lease } from '../../../src
 
 const metadata = { uid: 'u', resourceVersion: '1' };
 
-it('`release` frees a Lease acquired by an unanswered write, even if the retry conflicted', async () => {
+it('`release` frees a Lease even if the response to the acquiring write was lost', async () => {
   const read = vi.fn(async (): Promise<object> => ({ lease: null, holder: null }));
   const write = vi.fn(async (_current: Lease | null, spec: Lease['spec']): Promise<Lease | null> => ({
     metadata,

@@ -18,7 +18,7 @@ function startCandidate(pod: Pod, stopMs = 0, signal?: AbortSignal) {
 }
 
 describe('campaign and resign', () => {
-  it('resign hands the Lease to the next candidate, which gets a higher token', async () => {
+  it('`resign` hands the Lease to the next candidate, which gets a higher token', async () => {
     const world = new World();
     const election = world.pod('a').election();
     const first = await world.settled(election.campaign());
@@ -37,7 +37,7 @@ describe('campaign and resign', () => {
     expect(grant.signal.reason).toMatchObject({ code: 'closed' });
   });
 
-  it('resign cancels a campaign whose write is in flight, and leaves the Lease free', async () => {
+  it('`resign` cancels an in-flight campaign, and leaves the Lease free', async () => {
     const world = new World();
     const a = world.pod('a');
     a.once('POST', { answerMs: 1000 });
@@ -124,7 +124,7 @@ describe('LeaseElection.run', () => {
     expect(a.errors).toEqual([]);
   });
 
-  it('campaigns again after resign, as the leader and as a candidate', async () => {
+  it('campaigns again after `resign`, whether or not it was the leader', async () => {
     const world = new World();
     const [a, b] = [startCandidate(world.pod('a')), startCandidate(world.pod('b'))];
     await world.run(1000);
@@ -137,7 +137,7 @@ describe('LeaseElection.run', () => {
     expect([a.isSettled(), b.isSettled()]).toEqual([false, true]);
   });
 
-  it.each(['close', 'signal'])('on %s, renews until the work has stopped, and releases only then', async (end) => {
+  it.each(['close', 'signal'])('keeps renewing the Lease after %s until the work function has stopped', async (end) => {
     const world = new World();
     const [pod, controller] = [world.pod('a'), new AbortController()];
     const a = startCandidate(pod, 14_000, controller.signal);
@@ -152,7 +152,7 @@ describe('LeaseElection.run', () => {
     expect([world.spec.holderIdentity?.startsWith('a_'), pod.errors]).toEqual([false, []]);
   });
 
-  it('keeps the Lease when close times out on work that does not stop', async () => {
+  it('keeps the Lease if `close` times out waiting for the work function', async () => {
     const world = new World();
     const pod = world.pod('a');
     const a = startCandidate(pod, 60_000);
@@ -165,7 +165,7 @@ describe('LeaseElection.run', () => {
     await world.until(() => b.grants.length === 1);
   });
 
-  it('returns on close while still campaigning', async () => {
+  it('returns when `close` is called during a campaign', async () => {
     const world = new World();
     world.server.edit({ holderIdentity: 'other' });
     const a = startCandidate(world.pod('a'));

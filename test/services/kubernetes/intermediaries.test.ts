@@ -11,7 +11,7 @@ describe('an admission webhook that mutates a Lease', () => {
     ['renewTime', '2001-01-01T00:00:00.000000Z'],
   ] as const;
 
-  it.each(changes)('lock fails and leaves the Lease free if the webhook sets %s to %j', async (field, value) => {
+  it.each(changes)('`lock` fails and leaves the Lease free if the webhook sets %s to %j', async (field, value) => {
     const world = new World();
     world.server.admitted = { [field]: value };
     await expect(world.settled(world.pod('a').mutex().lock())).rejects.toMatchObject({
@@ -92,7 +92,7 @@ describe('an API server that responds with 429', () => {
     });
   });
 
-  it("tryLock fails at the client's timeout, however long the lease duration is", async () => {
+  it("`tryLock` fails at the client's timeout, regardless of the lease duration", async () => {
     const world = new World();
     const a = world.pod('a');
     a.isCutOff = true;

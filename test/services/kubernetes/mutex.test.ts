@@ -54,7 +54,7 @@ describe('a LeaseMutex', () => {
     await expect(world.settled(mutex.lock({ timeoutMs: 0 }))).rejects.toMatchObject(error);
   });
 
-  it('tryLock takes over from a crashed holder only one lease duration after the first read', async () => {
+  it('`tryLock` takes over from a crashed holder only after observing a full lease duration', async () => {
     const world = new World();
     world.server.edit({ holderIdentity: 'crashed', leaseDurationSeconds: 5 });
     await world.run(10_000);
@@ -197,7 +197,7 @@ it('disposing of a grant frees its Lease', async () => {
   );
 });
 
-it('tryLock does not retry a forbidden write', async () => {
+it('`tryLock` does not retry a write that the API server forbids', async () => {
   const world = new World();
   const a = world.pod('a');
   a.once('POST', { answer: forbidden('create') });

@@ -35,7 +35,7 @@ describe('acquiring a Lease', () => {
   it.each([
     ['long ago', OLD],
     ['in the future', '2099-01-01T00:00:00.000000Z'],
-  ])('waits for the duration in the record, not its own, when the last renewal is dated %s', async (_, renewTime) => {
+  ])("waits for the current holder's full lease duration when `renewTime` is %s", async (_, renewTime) => {
     const world = new World();
     world.server.edit({ ...RIVAL, leaseDurationSeconds: 40, renewTime });
     const locking = watch(world.pod('a').mutex({ ttlMs: 3000 }).lock());
@@ -45,7 +45,7 @@ describe('acquiring a Lease', () => {
     expect(locking.isSettled()).toBe(true);
   });
 
-  it('counts the lease duration from the response that showed the record, not from the request', async () => {
+  it("measures the holder's lease duration from when the read response arrived", async () => {
     const world = new World();
     const a = world.pod('a');
     a.once('GET', { requestMs: 4000 });
@@ -397,7 +397,7 @@ describe('releasing a Lease', () => {
 });
 
 describe('fencing tokens', () => {
-  it('the token is stable across renewals, and a rival gets a higher token after a delete', async () => {
+  it('the next holder gets a higher token even if the Lease was deleted', async () => {
     const { world, server, grant } = await withHeldLease();
     const { token } = grant;
     await world.run(4500);
@@ -416,7 +416,7 @@ describe('fencing tokens', () => {
   });
 
   it.each(['v7', '0x10', '1e3', '-5', ' 5', '1'.repeat(21)])(
-    'lock fails with `no-fencing` if resourceVersion is "%s"',
+    '`lock` fails with `no-fencing` if `resourceVersion` is "%s"',
     async (version) => {
       const world = new World();
       world.server.versionOf = () => version;

@@ -171,7 +171,7 @@ if (isInstalled('kubernetes')) {
       await expect((await mutex(verb, token)).lock()).rejects.toThrow(`resources: ["leases"], verbs: ["${verb}"]`);
     });
 
-    it('lock rejects if the namespace does not exist', async () => {
+    it('`lock` rejects if the namespace does not exist', async () => {
       const locking = (await mutex('jobs', server.token, { namespace: 'missing' })).lock();
       await expect(locking).rejects.toThrow('namespaces "missing" not found');
     });

@@ -192,7 +192,7 @@ describe('a former primary whose commands were lost', () => {
     await scene.untilHas('a', ['kept', 'new']);
   });
 
-  it('waits for a pending apply before rolling back, and reports later commands as `unknown`', async () => {
+  it('waits for a pending `apply` call before rolling back', async () => {
     const { scene, cluster } = await startAsynchronous();
     const { notebook } = cluster.get('a');
     let release!: () => void;

@@ -91,7 +91,7 @@ describe('a former asynchronous primary', () => {
     ]);
   });
 
-  it('does not apply, store a snapshot or accept promotion while its state has lost entries', () => {
+  it('does not apply entries, take snapshots or accept promotion until it has rolled back', () => {
     const cluster = aheadOfBackup();
     snapshot(cluster, 'a');
     cluster.promote('b');
@@ -136,7 +136,7 @@ describe('a former asynchronous primary', () => {
     }
   });
 
-  it('reports the loss of an epoch that it led under 0.2.0, despite a stale acknowledgement marker', () => {
+  it('reports the lost range even if version 0.2.0 left a stale acknowledged position on disk', () => {
     const cluster = Cluster.withPrimary('ab', ASYNCHRONOUS);
     cluster.command('a', { type: 'transfer', id: 1, to: 'b' });
     cluster.advance(TIMEOUT);
@@ -152,7 +152,7 @@ describe('a former asynchronous primary', () => {
     expect(cluster.outputs('a', 'lostRange')).toMatchObject([{ range: { epoch: 4, from: 5, to: 7 } }]);
   });
 
-  it('keeps its acknowledged position while leading later epochs that commit nothing', () => {
+  it('remembers its last acknowledged position across epochs with no commits', () => {
     const cluster = aheadOfBackup();
     cluster.start('a');
     cluster.heal();
@@ -177,7 +177,7 @@ describe('a former asynchronous primary', () => {
     expect([cluster.outputs('a', 'lostRange'), cluster.outputs('a', 'rewind')]).toEqual([LOST, []]);
   });
 
-  it("learns the lost range even if its successor took a snapshot before recording the epoch's end", () => {
+  it('reports the lost range even if the new primary compacted its log before updating the store', () => {
     const cluster = aheadOfBackup();
     cluster.intercept = (request) => {
       const hasEnds = request.type === 'writeRecord' && request.record.start.term === 3;

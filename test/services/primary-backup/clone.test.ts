@@ -43,7 +43,7 @@ async function startOriginal() {
 const isLeader = (node: PrimaryBackupNode<string>) => node.status().role === 'leader';
 
 it.each(['members', 'a redirect'])(
-  'a cloned cluster with addresses from %s leaves the record alone and reports `wrong-cluster`',
+  'a cloned cluster reports `wrong-cluster` and does not write the epoch record (addresses from %s)',
   async (addressSource) => {
     const { scene, cluster, errors, startCopies, stop } = await startOriginal();
     const before = await scene.record();

@@ -6,7 +6,7 @@ it.each([
   ['an earlier', -1, 2],
   ['the same', 0, 2],
   ['a later', 1, undefined],
-])('a forced promotion discards only commits that precede it (forced in %s epoch)', (_, offset, notedCommit) => {
+])('a forced promotion in %s epoch discards only commits made before the promotion', (_, offset, notedCommit) => {
   const cluster = Cluster.withPrimary('ab');
   const state = cluster.state('b');
   state.notedCommit = 2;

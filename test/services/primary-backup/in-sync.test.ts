@@ -134,7 +134,7 @@ describe('a primary that waits for all in-sync backups', () => {
 
 describe('an unconfirmed write of the epoch record', () => {
   it.each(['unknown', 'conflict'] as const)(
-    'makes entries wait for both in-sync sets after `%s`, even if a read shows the old record',
+    'makes commits wait for both the old and the new in-sync set (write outcome: `%s`)',
     (outcome) => {
       const cluster = withReturningBackup();
       const late = interceptWrite(cluster, outcome);
@@ -280,7 +280,7 @@ describe('a backup that leaves', () => {
   });
 
   it.each([0, 3, 8])(
-    'stays out of the in-sync set until it restarts, if it answers %i more heartbeats',
+    'does not rejoin the in-sync set before restarting, even after answering %i more heartbeats',
     (heartbeats) => {
       const cluster = Cluster.withPrimary('ab');
       cluster.command('b', { type: 'leave', id: 1 });
@@ -366,7 +366,7 @@ describe('a membership change', () => {
     expect([cluster.inSync, voters(cluster)]).toEqual(['ab', 'ab']);
   });
 
-  it("does not record an in-sync set that lacks earlier epochs' entries after the primary restarts", () => {
+  it('does not shrink the in-sync set while a remaining backup lacks entries from earlier epochs', () => {
     const cluster = Cluster.withPrimary('cab', { acks: 1 });
     cluster.lose = ({ to, message }) => to === 'b' && message.type === 'appendEntries';
     cluster.propose('c');
@@ -416,15 +416,18 @@ describe('a membership change', () => {
     expect(cluster.inSync).toBe('ab');
   });
 
-  it.each([{ minInSync: 2 }, { acks: 1 }])('replaces all members with %o, and never has fewer copies', (options) => {
-    const cluster = Cluster.withPrimary('ab', options);
-    for (const id of 'cd') cluster.start(id);
-    change(cluster, { type: 'set', voters: membersOf(['c', 'd']), learners: [] });
-    cluster.advance(2 * TIMEOUT);
-    cluster.stop('a', 'b');
-    expect([cluster.inSync, cluster.propose(cluster.primaries)()]).toEqual(['cd', true]);
-    expect(Math.min(...cluster.writes.map(({ record }) => record.copies))).toBe(2);
-  });
+  it.each([{ minInSync: 2 }, { acks: 1 }])(
+    'replaces all members without ever reducing the number of copies (options: %o)',
+    (options) => {
+      const cluster = Cluster.withPrimary('ab', options);
+      for (const id of 'cd') cluster.start(id);
+      change(cluster, { type: 'set', voters: membersOf(['c', 'd']), learners: [] });
+      cluster.advance(2 * TIMEOUT);
+      cluster.stop('a', 'b');
+      expect([cluster.inSync, cluster.propose(cluster.primaries)()]).toEqual(['cd', true]);
+      expect(Math.min(...cluster.writes.map(({ record }) => record.copies))).toBe(2);
+    },
+  );
 
   it('requires no more copies than there are remaining voters', () => {
     const cluster = Cluster.withPrimary('ab', { minInSync: 2 });
@@ -483,7 +486,7 @@ describe('a primary that was paused', () => {
     expect(cluster.inSync).toBe('ab');
   });
 
-  it('extends its poll once before treating silent members as down', () => {
+  it('waits one more round for replies before treating silent members as down', () => {
     const cluster = Cluster.withPrimary('ab');
     cluster.start('a');
     cluster.cut.add('a');

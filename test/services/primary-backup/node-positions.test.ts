@@ -116,7 +116,7 @@ it('AppliedPosition notifies every listener that has not unsubscribed', () => {
   expect(told).toEqual(['a', 'c']);
 });
 
-it('endOf() returns 0 for an epoch missing from a record that is as recent as the snapshot', () => {
+it('`endOf()` returns 0 for an epoch that an up-to-date epoch record does not list', () => {
   const state = initialState({ id: 'a' });
   Object.assign(state.log, { snapshotTerm: 4, snapshotIndex: 9, lastIndex: 9 });
   state.store.record = {

@@ -27,7 +27,7 @@ it('primaryBackupMetrics shows a backup that has dropped out of the in-sync set'
 });
 
 describe('an inspection', () => {
-  it('reports that one of two members may fail, and warns once the other runs alone', async () => {
+  it('shows a warning when only one of two members is running', async () => {
     const { scene, cluster } = await startSynchronous();
     expect(await inspectNode(scene.node('a')).view()).toMatchObject({ level: 'well', mayFail: 1 });
     await cluster.stop('b');

@@ -59,7 +59,7 @@ describe('a primary on an old copy of its journal', () => {
 });
 
 describe('a rolled-back epoch record', () => {
-  it('promotes no backup that saw the newer record, until all members have compared their logs', () => {
+  it('blocks the promotion of backups that saw the newer record until all members are running', () => {
     const cluster = Cluster.withPrimary('abc', AUTOMATIC);
     const old = cluster.record;
     cluster.stop('b', 'c');
@@ -102,7 +102,7 @@ describe('a rolled-back epoch record', () => {
   });
 
   it.each([0, 1])(
-    'fails a former primary that committed alone with `journal-diverged`, %i epochs later',
+    'makes a former primary with unreplicated commits fail with `journal-diverged` (%i restarts)',
     async (restarts) => {
       const { scene, cluster } = await startSynchronous();
       const old = await scene.store.get(KEY);

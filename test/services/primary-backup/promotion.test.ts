@@ -36,7 +36,7 @@ describe('a new cluster', () => {
     expect(cluster.record).toMatchObject({ epoch: 2, primary: cluster.primaries, inSync: ['a', 'b', 'c'], copies: 3 });
   });
 
-  it('is not bootstrapped again by a member that missed everything, if the record is lost', () => {
+  it('cannot be bootstrapped again by a member with an empty log after the epoch record is lost', () => {
     const cluster = new Cluster('abc');
     cluster.isolate('c');
     cluster.promote('a');
@@ -327,7 +327,7 @@ describe('failover with k of n', () => {
     expect([cluster.promote('c'), cluster.record.epoch, cluster.promote('b')]).toEqual(['behind', 2, 'promoted']);
   });
 
-  it('compares the logs again when it fences, since the primary may have committed after the poll', () => {
+  it('does not promote a member that missed a commit made during the promotion', () => {
     const cluster = Cluster.withPrimary('abc', { acks: 1 });
     cluster.lose = ({ from, to }) => from === 'a' && to === 'c';
     const claim = holdClaim(cluster, 'c');

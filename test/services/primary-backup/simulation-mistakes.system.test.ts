@@ -34,38 +34,35 @@ async function startRun(seed: number) {
 }
 
 describe.each(['record', 'journal'])('when an operator restores an old %s', (mistake) => {
-  it.each(seedsFor(2, 100))(
-    'writes applied by an intact member survive, or their loss is reported: seed %i',
-    async (seed) => {
-      const { scene, cluster, ids, one: pick, primaries, work } = await startRun(seed);
-      const victim = mistake === 'journal' ? pick(ids) : null;
-      const journal = await scene.copyOf(victim ?? 'a');
-      const record = await scene.store.get(KEY);
-      const applied = new Set<string>();
-      const stop = (id: string): Promise<void> => {
-        if (id !== victim) for (const text of scene.lines(id)) applied.add(text);
-        return cluster.stop(id);
-      };
-      for (let step = 0; step < 4; step++) {
-        const id = pick(ids);
-        await (cluster.running.has(id) ? stop(id) : cluster.start(id));
-        await work();
-      }
-      for (const id of [...cluster.running.keys()]) await stop(id);
-      expect(scene.errors).toEqual([]);
+  it.each(seedsFor(2, 100))('no applied write is lost without an error report (seed %i)', async (seed) => {
+    const { scene, cluster, ids, one: pick, primaries, work } = await startRun(seed);
+    const victim = mistake === 'journal' ? pick(ids) : null;
+    const journal = await scene.copyOf(victim ?? 'a');
+    const record = await scene.store.get(KEY);
+    const applied = new Set<string>();
+    const stop = (id: string): Promise<void> => {
+      if (id !== victim) for (const text of scene.lines(id)) applied.add(text);
+      return cluster.stop(id);
+    };
+    for (let step = 0; step < 4; step++) {
+      const id = pick(ids);
+      await (cluster.running.has(id) ? stop(id) : cluster.start(id));
+      await work();
+    }
+    for (const id of [...cluster.running.keys()]) await stop(id);
+    expect(scene.errors).toEqual([]);
 
-      if (mistake === 'record') await scene.store.put(KEY, record!.text);
-      while (cluster.running.size < ids.length) {
-        const id = pick(ids.filter((other) => !cluster.running.has(other)));
-        await cluster.start(id, id === victim ? { journal } : {});
-        await work();
-      }
-      await cluster.run(800);
+    if (mistake === 'record') await scene.store.put(KEY, record!.text);
+    while (cluster.running.size < ids.length) {
+      const id = pick(ids.filter((other) => !cluster.running.has(other)));
+      await cluster.start(id, id === victim ? { journal } : {});
+      await work();
+    }
+    await cluster.run(800);
 
-      const statuses = ids.map((id) => scene.node(id).status());
-      if (primaries().length === 0) expect(statuses.flatMap(({ problems }) => problems)).not.toEqual([]);
-      const lost = primaries().flatMap((id) => [...applied].filter((text) => !scene.lines(id).includes(text)));
-      if (lost.length > 0) expect(scene.errors).toContainEqual(expect.objectContaining({ code: 'journal-diverged' }));
-    },
-  );
+    const statuses = ids.map((id) => scene.node(id).status());
+    if (primaries().length === 0) expect(statuses.flatMap(({ problems }) => problems)).not.toEqual([]);
+    const lost = primaries().flatMap((id) => [...applied].filter((text) => !scene.lines(id).includes(text)));
+    if (lost.length > 0) expect(scene.errors).toContainEqual(expect.objectContaining({ code: 'journal-diverged' }));
+  });
 });

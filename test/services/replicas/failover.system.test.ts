@@ -20,7 +20,7 @@ async function afterLossyFailover() {
 }
 
 describe('after a failover', () => {
-  it('the highest timeline gets the writes, and the former primary is reported once', async () => {
+  it('writes go to the server with the highest timeline, and the former primary is reported once', async () => {
     const { router, write, errors, polled } = await afterLossyFailover();
     expect(await write()).toBe('b');
     await polled();
@@ -46,7 +46,7 @@ describe('after a failover', () => {
     expect(errors.slice(1).map(({ message }) => message)).toEqual([expect.stringContaining('a shows timeline 1')]);
   });
 
-  it('a lost write is reported, though the new position has passed it', async () => {
+  it("a lost write causes `session-lost` even after the new primary passes the write's position", async () => {
     const { b, c, router, lost, read, polled } = await afterLossyFailover();
     c.catchUp(b);
     await polled();
@@ -78,7 +78,7 @@ describe('after a failover', () => {
     });
   });
 
-  it('the former primary does not get the writes back when the new one fails', async () => {
+  it('writes do not return to the former primary when the new primary fails', async () => {
     const { b, write, polled } = await afterLossyFailover();
     b.state = 'refusing';
     await polled();
@@ -145,7 +145,7 @@ describe('during a failover', () => {
     expect(await read({ session })).toMatchObject({ writes: 1 });
   });
 
-  it('a write that was held up on the former primary runs on the new one', async () => {
+  it('a write that was stuck on the former primary is retried on the new primary', async () => {
     const { a, b, router, time, polled } = await openRouterFixture();
     a.state = 'frozen';
     const written = router.write((query, server) => query('WRITE').then(() => server));
@@ -156,7 +156,7 @@ describe('during a failover', () => {
     expect(a.statements).toEqual(['BEGIN', 'ROLLBACK']);
   });
 
-  it('a transaction that is open on the former primary is rolled back, and runs on the new one', async () => {
+  it('an open transaction on the former primary is rolled back and retried on the new primary', async () => {
     const { a, b, router, clock, time } = await openRouterFixture();
     const written = router.write(async (query, server) => {
       await query('WRITE');
@@ -260,7 +260,7 @@ describe("the router's polls", () => {
 });
 
 it.each([new QuorateError('database-unavailable', 'gone'), Object.assign(new Error('reset'), { code: 'ECONNRESET' })])(
-  'writeOn is not retried after $code, and its server is no longer used',
+  '`writeOn` is not retried after the error $code, and the failed server is no longer used',
   async (error) => {
     const { router } = await openRouterFixture();
     await expect(router.writeOn(() => Promise.reject(error), { timeoutMs: 0 })).rejects.toBe(error);
@@ -269,7 +269,7 @@ it.each([new QuorateError('database-unavailable', 'gone'), Object.assign(new Err
 );
 
 it.each(['is down', 'has just become a standby'])(
-  'noteWrite keeps a session off stale replicas when the primary %s',
+  '`noteWrite` keeps a session away from stale replicas when the primary %s',
   async (how) => {
     const { a, router, time, polled, read } = await openRouterFixture();
     if (how === 'is down') {
@@ -282,7 +282,7 @@ it.each(['is down', 'has just become a standby'])(
   },
 );
 
-it('opening waits for a primary whose first poll has timed out', async () => {
+it('`openReplicaRouter` keeps waiting for the primary after the first poll times out', async () => {
   const { a, clock, open } = await openRouterFixture();
   a.state = 'frozen';
   clock.after(100, () => a.thaw());

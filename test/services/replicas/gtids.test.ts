@@ -31,7 +31,7 @@ function mariadbTopology() {
 }
 
 describe('a MySQL position', () => {
-  it('has a mark for each server and tag', async () => {
+  it('has one entry per server UUID and GTID tag', async () => {
     const { position } = await probeMysql({ executed: `${FIRST}:1-5:7:etl:1-3,\n${SECOND}:1` });
     expect(position.map(({ log, index }) => [log, index])).toEqual([
       [FIRST, 7],
@@ -105,7 +105,7 @@ describe('a MariaDB cluster', () => {
     expect(followers()).toEqual(['c']);
   });
 
-  it('tolerates a replica that is ahead of the primary only until the primary is polled again', async () => {
+  it('excludes a replica that is still ahead of the primary after the next poll', async () => {
     const { see, followers } = mariadbTopology();
     await see('a', 'writable', '0-1-5');
     await see('b', 'read-only', '0-1-6');
@@ -162,7 +162,7 @@ it.each([
   expect(topology.problemOf(topology.servers.get('b')!)).toBeUndefined();
 });
 
-it('a write is reported lost once all servers were polled, even if an unrelated replica is down', async () => {
+it('the router throws `session-lost` only after polling every reachable server', async () => {
   const { topology, see } = mariadbTopology();
   await see('a', 'writable', '0-1-5');
   await see('c', 'read-only', '0-1-5');

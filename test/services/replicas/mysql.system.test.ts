@@ -70,7 +70,7 @@ describe.each(engines.filter(isInstalled))('a router on replicas of %s', (engine
   // The remaining tests change the roles permanently, and each depends on the previous test.
   testPromotion(cluster, () => cluster.databases(), 'SIGKILL');
 
-  it('reports a lost write even if semi-sync acknowledged it and the new GTIDs have passed it', async () => {
+  it('reports `session-lost` for a write lost in a failover, even with semi-sync replication', async () => {
     const { b, c } = cluster.set;
     const router = await cluster.open({ servers: cluster.databases('bc'), ...REPLICAS_ONLY });
     const [kept, lost] = [router.session(), router.session()];

@@ -43,7 +43,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
     await expect.poll(offsetAfterSwitch).toBe(0);
   });
 
-  it('finds a fresh replica while a quiet primary has the WAL of an open transaction', async () => {
+  it('treats a replica as fresh while the primary has an open transaction', async () => {
     const router = await cluster.open(REPLICAS_ONLY);
     await router.write(async (query) => {
       await insert(newId())(query);
@@ -169,7 +169,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
 
   const tokens = { kept: '', lost: '' };
 
-  it('reports a lost write whose SyncRep wait was cancelled, even once the new LSN has passed it', async () => {
+  it('reports `session-lost` after a failover loses a write whose replication wait was cancelled', async () => {
     const { b, c } = cluster.set;
     const router = await cluster.open({ servers: cluster.databases('bc'), ...REPLICAS_ONLY });
     const [kept, lost] = [router.session(), router.session()];
@@ -205,7 +205,7 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
     expect(statusOf(router, 'b').problem).toContain('a former primary that still takes writes');
   });
 
-  it('after the new primary crashes, only a privileged user can distinguish surviving from lost tokens', async () => {
+  it('after the new primary restarts, pre-failover tokens stay valid only for a privileged user', async () => {
     await cluster.set.c.server.restart();
     const outcomesFor = async (user: 'app' | 'postgres'): Promise<unknown[]> => {
       const router = await cluster.open({ servers: cluster.databases('c', user) });

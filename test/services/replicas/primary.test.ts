@@ -18,7 +18,7 @@ function writable(name: string, timeline: number, failure: Error): KnownServer {
   return { name, isReplicaOnly: false, sample, failure, steadySince: 0, writableSince: 0 };
 }
 
-it('a slow former primary is not chosen when the new one fails', () => {
+it('the router does not fall back to a slow former primary when the new primary fails', () => {
   const servers = [writable('old', 1, SLOW), writable('new', 2, new Error('down'))];
   expect(findPrimary(servers)).toEqual(expect.stringContaining('no reachable server takes writes'));
 });

@@ -44,7 +44,7 @@ describe('a read', () => {
     expect([...a.statements, ...b.statements, ...c.statements]).toEqual(Array(100).fill('READ'));
   });
 
-  it('uses a replica only if it has reached a primary position newer than `maxAgeMs`', async () => {
+  it("uses a replica only if the replica's data is no older than `maxAgeMs`", async () => {
     const { read, write, clock } = await openRouterFixture();
     await clock.run(budget(5000, 60_000));
     expect(await read({ maxAgeMs: 150 })).not.toMatchObject({ server: 'a' });
@@ -115,7 +115,7 @@ describe('the reads of a session', () => {
     return { ...world, token: session.token };
   }
 
-  it('stay on one replica until another replica has caught up with what the session may have read', async () => {
+  it('stay on the same replica until another replica has caught up', async () => {
     const { a, c, token, polled, serversOf } = await readAheadOfPolls();
     expect(await serversOf(token)).toEqual(['b']);
     c.catchUp(a);
@@ -246,7 +246,7 @@ it('a read whose callback throws on a replica is not retried', async () => {
   expect(work).toHaveBeenCalledOnce();
 });
 
-it('a pool in monitors gets the polls of its server, and no read', async () => {
+it('a pool in the `monitors` option is used for polls, but never for reads', async () => {
   const { clock, open, read } = await openRouterFixture();
   const monitor = fakeCluster(clock).a;
   await read({}, await open({ monitors: { a: monitor.database } }));

@@ -32,7 +32,7 @@ export function testReads(cluster: RealCluster): void {
     expect(await router.read(find(id), { session })).toEqual({ server: 'a', isThere: true });
   });
 
-  it("avoids a lagging replica, given another router's token and single-connection pools", async () => {
+  it('avoids a lagging replica when given a session token from another router', async () => {
     const writer = await cluster.open({ servers: cluster.databases('abc', 'app', 1) });
     const reader = await cluster.open({ servers: cluster.databases('abc', 'app', 1), ...REPLICAS_ONLY });
     await cluster.holdBack('b');

@@ -41,7 +41,7 @@ function serverFor(seen: Partial<SessionHistory>, maxAgeMs = Infinity, maxLagMs 
 }
 
 describe('Routing.choose', () => {
-  it('picks a replica only if it has reached the session in every log, and waits if no server has', () => {
+  it("picks a replica only if the replica has reached the session's position in every log", () => {
     expect([24, 25, 26].map((index) => serverFor({ marks: marksAt(15, index, 35) }))).toEqual([
       'replica',
       'primary',
@@ -54,11 +54,14 @@ describe('Routing.choose', () => {
     expect([100, 99].map((maxLagMs) => serverFor({}, Infinity, maxLagMs))).toEqual(['replica', 'primary']);
   });
 
-  it.each(['reads', 'writes'])("picks a replica only if it is as recent as the latest of the session's %s", (kind) => {
-    const after = (latest: number) =>
-      serverFor({ [kind]: [7000, latest, 7050].map((timeMs) => ({ by: '1', timeMs })) });
-    expect([after(7100), after(7101)]).toEqual(['replica', 'primary']);
-  });
+  it.each(['reads', 'writes'])(
+    "picks a replica only if the replica has caught up with all of the session's %s",
+    (kind) => {
+      const after = (latest: number) =>
+        serverFor({ [kind]: [7000, latest, 7050].map((timeMs) => ({ by: '1', timeMs })) });
+      expect([after(7100), after(7101)]).toEqual(['replica', 'primary']);
+    },
+  );
 
   it('picks the replica that served the last read, unless it may have restarted since', () => {
     expect([7211, 7210].map((timeMs) => serverFor({ reads: [{ by: 'replica', timeMs }] }))).toEqual([

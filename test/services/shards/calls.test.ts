@@ -150,7 +150,7 @@ describe('calls routed by key', () => {
     expect(await world.settled(cut)).toMatchObject([{ reason: { outcome: 'unknown' } }, { value: 'b' }]);
   });
 
-  it('an idempotent call runs at most three times, and stays `unknown` if a retry finds no owner', async () => {
+  it('an idempotent call is attempted at most three times', async () => {
     const world = new Rooms();
     await world.start('a');
     const { rooms, key } = await world.gateway();
@@ -162,7 +162,7 @@ describe('calls routed by key', () => {
     expect(await world.rejection(rooms.read(key, 1, { timeoutMs: 1000 }))).toMatchObject(timeout);
   });
 
-  it('runOwned discards the result if the process was frozen during the call', async () => {
+  it('`runOwned` discards the result if the process was frozen during the call', async () => {
     const world = new Rooms();
     const frozen = world.openPausable();
     const { shards } = await world.start('a', frozen.store);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { World } from './world.js';
 
-it('ownerOf lets 10,000 calls wait, and refuses the next', async () => {
+it('`ownerOf` rejects new calls when 10,000 calls are already waiting', async () => {
   const world = new World();
   const gateway = await world.join('g', { owns: false });
   const waiting = Array.from({ length: 10_000 }, () => gateway.ownerOf('key'));

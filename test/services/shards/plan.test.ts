@@ -36,7 +36,7 @@ describe('plan', () => {
     );
   });
 
-  it('returns the same plan after each step towards it, so no shard moves twice', () => {
+  it('stays the same while it is being carried out, so no shard moves twice', () => {
     fc.assert(
       fc.property(anyOwners, anyMembers, fc.infiniteStream(fc.nat()), (start, members, choices) => {
         const [owners, goal] = [[...start], plan(start, members)];

@@ -110,7 +110,7 @@ describe('openShards', () => {
     expect(old.signal.reason).toMatchObject({ code: 'not-held' });
   });
 
-  it('never starts a shard under a released key, even if the watch still shows the key', async () => {
+  it('does not start a shard while the deletion of its owner key is still pending', async () => {
     const world = new World();
     const [client, late] = [world.client(), [] as (() => unknown)[]];
     const arrival = deferred();

@@ -126,7 +126,7 @@ it.each([0, 5])('a slow append is not overtaken by writes issued %i ms later', a
   expect(written.join()).toBe('0a,1a,2a');
 });
 
-it('writes to other partitions overtake a slow command after 1 s, but never a queued append', async () => {
+it('a slow command blocks writes to other partitions for only 1 s, and appends stay in order', async () => {
   const { world, down, written, add, command } = faultyStream();
   down.add(0);
   void command('0a');

@@ -256,7 +256,7 @@ describe('partition ownership', () => {
     expect([seen.length, seen.slice(36)]).toEqual([40, [3, 13, 23, 33]]);
   });
 
-  it('preserves out-of-order progress across an owner that has not read that far', async () => {
+  it('remembers records that finished out of order across two partition handovers', async () => {
     const { world, seen, consume, caughtUp } = await numberStream(2000, 1000);
     const bad = failWhen((n) => n % 1000 === 3);
     const first = consume(bad);
@@ -313,7 +313,7 @@ describe('partition ownership', () => {
     expect(seen).toHaveLength(19);
   });
 
-  it('finishes the records that another key has overtaken before it closes', async () => {
+  it('a closing consumer first finishes all records before the last completed record', async () => {
     const { world, stream, consume, offset } = await numberStream(5, 1);
     await world.end(stream.append({ key: 'quick', data: -1 }));
     const consumer = consume((n) => n >= 0 && world.sleep(100));

@@ -26,7 +26,7 @@ it.each(['t', 'tu', 'tx', 'xty'])(
   },
 );
 
-it('an id used by two keys is still deduplicated for the second key after it expires for the first', async () => {
+it('when two keys use the same record id, each key has its own deduplication window', async () => {
   const { clock, append } = open();
   for (const key of ['ann', 'bob']) await append(key, 't').then(() => clock.run(100_000));
   expect(await append('bob', 't')).toMatchObject({ added: 0, version: 1 });

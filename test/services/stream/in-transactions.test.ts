@@ -176,7 +176,7 @@ it("a deadlock counts as a record's failed attempt only after batching has been 
   expect(report.mock.calls).toMatchObject([[{ code: 'conflict' }], [{ code: 'conflict' }]]);
 });
 
-it('a lowered batch limit lasts ten minutes, and is not affected by a stale conflict', () => {
+it('a lowered transaction batch limit is reset after ten minutes', () => {
   const { clock, batchLimiter: batching } = open();
   const first = {};
   batching.lower(Infinity);

@@ -435,7 +435,7 @@ describe('a stream with three records', () => {
     expect(await engine.bounds(info)).toEqual([{ start: 3, end: 3, bytes: 0 }]);
   });
 
-  it('survives a late delete of an earlier stream with the same name', async () => {
+  it('is not removed by a delayed `delete` for an older stream with the same name', async () => {
     const { engine, info } = await filled();
     await engine.delete({ ...info, id: 'earlier' });
     expect(await engine.list()).toHaveLength(1);

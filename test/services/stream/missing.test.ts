@@ -123,12 +123,15 @@ describe('a retention limit set by another process', () => {
   it.each([
     [300_000, 0],
     [400_000, 5],
-  ])('is reloaded after 1 MiB of appends: three %i-byte records move the start to %i', async (length, start) => {
-    const { world, stream, add } = await limitedStream();
-    await add(length);
-    await world.clock.run(10);
-    expect((await stream.status()).bounds).toMatchObject([{ start }]);
-  });
+  ])(
+    'is reloaded after 1 MiB of appends (record size: %i bytes, resulting start offset: %i)',
+    async (length, start) => {
+      const { world, stream, add } = await limitedStream();
+      await add(length);
+      await world.clock.run(10);
+      expect((await stream.status()).bounds).toMatchObject([{ start }]);
+    },
+  );
 
   it('is no longer polled once the stream is deleted', async () => {
     const { world, stream } = await limitedStream();

@@ -65,7 +65,7 @@ it('an oversized outbox message fails and blocks only its own key', async () => 
   expect(await outbox.failing()).toMatchObject([{ key: 'a', reason: expect.stringContaining('bytes') }]);
 });
 
-it('allows several relays to one stream, but rejects a relay to a different stream', async () => {
+it('an outbox allows several relays to one stream, but rejects a relay to a different stream', async () => {
   const [one, other] = ['a', 'b'].map((end) => streams.stream(`${'s'.repeat(64)}.${'g'.repeat(40)}${end}.dead`));
   await using _ = outbox.relay(toStream(one!));
   await outbox.relay(toStream(one!)).close();

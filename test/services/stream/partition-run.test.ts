@@ -66,7 +66,7 @@ it('a consumer stops handlers and reads when a commit fails', async () => {
 it.each([
   [3, 3],
   [8, 5],
-])('a consumer rewinds from offset %i to %i when records are intact up to 5', async (from, to) => {
+])('a consumer at offset %i rewinds to offset %i when the stream is intact only up to offset 5', async (from, to) => {
   const { run } = open();
   run.advance(from);
   await run.rewind();

@@ -45,7 +45,7 @@ describe.each<[string, (world: World) => Partial<ConsumeInOptions>]>([
   ['a group', () => ({})],
   ['a group with a database', ({ clock }) => ({ database: sqliteDatabase(new Sqlite(':memory:'), { clock }) })],
 ])('%s on three partitions', (_, optionsIn) => {
-  it('keeps separate dead letters for equal offsets in different partitions, and after each seek', async () => {
+  it('stores a separate dead letter for every failed record each time the stream is reprocessed', async () => {
     const { world, stream, group, letters, caughtUp } = await setUp();
     stream.consume('g', refuse, optionsIn(world));
     for (const times of [1, 2, 3]) {

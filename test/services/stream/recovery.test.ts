@@ -352,7 +352,7 @@ describe('a record that crashes its process', () => {
     expect(save).not.toHaveBeenCalled();
   });
 
-  it('waits at most 30 s for a hung handler before rerunning, and loses its crash count on success', async () => {
+  it('waits at most 30 s for other handlers to finish before it is retried', async () => {
     const metadata = { strikes: { 5: 1 } };
     const { clock, crashes } = open(metadata);
     const { signal } = new AbortController();

@@ -69,7 +69,7 @@ it.each([
   },
 );
 
-it('a position row keeps its fingerprint on a stale seek, and drops it when the offset moves', async () => {
+it('`claim` keeps the stored fingerprint of the last record unless the offset changes', async () => {
   const table = new PositionTable(sqliteDatabase(new Sqlite(':memory:')), 'positions');
   const row = { name: 'row', owner: 'me' };
   const claim = (id: string, offset: number, isCopy = true) =>

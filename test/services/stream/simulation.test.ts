@@ -164,26 +164,23 @@ class Simulation {
   }
 }
 
-it.each(seedsFor(1, 20))(
-  'delivers all records in order, and fences former owners, under random faults (seed %i)',
-  async (seed) => {
-    const simulation = new Simulation(seed);
-    const { world, acknowledged, finished, followed, faults, sqlite } = simulation;
-    await drive(world.clock, simulation.run(), 20);
-    const records = await world.end(toArray(world.open().stream('s').read()));
-    const byPartition = (all: readonly StreamRecord[]) =>
-      range(PARTITIONS).map((n) =>
-        all.filter(({ partition }) => partition === n).map(({ id, offset }) => `${id}@${offset}`),
-      );
-    const byId = new Map(records.map((record) => [record.id, record]));
-    const exact = (sqlite.prepare('SELECT id FROM handled ORDER BY n').all() as { id: string }[]).map(({ id }) =>
-      byId.get(id)!,
+it.each(seedsFor(1, 20))('consumers receive all records in order under random faults (seed %i)', async (seed) => {
+  const simulation = new Simulation(seed);
+  const { world, acknowledged, finished, followed, faults, sqlite } = simulation;
+  await drive(world.clock, simulation.run(), 20);
+  const records = await world.end(toArray(world.open().stream('s').read()));
+  const byPartition = (all: readonly StreamRecord[]) =>
+    range(PARTITIONS).map((n) =>
+      all.filter(({ partition }) => partition === n).map(({ id, offset }) => `${id}@${offset}`),
     );
-    expect(faults).toEqual([]);
-    expect([byId.size, finished.size]).toEqual([records.length, records.length]);
-    expect(acknowledged.size).toBeGreaterThan(20);
-    for (const [id, position] of acknowledged)
-      expect(byId.get(id)!.offset).toBeLessThan(Number(position.split('.').at(-1)));
-    for (const seen of [exact, ...followed]) expect(byPartition(seen)).toEqual(byPartition(records));
-  },
-);
+  const byId = new Map(records.map((record) => [record.id, record]));
+  const exact = (sqlite.prepare('SELECT id FROM handled ORDER BY n').all() as { id: string }[]).map(({ id }) =>
+    byId.get(id)!,
+  );
+  expect(faults).toEqual([]);
+  expect([byId.size, finished.size]).toEqual([records.length, records.length]);
+  expect(acknowledged.size).toBeGreaterThan(20);
+  for (const [id, position] of acknowledged)
+    expect(byId.get(id)!.offset).toBeLessThan(Number(position.split('.').at(-1)));
+  for (const seen of [exact, ...followed]) expect(byPartition(seen)).toEqual(byPartition(records));
+});

@@ -8,22 +8,19 @@ const run = { transaction: 't', branch: 'b', operation: 'run' };
 it.each([
   ['first', 'COMMIT'],
   ['empty', 'ROLLBACK'],
-] as const)(
-  '`tryEnterFence` ends the transaction of a first call according to the verdict to keep (%s): %s',
-  async (keeps, end) => {
-    const { database, sent } = scriptedDatabase('postgres', { INSERT: [{}] });
-    expect(await tryEnterFence(new BranchFence(database), run, [keeps])).toBe('first');
-    expect(sent).toEqual(['BEGIN', 'SET LOCAL lock_timeout = 100', expect.stringMatching(/^INSERT/), end]);
-  },
-);
+] as const)('`tryEnterFence`, told to keep the verdict %s, ends a first call with %s', async (keeps, end) => {
+  const { database, sent } = scriptedDatabase('postgres', { INSERT: [{}] });
+  expect(await tryEnterFence(new BranchFence(database), run, [keeps])).toBe('first');
+  expect(sent).toEqual(['BEGIN', 'SET LOCAL lock_timeout = 100', expect.stringMatching(/^INSERT/), end]);
+});
 
-it("tryEnterFence returns null for a locked row, and restores the connection's lock timeout", async () => {
+it("`tryEnterFence` returns null for a locked row, and restores the connection's lock timeout", async () => {
   const { database, sent } = scriptedDatabase('mysql', { INSERT: driverError(1205) });
   expect(await tryEnterFence(new BranchFence(database), run, [])).toBeNull();
   expect(sent.join()).toContain('ROLLBACK,SET innodb_lock_wait_timeout = @quorate_wait');
 });
 
-it('tryEnterFence rethrows errors other than a lock timeout', async () => {
+it('`tryEnterFence` rethrows errors other than a lock timeout', async () => {
   const { database } = scriptedDatabase('mysql', { INSERT: driverError(1142) });
   await expect(tryEnterFence(new BranchFence(database), run, [])).rejects.toThrow('1142');
 });

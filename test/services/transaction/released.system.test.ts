@@ -126,7 +126,7 @@ describe('coordinators running alongside release 8ede0d96', () => {
   });
 
   it.each(['call db1 db2', 'db2', 'db3 db2'])(
-    "an abort needs attention if the saga's new steps (%s) never replay the completed step db1",
+    'an abort needs attention if a completed step was removed from the code (new steps: %s)',
     async (names) => {
       const operator = await leaveOpen('db1 db2');
       await scene.settle(operator.abort('t1'));

@@ -43,7 +43,7 @@ it.each([
   ['INSERT INTO notes VALUES (1)', 'BEGIN IMMEDIATE', 'transaction'],
   ['INSERT INTO notes VALUES (1)', 'BEGIN; SELECT * FROM notes', 'transaction'],
 ] as const)(
-  'the statement "%s", blocked by "%s" in `%s()`, leaves no lock or row behind',
+  'a blocked SQLite statement leaves no lock behind (statement: "%s", lock: "%s", method: `%s()`)',
   async (text, lock, method) => {
     const folder = mkdtempSync(join(tmpdir(), 'busy-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -82,7 +82,7 @@ it.each([AtBranches, BranchFence, Inbox, Notifications, Outbox, TransactionTable
   },
 );
 
-it('inDatabase requires a BranchFence and a `run` function', () => {
+it('`inDatabase` requires a `BranchFence` and a `run` function', () => {
   const database = sqliteDatabase(new Sqlite(':memory:'));
   expect(() => inDatabase(database as never, { run: () => 1 })).toThrow('such as new BranchFence(database)');
   expect(() => inDatabase(new BranchFence(database), (() => 1) as never)).toThrow('run');
@@ -140,7 +140,7 @@ it('an inDatabase branch confirms once, and rejects a `run` that arrives after i
   expect(log).toEqual(['run', 'confirm']);
 });
 
-it('if an interrupted COMMIT did not apply and the retried work throws, `fence.run` rethrows the error', async () => {
+it("`fence.run` rethrows the callback's error when retrying after a failed COMMIT", async () => {
   const plain = sqliteDatabase(new Sqlite(':memory:'));
   await new BranchFence(plain).createTable();
   const fence = new BranchFence(

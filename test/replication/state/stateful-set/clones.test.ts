@@ -25,7 +25,7 @@ it.each<[string, ControllerOptions]>([
 it.each([
   ['app-1.new:1', 'outside:1'],
   ['app-1.old:1', null],
-])('with a pod stored at %s, a member that is not a pod is dialed at %s', (address, expected) => {
+])("if a pod's stored address is %s, `withinDomain` gives a non-pod member the address %s", (address, expected) => {
   const stored = [
     { id: 'app-0', address: 'app-0.new:1' },
     { id: 'app-1', address },

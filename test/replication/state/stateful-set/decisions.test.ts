@@ -48,7 +48,7 @@ describe('bootstrapping', () => {
 });
 
 describe('the leader', () => {
-  it('removes, welcomes, adds and promotes pods in that order, sorted by ordinal', () => {
+  it('plans membership changes in a fixed order, starting with removals', () => {
     const others = [pod(10, INITIAL_VOLUMES), pod(5, INITIAL_VOLUMES), wiped(2)];
     const followers = [follower(1, { voter: false }), follower(2), follower(4, { silentMs: 5000 })];
     const expected = ['remove app-4', 'welcome app-2', 'learner app-5', 'learner app-10', 'voter app-1'];
@@ -88,7 +88,7 @@ describe('the leader', () => {
 });
 
 describe('a pod', () => {
-  it('`hasRole` accepts `learner` only for a pod whose ordinal is never promoted to voter', () => {
+  it('`hasRole` accepts the role `learner` only for pods that are not meant to become voters', () => {
     const roles = [1, 4, 5].map((ordinal) => hasRole(viewOf(pod(ordinal, INITIAL_VOLUMES)), 'learner'));
     expect([roles, hasRole(viewOf(pod(5, INITIAL_VOLUMES)), 'none')]).toEqual([[false, false, true], false]);
   });

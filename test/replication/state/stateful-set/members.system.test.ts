@@ -102,7 +102,7 @@ describe('the option statefulSet', () => {
     expect((await added.get('a'))?.text).toBe('kept');
   });
 
-  it('refuses Multi-Paxos, and frees port and directory', async () => {
+  it('rejects Multi-Paxos without leaking the port or the directory lock', async () => {
     const { options, keep } = await setup(1);
     const opening = openMemberOn({ ...options('app-0'), state }, (parts) => MultiPaxosNode.open(parts));
     await expect(opening).rejects.toMatchObject({ code: 'invalid-option', option: 'statefulSet' });

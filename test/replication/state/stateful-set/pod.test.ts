@@ -100,7 +100,7 @@ it.each([
   ['app-0', 7, 0],
   ['client', 1, 0],
 ])(
-  'for a pod with volume 1, a `welcome` from %s for volume %i causes %i metadata writes',
+  'a pod with volume id 1 answers a `welcome` from %s for volume id %i with %i metadata writes',
   async (from, digit, writes) => {
     const { store, open, receive } = mocks('blank');
     await open();
@@ -144,13 +144,16 @@ it.each([
   [{}, ['app-0']],
   [{ term: 2 }, []],
   [{ role: 'follower' }, []],
-])('a leader whose status changes by %j during a removal sends `welcome` to %j', async (change, welcomed) => {
-  const { status, node, open, receive, receiversOf } = mocks('leader');
-  node.read.mockImplementation(() => void Object.assign(status, change));
-  await open();
-  await receive('hello', { id: volumeId(7), founding: null });
-  expect(receiversOf('welcome')).toEqual(welcomed);
-});
+])(
+  "if the leader's status changes to %j while it removes a pod, it sends `welcome` to %j",
+  async (change, welcomed) => {
+    const { status, node, open, receive, receiversOf } = mocks('leader');
+    node.read.mockImplementation(() => void Object.assign(status, change));
+    await open();
+    await receive('hello', { id: volumeId(7), founding: null });
+    expect(receiversOf('welcome')).toEqual(welcomed);
+  },
+);
 
 it.each([
   ['journal-full', 1],

@@ -160,7 +160,7 @@ describe('losing a majority of volumes', () => {
     expect(set.pods.get(3)!.notebook.lines.slice(0, kept.length)).toEqual(kept);
   });
 
-  it('bootstraps no second cluster while a later pod survives, even with pod 0 missing from DNS', async () => {
+  it('does not bootstrap a second cluster while a scaled-up pod still has its data', async () => {
     const set = await startPods(4);
     set.unresolved.add(0);
     await set.wipe(0, 1, 2);
@@ -168,7 +168,7 @@ describe('losing a majority of volumes', () => {
     expect([set.leaders, set.problems()[0]]).toEqual([[], ['app-0 no-majority']]);
   });
 
-  it("keeps a partitioned survivor's log apart from a new cluster, and both report the mismatch", async () => {
+  it('reports `journal-mismatch` when a surviving pod reconnects to a newly bootstrapped cluster', async () => {
     const set = await startPods(4);
     await set.run(LONG_WAIT_MS);
     set.isolate(3);

@@ -9,7 +9,7 @@ it.each([
   ['voter', { type: 'add', member, role: 'voter' }],
   ['remove', { type: 'remove', member: 'db-1' }],
   ['welcome', { type: 'remove', member: 'db-1' }],
-])('the %s step submits its membership change, and only `welcome` also confirms leadership', async (type, change) => {
+])('`applyMembershipStep` submits the right membership change for a %s step', async (type, change) => {
   const node = { changeMembers: vi.fn(), read: vi.fn() };
   const { signal } = new AbortController();
   await applyMembershipStep({ type, id: 'db-1' } as never, node as never, { domain: 'db', port: 7 } as never, signal);

@@ -62,7 +62,7 @@ it('concurrent sagas share log entries, and keep their own async context', async
   expect(entries / numbers.length).toBeLessThan(0.1);
 });
 
-it('with an idle worker, a job is added and claimed in one commit, and starts after `add` returns', async () => {
+it('adding and claiming a job costs a single commit when a worker is idle', async () => {
   const { app, costOf } = await open();
   const queue = app.jobs.queue('mails');
   const events: string[] = [];

@@ -56,7 +56,7 @@ const release = (version: number, fails = false) =>
 
 describe('an app member', () => {
   it(
-    'keeps all parts through a snapshot, a catch-up and a restart',
+    'keeps the data of all services through a snapshot, a catch-up and a restart',
     inCluster('abc', async (cluster) => {
       const a = await cluster.startAll({ state: shop, trailingEntries: 0, maxTrailingEntries: 0 });
       const client = cluster.client();
@@ -280,7 +280,7 @@ describe("upgrading an app's state", () => {
   );
 
   it(
-    'adds a state as soon as one member defines it, and ignores members that define none',
+    'makes a new state available as soon as one member defines it',
     inCluster('abc', async (cluster) => {
       const a = await cluster.startAll();
       await writeToAll(a, 'one');

@@ -48,7 +48,7 @@ it("a client's ready() mentions the secret when the secret is wrong", async () =
   await expect.poll(() => client.ready({ timeoutMs: 10 }).catch(String)).toContain('secret');
 });
 
-it('all parts of a client switch to a new member once any part has discovered it', async () => {
+it('all services of a client use a new member once any service has discovered that member', async () => {
   await using old = await open('a', url);
   await using client = await openApp(url, { log });
   await client.store.put('key', 'value');
@@ -85,7 +85,7 @@ it('the `join` option does not admit a voter that was refused after losing its d
   await expect.poll(() => returned.member!.status().failed).toBeTruthy();
 });
 
-it('exitOnFailure reports the failure to onError, and exits with 1', async () => {
+it('`exitOnFailure` reports a member failure to `onError`, and exits with code 1', async () => {
   const exit = vi.spyOn(process, 'exit').mockReturnValue(undefined as never);
   onTestFinished(() => exit.mockRestore());
   const [onError, failure] = [vi.fn(), new Error('the disk is broken')];

@@ -20,7 +20,7 @@ async function fill(store: TransactionStore, name = 'filler'): Promise<void> {
 }
 
 it(
-  'a compacted saga keeps its result, and recognizes its input and its events',
+  'rerunning a compacted saga returns the stored result without repeating any step',
   inCluster('a', async (cluster) => {
     const { transactions: store } = await cluster.startAll(options);
     const [charge, input] = [vi.fn(() => 7), 'x'.repeat(500)];
@@ -86,7 +86,7 @@ it(
 );
 
 it(
-  'a failed branch of a compacted saga is still aborted, even if its record is not JSON',
+  'the decision for a failed branch is still `abort` after its saga is compacted',
   inCluster('a', async (cluster) => {
     const { transactions: store } = await cluster.startAll(options);
     await create(store, 'order', 'a');
@@ -97,7 +97,7 @@ it(
 );
 
 it(
-  'a saga that fills the quota leaves a limited reserve for others',
+  'other saga types can still start after one saga type fills the quota',
   inCluster('a', async (cluster) => {
     const { transactions: store } = await cluster.startAll(options);
     await fill(store);

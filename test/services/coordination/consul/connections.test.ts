@@ -59,7 +59,7 @@ describe('a store on Consul', () => {
     await store.close();
   });
 
-  it('counts aborted blocking queries toward the limit, since the agent keeps their connections', async () => {
+  it('counts aborted blocking queries toward `MAX_BLOCKING`', async () => {
     const { seen, time, store } = await open();
     const stop = new AbortController();
     const waits = Array.from({ length: MAX_BLOCKING }, () => store.untilGone('a', { signal: stop.signal }));

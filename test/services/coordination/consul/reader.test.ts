@@ -35,7 +35,7 @@ it.each([
   ['a.b/', 'a.b/'],
   ['a', 'a.2eb/'],
   ['other/', 'a.2eb/'],
-])('a token that may only read %s finds the prefix a.b/ at %s', async (readable, stored) => {
+])('with a token that can read only %s, `chooseKeys` maps the prefix `a.b/` to %s', async (readable, stored) => {
   const refuse = () => Promise.reject(new QuorateError('unauthorized', 'denied'));
   const ask = async ({ path, decode }: { path: string; decode: () => number }) =>
     path.startsWith(`kv/${readable}`) ? decode() : refuse();
@@ -90,7 +90,7 @@ it.each([
   ['a', 64_000, 1],
   ['', 0, 1],
 ])(
-  'a wait for prefix %j, %i ms after all blocking queries were aborted, sends %i queries',
+  'waiting on prefix %j %i ms after all blocking queries were aborted sends %i new queries',
   async (prefix, ms, queries) => {
     const clock = new VirtualClock();
     const tree = vi.fn(async () => {});

@@ -29,7 +29,7 @@ async function open() {
   return { clock, head, node, expire, keeper, depose };
 }
 
-it("the lease keeper takes over again after a former leader's delayed takeover", async () => {
+it("the leader still expires leases after a former leader's takeover command commits late", async () => {
   const { clock, head, expire, keeper } = await open();
   head.keeper = 7;
   keeper.onApplied();

@@ -135,7 +135,7 @@ test.each<[string, object[], number]>([
   ['a nested put', [nested(put('b', 150))], 250],
   ['a nested deletion, which may not run', [nested(deletion())], 400],
   ['a deletion whose space a nested transaction already used', [nested(deletion(), put('b', 600)), deletion()], 400],
-])('the quota is enforced to the byte in both transaction branches after %s', async (_, steps, bytes) => {
+])('both branches of a transaction are checked against the exact remaining quota after %s', async (_, steps, bytes) => {
   const { verdictOn } = openQuota();
   for (const branch of ['success', 'failure']) {
     const adding = (more: number) =>

@@ -104,7 +104,7 @@ it('`IdBlocks` skips the ids lost in a second restore, even with an explicit `fi
   expect((await take({ first: 1000 })).first).toBeGreaterThan(lost.last);
 });
 
-it('no new write is lost when a client from before a total data loss writes alongside new clients', async () => {
+it('after a total data loss, old and new clients can write together without losing writes', async () => {
   const cluster = await StoreCluster.start();
   const confirmed: string[] = [];
   const put = (store: CoordinationStore, key: string): Promise<unknown> =>

@@ -40,7 +40,7 @@ describe('a follower', () => {
   );
 
   it.each(['the leader changes', 'it closes'])(
-    "catches up to a watch's later revision, and answers the watch when %s",
+    'answers a pending watch with the latest revision when %s',
     async (when) => {
       const { clock, node, service } = open();
       const answered = vi.fn();
@@ -66,7 +66,7 @@ it('a failed member answers pending watches and rejects new ones', async () => {
 it.each([
   [65_535, [3, 3, 3]],
   [65_536, [0, 1, 2]],
-])('for a %i-byte change, the count of answered watches after each event loop turn is %j', async (length, expected) => {
+])('a %i-byte change is delivered to watches per event loop turn (running totals: %j)', async (length, expected) => {
   const { clock, node, service } = open();
   const turns: (() => void)[] = [];
   Object.assign(clock, { soon: (turn: () => void) => turns.push(turn) });

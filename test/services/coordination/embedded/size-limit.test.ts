@@ -26,7 +26,7 @@ it('the default limit stays constant once the heap is full', () => {
   for (const held of [11, 9, 2]) expect(limit.maxBytes(held * MIB, 10 * MIB)).toBe(11 * MIB);
 });
 
-it('the default limit leaves space for locks above the stored data, even with a full heap', () => {
+it('the default limit leaves 1 MiB free for locks even when the heap is full', () => {
   const { limit } = defaultLimit(-MIB);
   for (const more of [0, 500, MIB]) expect(limit.maxBytes(30 * MIB + more, 200)).toBe(31 * MIB);
 });

@@ -135,7 +135,7 @@ describe('a store with revisions 2 to 4', () => {
     [-1, '12', undefined],
     [0, '12', 'store-full'],
     [9, '2', undefined],
-  ])('at 2 GiB plus %i bytes, responds to a put of %s with error code %s', (bytes, value, code) => {
+  ])('when its size is 2 GiB plus %i bytes, answers a put of %s with the error code %s', (bytes, value, code) => {
     const log = open();
     log.call('inflate', 'bytes', 2 * 1024 ** 3 + bytes);
     expect(codeOf(log, 'put', 'a', value)).toBe(code);

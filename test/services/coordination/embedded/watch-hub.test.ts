@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { WATCH_MS, WatchHub } from '../../../../src/services/coordination/embedded/watch-hub.js';
 
-it('a pending watch on a stopping member receives a change made just before another watch starts', async () => {
+it('a pending watch does not miss a change made while the member is stopping', async () => {
   const changes: [key: string, revision: number, row: null][] = [];
   const local = { head: () => ({ revision: changes.length }), changesAfter: (after: number) => changes.slice(after) };
   const hub = new WatchHub(local as never, new VirtualClock());

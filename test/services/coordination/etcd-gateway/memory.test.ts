@@ -43,7 +43,7 @@ async function openGateway() {
 
 describe('a JSON gateway whose memory is full', () => {
   it.each(['read', 'cancelled', 'aborted'])(
-    'delays only large range responses until the previous response is %s',
+    'delays a large range response until the previous response is %s',
     async (how) => {
       const { cluster, send, ask, waits } = await openGateway();
       const over = new AbortController();
@@ -84,7 +84,7 @@ describe('a JSON gateway whose memory is full', () => {
     await expect(stalled.reader.read()).rejects.toMatchObject(OVERLOADED);
   });
 
-  it('delays a large request body, but not a small one, until a stalled body is rejected', async () => {
+  it('delays large requests until a stalled upload is rejected', async () => {
     const { cluster, send, waits } = await openGateway();
     const endless = () => new ReadableStream({ start: (body) => body.enqueue(new Uint8Array(70_000)) });
     const [stalled] = Array.from({ length: 4 }, () => send('kv/put', endless()));

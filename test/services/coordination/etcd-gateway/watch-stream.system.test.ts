@@ -37,7 +37,7 @@ describe('a watch progress response', () => {
     expect(await client.lines()).toEqual(['-1 @2']);
   });
 
-  it("is delayed until a watch's future start, so that the client does not resume too early", async () => {
+  it("is delayed while a watch's start revision is still in the future", async () => {
     const { put, open } = await setUpWatches();
     const client = open();
     await client.send(create('a', { start: 3 }), 'progress');

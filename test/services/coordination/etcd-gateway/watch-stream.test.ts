@@ -74,7 +74,7 @@ describe('WatchStream', () => {
     expect(await client.lines()).toEqual(['7 created @1', '-1 created canceled @1', '7 a2 @2']);
   });
 
-  it("sends no events before a watch's start revision when it catches up alongside an older watch", async () => {
+  it("respects each watch's start revision when two watches catch up together", async () => {
     const { put, open, feed } = await setUpWatches();
     await put('a', '1', '2', '3');
     const client = open();
@@ -142,7 +142,7 @@ describe('prev_kv', () => {
     },
   );
 
-  it('needs no extra read on a member, and survives a compaction while queued', async () => {
+  it('is still delivered if the history is compacted while the event is queued', async () => {
     const { put, open, feed, cluster, calls } = await setUpWatches();
     const [client, reads] = [open(), vi.spyOn(feed, 'rowBefore')];
     await client.send(create('a', { withPrevious: true }));

@@ -111,7 +111,7 @@ describe('the etcd server', () => {
 });
 
 describe('a member that is cut off', () => {
-  it('fails calls and streams that set `hasleader`, and serves the rest after it reconnects', async () => {
+  it('fails only the calls and streams that set the `hasleader` metadata', async () => {
     const [network, ids] = [new MemoryNetwork({ clock: systemClock }), ['a', 'b', 'c']];
     const common = {
       members: { a: null, b: null, c: null },

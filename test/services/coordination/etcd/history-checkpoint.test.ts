@@ -17,7 +17,7 @@ function open() {
   return { read, watched: { client: { read } as never, keys: new EtcdKeyCodec(''), prefix: '' } };
 }
 
-it("a watch's initial checkpoint does not match if the key count or the newest entry differs", async () => {
+it("a watch's initial checkpoint detects a different key count or a different newest entry", async () => {
   const { isSame } = await readCheckpoint(open().watched, signal);
   const others = ['key', 'value', 'mod_revision'].map((field) => ({ ...first, kvs: [{ ...newest, [field]: '8' }] }));
   expect([first, { ...first, count: '2' }, ...others].filter(isSame)).toEqual([first]);

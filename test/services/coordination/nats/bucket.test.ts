@@ -17,7 +17,7 @@ it.each([
   ['2.9.21', 8],
   ['2.10.1', 8],
 ])(
-  'a conditional write detects conflicts by message id only if NATS version %s requires that',
+  'a conditional write sets a message id only on NATS versions that need it (version %s)',
   async (version, sequence) => {
     const publish = async (_subject: string, _data: string, { msgID }: { msgID?: string }) => ({
       seq: 8,
@@ -104,7 +104,7 @@ describe('a bucket whose consumers cannot be read', () => {
   }
 
   it.each(['unauthorized', 'not-supported'])(
-    'uses its creation time to distinguish data loss from a stale leader (%s)',
+    "reports data loss only if the bucket's creation time has changed (%s)",
     async (code) => {
       const { origin, onLoss, read } = open(code);
       await Promise.all([read('1', 0), origin.write(signal, async () => 5)]);

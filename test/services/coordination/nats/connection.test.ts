@@ -52,7 +52,7 @@ describe('NatsLink', () => {
     expect(onReconnect).toHaveBeenCalledTimes(3);
   });
 
-  it('fails fast while the server rejects the connection, but queues calls in a later outage', async () => {
+  it('fails calls immediately only while the server is rejecting the connection', async () => {
     const { emit, write } = open();
     for (const type of ['disconnect', 'error']) await emit(type);
     expect(await write()).toMatchObject({ code: 'unavailable', outcome: 'failed' });

@@ -88,7 +88,7 @@ describe('a value that another client writes concurrently', () => {
 });
 
 describe('a bucket', () => {
-  it("shares the first client's replica count with its session buckets, and disables direct reads", async () => {
+  it('is created with the requested replica count and without direct reads, as are session buckets', async () => {
     const { nats, own: putExpiring } = await open({ replicas: 3 });
     await putExpiring('a');
     const config = { num_replicas: 3, allow_direct: false, discard: 'new', max_msgs_per_subject: 1 };
@@ -141,7 +141,7 @@ describe('a bucket', () => {
     await store.put('d', new Uint8Array(27_000));
   });
 
-  it('reports `went-back`, changes the cluster id and ends sessions when it is replaced', async () => {
+  it('causes a `went-back` error and ends all sessions if the bucket is recreated', async () => {
     const { nats, store, report, runTo } = await open();
     const session = await store.openSession({ ttlMs: 1000 });
     await store.put('lock', '', { session });

@@ -155,24 +155,21 @@ describe.runIf(isInstalled('nats'))('a NATS bucket', () => {
     expect(errors).toContainEqual(expect.objectContaining({ code: 'went-back' }));
   });
 
-  it.runIf(isThorough)(
-    'needs less than twice the requests per lock handover with ten times as many clients',
-    async () => {
-      const { server, servers } = await start();
-      const open = () => connectNats({ servers, pollMs: 10_000, callTimeoutMs: 60_000 });
-      const requests = async () => (await server.monitor<{ in_msgs: number }>('varz')).in_msgs;
-      const cost = async (clients: number): Promise<number> => {
-        const stores = await Promise.all(Array.from({ length: clients }, open));
-        const before = await requests();
-        await Promise.all(stores.map((store) => new Mutex(store, 'job', { ttlMs: 600_000 }).run(() => {})));
-        const each = ((await requests()) - before) / clients;
-        await Promise.all(stores.map((store) => store.close()));
-        return each;
-      };
-      const [few, many] = [await cost(10), await cost(100)];
-      expect(many).toBeLessThan(2 * few);
-    },
-  );
+  it.runIf(isThorough)('needs less than twice as many requests per lock with 100 clients as with 10', async () => {
+    const { server, servers } = await start();
+    const open = () => connectNats({ servers, pollMs: 10_000, callTimeoutMs: 60_000 });
+    const requests = async () => (await server.monitor<{ in_msgs: number }>('varz')).in_msgs;
+    const cost = async (clients: number): Promise<number> => {
+      const stores = await Promise.all(Array.from({ length: clients }, open));
+      const before = await requests();
+      await Promise.all(stores.map((store) => new Mutex(store, 'job', { ttlMs: 600_000 }).run(() => {})));
+      const each = ((await requests()) - before) / clients;
+      await Promise.all(stores.map((store) => store.close()));
+      return each;
+    };
+    const [few, many] = [await cost(10), await cost(100)];
+    expect(many).toBeLessThan(2 * few);
+  });
 
   it('serves an up-to-date limited listing without transferring all keys', async () => {
     const { server, servers } = await start();

@@ -54,7 +54,7 @@ describe('the PostgreSQL connection pool', () => {
     expect(open({ maxConnections }).pools.map(({ options }) => options.max)).toEqual(sizes);
   });
 
-  it('targets the primary, splits the call timeout among hosts, and verifies the certificate', () => {
+  it('configures the driver to connect only to the primary and to verify its certificate', () => {
     expect(open({ url: 'postgres://a,b', tls: { ca: 'ours' } }).usual.options).toMatchObject({
       target_session_attrs: 'primary',
       connect_timeout: 3,
@@ -72,7 +72,7 @@ describe('the PostgreSQL connection pool', () => {
     await expect(open().pool.query('', [], AbortSignal.abort())).rejects.toThrow();
   });
 
-  it('tries the next host first after each demotion, and replaces its connections once', async () => {
+  it('reconnects to the next host each time the primary is demoted', async () => {
     const { pools, usual, demote } = open();
     await Promise.all([demote(0), demote(0)]);
     await demote(2);
@@ -130,7 +130,7 @@ describe('the PostgreSQL connection pool', () => {
     }
   });
 
-  it('sends session renewals on both pools until the dedicated renewal connection works', async () => {
+  it('also sends session renewals on the main pool until the dedicated connection works', async () => {
     const { pools, statements } = open();
     pools[1]!.unsafe.mockRejectedValueOnce(failure('53300'));
     for (let times = 0; times < 3; times++) await statements.run('renewal', undefined, (send) => send(''));

@@ -48,7 +48,7 @@ it('a write sends its session, guard and `ifRevision`, including `ifRevision: 0n
   ]);
 });
 
-it("`enqueue` binds the entry to its session, and returns its revision and its predecessor's", async () => {
+it('`enqueue` returns the revisions of the new entry and of the previous entry', async () => {
   const { store, row, calls } = await open();
   Object.assign(row, { place: '9', key: 'q/a', value: new Uint8Array() });
   const place = await store.enqueue('q/', 'b', Uint8Array.of(1), { session: await store.openSession() });
@@ -76,7 +76,7 @@ it.each([
   ['9', []],
   ['8', ['1000009']],
 ])(
-  'a client that saw revision 9 advances a server restarted at revision %s to %j, and writes once',
+  'if the server restarts at revision %s, a client that saw revision 9 raises the revision to %j',
   async (revision, leaps) => {
     const { store, row, texts, calls, onError } = await open();
     for (const seen of ['9', '7']) {

@@ -162,7 +162,7 @@ describe.runIf(isInstalled('postgres'))(
       expect(await query(settings, [])).toEqual([{ commit: 'off', lock: '0' }]);
     });
 
-    it('leaves no writes waiting on a long-held row lock, and keeps renewing sessions', async () => {
+    it('times out writes that are blocked by a row lock, but keeps renewing sessions', async () => {
       const schema = newSchema();
       await using store = await open({ schema, callTimeoutMs: 1500 });
       const session = await store.openSession({ ttlMs: 3000 });

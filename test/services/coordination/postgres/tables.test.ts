@@ -71,7 +71,7 @@ it.each([
   [null, { comment: 'quorate store b' }, 0],
   [null, { is_there: false }, 1],
 ])(
-  'if tables with comment %s change to %j at a higher revision, `prepare` reports %i data losses',
+  'when tables with the comment %s are changed to %j, `prepare` reports data loss %i times',
   async (comment, later, losses) => {
     let fields: object = { comment };
     const { tables, report } = await open(() => fields);

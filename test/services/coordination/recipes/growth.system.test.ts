@@ -11,7 +11,7 @@ describe('processes that take node numbers', () => {
   it.each([
     ['simultaneously', 0, 0],
     ['within 100 ms over a slow network', 100, 20],
-  ])('get the lowest numbers with few requests each when they start %s', async (_, withinMs, delayMs) => {
+  ])('receive the lowest numbers, averaging under 12 requests, when they start %s', async (_, withinMs, delayMs) => {
     const [owners, random] = [new Owners(), seededRandom(1)];
     const pause = (ms: number): Promise<void> => pauseInBackground(owners.clock, random() * ms);
     let requests = 0;
@@ -27,7 +27,7 @@ describe('processes that take node numbers', () => {
     expect((await owners.open().list('')).entries).toHaveLength(100);
   });
 
-  it('get every available number even if a dead process is in the queue', async () => {
+  it('are not blocked by a queue entry that a dead process left behind', async () => {
     const owners = new Owners();
     await owners.open().put('numbers/shop/wait-dead.', 'dead');
     const taking = upTo(5).map(() => new NodeNumbers(owners.open(), 'shop', { count: 3 }).take());
@@ -71,7 +71,7 @@ describe('instances that register concurrently', () => {
     expect(((await lists.next()).value as unknown[])[0]).toBe(before);
   });
 
-  it('leave `endpoints` without a grace period after quickly re-registering, draining and deregistering', async () => {
+  it('are dropped from `endpoints()` immediately if they drain and then deregister', async () => {
     const owners = new Owners();
     const store = owners.open();
     const put = (isDraining: boolean): unknown =>

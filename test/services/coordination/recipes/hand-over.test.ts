@@ -60,10 +60,13 @@ describe('a lock that is handed over while many processes wait', () => {
     ['write lock', 4, budget(50, 1000), (store) => new ReadWriteLock(store, 'job').write.lock()],
     ['leadership', 4, budget(50, 1000), (store) => new Election(store, 'job').campaign()],
     ['permit', 13, budget(50, 1000), (store) => new Semaphore(store, 'job', 1).acquire()],
-  ])('needs no more messages than with two waiters: %s', async (_, messages, waiters, acquire) => {
-    expect([await countHandOverMessages(2, acquire), await countHandOverMessages(waiters, acquire)]).toEqual([
-      messages,
-      messages,
-    ]);
-  });
+  ])(
+    'costs the same number of messages regardless of the number of waiters: %s',
+    async (_, messages, waiters, acquire) => {
+      expect([await countHandOverMessages(2, acquire), await countHandOverMessages(waiters, acquire)]).toEqual([
+        messages,
+        messages,
+      ]);
+    },
+  );
 });

@@ -115,7 +115,7 @@ describe('`IdBlocks` on an engine that may lose writes', () => {
     expect([await ids.next(), await ids.next(), await ids.next()]).toEqual([first, first + 1, first + 2]);
   });
 
-  it('keeps issuing clock-based ids despite `first`, once the counter is clock-based', async () => {
+  it('ignores the `first` option if the stored counter is already clock-based', async () => {
     const { owners, store } = await openAtRealisticTime();
     await new IdBlocks(store, 'orders', { log }).take();
     const ids = new IdBlocks(store, 'orders', { first: 1000, log });

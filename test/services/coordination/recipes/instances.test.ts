@@ -11,7 +11,7 @@ import { collect } from './collect.js';
 const entry = (key: string, revision: bigint, fields?: object) =>
   new StoredEntry(key, encoder.encode(JSON.stringify({ address: 'a:1', version: key, ...fields })), revision);
 
-it('an address is listed until its last registration ends, preferring non-draining registrations', () => {
+it('an address stays listed until its last registration is removed', () => {
   const instances = new Instances().replace([
     entry('old', 1n),
     entry('new', 2n),

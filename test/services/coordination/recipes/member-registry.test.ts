@@ -98,7 +98,7 @@ describe('MemberRegistry', () => {
   });
 
   it.each(['failed', 'left'])(
-    'lists the new instances of a member that made many updates, %s, and restarted',
+    'lists the new instances of a member that restarts after being marked as %s',
     async (state) => {
       const { fleet, first, b, registration, listed } = await startWithInstance();
       for (let weight = 1; weight <= 20; weight++) await fleet.settled(registration.update({ weight }));
@@ -110,19 +110,16 @@ describe('MemberRegistry', () => {
     },
   );
 
-  it.each(['a', 'c'])(
-    "prefers new member %s's instance to that of an undetected crashed member at the same address",
-    async (name) => {
-      const { fleet, first, b, listed } = await startWithInstance();
-      await b.crash();
-      await (await fleet.start(name)).registry.register('api', { address: 'b:80', version: '2' });
-      await fleet.until(() => 'service/api/0' in first.membership.member(name)!.metadata);
-      expect(first.membership.member('b')!.state).not.toBe('failed');
-      expect(await listed(0)).toEqual([{ ...plain, version: '2' }]);
-      await fleet.until(() => first.membership.member('b')!.state === 'failed');
-      expect(await listed(0)).toEqual([{ ...plain, version: '2' }]);
-    },
-  );
+  it.each(['a', 'c'])("lists the instance of new member %s when it reuses a crashed member's address", async (name) => {
+    const { fleet, first, b, listed } = await startWithInstance();
+    await b.crash();
+    await (await fleet.start(name)).registry.register('api', { address: 'b:80', version: '2' });
+    await fleet.until(() => 'service/api/0' in first.membership.member(name)!.metadata);
+    expect(first.membership.member('b')!.state).not.toBe('failed');
+    expect(await listed(0)).toEqual([{ ...plain, version: '2' }]);
+    await fleet.until(() => first.membership.member('b')!.state === 'failed');
+    expect(await listed(0)).toEqual([{ ...plain, version: '2' }]);
+  });
 
   it('loses no concurrent changes', async () => {
     const { first, b, registration, listed } = await startWithInstance();
@@ -163,7 +160,7 @@ describe('MemberRegistry', () => {
     expect(await listed()).toEqual([plain]);
   });
 
-  it('rejects an instance that exceeds the metadata limit, and can drain one that just fits', async () => {
+  it('rejects an instance that exceeds the metadata limit with `too-large`', async () => {
     const { b, registration, listed } = await startWithInstance();
     const room = 512 - 'service/api/0'.length - JSON.stringify({ ...plain, version: '' }).length;
     const tooLarge = { code: 'too-large', message: expect.stringContaining('"api"') as string };

@@ -14,7 +14,7 @@ describe('invalid calls', () => {
     }
   });
 
-  it('`retry` returns false unless the task has failed, and `remove` unless it exists', async () => {
+  it('`retry` returns false for a task that has not failed, as does `remove` for a missing task', async () => {
     const tasks = new Tasks(new Owners().open(), 'jobs');
     await tasks.add('a', 1);
     expect([await tasks.retry('a'), await tasks.retry('b'), await tasks.remove('b')]).toEqual([false, false, false]);

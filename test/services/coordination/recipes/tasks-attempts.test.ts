@@ -40,7 +40,7 @@ describe('a task', () => {
     expect(await tasks.get('a')).toMatchObject({ state: 'done', result: ['rejected'] });
   });
 
-  it('is split again by the next attempt when it fails after its split', async () => {
+  it('completes on a retry if the first attempt throws after calling `split`', async () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs', { retryMs: 10 });
     await tasks.add('a', 1);

@@ -153,7 +153,7 @@ describe('a task close to `maxValueBytes`', () => {
     );
   });
 
-  it('fails without blocking the queue if an older version left no space for the worker id', async () => {
+  it('fails without blocking the queue if its record is too large to claim', async () => {
     const owners = new Owners();
     const store = openSmall(owners);
     const tasks = new Tasks(store, 'jobs', { keepFailedMs: 5000 });

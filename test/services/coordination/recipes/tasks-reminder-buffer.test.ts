@@ -41,7 +41,7 @@ describe('ReminderBuffer', () => {
     expect(buffer.needsRefill).toBe(false);
   });
 
-  it('returns a reminder with `isStart: false` for one read after `markMissed`', async () => {
+  it('sets `isStart: false` on a reminder only in the first read after `markMissed`', async () => {
     const buffer = bufferOf(1);
     const starts = [];
     for (let round = 0; round < 3; round++) {

@@ -22,7 +22,7 @@ describe.each([true, false])('`TaskTable` with `guards: %s`', (guards) => {
     return { table: new TaskTable(store, 'jobs', () => {}), beforeRecord };
   }
 
-  it('`schedule` rewrites a reminder that workers delete before the task is stored', async () => {
+  it("`schedule` recreates a task's reminder if a worker deletes the reminder too early", async () => {
     const { table, beforeRecord } = open();
     const remove = (): Promise<void> => table.deleteReminder(table.reminderOf(record), null, signal);
     beforeRecord.push(remove, remove);
@@ -53,10 +53,13 @@ describe.each([true, false])('`TaskTable` with `guards: %s`', (guards) => {
   it.each([
     ['failed', ['a']],
     ['done', []],
-  ] as const)('`markFailed` on a task that another worker left %s leaves the failed ids %j', async (state, listed) => {
-    const { table } = open();
-    await table.schedule({ ...record, state }, 0n, signal);
-    await table.markFailed(record, signal, async () => false);
-    expect(await table.listFailedIds({})).toEqual(listed);
-  });
+  ] as const)(
+    'if another worker changed a task to %s, `listFailedIds` returns %j after `markFailed`',
+    async (state, listed) => {
+      const { table } = open();
+      await table.schedule({ ...record, state }, 0n, signal);
+      await table.markFailed(record, signal, async () => false);
+      expect(await table.listFailedIds({})).toEqual(listed);
+    },
+  );
 });

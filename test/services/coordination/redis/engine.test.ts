@@ -188,7 +188,7 @@ describe('writes through Redis Sentinel', () => {
     ['main a 1 b 1', 'b'],
     ['slave b:1 b 1 @ main a 1', 'b'],
     ['other a 1 b 1', 'a'],
-  ])('go to the primary reported by most sentinels, then after the event "%s" go to host %s', async (message, next) => {
+  ])('after the sentinel event "%s", are sent to host %s', async (message, next) => {
     const { put, hosts, clients } = open(SENTINELS);
     await put();
     clients.find(({ host }) => host === 's3')!.emit('message', '', message);
@@ -286,7 +286,7 @@ describe('primary discovery', () => {
   it.each([
     ['NOAUTH log in', ['redis://s:1', 'redis://me:pw@s:1']],
     ['Connection is closed.', ['redis://s:1']],
-  ])('when a sentinel fails with "%s", dials %j', async (message, urls) => {
+  ])('handles the sentinel error "%s" by dialing the URLs %j', async (message, urls) => {
     const dial = vi.fn((_url: string) => Promise.reject(redisError(new Error(message), 'failed')));
     const address = parseRedisAddress('redis+sentinel://me:pw@s:1/main', {});
     const sentinels = new Sentinels({ address, dial, clock: new VirtualTime().clock, report() {}, onFailover() {} });

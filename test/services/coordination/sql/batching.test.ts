@@ -110,9 +110,12 @@ it('a hung read does not delay later reads', async () => {
   expect(await engine.get('a')).toBeNull();
 });
 
-it.each([true, false])('a batch counts as a renewal if and only if it contains a renewal: %s', async (hasRenewal) => {
-  const calls = [0, 1, 2].map(() => ({ signal: new AbortController().signal, result: deferred<boolean>() }));
-  if (hasRenewal) markAsMaintenance(calls[1]!.signal);
-  await sendBatch(calls, async (sent, signal) => sent.map(() => isMaintenance(signal)));
-  expect(await calls[0]!.result.promise).toBe(hasRenewal);
-});
+it.each([true, false])(
+  'a batch is marked as maintenance traffic only if it contains a session renewal: %s',
+  async (hasRenewal) => {
+    const calls = [0, 1, 2].map(() => ({ signal: new AbortController().signal, result: deferred<boolean>() }));
+    if (hasRenewal) markAsMaintenance(calls[1]!.signal);
+    await sendBatch(calls, async (sent, signal) => sent.map(() => isMaintenance(signal)));
+    expect(await calls[0]!.result.promise).toBe(hasRenewal);
+  },
+);

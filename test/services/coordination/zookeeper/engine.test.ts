@@ -60,7 +60,7 @@ it.each<[string, (store: CoordinationStore, revision: bigint) => Promise<unknown
   expect(await sees(store, await other.put('a', ''))).toBe(true);
 });
 
-it('`untilGone` does not resolve for a lagging follower or a rewritten key', async () => {
+it('`untilGone` resolves only when the key is deleted, even on a lagging follower', async () => {
   const { time, server, store, other } = await open();
   server.clients[0]!.lag();
   await other.put('a', '');
@@ -197,7 +197,7 @@ describe('ZooKeeperEngine', () => {
     expect(woken).toEqual(['a/', 'a/']);
   });
 
-  it('returns the newest key from `previous` for a future revision, after each write', async () => {
+  it('`previous` returns the newest key when given a future revision', async () => {
     const { engine } = openEngine();
     for (const key of ['q/a', 'q/b', 'q/c']) {
       await engine.put(key, '', {});

@@ -36,7 +36,7 @@ it('a listing fills its limit exactly after skipping empty folders', async () =>
 it.each([
   ['locks', 3],
   ['unused', 0],
-])('a listing immediately removes an empty folder under %s, conditional on version %i', async (name, version) => {
+])('a listing deletes an empty folder under %s, passing the expected node version %i', async (name, version) => {
   const { list, nodes } = open([['+a']], [[], { numChildren: 0, dataLength: 0, version }]);
   await list(`${name}/`);
   expect(nodes.remove.mock.calls).toEqual([[`/r/+${name}/+a`, version]]);

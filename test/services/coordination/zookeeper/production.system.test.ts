@@ -98,7 +98,7 @@ describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: hasClusters ? 1
   const load = (): CountedPlace => ({ open: opener({ servers: addressOf(single) }), requests });
 
   if (hasClusters)
-    it('a lock expires on a client of a partitioned follower before it expires on the server', async () => {
+    it('a client of a partitioned follower considers its lock expired before the server does', async () => {
       const place = cutFollower();
       await using exposed = await place.openExposed!();
       await using other = await place.open();

@@ -12,7 +12,7 @@ it('a response to a session renewal does not by itself advance `countedAt`', () 
   expect(countedAfter([3000, 3010])).toBe(0);
 });
 
-it('a successful write confirms a renewal if sent at least a quarter of the TTL after the response', () => {
+it('a write confirms a session renewal only if it is sent at least a quarter of the TTL later', () => {
   expect(countedAfter([3000, 3010], [5009, 5020])).toBe(0);
   expect(countedAfter([3000, 3010], [5010, 5020])).toBe(3000);
 });

@@ -14,7 +14,7 @@ describe('the embedded engine', () => {
     expect(await engine.claim('q', claimOf('d', { limits }))).toMatchObject({ jobs: [{ id: 'free' }], nextInMs: 1000 });
   });
 
-  it('lists a waiting job that follows more non-matching jobs than one query scans', async () => {
+  it('lists a waiting job that is stored behind more than 10,000 running jobs', async () => {
     const { engine } = open();
     const jobs = newJobs(10_001);
     await engine.add([...jobs, newJob('z', { delayMs: 1 })]);

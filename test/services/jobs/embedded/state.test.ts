@@ -61,7 +61,7 @@ describe('maxBytes', () => {
     await expect(engine.changeSchedule('q', change)).rejects.toMatchObject(full);
   });
 
-  it('evicts as few done jobs as needed, oldest first across queues, and none for a rejected add', async () => {
+  it('evicts only as many completed jobs as needed, oldest first across all queues', async () => {
     const { engine } = open(5 * 301);
     await finish(engine, 'p', 'x', 'dead');
     for (const [queue, id] of ['ra', 'pb', 'rc', 'pd']) await finish(engine, queue!, id!);
@@ -108,13 +108,16 @@ describe('maxBytes', () => {
     expect(await engine.states('busy', ['b', 'c'])).toEqual(['done', 'done']);
   });
 
-  it.each([false, true])('spares cancelled jobs unless a claim permits eviction (worker: %s)', async (hasWorker) => {
-    const { engine } = open(400);
-    await engine.add([newJob('a')]);
-    await engine.cancel('q', ['a'], 'dead');
-    if (hasWorker) await engine.claim('q', claimOf('c', { keepsDead: true }));
-    await expect(engine.add([newJob('b')])).rejects.toMatchObject(full);
-  });
+  it.each([false, true])(
+    'does not evict cancelled jobs unless a worker allows eviction (has a worker: %s)',
+    async (hasWorker) => {
+      const { engine } = open(400);
+      await engine.add([newJob('a')]);
+      await engine.cancel('q', ['a'], 'dead');
+      if (hasWorker) await engine.claim('q', claimOf('c', { keepsDead: true }));
+      await expect(engine.add([newJob('b')])).rejects.toMatchObject(full);
+    },
+  );
 
   it('reserves space for small queues that a full queue cannot use', async () => {
     const { engine } = open(32_000);
@@ -143,7 +146,7 @@ describe('maxBytes', () => {
     expect(await engine.states('q', [...'abc'])).toEqual([null, 'done', 'waiting']);
   });
 
-  it('evicts in batches of one done job per 16 queues', async () => {
+  it('evicts completed jobs in batches whose size grows with the number of queues', async () => {
     const { engine } = open(48 * 301);
     for (let at = 0; at < 48; at++) await finish(engine, `q${at}`, 'a');
     await engine.add([newJob('a')]);
@@ -228,7 +231,7 @@ it('a cancelled parent stays dead when its children finish, and waits for them i
   expect((await engine.claim('q', claimOf('c'))).jobs).toMatchObject([{ id: 'parent' }]);
 });
 
-it('`dueSchedules` skips a schedule deleted by version 0.2, and new deletions update the index', async () => {
+it('`dueSchedules` skips a stale index entry for a schedule that version 0.2 deleted', async () => {
   const { engine, store } = open();
   for (const name of 'abc') await engine.changeSchedule('q', { name, expected: null, text: 't', jobs: [], dueAt: 1 });
   store.collection('schedules', 'orderedMap').redo!('q\0a', undefined);

@@ -45,7 +45,7 @@ describe('a three-member jobs cluster over TCP', () => {
   });
 });
 
-it('drains workers before the member stops, and keeps their results across a restart', async () => {
+it('a member drains its workers before stopping, and keeps their results across a restart', async () => {
   const options = { id: 'lone', members: await addresses('lone'), directory: join(folder, 'lone') };
   const listeners = process.listenerCount('SIGTERM');
   const jobs = await openJobs({ ...options, stopOnSignals: true });

@@ -73,7 +73,7 @@ describe('schedule slots', () => {
     expect(codes()).toEqual(['timeout', 'slot-missed']);
   });
 
-  it('repeats no slot when the clock jumps back, even if redefined, and reports `clock-offset`', async () => {
+  it('no slot runs twice when the clock jumps back', async () => {
     const { clock, replica, slots, jump, errors } = world();
     await replica().schedule('s', { everyMs: 2 * SECOND });
     await clock.run(4500);
@@ -145,7 +145,7 @@ describe('missed slots', () => {
   it.each([
     [30_000, seconds(1, 31)],
     [30_001, [31_000]],
-  ])('catches up only if a running replica is at most 30 s late (%d ms)', async (lateMs, expected) => {
+  ])('are still run if the replica is at most 30 s late (late by %d ms)', async (lateMs, expected) => {
     const { clock, replica, slots, jump } = world();
     await replica().schedule('s', { everyMs: SECOND, missed: 'skip' });
     await clock.run(0);
@@ -320,7 +320,7 @@ describe('schedule definitions', () => {
     expect((await info()).definition!.input).toBe('script');
   });
 
-  it('a definition written by 0.3.0, without the `defended` field, is not reverted for a day', async () => {
+  it('a definition stored by version 0.3.0 is protected from being reverted for one day', async () => {
     const { replica, info, jump, clock, engine, text } = world();
     await replica().schedule('s', { cron: '@yearly', input: 'a' });
     await (await replica().schedule('s', { cron: '@yearly', input: 'b' })).close();

@@ -91,7 +91,7 @@ it("a scheduled run that finishes during a store outage longer than the lock's T
   expect(runs).toHaveLength(1);
 });
 
-it('a run that finishes during an outage is not marked done if another replica has restarted it', async () => {
+it('a replica does not mark a scheduled run as done after another replica has taken over the run', async () => {
   const { owners, replica, runs } = world({ everyMs: 10_000 }, 100);
   let isDown = false;
   const { store } = await replica({}, (call) =>
@@ -169,7 +169,7 @@ it('a schedule aborts and reports a run that exceeds `timeoutMs`, then starts th
   expect([slots(), codes(), runs[0]!.signal.aborted]).toEqual([[2000, 4000], ['timeout'], true]);
 });
 
-it('a reopened schedule makes up its last missed run, reports handler errors, and can be removed', async () => {
+it('a reopened schedule runs only the most recent missed slot', async () => {
   const [clock, onError, log, error] = [new VirtualClock(), vi.fn(), vi.fn(), new Error('it broke')];
   const store = memoryStore({ clock, log });
   const handler = vi.fn((_: SlotRun<string>) => Promise.reject(error));

@@ -134,16 +134,13 @@ describe('a claim in PostgreSQL', () => {
     [['transaction'], 2],
     [['keys', null], 1],
     [['keys', 'transaction'], 2],
-  ])(
-    'when successive replies have `need` set to %j, uses %i transactions, including token setup',
-    async (needs, count) => {
-      const left = [...needs];
-      const { engine, transaction, sent } = open('postgres', [/AS answer/, () => answerOf({ need: left.shift() })]);
-      expect(await engine.claim('q', claimOf('c'))).toEqual({ jobs: [], nextInMs: null });
-      expect(transaction).toHaveBeenCalledTimes(count);
-      expect(sent(/freed AS/)).toHaveLength(needs.length - 1);
-    },
-  );
+  ])('handles replies with the `need` values %j in %i transactions', async (needs, count) => {
+    const left = [...needs];
+    const { engine, transaction, sent } = open('postgres', [/AS answer/, () => answerOf({ need: left.shift() })]);
+    expect(await engine.claim('q', claimOf('c'))).toEqual({ jobs: [], nextInMs: null });
+    expect(transaction).toHaveBeenCalledTimes(count);
+    expect(sent(/freed AS/)).toHaveLength(needs.length - 1);
+  });
 
   it.each([
     ['done', {}, 1, 0],
@@ -168,7 +165,7 @@ describe('a claim in PostgreSQL', () => {
     },
   );
 
-  it('scans from a lower bound while an old snapshot stays open, with a full scan every 250 ms', async () => {
+  it('does a full scan only every 250 ms while an old database snapshot is open', async () => {
     let snapshot: string | null = '7';
     const { engine, sent, clock } = open(
       'postgres',
@@ -230,7 +227,7 @@ describe('settling in PostgreSQL', () => {
     expect(transaction).not.toHaveBeenCalled();
   });
 
-  it('settles unmatched jobs in a transaction, whose failure has an unknown outcome', async () => {
+  it('falls back to a transaction for jobs that the first statement did not settle', async () => {
     const rest = [rowOf('c', 3, { claim: 'z', stage: RUNNING })];
     const { engine, transaction } = open('postgres', [/^WITH given/, [rowOf('a', 1)]], [/FOR UPDATE$/, rest]);
     expect(await engine.settle('q', settlements)).toEqual([true, false, true]);

@@ -39,7 +39,7 @@ onEachServer('the SQL job engine', (here) => {
   });
 
   it.each(['before it starts', 'while it runs', 'after it ended'])(
-    "still runs a key's earlier jobs that commit after a later job (%s)",
+    'runs jobs whose transaction commits after a later job with the same key was added (%s)',
     async (when) => {
       const bench = await jobFixtureOn(here.database);
       const open = await begin(here.database);
@@ -55,7 +55,7 @@ onEachServer('the SQL job engine', (here) => {
     },
   );
 
-  it("blocks only later same-key adds when an open transaction holds a job's id", async () => {
+  it('still adds jobs with other keys while an open transaction blocks one `add`', async () => {
     const jobs = sqlJobs({ database: here.database, prefix: 'aside' });
     onTestFinished(() => jobs.close());
     await jobs.createTables();

@@ -66,7 +66,7 @@ describe('segment files on a single member', () => {
 });
 
 describe('a three-member stream cluster', () => {
-  it("fetches a deleted file from a peer that needs this member's vote first", async () => {
+  it('restores a deleted segment file from a peer when only two members are running', async () => {
     await using fixture = await openClusterStream(['a', 'b', 'c']);
     const { world, add, read } = fixture;
     await add(0, 20);

@@ -68,7 +68,7 @@ describe('file damage with no intact copy on any member', () => {
     expect((await engine.bounds(info))[0]).toMatchObject({ start: 4, bytes: (bytes! / 9) * 5 });
   });
 
-  it('delays retention only until the age limit has passed the damaged record', async () => {
+  it('blocks trimming only until the damaged record is older than `maxAgeMs`', async () => {
     const { damage, engine, info, stamp } = await memberWithRecords({ maxAgeMs: 100 });
     await damage(3, HEAD);
     for (const [time, start] of [

@@ -271,7 +271,7 @@ describe('a Kafka group member', () => {
     expect(world.kafka.callsOf('commitOffsets')).toEqual([]);
   });
 
-  test('commits nothing if another member owned the partition in a missed generation', async (world) => {
+  test('rejects a commit with `not-held` if another member has owned the partition in the meantime', async (world) => {
     const { runs, first, consumer } = await world.member();
     const metadata = JSON.stringify({ quorate: 1, token: 2e15, seek: null });
     world.kafka.offsets.set('orders.g', new Map([[0, { offset: '3', metadata }]]));
@@ -332,7 +332,7 @@ describe('a Kafka group member', () => {
     expect(world.errors).toEqual([withCode('unavailable', /crashed/)]);
   });
 
-  test('does not let an earlier confirmation hide a dropped commit', async (world) => {
+  test('retries a silently dropped commit even after an earlier commit succeeded', async (world) => {
     const { first } = await world.member();
     await first.commit(1);
     world.kafka.instead.set('commitOffsets', async () => {});

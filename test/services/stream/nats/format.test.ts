@@ -3,13 +3,16 @@ import { plainDraft, plainRecord, versionedRecords } from '../../../../src/servi
 
 const MESSAGE = { subject: 's.k', sequence: 3, time: 5, payload: Uint8Array.of(49) };
 
-it.each([' a', 'a ', '"a"', 'a\rb', 'a\nb', 'a Nats-Rollup'])('quotes %j in ids, keys and headers', (text) => {
-  const record = { id: text, key: text, data: '1', headers: { h: text, 'Quorate-Key': text, 'My-Nats-Id': text } };
-  const { headers } = plainDraft('s', record);
-  for (const [, value] of headers) expect(value).not.toMatch(/^\s|\s$|[\r\n]|Nats-/);
-  expect(headers.map(([name]) => name).filter((name) => name.includes('Nats-'))).toEqual(['Nats-Msg-Id']);
-  expect(plainRecord({ ...MESSAGE, headers: new Map(headers) })).toMatchObject(record);
-});
+it.each([' a', 'a ', '"a"', 'a\rb', 'a\nb', 'a Nats-Rollup'])(
+  'the NATS engine escapes %j in record ids, keys and headers',
+  (text) => {
+    const record = { id: text, key: text, data: '1', headers: { h: text, 'Quorate-Key': text, 'My-Nats-Id': text } };
+    const { headers } = plainDraft('s', record);
+    for (const [, value] of headers) expect(value).not.toMatch(/^\s|\s$|[\r\n]|Nats-/);
+    expect(headers.map(([name]) => name).filter((name) => name.includes('Nats-'))).toEqual(['Nats-Msg-Id']);
+    expect(plainRecord({ ...MESSAGE, headers: new Map(headers) })).toMatchObject(record);
+  },
+);
 
 it('the NATS engine decodes a message from a third-party publisher', () => {
   const message = { ...MESSAGE, headers: new Map(Object.entries({ open: '"a', 'not/valid': 'b' })) };

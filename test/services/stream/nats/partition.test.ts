@@ -20,7 +20,7 @@ function open() {
 }
 
 it.each([stateOf(9, ''), stateOf(6)])(
-  'after seeing sequence 7, `info` rejects a leaderless or stale stream state: %j',
+  '`info` rejects with `unavailable` if the stream state is stale or has no leader: %j',
   async (state) => {
     const { streams, partition } = open();
     streams.info.mockResolvedValueOnce(stateOf(7)).mockResolvedValue(state);

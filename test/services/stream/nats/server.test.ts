@@ -78,7 +78,7 @@ it("the NATS engine uses the connection's max_payload as its payload limit", () 
   expect(new Server(link as never, { clock: new VirtualClock() } as never).maxPayloadBytes).toBe(700);
 });
 
-it('closes the connection and rejects later requests', async () => {
+it('closing the NATS client closes its connection and rejects later requests', async () => {
   const link = { close: vi.fn(), run: vi.fn() };
   const server = new Server({ link } as never, { clock: new VirtualClock(), callTimeoutMs: 5000 } as never);
   await server.close();

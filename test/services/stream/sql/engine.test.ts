@@ -115,7 +115,7 @@ describe('SqlStreamEngine on SQLite', () => {
     expect((await engine.read(info, 0, 0)).records.map(({ key }) => key).join()).toBe(order);
   });
 
-  it('an append with `mayBePassed` can wait for its locked key through `untilFree`', async () => {
+  it('an append with `mayBePassed` returns an `untilFree` function if its key is locked', async () => {
     const { append, ids } = await open({ versioned: true });
     const failures = simulateLock('held');
     const all = [appendOf('a', 'k'), appendOf('b', 'held'), { ...appendOf('e', 'n'), expected: 1 }];
@@ -215,7 +215,7 @@ describe('SQL statements for PostgreSQL and MySQL', () => {
     ).rejects.toThrow('40001');
   });
 
-  it('deletes only its own probe row when a PostgreSQL stream was recreated', async () => {
+  it('`requireStream` deletes only its temporary row when the stream was recreated on PostgreSQL', async () => {
     const { session, sent, values } = mockServer('postgres', { SELECT: [{ ...row, id: 's2' }] });
     await expect(requireStream(session, infoOf())).rejects.toMatchObject({ code: 'stream-deleted' });
     expect([sent.at(-1), values.at(-1)]).toEqual([expect.stringMatching(/^DELETE.*AND id = /), ['orders', '~']]);
@@ -236,7 +236,7 @@ describe('SQL statements for PostgreSQL and MySQL', () => {
     expect([sent.at(-1), values.at(-1)]).toEqual([expect.stringContaining('pg_notify'), ['p', 's1']]);
   });
 
-  it('a single-statement append counts each new id once, and bails out if a partition is not locked', async () => {
+  it('`appendInOneStatement` counts each new id once, and gives up unless all partitions are locked', async () => {
     const { session } = mockServer('postgres', {
       'ORDER BY part FOR UPDATE': [
         { part: 's1/0', end_at: '7', ids: '["a","b","c"]' },

@@ -55,7 +55,7 @@ export function exactlyOnceCases(fixture: DatabaseFixture): void {
   });
 
   it.each(['finished', 'pending', 'paused'])(
-    'applies a dead letter once when a seek to before its record is %s',
+    'applies a dead-lettered record only once after a seek to the start (seek state: %s)',
     async (seek) => {
       const { stream, write, done } = await setUp();
       const options = { database: fixture.database, maxAttempts: 1, onError: () => {} };

@@ -8,7 +8,7 @@ import { dataOf, streamOn } from './fixtures.js';
 const inMemory = () => sqliteDatabase(new Sqlite(':memory:'));
 
 describe('streams in SQLite', () => {
-  it('orders over 1,000 records committed in a transaction before a later direct append', async () => {
+  it('stores all 1,001 records of a transaction ahead of a later append', async () => {
     const database = inMemory();
     const stream = await streamOn(database);
     const data = Array.from({ length: 1001 }, (_, at) => `${at}`);

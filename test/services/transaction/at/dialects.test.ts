@@ -358,7 +358,7 @@ describe('AT in MySQL', () => {
     expect((await mysql.guard(on({ '(1000)': [{}] }), table, seqs)).begin).toHaveLength(1);
   });
 
-  it('does not treat a table as its own predecessor', async () => {
+  it('`predecessors` does not return the table itself', async () => {
     expect(
       await mysql.predecessors(on({ SELECT: [{ name: 'X' }, { name: 'old' }] }), parseName('mysql', 'far.x')),
     ).toMatchObject([{ text: 'far.old' }]);

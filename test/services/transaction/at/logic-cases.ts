@@ -204,7 +204,7 @@ export function logicCases(fixture: DatabaseFixture): void {
     await run('DELETE FROM users');
   });
 
-  it('undoes an insert even if a trigger forbids deletes, or on MySQL warns of the trigger', async () => {
+  it('undoes an insert even if a trigger forbids deletes (MySQL only warns)', async () => {
     await run('CREATE TABLE ledger (id int PRIMARY KEY)');
     const refuse = {
       postgres: "RAISE 'only inserts'",
@@ -222,7 +222,7 @@ export function logicCases(fixture: DatabaseFixture): void {
     await expect(run('INSERT INTO ledger VALUES (1)', 'DELETE FROM ledger')).rejects.toThrow('only inserts');
   });
 
-  it('undoes an insert even if a trigger would violate a constraint, or on MySQL warns of it', async () => {
+  it('undoes an insert even if a delete trigger would violate a constraint (MySQL only warns)', async () => {
     await run(
       'CREATE TABLE quotas (id int PRIMARY KEY, deletes int CHECK (deletes >= 0))',
       'INSERT INTO quotas VALUES (1, 0)',
@@ -234,7 +234,7 @@ export function logicCases(fixture: DatabaseFixture): void {
     else await expectUndone(['quotas', 'drafts'], ['INSERT INTO drafts VALUES (1)']);
   });
 
-  it('restores a replaced row that other rows reference, when a trigger needs its earlier value', async () => {
+  it('restores a replaced parent row that is updated by triggers on its child table', async () => {
     await run(
       'CREATE TABLE cards (id int PRIMARY KEY, money int CHECK (money >= 0))',
       'CREATE TABLE loads (id int PRIMARY KEY, card int, amount int, FOREIGN KEY (card) REFERENCES cards (id))',

@@ -55,7 +55,7 @@ it.each([
     ['undo MODIFY old_a bigint NULL', 'undo MODIFY new_a bigint NULL', 'lock MODIFY new_a bigint NOT NULL'],
     [],
   ],
-])('migrates the row images when the columns change from "*a b c" to "%s"', async (after, changes, lost) => {
+])('AT migrates the stored row images when the columns change from "*a b c" to "%s"', async (after, changes, lost) => {
   expect(await migrate('*a b c', after)).toEqual({ changes, lost });
 });
 
@@ -103,7 +103,7 @@ it('a column that follows a dropped column does not inherit its images', async (
   expect((await migrate('*a b', '*a c:int:follows-drop')).lost).toEqual(['b']);
 });
 
-it('rejects a column name longer than 59 characters, since image columns add a prefix', async () => {
+it('AT rejects a column name longer than 59 characters', async () => {
   await migrate('*a', `*a ${'b'.repeat(59)}`);
   await expect(migrate('*a', `*a ${'b'.repeat(60)}`)).rejects.toThrow('at most 59');
 });

@@ -16,7 +16,7 @@ onEachDatabase('AT', (here) => {
   const { run, dump, open } = tableHelpers(here, () => at);
   beforeAll(() => void (at = new current.AtBranches(here.database)));
 
-  it('can undo the branches of release 8ede0d96 and vice versa, before and after a reinstall', async () => {
+  it('can undo branches written by the older release 8ede0d96, and vice versa', async () => {
     const old = new released.AtBranches(here.open(released));
     await run(
       'CREATE TABLE stock (id int PRIMARY KEY, name varchar(9))',

@@ -93,7 +93,7 @@ it.each([
   expect([work.mock.calls.length, outdated.size]).toEqual([runs, left]);
 });
 
-it('does not retry work that failed on a missing column if its table cannot be installed', async () => {
+it('a branch does not retry after a missing-column error if its table cannot be installed', async () => {
   const { outdated, installer, watch } = start();
   outdated.add('x');
   installer.update.mockRejectedValue(driverError(1142));

@@ -72,7 +72,7 @@ describe('an undo', () => {
     expect(rows()).toEqual(ROWS);
   });
 
-  it("restores rows that took over each other's keys, using the forward approach", async () => {
+  it('restores rows whose primary keys were shifted, using the `forward` strategy', async () => {
     const { undoWith, rows } = await openWithBranch(
       'DELETE FROM x WHERE id = 1; UPDATE x SET id = id - 1; UPDATE x SET id = 7 WHERE id = 2',
     );
@@ -80,7 +80,7 @@ describe('an undo', () => {
     expect(rows()).toEqual(ROWS);
   });
 
-  it('updates a replaced row that it cannot delete, so that a trigger finds the earlier value', async () => {
+  it('restores a replaced row with an UPDATE when a trigger prevents deleting the row', async () => {
     const { cancel, rows } = await openWithBranch(
       'INSERT INTO x VALUES (4, 40); DELETE FROM x WHERE id < 3; INSERT INTO x VALUES (1, 11), (2, 21)',
       `CREATE TABLE seen (v int CHECK (v = 50));
@@ -251,17 +251,20 @@ describe('installing AT on a table', () => {
     [false, 'SELECT 1', []],
     [true, 'SELECT 1', [x]],
     [false, 'ALTER TABLE x ADD w int', [x]],
-  ])('review finds the outdated tables (lost triggers: %s) after %s', async (isLost, migration, outdated) => {
-    const { sqlite, database, at } = open();
-    await at.install('x');
-    sqlite.exec(migration);
-    const installer = new Installer(
-      database,
-      { ...dialect, name: 'postgres', isUnrecorded: async () => isLost },
-      { strict: true },
-    );
-    expect(await database.connection((query) => installer.review(query, x))).toEqual({ outdated, doubts: [] });
-  });
+  ])(
+    '`review` lists the tables that need reinstalling (triggers lost: %s, migration: %s)',
+    async (isLost, migration, outdated) => {
+      const { sqlite, database, at } = open();
+      await at.install('x');
+      sqlite.exec(migration);
+      const installer = new Installer(
+        database,
+        { ...dialect, name: 'postgres', isUnrecorded: async () => isLost },
+        { strict: true },
+      );
+      expect(await database.connection((query) => installer.review(query, x))).toEqual({ outdated, doubts: [] });
+    },
+  );
 
   it('warns of a dropped column whose values an open branch needs', async () => {
     const { sqlite, at, log } = await openWithBranch('DELETE FROM x');

@@ -21,14 +21,11 @@ it.each([
   ['DELETE FROM ONLY plain', {}, false, ['writes to plain']],
   ['INSERT INTO installed; UPDATE plain', {}, false, ['writes to plain', 'constraint of installed']],
   ['SELECT 1 INTO variable', {}, false, []],
-])(
-  '`onlyObstructsUndo` for the trigger "%s" with %j is %s, and risky triggers cause warnings',
-  async (text, more, hinders, doubts) => {
-    const trigger = { name: 'g', text, isBefore: false, isEnabled: true, ...more };
-    const doubtsIn = (dialect: Dialect) =>
-      triggerWarnings({ ...dialect, columns, triggers: async () => [trigger] }, query, parseName('mysql', 'x'));
-    expect(await onlyObstructsUndo({ ...postgres, columns }, query, trigger)).toBe(hinders);
-    expect(await doubtsIn(mysql)).toEqual(doubts.map((doubt): unknown => expect.stringContaining(doubt)));
-    expect(await doubtsIn(postgres)).toHaveLength(text.includes('plain') ? doubts.length : 0);
-  },
-);
+])('for the trigger "%s" with the options %j, `onlyObstructsUndo` returns %s', async (text, more, hinders, doubts) => {
+  const trigger = { name: 'g', text, isBefore: false, isEnabled: true, ...more };
+  const doubtsIn = (dialect: Dialect) =>
+    triggerWarnings({ ...dialect, columns, triggers: async () => [trigger] }, query, parseName('mysql', 'x'));
+  expect(await onlyObstructsUndo({ ...postgres, columns }, query, trigger)).toBe(hinders);
+  expect(await doubtsIn(mysql)).toEqual(doubts.map((doubt): unknown => expect.stringContaining(doubt)));
+  expect(await doubtsIn(postgres)).toHaveLength(text.includes('plain') ? doubts.length : 0);
+});

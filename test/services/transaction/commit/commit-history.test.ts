@@ -6,7 +6,7 @@ import {
   addToHistory,
 } from '../../../../src/services/transaction/commit/commit-history.js';
 
-it('the commit history keeps the newest entries plus one full generation, and evicts the rest', () => {
+it('the commit history keeps at least the newest 10,000 entries, and evicts older entries', () => {
   const memory = emptyHistory<number>();
   for (let n = 0; n < 20_003; n++) addToHistory(memory, String(n), n);
   addToHistory(memory, '10001', -1);

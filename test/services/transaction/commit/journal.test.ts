@@ -46,7 +46,7 @@ describe.each(protocols)('the journal of %s', (_, protocol) => {
   });
 });
 
-it("a checkpoint keeps an operator's settlement even after the real decision has arrived", async () => {
+it('the record of a manually settled transaction survives a checkpoint and a restart', async () => {
   const [protocol, store] = [twoPhaseCommit(), new MemoryStore()];
   const journal = new MemoryJournal({ store });
   const checkpoint = vi.spyOn(journal, 'checkpoint');

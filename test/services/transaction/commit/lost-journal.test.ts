@@ -26,7 +26,7 @@ async function restart(atMs: number, isLost: boolean) {
 }
 
 describe('a two-phase commit coordinator', () => {
-  it('reports `journal-lost` and aborts, rather than blocks, a transaction from a lost journal', async () => {
+  it('reports `journal-lost` and aborts an in-doubt transaction after losing its journal', async () => {
     const { ends, reports } = await restart(2.5, true);
     expect(ends).toEqual(['commit t', 'abort t']);
     expect(reports).toMatchObject([{ code: 'journal-lost' }]);
@@ -47,16 +47,13 @@ describe('a two-phase commit coordinator', () => {
     expect(machine.take().outputs).toEqual([]);
   });
 
-  it.each([false, true])(
-    'delays messages for a disk write only until its identity is stored (stored: %s)',
-    (isStored) => {
-      const machine = protocol.create('c', protocol.initialState('c'), 7);
-      machine.take();
-      if (isStored) machine.step({ type: 'stored', upTo: 1 }, 0);
-      machine.step(COMMIT, 0);
-      expect(machine.take().messages[0]!.after).toBe(isStored ? 0 : 1);
-    },
-  );
+  it.each([false, true])('holds back messages until its journal id is on disk (already on disk: %s)', (isStored) => {
+    const machine = protocol.create('c', protocol.initialState('c'), 7);
+    machine.take();
+    if (isStored) machine.step({ type: 'stored', upTo: 1 }, 0);
+    machine.step(COMMIT, 0);
+    expect(machine.take().messages[0]!.after).toBe(isStored ? 0 : 1);
+  });
 
   it.each([0, 2 ** 21 - 2, 2 ** 21 - 1, 2 ** 32 - 1])('keeps the identity %i through a checkpoint', (identity) => {
     const [before, after] = [protocol.initialState('c'), protocol.initialState('c')];
@@ -80,7 +77,7 @@ describe('a two-phase commit coordinator', () => {
     expect(machine.take().outputs).toMatchObject([{ output: { type: 'logMissing' } }]);
   });
 
-  it('leaves attempt numbers unchanged with a decision log, whose column may be 32 bits wide', () => {
+  it('does not encode its journal id in attempt numbers when it uses a decision log', () => {
     const decisions: DecisionLog = { record: async (one) => one, forget: async () => {}, unfinished: async () => [] };
     const state = protocol.initialState('c');
     protocol.create('c', state, 7);

@@ -167,7 +167,7 @@ describe('in two-phase commit', () => {
     expect(participant.receive('b', 'ask')).toEqual([]);
   });
 
-  it('a sole participant commits once its decision is durable, and the coordinator never aborts', () => {
+  it('a sole participant makes the commit decision itself', () => {
     const protocol = twoPhaseCommit({ prepareTimeoutMs: 2, retryMs: 1 });
     const alone = { participants: ['a'] };
     const coordinator = machineOf(protocol, 'c');
@@ -216,7 +216,7 @@ describe('in two-phase commit', () => {
     },
   );
 
-  it('a participant aborts refused work that it finds after a restart, and still votes no', () => {
+  it('a restarted participant aborts prepared work for a transaction that it already refused', () => {
     const participant = machineOf(twoPhaseCommit(), 'a');
     participant.receive('b', 'ask');
     participant.restart();
@@ -225,7 +225,7 @@ describe('in two-phase commit', () => {
     expect(participant.receive('c', 'prepare')).toEqual(['c: vote no']);
   });
 
-  it('a coordinator keeps its acknowledgements when the log repeats a commit', () => {
+  it('a coordinator ignores a duplicate commit from the decision log', () => {
     const coordinator = machineOf(twoPhaseCommit(), 'c');
     coordinator.command('recorded', committed);
     coordinator.receive('a', 'ack', committed);

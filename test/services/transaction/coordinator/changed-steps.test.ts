@@ -59,7 +59,7 @@ async function deploy(kind: Kind, ship: () => unknown): Promise<unknown> {
 }
 
 it.each<[Kind, Kind]>([...CHANGES, ['database', 'other fence']])(
-  'a step that ran as kind %s is not compensated as kind %s, and waits for the old code',
+  'a saga cannot undo a step whose kind changed from %s to %s until the old code is restored',
   async (from, to) => {
     await deploy(from, failTemporarily);
     expect(await deploy(to, refuse)).toBe('needs-attention');

@@ -254,7 +254,7 @@ it('a new transaction starts without a poll if a slot becomes free while the tra
 it.each([
   [1, true],
   [2, false],
-])('a retried `create` that finds its earlier row with token %i keeps ownership: %s', async (token, isOurs) => {
+])('when a retried `create` finds the row already stored with token %i, it returns %s', async (token, isOurs) => {
   const transaction = { id: 't1', name: 'transfer', input: '5', owner: 'a', dueInMs: 1000 };
   const store = { createIn: async () => null, create: async () => ({ ...transaction, token }) };
   const [beginning, later] = [

@@ -59,7 +59,7 @@ it('a coordinator warns of a misspelled `undo` option', async () => {
   expect(warnings).toMatchObject([{ message: 'undoo is not an option of step; did you mean undo?' }]);
 });
 
-it("a saga needs attention, and does not rerun a step at once, if the store rejects the step's result", async () => {
+it("a saga is flagged as needing attention if the store rejects a step's result", async () => {
   const refusal = Object.assign(new Error('no equivalent in encoding "LATIN1"'), { code: '22P05' });
   const store = storeWith({
     update: (id, token, change) =>
@@ -128,7 +128,7 @@ it('`result` rejects an unknown transaction id, and `run` rejects an invalid ste
   await expect(coordinator.run(kind, 't1')).rejects.toMatchObject({ cause: { code: 'invalid-option' } });
 });
 
-it("a saga resumed after a crash replays error details and same-named steps' results in order", async () => {
+it('a saga resumed after a crash sees the same step results and error details', async () => {
   const kind = saga('test', async (step: Step) => {
     const refusal = new RequestError('sold-out', 'no', { details: { left: 0 } });
     const details = await step('book', () => Promise.reject(refusal)).catch((error: RequestError) => error.details);
@@ -187,7 +187,7 @@ it('after close, the next coordinator runs the remaining undos and repeats none'
   expect(scene.log).toEqual(['undo b', 'undo a']);
 });
 
-it('an aborting saga tries `recall` three times before backing off, and undoes the step if it ran', async () => {
+it('an aborting saga retries `recall` until it learns whether a step needs undoing', async () => {
   const recall = vi.fn().mockRejectedValue(new Error('down'));
   const branch = { run: never, recall, cancel: scene.logAction('cancel') };
   const kind = saga('test', (step: Step) => step('pay', branch));
@@ -201,7 +201,7 @@ it('an aborting saga tries `recall` three times before backing off, and undoes t
   expect(scene.log).toEqual(['cancel']);
 });
 
-it('`settle` follows the stored decision and limits retries, and `abort` keeps the first reason', async () => {
+it("an operator's `settle` and `abort` calls never overwrite a stored decision", async () => {
   const { operator } = scene.open([]);
   await scene.store.create({ id: 'yes', name: 'other', input: '{}', state: 'committing', dueInMs: 0 });
   for (let i = 0; i < 2; i++) await operator.settle('yes');

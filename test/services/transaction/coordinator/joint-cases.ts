@@ -73,7 +73,7 @@ export function jointCases(fixture: DatabaseFixture): void {
     await coordinator.close();
   });
 
-  it('the saga function ends up with the committed step result when an earlier COMMIT fails', async () => {
+  it("a saga uses the result of the attempt that committed when a step's COMMIT is retried", async () => {
     let [runs, failures] = [0, 0];
     const count = (database: Database) =>
       saga('count', async (step: Step) => {

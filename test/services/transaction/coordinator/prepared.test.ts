@@ -61,7 +61,7 @@ function confirmations(): number[] {
   return times.map((time) => time - times[0]!);
 }
 
-it("a prepared branch's result is stored before the next step, or with the decision if none follows", async () => {
+it("a saga stores a prepared branch's result before starting the next step", async () => {
   await run(inSequence([preparedBranch(), preparedBranch()]), slowStore());
   expect(scene.log.slice(0, 5)).toEqual([
     'store open ~begin 0',

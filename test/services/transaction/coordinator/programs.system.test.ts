@@ -104,23 +104,19 @@ it.each(seeds)('random saga %i sees its step outcomes in the same order on every
   expect(runs.at(-1)).not.toEqual([]);
 });
 
-it.each(seeds)(
-  'random saga %i stays atomic on timeout or operator abort, or needs attention for its pivot',
-  async (seed) => {
-    const random = seededRandom(seed);
-    const program = generateProgram(random);
-    for await (const trial of trialsOf(program, random)) {
-      const limit =
-        random() < 0.3 ? { isAborted: true } : { timeoutMs: [25, 70, 1500, 5000][Math.floor(random() * 4)]! };
-      const { state, problem, work } = await run({ ...trial, ...limit });
-      const where = `${trial.stop} at ${trial.writes}, ${JSON.stringify(limit)}`;
-      const done = state === 'committed' ? expectedWork(program)?.sort() : [];
-      if (problem === null)
-        expect([where, state, work]).toEqual([where, expect.stringMatching(/ed$/), { done, held: [] }]);
-      else expect(`${where}: ${problem}`).toMatch(/undoing pay fails/);
-    }
-  },
-);
+it.each(seeds)('random saga %i stays atomic or reports a problem when it times out or is aborted', async (seed) => {
+  const random = seededRandom(seed);
+  const program = generateProgram(random);
+  for await (const trial of trialsOf(program, random)) {
+    const limit = random() < 0.3 ? { isAborted: true } : { timeoutMs: [25, 70, 1500, 5000][Math.floor(random() * 4)]! };
+    const { state, problem, work } = await run({ ...trial, ...limit });
+    const where = `${trial.stop} at ${trial.writes}, ${JSON.stringify(limit)}`;
+    const done = state === 'committed' ? expectedWork(program)?.sort() : [];
+    if (problem === null)
+      expect([where, state, work]).toEqual([where, expect.stringMatching(/ed$/), { done, held: [] }]);
+    else expect(`${where}: ${problem}`).toMatch(/undoing pay fails/);
+  }
+});
 
 it.each(seeds)(
   'random saga %i never silently skips an undo or confirm when a release changes its code',

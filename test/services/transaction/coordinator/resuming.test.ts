@@ -32,7 +32,7 @@ it.each([
 it.each([
   [2000, 'done'],
   [60_000, 'needs-attention'],
-])('a final step without an undo that overruns the timeout, taking %i ms, ends with %s', async (ms, end) => {
+])('if the last step has no undo and takes %i ms, a saga with a 1 s timeout ends with %s', async (ms, end) => {
   const run = async (step: Step) => {
     await step('debit', () => null, { undo() {} });
     return step('credit', () => pauseInBackground(scene.clock, ms).then(() => 'done'));
@@ -85,7 +85,7 @@ it('a stalled coordinator reports its expired lease, then reclaims and finishes 
   expect([render.mock.calls.length, scene.problems]).toEqual([2, [expect.stringContaining('was not renewed')]]);
 });
 
-it('decisionOf returns `abort` for a failed step of a committed transaction', async () => {
+it('`decisionOf` returns `abort` for a failed step of a committed transaction', async () => {
   await outcomeOf((step) => step('wallet', failTemporarily, { maxAttempts: 1 }).catch(() => step('card', () => 1)));
   const decisions = ['wallet', 'card'].map((branch) => decisionOf(scene.store, 't1', branch));
   expect(await Promise.all(decisions)).toEqual(['abort', 'commit']);

@@ -175,7 +175,7 @@ describe('a resumed run', () => {
     );
   });
 
-  it('stops counting lost claims after 100 claims, when backoff records are no longer stored', () => {
+  it('reports `lostClaims` as 0 once the transaction has been claimed more than 100 times', () => {
     expect([100, 101].map((token) => new History(resumed(begun, { token })).lostClaims)).toEqual([99, 0]);
   });
 
@@ -217,7 +217,7 @@ describe('a resumed run', () => {
     expect([end, scene.log]).toMatchObject([{ ...aborted, output: expect.stringContaining('declined') }, log]);
   });
 
-  it('does not abort on a partially stored error that the saga previously handled', async () => {
+  it('needs attention if a partially stored error makes the replay take a different path', async () => {
     const history = resumed({ card: { error: { thrown: { classes: [], isPartial: true } } }, ...begun });
     expect(await open().run(history, (step) => step('card', refuse))).toMatchObject(stuck('different path'));
   });
@@ -247,7 +247,7 @@ describe('a resumed run', () => {
     expect(await open().run(resumed({}), (step) => step('pay', pay))).toMatchObject({ type: 'waits', problem: null });
   });
 
-  it('does not trust `recall` if the step had an undo when it started but has none now', async () => {
+  it("needs attention if a step's undo was removed from the code after the step started", async () => {
     const history = resumed({ '~begin pay': { claim: 1, duties: ['cancel'] } }, overdue);
     const pay = { run: refuse, recall: async () => null };
     expect(await open().run(history, (step) => step('pay', pay))).toMatchObject(stuck('cannot undo'));
@@ -281,12 +281,15 @@ describe('a resumed run', () => {
   it.each([
     [{}, aborted],
     [{ debit: {} }, stuck('may have happened')],
-  ])('treats a rejected pivot as in doubt only if an earlier owner may have run the step: %j', async (records, end) => {
-    const order = (step: Step) => step('debit', () => 1).then(() => step('pay', refuse, { pivot: true }));
-    expect(await open().run(resumed(records), order)).toMatchObject(end);
-  });
+  ])(
+    'treats a failed pivot step as in doubt only if a previous coordinator may have run it: %j',
+    async (records, end) => {
+      const order = (step: Step) => step('debit', () => 1).then(() => step('pay', refuse, { pivot: true }));
+      expect(await open().run(resumed(records), order)).toMatchObject(end);
+    },
+  );
 
-  it('does not treat a step as a first attempt, even if the previous owner stored no records', async () => {
+  it('never assumes that a step is running for the first time', async () => {
     const order = (step: Step) => step('a', () => 1).then(() => step('b', (context) => firstCalls.has(context)));
     expect(await open().run(resumed({}), order)).toMatchObject({ output: '{"value":false}' });
   });

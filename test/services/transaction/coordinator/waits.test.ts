@@ -114,7 +114,7 @@ describe('step.event', () => {
     expect(scene.log).toEqual(['reserve', 'ship 5']);
   });
 
-  it('an event wakes a transaction whose claim is just being released', async () => {
+  it('wakes the saga if the event arrives while the coordinator is suspending the saga', async () => {
     await start(order, {}, { store: storeWith(releasesClaim, () => otherCoordinator().send('t', 'paid', 5)) });
     expect((await advance(0)).dueInMs).toBeLessThanOrEqual(0);
   });
@@ -189,7 +189,7 @@ describe('sleeps and event waits', () => {
     },
   );
 
-  it('a one-second sleep keeps the claim, and the loser of a race does not delay the commit', async () => {
+  it('a saga commits as soon as a one-second sleep wins a race against an event', async () => {
     await start((step) => Promise.race([step.event('never'), step.sleep('short', 1000)]));
     expect((await advance(989)).state).toBe('open');
     expect(await advance(2)).toMatchObject({ state: 'committed', token: 1 });
@@ -268,17 +268,20 @@ describe('a deploy that removes a pending wait from a saga', () => {
     expect([(await advance(1)).state, scene.problems]).toEqual(['committed', []]);
   });
 
-  it.each([true, false])('skips a removed, finished wait only if its event arrived (%s)', async (isPaid) => {
-    const first = await start(async (step) => {
-      await step.event('paid', { timeoutMs: HOUR }).catch(() => {});
-      await step.sleep('rest', DAY);
-    });
-    if (isPaid) await first.send('t', 'paid');
-    await advance(2 * HOUR);
-    await first.close();
-    await start(mail, RARE);
-    expect([(await advance(DAY)).state, scene.log]).toEqual(isPaid ? ['committed', ['mail']] : ['open', []]);
-  });
+  it.each([true, false])(
+    'the saga continues only if the removed wait had received its event (received: %s)',
+    async (isPaid) => {
+      const first = await start(async (step) => {
+        await step.event('paid', { timeoutMs: HOUR }).catch(() => {});
+        await step.sleep('rest', DAY);
+      });
+      if (isPaid) await first.send('t', 'paid');
+      await advance(2 * HOUR);
+      await first.close();
+      await start(mail, RARE);
+      expect([(await advance(DAY)).state, scene.log]).toEqual(isPaid ? ['committed', ['mail']] : ['open', []]);
+    },
+  );
 
   it('still waits for the full duration of a removed sleep', async () => {
     await (await deploy((step) => reserve(step).then(() => step.sleep('rest', DAY)), ship)).operator.retry('t');
@@ -310,7 +313,7 @@ describe('an abort by the operator', () => {
     expect([(await advance(HOUR)).state, scene.log]).toEqual(['aborted', ['attempt']]);
   });
 
-  it('resolves only after a step whose start is already stored has been called', async () => {
+  it('does not resolve until a step that is about to start has been called', async () => {
     const update: TransactionStore['update'] = (id, token, change) =>
       scene.store.update(id, token, change).finally(delay(change.state === 'open' ? 100 : 0));
     const { operator } = await start(order, {}, { store: { ...dyingStore(scene.store, Infinity), update } });

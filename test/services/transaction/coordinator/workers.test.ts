@@ -76,7 +76,7 @@ describe('a saga listed in the `transactions` option', () => {
   it.each<[string, Rest]>([
     ['function', (_, bank) => bank.pay()],
     ['step', (step, bank) => step('pay', () => bank.pay(), { maxAttempts: 2 })],
-  ])("retries at startup until a variable that the saga's %s needs is initialized", async (_, rest) => {
+  ])('is retried at startup if its %s uses a variable that is not initialized yet', async (_, rest) => {
     expect(await resume(rest)).toBe('paid');
   });
 

@@ -172,7 +172,7 @@ export function halfMessageCases(fixture: DatabaseFixture): void {
     expect(await outcome()).toEqual({ orders: 0, sent: [] });
   });
 
-  it('rejects a transaction that begins after its check (dtm: MsgDoAndSubmitBusiLater)', async () => {
+  it('rejects a transaction that starts after its message was checked (dtm: MsgDoAndSubmitBusiLater)', async () => {
     let hasWaited = false;
     const wait: Interceptor = async (_, run) => {
       if (!hasWaited) {

@@ -30,7 +30,7 @@ async function renew(rounds: number, which = relays, busy: readonly number[] = [
 
 const shares = () => relays.map(({ open }) => open.length);
 
-it('a range moves only after its last message is sent, and takes no new messages meanwhile', async () => {
+it("a relay hands over a key range only after the range's in-flight messages are sent", async () => {
   await renew(6, relays, [4, 5]);
   expect([shares(), relays[0]!.has(4), relays[0]!.has(5)]).toEqual([[6, 4, 4], true, true]);
   await renew(1);

@@ -12,25 +12,22 @@ it.each([
   [5, 'ABCabcd', 'AaBbc'],
   [5, 'ABC', 'AB'],
   [1, 'AB', 'A'],
-])(
-  'with %i slots and keys %s, the scheduler sends %s, giving suspect groups at most half the slots',
-  (concurrency, keys, sent) => {
-    expect(
-      start(concurrency, keys)
-        .sending.map(({ key }) => key)
-        .join(''),
-    ).toBe(sent);
-  },
-);
+])('with a concurrency of %i and the queued keys %s, the scheduler starts sending %s', (concurrency, keys, sent) => {
+  expect(
+    start(concurrency, keys)
+      .sending.map(({ key }) => key)
+      .join(''),
+  ).toBe(sent);
+});
 
-it('markSuspect succeeds only while a slot for suspect groups is free', () => {
+it('`markSuspect` succeeds only while a slot for suspect groups is free', () => {
   const { lanes, sending } = start(4, 'abc');
   expect([...sending, sending[0]!].map((group) => lanes.markSuspect(group))).toEqual([true, true, false, true]);
   lanes.end(sending[0]!);
   expect(lanes.markSuspect(sending[2]!)).toBe(true);
 });
 
-it('groups removed by takeSuspects are not sent', () => {
+it('the scheduler does not send groups that `takeSuspects` removed', () => {
   const { lanes, sending } = start(1, 'ABC');
   expect(lanes.capacity).toEqual({ fresh: true, retries: false });
   lanes.end(sending[0]!);

@@ -58,7 +58,7 @@ it('replaying older records after a checkpoint reverts neither a promise nor an 
   expect(state.openCount).toBe(1);
 });
 
-it('a checkpoint has all promises, votes and past commits, but no unlogged transactions', () => {
+it('a checkpoint contains only the promises, votes and commits that were journaled', () => {
   const state = initialState('p');
   const records = [
     { type: 'forgotten', transaction: 'over', isCommitted: true },

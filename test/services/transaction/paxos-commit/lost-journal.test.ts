@@ -91,16 +91,13 @@ it.each([
 it.each([
   [7, 1],
   [5000, 5001],
-])(
-  'a node with journal id %i starts at ballot round %i, so that a lost journal reuses no ballot',
-  (identity, round) => {
-    const machine = paxos.create('b', paxos.initialState('b'), identity);
-    const roles = { leader: 'l', participants: ['p'], journals: [6, 7, 8] };
-    machine.step({ type: 'message', from: 'p', message: { type: 'vote', transaction: 't', roles, vote: 'yes' } }, 0);
-    machine.step({ type: 'wake' }, 2000);
-    expect(machine.take().messages.at(-1)!.message).toMatchObject({ type: 'begin', ballot: { round } });
-  },
-);
+])('a node with journal id %i uses round %i for its first ballot', (identity, round) => {
+  const machine = paxos.create('b', paxos.initialState('b'), identity);
+  const roles = { leader: 'l', participants: ['p'], journals: [6, 7, 8] };
+  machine.step({ type: 'message', from: 'p', message: { type: 'vote', transaction: 't', roles, vote: 'yes' } }, 0);
+  machine.step({ type: 'wake' }, 2000);
+  expect(machine.take().messages.at(-1)!.message).toMatchObject({ type: 'begin', ballot: { round } });
+});
 
 it('an acceptor that restarts with its journal intact counts towards the quorum', async () => {
   const { cluster, reports, open, crash } = await commitAndCrash();

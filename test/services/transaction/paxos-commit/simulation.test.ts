@@ -13,7 +13,7 @@ it.each([164, 260])('all nodes agree even if an acceptor loses a chosen vote: se
   expect(simulatePaxosCommit({ seed }).committed).toBeGreaterThan(0);
 });
 
-it('a transaction stays aborted even if an acceptor missed the abort and its old votes are chosen', () => {
+it('an aborted transaction stays aborted even if an acceptor missed the abort', () => {
   expect(simulatePaxosCommit({ seed: 58_988_595 }).aborted).toBeGreaterThan(0);
 });
 

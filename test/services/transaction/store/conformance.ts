@@ -127,7 +127,7 @@ export function storeConformance(
       expect(counts).toEqual([undefined, undefined, undefined, undefined, 1, 2]);
     });
 
-    it('overdueNames lists each saga name once, until its transactions have finished', async () => {
+    it("`overdueNames` lists each saga name once, until that saga's transactions have finished", async () => {
       const overdue = async (ms: number) => (await store.overdueNames!(ms)).filter((found) => found === name);
       for (const end of 'xyz') await create(id + end);
       await fixture.pass(2000);

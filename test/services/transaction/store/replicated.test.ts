@@ -79,7 +79,7 @@ it('a timeout does not trigger the fallback for older members', async () => {
   await expect(storeWith({ page: refuse('timeout') }).get('a')).rejects.toMatchObject({ code: 'timeout' });
 });
 
-it('overdueNames falls back to `count` on older members', async () => {
+it('`overdueNames` falls back to `count` on members that run an older version', async () => {
   const count = async () => [4, 5, 6].map((overdueMs) => ({ name: `${overdueMs}`, overdueMs }));
   expect(await storeWith({ count }).overdueNames!(5)).toEqual(['6']);
 });

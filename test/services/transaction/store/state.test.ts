@@ -36,7 +36,7 @@ afterAll(() => cluster.crash('a'));
 
 storeConformance('a replicated store of one member', () => ({ store, pass: (ms) => cluster.clock.run(ms) }));
 
-it('`clean` counts a twice-finished transaction once, and respects its limit', async () => {
+it('`clean` counts a transaction once even if it was marked as committed twice', async () => {
   await store.clean(0);
   for (const id of 'abc') await store.create({ id, name: 'cleaned', input: '', dueInMs: 0 });
   for (const id of 'abca') {

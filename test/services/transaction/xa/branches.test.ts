@@ -238,7 +238,7 @@ it('an XA branch fails on PostgreSQL if its work ends the transaction', async ()
   expect(await codeOf(xa.branch((query) => query('ROLLBACK')).run(contextOf('a')))).toBe('transaction-over');
 });
 
-it('XA branches hold at most `maxKept` MySQL connections, and none shortly after a slow decision', async () => {
+it('prepared XA branches keep at most `maxKept` MySQL connections open', async () => {
   start('mysql', 1);
   const closedBy = async (name: string): Promise<number> => {
     const before = server.closed;
