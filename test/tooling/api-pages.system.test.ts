@@ -63,7 +63,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-it('a class page lists its import, factory and options, main methods, events, then the rest', () => {
+it('a class page shows the import, factory, main methods, events and details in that order', () => {
   const outline = page('classes/Shop').match(/^import|(?<=^#{2,3} )[\w ]+|(?<=^\| \*\*`)\w+/gm);
   expect(outline?.join(', ')).toBe(
     'import, Create, open, zone, name, waitMs, Main methods, stock, sell, discount, ready, Events, sold, Details, Methods, cart',

@@ -35,7 +35,7 @@ describe('runSuite', () => {
     expect(result!.value).toBe(2.5);
   });
 
-  it('compares round by round, so that drift cancels out', async () => {
+  it('computes the ratio between contenders separately for each round', async () => {
     const cases = [measured('a', [2, 20, 300, 4, 1], []), measured('a', [1, 10, 100, 1, 1], [], 'other')];
     const [, theirs] = await runSuite('some', cases, { rounds: 5, seconds: 1 });
     expect(theirs!.ratio).toEqual([2, 2, 3]);

@@ -61,7 +61,7 @@ describe('a missing server', () => {
       encoding: 'utf8',
     });
 
-  it('fails the CI server check, which names the package to install', () => {
+  it('makes the CI server check fail and name the package to install', () => {
     expect(withoutServers('test/support/commands/servers.ts')).toMatchObject({
       status: 1,
       stderr: expect.stringContaining("Install conda-forge's grpcurl"),

@@ -4,7 +4,7 @@ import { commandOf, LONG_SCRIPTS, longSteps } from '../support/commands/long-ste
 import { simulations } from '../support/commands/simulations.js';
 
 describe('longSteps', () => {
-  it('calls every script when no folder is named', () => {
+  it('includes every long-running script when no folder is given', () => {
     expect([...new Set(longSteps(7).map(({ script }) => script))]).toEqual(LONG_SCRIPTS);
   });
 

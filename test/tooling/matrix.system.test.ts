@@ -131,7 +131,7 @@ describe('an unavailable runtime', () => {
     expect(missing).toMatch(/runtime is version 22\.1\.2; set NODE24 to/);
   });
 
-  it('a missing runtime fails the matrix, unless that is allowed and another runtime ran', async () => {
+  it('a missing runtime fails the matrix, unless skipping is allowed and another runtime passed', async () => {
     const [good, missing] = [await outcomeOf('bun', fakeRuntime({ version: '1.0.0' })), missingOutcome()];
     expect([hasPassed([good, missing], false), hasPassed([good, missing], true), hasPassed([missing], true)]).toEqual([
       false,

@@ -29,9 +29,12 @@ it.each([
   ['fails', 'return 1 - 2;', 120_000],
   ['passes', 'return 2 + 1;', 120_000],
   ['hangs', 'for (;;);', 1000],
-])('a suite %s with the mutation "%s", and passes once it is reverted', async (outcome, replace, timeoutMs) => {
-  const uproot = plantIn(folder, { name: outcome, suite, file: 'sum.ts', find: 'return 1 + 2;', replace });
-  expect(await runner.run(suite, timeoutMs)).toBe(outcome);
-  uproot();
-  expect(await runner.run(suite, 120_000)).toBe('passes');
-});
+])(
+  'the runner reports "%s" for the mutation "%s", and "passes" once the mutation is reverted',
+  async (outcome, replace, timeoutMs) => {
+    const uproot = plantIn(folder, { name: outcome, suite, file: 'sum.ts', find: 'return 1 + 2;', replace });
+    expect(await runner.run(suite, timeoutMs)).toBe(outcome);
+    uproot();
+    expect(await runner.run(suite, 120_000)).toBe('passes');
+  },
+);

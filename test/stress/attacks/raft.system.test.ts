@@ -87,7 +87,7 @@ describe('a Raft node that receives messages from non-members', () => {
     expect(leader.node.status()).toMatchObject({ role: 'leader', term });
   });
 
-  it('does not write introductions from non-members to its journal', async () => {
+  it('writes nothing to its journal when a non-member sends `introduction` messages', async () => {
     const alone = await start();
     const bare = await connectNonMember(alone);
     const appends = alone.journal.appended.length;

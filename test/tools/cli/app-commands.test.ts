@@ -55,7 +55,7 @@ it.each([
   expect(await runAt(url, line)).toMatchObject({ code: 2, error: expect.stringContaining(reason) });
 });
 
-it('CLI flags override QUORATE_URL silently, and more specific variables override it with a warning', () => {
+it('flags override QUORATE_URL silently, while variables like QUORATE_STORE do so with a warning', () => {
   const warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
   onTestFinished(() => warning.mockRestore());
   const app = { QUORATE_URL: 'memory:' };

@@ -92,9 +92,6 @@ it.each([
   ['malformed', 0],
   ['timeout', 1],
   ['not-supported', 1],
-])(
-  '`cluster status` retries with the 0.1 request only if the server lacks the new request (%s)',
-  async (failure, code) => {
-    expect((await cluster('status', new QuorateError(failure, 'no'), STATUS)).code).toBe(code);
-  },
-);
+])('`cluster status` falls back to the v0.1 protocol only for an older server (error: %s)', async (failure, code) => {
+  expect((await cluster('status', new QuorateError(failure, 'no'), STATUS)).code).toBe(code);
+});

@@ -59,7 +59,7 @@ describe('quorate cluster', () => {
     expect((await call('cluster', 'status')).out).toContain('NOTE b is in your list, but it is not a member');
   });
 
-  it('reports a member that lost its disk, protects the quorum, and readmits it with --rejoin', async () => {
+  it('reports a member that lost its disk, and readmits the member with --rejoin', async () => {
     const { root, c, call, startMember, votes } = await growCluster();
     await c.stop();
     rmSync(join(root, 'c'), { recursive: true });

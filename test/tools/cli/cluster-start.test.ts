@@ -107,7 +107,7 @@ it('`cluster start` exits with 1 when the Raft node fails', async () => {
   expect(member.printed.error).toContain('the disk is gone');
 });
 
-it('`cluster start` prints a problem after two consecutive detections, and again if it recurs', async () => {
+it('`cluster start` prints a problem only when two consecutive checks detect it', async () => {
   const { after } = systemClock;
   let check = (): void => {};
   vi.spyOn(systemClock, 'after').mockImplementation((ms, callback) => {

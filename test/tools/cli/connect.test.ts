@@ -51,7 +51,7 @@ it.each(['redis', 'rediss', 'redis+sentinel', 'rediss+cluster'])(
   },
 );
 
-it('connects to members with the cluster name and the secret', async () => {
+it('the CLI connects to members using the given cluster name and secret', async () => {
   const given = { members: { a: 'a:1', b: 'b:2' }, cluster: 'shop' };
   const [opened] = await recordSteps({ ...given, url: null, secretFile: await fileWith('word\n') });
   expect(opened).toEqual({ members: { ...given, secret: 'word', timeoutMs: 10_000, callTimeoutMs: 4000 } });

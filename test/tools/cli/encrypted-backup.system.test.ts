@@ -46,7 +46,7 @@ describe('the backup of an encrypted journal', () => {
     expect(await member.state.get('k')).toBe('secret');
   });
 
-  it('is verified by --every with --accept-plain, rereading the key file on retry', async () => {
+  it('`backup --every` rereads the key file when it retries a failed verification', async () => {
     const { root, keyFile } = await partlyEncryptedJournal();
     const key = await readFile(keyFile);
     await writeFile(keyFile, '02'.repeat(32));

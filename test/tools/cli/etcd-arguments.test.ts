@@ -15,7 +15,7 @@ it.each([
   expect(() => start(flags)).toThrow(message);
 });
 
-it('serves etcd clients on loopback unless --etcd-host is set', () => {
+it('`cluster start` serves etcd clients on loopback unless --etcd-host is set', () => {
   expect(start('--etcd-port 1')).toHaveProperty('etcd', { host: '127.0.0.1', tls: null });
   expect(start('--etcd-port 1 --etcd-host :: --token-file t')).toHaveProperty('etcd.host', '::');
 });

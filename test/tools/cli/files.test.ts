@@ -25,7 +25,7 @@ describe('the configuration of an agent', () => {
     ['with a byte-order mark', `\ufeff${text}`],
     ['in UTF-16', Buffer.from(`\ufeff${text}`, 'utf16le')],
     ['with comments and CRLF', `// ours\r\n${text}`],
-  ])('is read %s', async (_, content) => {
+  ])('parses the file %s', async (_, content) => {
     expect(await read(content)).toMatchObject({ options: { programs: { web: { command: ['Café'] } } }, warnings: [] });
   });
 

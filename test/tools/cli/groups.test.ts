@@ -38,7 +38,7 @@ it('each command discovers the Raft group of its component', async () => {
   for (const line of ['kv list', 'jobs', 'stream']) expect(await run(line)).toMatchObject({ code: 0 });
 });
 
-it('prefers the default group, even if only one member runs it', async () => {
+it('`findGroup` prefers the default Raft group, even if only one member runs that group', async () => {
   const all = await Promise.all(['a', 'b', 'c'].map(listen));
   const members = Object.fromEntries(all.flatMap((one) => Object.entries(one.members)));
   announceGroup(all[2]!.transport, { part: 'state', group: 'closed' }, systemClock)();

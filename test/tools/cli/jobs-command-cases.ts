@@ -94,7 +94,7 @@ export function testJobsCommands(start: () => Promise<JobsCliFixture>, { hasTabl
     expect(await lines('list', 'named', '--limit', '2')).toMatchObject([{ id: 'g' }, { state: 'waiting' }]);
   });
 
-  it('shows why jobs are waiting, and runs, cancels and clears them', async () => {
+  it('shows why jobs are waiting, and supports `run-now`, `cancel` and `clear`', async () => {
     await fixture.jobs.queue('held').addMany([...'abc'].map((id) => ({ id, input: id, key: 'k', delayMs: 3_600_000 })));
     await lines('run-now', 'held', 'a', 'b');
     const reasons = ['worker', 'key', 'delay'].map((waitsFor) => ({ waitsFor }));

@@ -40,7 +40,7 @@ it('`quorate jobs` pauses and resumes a queue', async () => {
   expect((await queue.counts()).isPaused).toBe(false);
 });
 
-it('`quorate jobs` retries and removes the specified jobs, and applies --limit across all states', async () => {
+it('`jobs retry` and `jobs remove` affect only the given jobs, and `jobs list` honours --limit', async () => {
   const queue = await mailWith('abcdefg');
   const worker = queue.work(() => Promise.reject(new Error('no address')));
   await Promise.allSettled([...'abcdefg'].map((id) => queue.result(id)));

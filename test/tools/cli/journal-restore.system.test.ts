@@ -53,7 +53,7 @@ describe('a truncated last segment', () => {
   const silent = { out() {}, error() {} };
 
   it.each(['journal', 'backup'])(
-    'is left untouched in a %s, and backed up only with --accept-truncated',
+    'a truncated %s can be backed up only with --accept-truncated, and is never modified',
     async (name) => {
       const root = await temporaryDirectory();
       await fillJournal(join(root, 'journal'));
@@ -90,7 +90,7 @@ describe('suggested next commands', () => {
   });
 
   it.each(['store', 'raft'])(
-    'suggests `cluster start` for each member only after restoring a store (group %s)',
+    'suggests `cluster start` commands only if the restored group is a store (group: %s)',
     async (group) => {
       const root = await temporaryDirectory();
       await fillJournal(join(root, 'journal'), group);

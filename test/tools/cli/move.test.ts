@@ -48,7 +48,7 @@ describe('jobs move', () => {
     expect([await old.counts(), await fresh.counts()]).toMatchObject([{ isPaused: false }, { isPaused: false }]);
   });
 
-  it('reports the jobs that cannot move, and keeps the jobs of a key together', async () => {
+  it('reports unmovable jobs, and also leaves behind the jobs that share their key', async () => {
     const { from, old, fresh, move, claim } = engines();
     await old.addMany([...jobsOf('ab', 'ann'), ...jobsOf('cd')]);
     await claim('first');
@@ -101,7 +101,7 @@ describe('jobs move', () => {
     expect([await old.counts(), await fresh.counts()]).toMatchObject([{ isPaused: true }, { isPaused: true }]);
   });
 
-  it('moves nothing if aborted, or if the target is the source or has lower fencing tokens', async () => {
+  it('moves no jobs when the move is aborted or the target is unsafe', async () => {
     const { from, old, fresh, move } = engines();
     await old.addMany(jobsOf('abc'));
     await expect(move({ target: from })).rejects.toThrow('names the engine that has the data');
@@ -124,7 +124,7 @@ describe('kv copy', () => {
       .map(({ key, text }) => `${key}=${text}`)
       .join(' ');
 
-  it('copies keys in write order, and overwrites a value only to raise a counter', async () => {
+  it('copies keys in write order, and keeps existing target values except lower id counters', async () => {
     const from = await storeWith({ z: '1', a: '2', m: '3', n: '4', 'ids/a': '10', 'ids/b': '10', 'ids/c': '10' });
     const to = await storeWith({ m: '3', n: '1', 'ids/a': '9', 'ids/b': '10', 'ids/c': '11' });
     const { counts, left, notes } = await copyKeys(from, to, true);
@@ -156,7 +156,7 @@ describe('kv copy', () => {
     },
   );
 
-  it('reports keys that change during the copy, and skips new keys that may have a session', async () => {
+  it('reports keys that change during the copy, and does not copy keys created meanwhile', async () => {
     const sessionKeys = vi.fn();
     const from = await storeWith({ a: '1', b: '1', c: '1' }, { sessionKeys });
     sessionKeys.mockImplementationOnce(() => from.put('new', '1').then(() => []));
@@ -171,7 +171,7 @@ describe('kv copy', () => {
     ['quorate', 10n ** 13n - 1n, 7],
     ['sqlite', 10n ** 13n + 1n, 7],
   ])(
-    'advances id counters past ids that a restore may have lost (%s at revision %s)',
+    'increases copied id counters if the source was restored from a backup (%s at revision %s)',
     async (name, revision, expected) => {
       const from = await storeWith({ 'ids/a': '7' }, { name });
       const { entries } = await from.list('');
@@ -182,7 +182,7 @@ describe('kv copy', () => {
     },
   );
 
-  it('rejects a copy to itself, to lower fencing tokens, or from an engine without `sessionKeys`', async () => {
+  it('rejects an unsafe target, and a source engine without `sessionKeys`', async () => {
     const from = await storeWith({ a: '1', b: '1' });
     await expect(copyKeys(from, await storeWith({ x: '' }), false)).rejects.toThrow('tokens would go back');
     await copyKeys(from, await storeWith({ x: '', y: '' }), false);

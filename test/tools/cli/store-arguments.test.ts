@@ -69,7 +69,7 @@ it.each([
   expect(() => parseStoreCommand(line.split(' '), { QUORATE_MEMBERS: 'a=a:1' })).toThrow(message);
 });
 
-it('`resolvePod` derives the id and the initial members, and keeps the secret file', async () => {
+it('`resolvePod` derives the member id and the initial members from the StatefulSet pod name', async () => {
   const call = parseStoreCommand(`${POD} app.test --secret-file s`.split(' '), {}) as StartCommand;
   expect(await resolvePod({ ...call, statefulSet: { ...call.statefulSet, pod: 'app-4' } })).toMatchObject({
     id: 'app-4',

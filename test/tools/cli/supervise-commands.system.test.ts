@@ -221,7 +221,7 @@ describe('quorate deploy', () => {
     if (end === 'SIGKILL') await supervise(config).said('b is ready');
   });
 
-  it('shows an options change in progress, and aborts it', async () => {
+  it('`status` shows a rollout of new options, and `abort` rolls it back', async () => {
     const { config } = configure({ gate: ['sh', '-c', 'exit 75'] });
     const { child, said } = supervise(config);
     await said('b is ready');
@@ -252,7 +252,7 @@ describe('quorate deploy', () => {
   });
 
   it.runIf(isThorough)(
-    'shows an upgrade as paused when the agent is killed, and resumes with the next agent',
+    'pauses an upgrade when the agent is killed, and resumes it when a new agent starts',
     async () => {
       const { config } = configure({ rollout: { canaryMs: 1500, settleMs: 0, watchMs: 0 } });
       const first = supervise(config);

@@ -5,7 +5,7 @@ import { eventText } from '../../../src/tools/cli/store/keys.js';
 import { escapeControls, withoutControlCodes } from '../../../src/tools/cli/terminal.js';
 import { table } from '../../../src/tools/cli/text.js';
 
-it('escapes control characters, line breaks and bidi overrides, and nothing else', () => {
+it('terminal output escapes only control characters, line breaks and bidi overrides', () => {
   expect(escapeControls('a\x1b[2J\x07\x7f\x9b\r\n\t\u202e\u2028')).toBe(
     String.raw`a\u001b[2J\u0007\u007f\u009b\r\n\t\u202e\u2028`,
   );

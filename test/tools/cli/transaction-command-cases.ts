@@ -53,7 +53,7 @@ export function transactionCommandCases(fixture: DatabaseFixture): void {
     ]);
   });
 
-  it('keeps a stuck transaction within --limit even if it is not the oldest', async () => {
+  it('prefers a stuck transaction to older transactions when --limit truncates the list', async () => {
     const { out } = await call('--limit', '1', '--json');
     expect(linesOf(out)).toMatchObject([{ id: 't2' }, { type: 'total' }]);
   });
@@ -82,7 +82,7 @@ export function transactionCommandCases(fixture: DatabaseFixture): void {
     expect(JSON.parse((await call('retry', 't3', '--json')).out)).toMatchObject({ changed: false });
   });
 
-  it('aborts a transaction with a reason, and says when nothing changes', async () => {
+  it('`abort` records the reason, and reports no change when repeated', async () => {
     expect((await call('abort', 't1', '--reason', 'it was a test')).out).toContain('done: it is aborting');
     expect(await store.get('t1')).toMatchObject({ state: 'aborting' });
     expect((await store.get('t1'))!.output).toContain('it was a test');

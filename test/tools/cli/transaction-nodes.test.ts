@@ -101,7 +101,7 @@ it.each([
   expect(error).toContain(why);
 });
 
-it('exits with 1 when a node does not return its report', async () => {
+it('`quorate transactions` exits with 1 when a node does not return its report', async () => {
   await using other = await listen('other');
   await using _noNode = new CommitOperator(other);
   const { code, out } = await quorate(...at, '--node', `other=${other.address!}`);
@@ -148,7 +148,7 @@ it('reports an unresponsive node in the JSON list and in the error from `abort`'
   expect((await quorate('abort', 't1', ...at, '--reason', 'test')).error).toContain('bank did not answer');
 });
 
-it("settles a transaction that is missing from a node's truncated report", async () => {
+it("`transactions commit` works on an in-doubt transaction that a node's truncated report omits", async () => {
   const decisions: string[] = [];
   await using a = await listen('a');
   await using node = await openInDoubt(a, decisions, 501);

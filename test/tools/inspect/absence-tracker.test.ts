@@ -28,7 +28,7 @@ it('the absence tracker emits no event for a member that is silent only during a
   expect(events).toEqual([]);
 });
 
-it('emits `member-back` only once a new leader has actually heard from the member', async () => {
+it('the absence tracker emits `member-back` only after a new leader hears from the member', async () => {
   const { clock, absences, during, events } = createTracker();
   await during(3500, () => ({ leader: null, ...silent() }));
   const [since, electedAt] = [absences.since(), clock.now()];
@@ -72,7 +72,7 @@ it.each([
   ['not-listening', false, ['member-away']],
   ['not-answering', true, ['member-away']],
 ])(
-  "after an election, given a member's problem %s and connected=%s, a follower emits %j",
+  'after an election, if a member had the problem %s and connected=%s, the tracker emits %j',
   async (reason, connected, expected) => {
     const { during, events } = createTracker([
       { id: 'b', connected: true },

@@ -33,7 +33,7 @@ it('reports a healthy cluster and how many members may fail', () => {
   expect(view.verdict).toBe('All is well, and 1 more member may fail.');
 });
 
-it('warns about clock skew but counts the member as healthy', () => {
+it("the cluster view warns about a member's clock skew but counts the member as healthy", () => {
   const problems = [{ member: 'c', reason: 'clock-differs', message: 'its clock is ahead', remedy: 'set it' }];
   const view = clusterViewOf('log', memberStatus('a', 'a', { problems }), [
     memberStatus('b', 'a'),
@@ -128,7 +128,7 @@ it('excludes a member that is receiving a snapshot from `mayFail`', () => {
   ]);
 });
 
-it('warns during a membership change', () => {
+it('the cluster view shows a warning during a membership change', () => {
   expect(clusterViewOf('log', memberStatus('a', 'a', { joint: true }), [])).toMatchObject({
     level: 'warning',
     mayFail: 0,
@@ -207,12 +207,12 @@ it('does not count half of the voters as a majority, even with a healthy learner
 it.each([
   ['b', 0],
   ['c', 1],
-])('a primary-backup cluster with a and b in sync and %s unavailable has `mayFail` %i', (gone, mayFail) => {
+])('with primary-backup members a and b in sync and member %s down, `mayFail` is %i', (gone, mayFail) => {
   const primary = { ...memberStatus('a', 'a', unreachable(gone)), inSync: { members: ['a', 'b'], mayFail: 1 } };
   expect(clusterViewOf('log', primary, [])).toMatchObject({ level: 'warning', mayFail });
 });
 
-it('warns on the page of a removed member even though the cluster is healthy', () => {
+it("a removed member's cluster view has the level `warning`, even if the cluster is healthy", () => {
   const removed = memberStatus('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
   expect(clusterViewOf('log', removed, [memberStatus('a', 'a')]).level).toBe('warning');
 });
@@ -240,7 +240,7 @@ it('excludes a member that is blocked by an oversized entry from `mayFail`', () 
   expect(clusterViewOf('log', memberStatus('a', 'a', { peers: [{ id: 'c', tooLargeIndex: 7 }] }), []).mayFail).toBe(0);
 });
 
-it("keeps only the valid times, peers and sizes from a member's status", () => {
+it("`readLogStatus` drops invalid timestamps and peers from a member's status", () => {
   const status = { id: 'a', members, peers: [{ id: 7 }, { id: 'b' }] };
   const awaySince = { b: 'lately', c: new Date(5000).toISOString() };
   expect(readLogStatus({ log: { status, awaySince, contents: { keys: 3, bytes: 9 } } }, 'log')).toMatchObject({

@@ -14,7 +14,7 @@ function withCommand(run: PartCommand['run'], args: PartCommand['args'] = {}): [
   return [inspect({ part }, { token, clock, onCommand: (record) => records.push(record) }), records];
 }
 
-it('records the user, arguments, time and outcome of a command', async () => {
+it('`inspect` records the user, arguments, time and outcome of each command', async () => {
   const [inspection, records] = withCommand(({ to }) => ({ leader: to }), { to: { type: 'text', description: 'who' } });
   const { status, json } = await command(inspection, 'part/act', { to: 'b' });
   const record = {

@@ -30,7 +30,7 @@ async function follow(inspection: Inspection, headers = {}): Promise<ReadableStr
   return response.body!.pipeThrough(new TextDecoderStream()).getReader();
 }
 
-it('replays missed events and then streams new events', async () => {
+it('the event stream replays missed events and then sends new events', async () => {
   const { part, tell } = emittingPart();
   const { clock } = new VirtualTime();
   const inspection = inspect({ part }, { clock });
@@ -53,7 +53,7 @@ it('returns all retained events when Last-Event-ID is from before a restart', as
   expect((await ask(inspection, '/events', { headers: { 'last-event-id': '900' } })).json).toMatchObject([{ id: 1 }]);
 });
 
-it('sends a keep-alive comment after 15 seconds', async () => {
+it('the event stream sends a keep-alive comment after 15 seconds', async () => {
   const { clock } = new VirtualTime();
   const reader = await follow(inspect({ part: emittingPart().part }, { clock }));
   await reader.read();
@@ -80,7 +80,7 @@ it('retains only the latest MAX_RETAINED_EVENTS events', async () => {
   expect([events.length, events[0].id]).toEqual([MAX_RETAINED_EVENTS, 2]);
 });
 
-it("closes a slow reader's stream without skipping events, so that it can resume", async () => {
+it('the event stream disconnects a slow reader instead of skipping events', async () => {
   const { part, tell } = emittingPart();
   const inspection = inspect({ part });
   const slow = await follow(inspection);

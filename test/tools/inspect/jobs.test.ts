@@ -56,7 +56,7 @@ describe('jobs status', () => {
     expect(verdict).toEqual({ level: 'warning', verdict: sentences });
   });
 
-  it('is capped at 50 queues, 50 dead letters (10 per queue) and 2,000 characters per string', async () => {
+  it('limits the number of queues and dead letters, and truncates long strings', async () => {
     const scene = new InspectedQueues();
     const inputs = Array.from({ length: 11 }, () => 'x'.repeat(3000));
     await scene.addDeadJobs('z0', inputs, new Error('y'.repeat(3000)));

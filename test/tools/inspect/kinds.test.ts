@@ -74,7 +74,7 @@ it("/cluster includes a store replica and the status of the member's other inspe
   expect(json[0].members[0].parts.locks.status).toEqual({ locks: [], services: [] });
 });
 
-it('shows lock owners, waiter counts and registered services', async () => {
+it('the coordination status shows lock owners, waiter counts and registered services', async () => {
   const store = memoryStore();
   onTestFinished(() => store.close());
   const held = await new Mutex(store, 'reports', { owner: 'ann' }).lock();
@@ -125,7 +125,7 @@ it('shows a `Membership` with its members, and runs the `leave` command', async 
   expect(group.member('a')?.state).toBe('left');
 });
 
-it('drains and resumes servers of balancedFetch', async () => {
+it('inspection commands drain and resume the servers of a `balancedFetch`', async () => {
   const api = balancedFetch({ servers: ['http://10.0.0.1:8080', 'http://10.0.0.2:8080'] });
   onTestFinished(() => api.close());
   const inspection = open({ api });
@@ -140,7 +140,7 @@ it('drains and resumes servers of balancedFetch', async () => {
   expect(api.status().map(({ state }) => state)).toEqual(['up', 'up']);
 });
 
-it('changes the weights of a balancer, adds servers and removes them', async () => {
+it('inspection commands add, remove and reweight the servers of a balancer', async () => {
   const inspection = open({ servers: balancerPart(new RoundRobin(['a', 'b'])) });
   await command(inspection, 'servers/set-weight', { server: 'a', weight: 0 });
   await command(inspection, 'servers/add-server', { server: 'c' });
@@ -166,7 +166,7 @@ it("shows a coordinator's transactions and forwards operator commands to it", as
   expect(json).toMatchObject({ outcome: 'failed', error: { code: 'unknown-transaction' } });
 });
 
-it('retries, aborts and settles the specified transaction', async () => {
+it('inspection commands retry, abort and settle the specified transaction', async () => {
   const operator = { retry: vi.fn(), abort: vi.fn(), settle: vi.fn() };
   const sagas = { status: () => ({}), operator };
   const inspection = open({ sagas });
@@ -243,7 +243,7 @@ describe('a custom log', () => {
     return Object.assign(new EventEmitter(), methods, { status: () => now });
   }
 
-  it('receives membership changes, except the removal of an unknown member', async () => {
+  it('forwards `add-member` and `remove-member`, but rejects the removal of an unknown member', async () => {
     const node = logWith({});
     const inspection = open({ node });
     await command(inspection, 'node/add-member', { id: 'c', role: 'learner' });
@@ -306,7 +306,7 @@ describe('a custom log', () => {
     expect(Object.keys(commands).filter((name) => commands[name]!.isAvailable?.() !== false)).toEqual(names);
   });
 
-  it('forwards events until unsubscribed, and rethrows only a fatal error', () => {
+  it('emits inspection events until unsubscribed, and rethrows the error of a `failed` event', () => {
     const node = logWith({});
     const names: string[] = [];
     const end = partOf(node, { unheard: undefined }).events!(({ name }) => names.push(name));
@@ -330,7 +330,7 @@ describe('a custom log', () => {
   });
 });
 
-it('isolates a part whose status throws, and rejects a command with invalid JSON', async () => {
+it("/status still shows the other components when one component's `status()` throws", async () => {
   const run = vi.fn();
   const fine = { status: () => 1, commands: { go: { description: 'Goes.', run } } };
   const inspection = open({ broken: { status: (): unknown => JSON.parse('{') }, fine });
@@ -349,7 +349,7 @@ it.each([{ path: '/cluster/' }, { metrics: {} }, { transport: {} }])(
   },
 );
 
-it('shows a service whose entry is not JSON', async () => {
+it('the coordination status lists a registered service even if its entry is not JSON', async () => {
   await using store = memoryStore();
   await store.put('services/shop/1', 'plain');
   expect(await coordinationPart(store).status()).toMatchObject({ services: [{ service: 'shop', text: 'plain' }] });
@@ -359,7 +359,7 @@ it("a fleet's health verdict is null until the fleet has read its store", () => 
   expect(supervisorKind.extend({ status: () => null, deploy() {} }, new VirtualClock())!.verdict!()).toBeNull();
 });
 
-it('a membership part lists up to 500 members, reports failures, and fails liveness when broken', () => {
+it('an inspected `Membership` lists up to 500 members and reports failures', () => {
   const methods = { join() {}, leave() {}, setMetadata() {}, members: () => Array(501).fill({}) };
   const group = Object.assign(new EventEmitter(), methods, { status: () => ({ failed: new Error('broken') }) });
   const part = membershipKind.extend(group, new VirtualClock())!;

@@ -49,7 +49,7 @@ it("every member's cluster view includes the status reported by each member", as
   }
 });
 
-it('shows a new leader immediately, without a stale cache', async () => {
+it('/cluster shows the new leader immediately after a failover', async () => {
   const { cluster, inspections } = await start();
   const old = cluster.leader!.transport.id;
   const [other] = [...inspections.keys()].filter((id) => id !== old);
@@ -110,7 +110,7 @@ it('requires `force` to remove a member that is needed for the majority', async 
   expect(member.status().members).not.toContain(id);
 });
 
-it('proxies requests to another member, which does its own authorization', async () => {
+it('/members/<id> proxies a request to that member, which checks authorization itself', async () => {
   const { cluster, inspections } = await start();
   const { json } = await cluster.settled(ask(inspections.get('a')!, '/members/c/status/member'));
   expect(json).toMatchObject(JSON.parse(JSON.stringify(toJson({ id: 'c', term: cluster.leader!.status().term }))));

@@ -19,7 +19,7 @@ async function open(options?: OpenInspectionOptions): Promise<string> {
   return inspection.url;
 }
 
-it('listens on loopback by default, and adds a `process` part', async () => {
+it('the inspection server listens on loopback by default, and adds a `process` part', async () => {
   const url = await open();
   expect(url).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/$/);
   const { parts } = (await (await fetch(`${url}status`)).json()) as { parts: Record<string, Part> };
@@ -56,7 +56,7 @@ it('rejects with `address-in-use` and a hint when the port is taken', async () =
   });
 });
 
-it('closes without waiting for open event streams', async () => {
+it('the inspection server closes without waiting for open event streams', async () => {
   const inspection = await openInspection({ part });
   const { body } = await fetch(`${inspection.url}events`, { headers: { accept: 'text/event-stream' } });
   const reader = body!.getReader();

@@ -299,7 +299,7 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
     await page.waitForSelector('dialog[open]');
   });
 
-  it.runIf(isThorough)('polls less often after a healthy minute, and speeds up again on a warning', async () => {
+  it.runIf(isThorough)('polls less often after a minute without problems, and more often after a warning', async () => {
     let level: 'well' | 'warning' = 'well';
     const { url } = await open({
       part: { status: () => ({}), verdict: () => ({ level, verdict: `It is ${level}.` }) },

@@ -44,11 +44,14 @@ it.each([
   ['c', 401, [0, 0, 0]],
   ['d', 502, [0, 0, 0]],
   ['b/members/a', 405, [0, 0, 0]],
-])('a command sent to /members/%s returns %i, with run counts %j on a, b and c', async (member, status, runs) => {
-  const { a, b, c } = cluster();
-  expect((await ask(a, `/members/${member}/commands/log/act`, POST)).status).toBe(status);
-  expect([a, b, c].map(({ run }) => run.mock.calls.length)).toEqual(runs);
-});
+])(
+  'a command sent to /members/%s returns %i, and runs %j times on members a, b and c',
+  async (member, status, runs) => {
+    const { a, b, c } = cluster();
+    expect((await ask(a, `/members/${member}/commands/log/act`, POST)).status).toBe(status);
+    expect([a, b, c].map(({ run }) => run.mock.calls.length)).toEqual(runs);
+  },
+);
 
 it.each([
   [59_000, 200, 'done'],
@@ -113,7 +116,7 @@ it('`inspect` defaults to the first transport found among its parts', async () =
 it.each([
   ['a', 200, 1],
   ['b', 404, 0],
-])('without a transport, a request to member a for /members/%s returns status %i', async (member, status, runs) => {
+])('without a transport, /members/%s returns status %i when the local member is "a"', async (member, status, runs) => {
   const run = vi.fn();
   const log = { status: () => ({ id: 'a' }), commands: { act: { description: 'Acts.', run } } };
   const inspection = inspect({ other: { status: () => null }, log }, { token: TOKEN, clock: new VirtualClock() });

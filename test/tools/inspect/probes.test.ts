@@ -54,7 +54,7 @@ it('fails startup and liveness with the reason when a part cannot be opened', as
   }
 });
 
-it("times out a check after 900 ms, before an orchestrator's probe would", async () => {
+it('a health probe times out a check after 900 ms', async () => {
   const time = new VirtualTime();
   const checks = { ready: () => new Promise<void>(() => {}) };
   const inspection = inspect({ part: { ...part, checks } }, { clock: time.clock });

@@ -72,7 +72,7 @@ describe('inspecting Streams', () => {
     expect(await scene.readStatus(inspection)).toMatchObject({ verdict: { level: 'down' } });
   });
 
-  it('pauses, resumes and seeks a group given the token, and creates nothing for a misspelt name', async () => {
+  it('`pause`, `resume` and `seek` control an existing consumer group, and require the token', async () => {
     const scene = new InspectedStreams();
     const [inspection, group] = [
       scene.open({ part: scene.streams }, { token: TOKEN }),
@@ -108,7 +108,7 @@ it('an inspected consumer supports `replay-dead`, and shows a warning after a on
   expect(await scene.readStatus(inspection)).toMatchObject({ kind: 'consumer', verdict: { verdict } });
 });
 
-it('shows shards per member, and warns about unowned shards', async () => {
+it("the shard status lists each member's shards, and warns about unowned shards", async () => {
   const scene = new InspectedStreams();
   const store = memoryStore({ clock: scene.clock });
   const part = await openShards(store, { name: 'rooms', count: 4, owns: false });

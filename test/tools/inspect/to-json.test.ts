@@ -35,11 +35,11 @@ it('replaces circular references but keeps repeated references', () => {
   expect(toJson(value)).toEqual({ first: { a: 1 }, second: { a: 1 }, itself: '…' });
 });
 
-it('truncates an array after 100,000 values', () => {
+it('`toJson` truncates an array after 100,000 values', () => {
   const json = toJson(Array.from({ length: 200_000 }, (_, i) => i)) as unknown[];
   expect([json.length, json.at(-1)]).toEqual([100_000, '…']);
 });
 
-it('omits the remaining keys after 100,000 values', () => {
+it("`toJson` omits an object's remaining keys after 100,000 values", () => {
   expect(Object.keys(toJson({ large: Array(100_000).fill(0), late: 1 })!)).toEqual(['large']);
 });

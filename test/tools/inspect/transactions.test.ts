@@ -23,7 +23,7 @@ describe('transaction operator', () => {
     ['committing', true],
     ['aborting', false],
     ['committed', false],
-  ] as const)('includes `waits` for a saga in state %s: %s', async (state, isShown) => {
+  ] as const)('for a saga in state %s, the presence of `waits` in the `get` result is %s', async (state, isShown) => {
     const { operator, store } = await waitingSagas();
     await store.update('order-0', 1, { state });
     expect('waits' in (await operator.get('order-0'))!).toBe(isShown);
@@ -93,7 +93,7 @@ describe('the metrics of a coordinator', () => {
   it.each([
     [9, 10_000],
     [100_000, 100_000],
-  ])('caches a count of %i transactions for %i ms, and drops it if the refresh fails', async (open, ms) => {
+  ])('with %i open transactions, caches the count for %i ms and drops it if the refresh fails', async (open, ms) => {
     const { clock, count, read } = await start(open);
     count.mockRejectedValue(new Error('down'));
     await clock.run(ms - 1);

@@ -155,7 +155,7 @@ describe('tracing a request', () => {
     expect(traces.paths('handler')).toEqual(['checkout > request calls > serve calls > handler']);
   });
 
-  it('ignores an ended span that lingers in the context, as it does in timers', async () => {
+  it('creates no request span when the active parent span has already ended', async () => {
     const traces = new Traces();
     const requests = asking(() => traces.within('handler', async () => 1));
     const ended = await traces.within('checkout', async () => api.context.active());

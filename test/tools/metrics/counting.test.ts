@@ -36,7 +36,7 @@ it.each(['its signal', 'a closed engine'])(
   },
 );
 
-it('drops stale counts after a long process freeze', async () => {
+it('background counting discards stale counts after a long process freeze', async () => {
   const { clock, read } = await startCounting();
   clock.advance(40_067);
   expect(read()).toEqual({ at: 0, ageMs: 40_070 });

@@ -48,7 +48,7 @@ describe('jobMetrics', () => {
     expect(linesOf(metrics)).toContain('quorate_jobs_paused{queue="mail"} 1');
   });
 
-  it('counts the failed jobs among many cancelled ones, until they are retried', async () => {
+  it('`quorate_jobs_failed` counts a failed job until it is retried, and excludes cancelled jobs', async () => {
     const scene = new QueuesFixture();
     await using jobs = memoryJobs();
     const mail = jobs.queue('mail');

@@ -257,7 +257,7 @@ describe('collector output', () => {
     expect([lines, errors]).toEqual([['b 1'], [expect.stringContaining(`${name} is `)]]);
   });
 
-  it('reports an error when the source or rows are a promise, or a row has too few labels', () => {
+  it('reports an error when a collector returns a promise or a row with too few labels', () => {
     const rejected = (): never => Promise.reject(new Error('broken')) as never;
     expect(scrape([gauge('a', 'A.', () => null)], OPEN, rejected).errors).toEqual([expect.stringContaining('promise')]);
     expect(scrape([gauge('a', 'A.', ['p'], rejected)]).errors).toEqual([expect.stringContaining('promise')]);
@@ -322,7 +322,7 @@ it('adding a collector does not rescan the existing collectors', () => {
   expect(looks).toBe(0);
 });
 
-it('removing a collector frees only its own labels, and only once', () => {
+it("calling a collector's remove function twice does not remove any other collector", () => {
   const metrics = new Metrics();
   const [remove] = ['a', 'b', 'c'].map((queue) => metrics.add(jobs(1), { queue }));
   remove!();

@@ -90,7 +90,7 @@ class Host {
 }
 
 describe('an agent', () => {
-  it('restarts a program exactly after its backoff, and notifies only current listeners', async () => {
+  it('restarts a crashed program as soon as its backoff ends, and emits events for the restart', async () => {
     const host = new Host();
     const agent = await host.begin({ waits: { atOnce: 0, firstMs: 130 } });
     const messages: string[] = [];
@@ -136,7 +136,7 @@ describe('an agent', () => {
     expect(['session.json', 'changes.json'].filter((file) => existsSync(join(host.directory, file)))).toEqual([]);
   });
 
-  it('`leave` during `close` resolves the close and keeps the state for the next agent', async () => {
+  it('calling `leave` resolves a pending `close` and keeps the state file for the next agent', async () => {
     const host = new Host();
     const agent = await host.begin();
     const closed = vi.fn();
@@ -252,27 +252,27 @@ describe('a restarted agent', () => {
     expect(await host.steps(0)).toBe('+b:old1');
   });
 
-  it.each(['has', 'has lost'])('applies new options one program at a time if it %s the old options', async (how) => {
-    const host = new Host();
-    await host.begin();
-    if (how === 'has lost') writeFileSync(join(host.directory, 'changes.json'), 'null');
-    await host.open({ programs: programsOf('abc', 'new') });
-    expect([await host.steps(300), await host.steps()]).toEqual(['-a +a:new1', '-b +b:new1 -c +c:new1']);
-  });
-
-  it.each(['runs', 'has finished'])(
-    'starts the stored version of a job that %s at a different version',
+  it.each(['has', 'has lost'])(
+    'rolls out new options one program at a time when the agent %s the old options',
     async (how) => {
       const host = new Host();
-      const programs = programsOf('j', 'job', { restart: 'temporary' });
-      await host.begin({ programs });
-      if (how === 'has finished') host.exit('j', 0);
-      await host.steps(0);
-      writeFileSync(join(host.directory, 'versions.json'), JSON.stringify({ versions: { j: '2' }, rollout: null }));
-      await host.open({ programs });
-      expect(await host.steps(50)).toContain('+j:job2');
+      await host.begin();
+      if (how === 'has lost') writeFileSync(join(host.directory, 'changes.json'), 'null');
+      await host.open({ programs: programsOf('abc', 'new') });
+      expect([await host.steps(300), await host.steps()]).toEqual(['-a +a:new1', '-b +b:new1 -c +c:new1']);
     },
   );
+
+  it.each(['runs', 'has finished'])('reruns a job that %s when the stored version has changed', async (how) => {
+    const host = new Host();
+    const programs = programsOf('j', 'job', { restart: 'temporary' });
+    await host.begin({ programs });
+    if (how === 'has finished') host.exit('j', 0);
+    await host.steps(0);
+    writeFileSync(join(host.directory, 'versions.json'), JSON.stringify({ versions: { j: '2' }, rollout: null }));
+    await host.open({ programs });
+    expect(await host.steps(50)).toContain('+j:job2');
+  });
 
   it('waits for the ready URLs to respond before applying new options', async () => {
     const host = new Host();

@@ -127,7 +127,7 @@ describe('an agent without running processes', () => {
   });
 
   it.each(['close', 'leave'] as const)(
-    'appears stopped to a client after `%s`, although its process is still alive',
+    'is reported as stopped by `AgentClient` after `%s`, even while the process is alive',
     async (end) => {
       const options = versioned();
       const agent = await agents.open(options);
@@ -141,7 +141,7 @@ describe('an agent without running processes', () => {
     },
   );
 
-  it('serves client requests, and never sees a request that was aborted', async () => {
+  it('handles `AgentClient` requests, except those that the client has aborted', async () => {
     const options = versioned();
     const agent = await agents.open(options);
     agent.setPrograms({});

@@ -67,13 +67,13 @@ it.each([
   expect(next.rollout).toMatchObject({ to: '2', from: { a: base, b: base, c: base } });
 });
 
-it('a change is not confirmed while all its members are unavailable', () => {
+it('`confirmChange` leaves a rollout unconfirmed while all members are unavailable', () => {
   const record = withTarget(FIRST, NEW, members());
   const away = members().map((member) => ({ ...member, isAway: true }));
   expect(confirmChange(record, away)).toBe(record);
 });
 
-it('retrying a reverted change includes already updated members and keeps their rollback target', () => {
+it('retrying a reverted change keeps the original rollback target of members already updated', () => {
   const begun = withTarget(FIRST, NEW, members());
   const record = { ...begun, versions: { a: '1' }, rollout: { ...begun.rollout!, phase: 'reverted' as const } };
   expect(withTarget(record, NEW, members())).toMatchObject({

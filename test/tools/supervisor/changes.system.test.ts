@@ -83,7 +83,7 @@ describe('changing program options', () => {
     expect(onError.mock.calls).toMatchObject([[{ code: 'change-undone', message: /a ended 2 times/ }]]);
   });
 
-  it('rolls back after an agent restart, from an owner-only file that `close` deletes', async () => {
+  it('can roll back to the saved options after the agent restarts', async () => {
     const { open, programs, starts, directory } = setUpPrograms({ gate: () => 'unknown', onError: () => {} });
     const first = await open({ programs: programs('old') });
     await first.ready();
@@ -97,21 +97,24 @@ describe('changing program options', () => {
     expect(existsSync(join(directory, 'changes.json'))).toBe(false);
   });
 
-  it.each(['this', 'an older'])('starts with a canary after taking over from an agent of %s release', async (of) => {
-    const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
-    onTestFinished(() => server.close().closeAllConnections());
-    await once(server, 'listening');
-    const own = { ready: `http://127.0.0.1:${(server.address() as AddressInfo).port}/` };
-    const { open, programs, starts, fewest, directory } = setUpPrograms({ gate: () => 'unknown' });
-    const first = await open({ programs: programs('old', own) });
-    await first.ready();
-    await first.leave();
-    if (of !== 'this') rmSync(join(directory, 'changes.json'));
-    const second = await open({ programs: programs('new', own) });
-    await expect.poll(() => second.status().change?.waitsFor).toContain('the gate');
-    await expect.poll(starts).toEqual(['a new']);
-    expect([statusOf(second, 'b').run, fewest()]).toEqual([expect.stringContaining('/b/1-'), 2]);
-  });
+  it.each(['this', 'an older'])(
+    'restarts only the canary at first when the previous agent ran %s release',
+    async (of) => {
+      const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
+      onTestFinished(() => server.close().closeAllConnections());
+      await once(server, 'listening');
+      const own = { ready: `http://127.0.0.1:${(server.address() as AddressInfo).port}/` };
+      const { open, programs, starts, fewest, directory } = setUpPrograms({ gate: () => 'unknown' });
+      const first = await open({ programs: programs('old', own) });
+      await first.ready();
+      await first.leave();
+      if (of !== 'this') rmSync(join(directory, 'changes.json'));
+      const second = await open({ programs: programs('new', own) });
+      await expect.poll(() => second.status().change?.waitsFor).toContain('the gate');
+      await expect.poll(starts).toEqual(['a new']);
+      expect([statusOf(second, 'b').run, fewest()]).toEqual([expect.stringContaining('/b/1-'), 2]);
+    },
+  );
 
   it('restarts the programs one at a time when a new agent has a different initial version', async () => {
     const versions = agents.folder();
@@ -145,7 +148,7 @@ describe('a plan that restarts programs', () => {
     expect([scene.starts, [...asked]]).toEqual([['a new 7', 'a old 1'], ['7']]);
   });
 
-  it('supersedes a change in progress, and rolls back to the last plan that all hosts ran', async () => {
+  it('rolls back to the last fully applied plan, not to the unfinished plan that it replaced', async () => {
     const scene = new FleetChangeFixture();
     await scene.begin();
     await scene.plan('new', 3000);

@@ -38,7 +38,7 @@ it('a corrupt plan is not echoed in the error, and can be replaced', async () =>
   expect(scene.runs.size).toBe(3);
 });
 
-it("a newer agent applies a change when the controller's release does not support changes", async () => {
+it('a newer agent rolls out new options when the elected controller is too old to do so', async () => {
   const scene = new FleetChangeFixture({ rollout: { canaryMs: 0 } });
   const grant = await scene.settled(new Election(scene.store, 'fleet-shop', { owner: 'a' }).campaign());
   const old = { programs: [{ name: 'web', state: 'ready', version: '1', ends: 0 }], controls: {} };

@@ -125,7 +125,7 @@ it('`notifySupervisor` collapses a multi-line status into one line', () => {
   expect(parseNotice(readFileSync(path, 'utf8'))).toEqual({ ready: false, leader: false, status: 'waits for READY=1' });
 });
 
-it('output is emptied even if it cannot be copied', () => {
+it('`limitOutput` empties the output file even if copying it to `output.old` fails', () => {
   const run = agents.folder();
   writeFileSync(join(run, 'output'), 'first');
   symlinkSync(join(run, 'none/output'), join(run, 'output.old'));

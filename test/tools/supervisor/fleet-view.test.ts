@@ -50,13 +50,13 @@ it.each<[string, Partial<HostProgram>, object]>([
   expect(membersOf(viewWith(overrides)).find(({ name }) => name === 'b/db')).toMatchObject(expected);
 });
 
-it('lists an unreported program as missing, but sets `isAway` only if its host is absent', () => {
+it('a planned program with no status is `missing`, and also `isAway` if its host is absent', () => {
   const view = viewWith({ name: 'other', version: '2' });
   expect(statusOf(view).missing).toEqual(['c/web', 'b/db', 'c/db', 'c/mail']);
   expect(membersOf(view).flatMap(({ name, isAway }) => (isAway ? name : []))).toEqual(['c/web', 'c/db', 'c/mail']);
 });
 
-it('a member keeps its old options until the rollout reaches it, then is unready until updated', () => {
+it('a fleet member gets new options only in its turn, and is unready until it reports using them', () => {
   const planned = (cwd: string, planRevision: bigint, before: FleetView): FleetView => {
     const plan = { programs: { web: { command: ['run'], cwd, hosts: ['a', 'b'] } }, version: '1' };
     const view = { ...before, plan, planRevision };

@@ -83,7 +83,7 @@ describe('a fleet', () => {
     await expect.poll(() => phaseOf(fleet)).toBe('done');
   });
 
-  it('gives the deployed version to a host that gets a program later', async () => {
+  it('starts the deployed version on a host that is added to the plan later', async () => {
     const { fleet, hosts } = await open();
     await fleet.set({ programs: { web: { ...program, hosts: ['h1'] } }, version: '1' });
     await expect.poll(() => hosts.h2!.agent.status().programs).toEqual([]);

@@ -67,7 +67,7 @@ describe('a fleet', () => {
     expect([scene.running['c'], scene.errors]).toEqual([{ web: '1.1' }, []]);
   });
 
-  it('accepts a repeated deploy, but rejects a competing deploy and an abort with no rollout', async () => {
+  it('accepts a repeated deploy of the same version during a rollout, but rejects another version', async () => {
     const scene = new FleetFixture({ gate: () => 'unknown' });
     scene.join('a');
     expect(await scene.rejection(scene.fleet.deploy('2'))).toMatchObject({ code: 'no-versions' });
@@ -184,7 +184,7 @@ it('a member reports which jobs have finished, and which programs lead', async (
 describe('a deploy with a URL', () => {
   const source = { url: 'http://127.0.0.1/shop.tgz', sha256: 'a'.repeat(64) };
 
-  it('downloads once per planned host, and a host added later downloads before starting programs', async () => {
+  it('downloads the version on each host in the plan, including hosts added later', async () => {
     const scene = new FleetFixture();
     const hosts = ['a', 'b', 'unplanned'].map((host) => scene.join(host));
     await scene.plan('a', 'b');
@@ -214,7 +214,7 @@ describe('a deploy with a URL', () => {
     });
   });
 
-  it('waits for a slow download, and on failure cancels the others and starts no upgrade', async () => {
+  it("cancels the other downloads and starts no upgrade when one host's download fails", async () => {
     const scene = new FleetFixture();
     scene.join('a');
     scene
@@ -241,7 +241,7 @@ describe('a deploy with a URL', () => {
   });
 });
 
-it('a deploy supersedes an upgrade in its watch period, and rolls back to that version', async () => {
+it('aborting a second deploy rolls back to the first, even if the first was still being monitored', async () => {
   const scene = new FleetFixture({ rollout: {} });
   scene.join('a');
   await scene.plan('a');

@@ -54,7 +54,7 @@ describe('processTreeOf', () => {
     ['includes the process group of a running leader', [leader, child], [0, 1]],
     ['includes the group of a dead leader if a member has the environment marker', [child, marked], [1, 2]],
     [
-      "includes a marked process in another group, without trusting the dead leader's group",
+      'finds a process by its environment marker, and ignores the process group of a dead leader',
       [child, { ...marked, group: 2 }],
       [2],
     ],

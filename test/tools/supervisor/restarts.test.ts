@@ -47,7 +47,7 @@ describe('OTP-style restart intensity', () => {
     { restarts: 3, seconds: 10, exits: [0, 3, 6, 9], ends: 9 },
     { restarts: 3, seconds: 10, exits: [0, 3, 6, 11, 12], ends: 12 },
   ])(
-    'with $restarts restarts per $seconds s, exits at $exits exceed the limit at $ends',
+    'a limit of $restarts per $seconds s is exceeded at time $ends by exits at times $exits',
     ({ restarts, seconds, exits, ends }) => {
       const intensity = new Intensity({ restarts, withinMs: seconds * 1000 });
       expect(exits.find((at) => intensity.isExceededAt(at * 1000))).toBe(ends);
@@ -230,7 +230,7 @@ describe('Supervision', () => {
 });
 
 describe('recovering supervised programs', () => {
-  it('after a takeover, starts a failed program but not a running program or a finished job', () => {
+  it('after an agent takeover, restarts only the programs that had failed', () => {
     const supervision = new Supervision({ strategy: 'one', waits: () => 0, resetMs: 1000, giveUp: undefined });
     supervision.set(
       ['runs', 'done', 'failed'].map((name) => ({ name, restart: 'transient' })),

@@ -58,15 +58,18 @@ it('good gate results do not cancel out an earlier bad result', () => {
 it.each([
   ['is stuck', 'bc', 'back', true],
   ['ends', '', 'reverted', false],
-])('a rollback %s after readyMs if a member stays unready and %j are left', (_, left, phase, isStuck) => {
-  const rollout = begin();
-  rollout.rollBack('aborted', 1000);
-  const states = [1299, 1300].map((now) => {
-    rollout.next(members(left, 'a'), now);
-    return [rollout.record.phase, rollout.isStuckAt(now)];
-  });
-  expect(states).toEqual([
-    ['back', false],
-    [phase, isStuck],
-  ]);
-});
+])(
+  'a rollback %s when a member is still unready after `readyMs` (remaining members: %j)',
+  (_, left, phase, isStuck) => {
+    const rollout = begin();
+    rollout.rollBack('aborted', 1000);
+    const states = [1299, 1300].map((now) => {
+      rollout.next(members(left, 'a'), now);
+      return [rollout.record.phase, rollout.isStuckAt(now)];
+    });
+    expect(states).toEqual([
+      ['back', false],
+      [phase, isStuck],
+    ]);
+  },
+);

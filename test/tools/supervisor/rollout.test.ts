@@ -277,7 +277,7 @@ describe('maxUnavailable', () => {
     [2, 'a cd ef g b'],
     ['30%', 'a cd ef g b'],
     ['100%', 'a cde fg b'],
-  ] as const)('set to %s, upgrades the canary and the leader alone and keeps a majority: %s', (most, steps) => {
+  ] as const)('a value of %s upgrades the members in the batches "%s"', (most, steps) => {
     expect(stepsOf(trialOf('defg', most))).toBe(steps);
   });
 
@@ -293,7 +293,7 @@ describe('maxUnavailable', () => {
     expect(stepsOf(trial)).toBe('a c d e f b');
   });
 
-  it('also limits batches of members that are already unready', () => {
+  it('limits the batch size even when the members to upgrade are already unready', () => {
     const trial = trialOf('defg', 2);
     for (const name of 'cdef') trial.change(name, { isReady: false });
     expect(stepsOf(trial)).toBe('c de fa g b');

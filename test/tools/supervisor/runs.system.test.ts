@@ -81,7 +81,7 @@ describe('a supervised program', () => {
     expect(outputOf(directory)).toBe('OTHER\n');
   });
 
-  it('has no leftover processes from before a reboot', async () => {
+  it('`processTreeOf` finds no processes when the recorded boot id differs', async () => {
     const program = supervised({});
     await start(program);
     const id = program.run!.id!;

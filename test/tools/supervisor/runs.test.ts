@@ -26,14 +26,14 @@ it('a run captures stdout, stderr and the exit code, and kills leftover processe
 it.each([
   [60_000, 'SIGTERM'],
   [0, 'SIGKILL'],
-])('a run with stopMs %i that is stopped during startup is killed by %s', async (stopMs, signal) => {
+])('with `stopMs` %i, stopping a program during startup kills it with %s', async (stopMs, signal) => {
   const run = start('exec sleep 20', stopMs);
   run.stop();
   expect([await run.ended(), run.wasStopped]).toEqual([{ code: null, signal }, true]);
   expect(await Run.adopt(run.directory, systemClock, 0)).toBe('ended');
 });
 
-it('a process resumes after `suspendDuring` throws, and is identified by pid, start time and boot id', async () => {
+it('`suspendDuring` resumes the process even if its callback throws', async () => {
   const run = start('exec sleep 20', 0);
   const ended = run.ended();
   agents.onEnd(async () => {
@@ -52,7 +52,7 @@ it('a process resumes after `suspendDuring` throws, and is identified by pid, st
   expect([id, { ...id, startTicks: '1' }, { ...id, boot: 'other' }].map(isAlive)).toEqual([true, false, false]);
 });
 
-it('does not start a program in a run folder that the next agent has claimed', async () => {
+it('a program is not launched in a run folder that `Run.adopt` has already claimed', async () => {
   const directory = agents.folder();
   expect(await Run.adopt(directory, systemClock, 0)).toBe('none');
   expect((await start('exit 0', 0, directory).ended()).error).toContain('was not started');

@@ -48,20 +48,23 @@ const sent = (signal: string, pids: readonly number[]) => pids.map((pid) => [pid
 it.each([
   ['S', [A, B, C]],
   ['Z', [B, C]],
-])('sends SIGTERM once, then SIGKILL after `stopMs`, with the group leader in state %s', async (state, killed) => {
-  const { directory, states, kill, claim, clock } = mockSystem();
-  claim();
-  const run = (await Run.adopt(directory, clock, 1000)) as Run;
-  run.stop();
-  states.set(A, state);
-  await clock.run(999);
-  run.stop();
-  expect(kill.mock.calls.splice(0)).toEqual(sent('SIGTERM', [A, B, C]));
-  await clock.run(100);
-  expect(kill.mock.calls).toEqual(sent('SIGKILL', killed));
-});
+])(
+  '`Run.stop` sends SIGTERM once, then SIGKILL after `stopMs` (process group leader state: %s)',
+  async (state, killed) => {
+    const { directory, states, kill, claim, clock } = mockSystem();
+    claim();
+    const run = (await Run.adopt(directory, clock, 1000)) as Run;
+    run.stop();
+    states.set(A, state);
+    await clock.run(999);
+    run.stop();
+    expect(kill.mock.calls.splice(0)).toEqual(sent('SIGTERM', [A, B, C]));
+    await clock.run(100);
+    expect(kill.mock.calls).toEqual(sent('SIGKILL', killed));
+  },
+);
 
-it('an adopted run ends with an unknown code once its leader and all children are gone', async () => {
+it('an adopted run ends with a null exit code once all of its processes have exited', async () => {
   const { directory, states, kill, claim, clock } = mockSystem();
   claim();
   const ended = vi.fn();
@@ -112,7 +115,7 @@ it.each([
   ['R', 50],
   ['D', 50],
   ['S', 0],
-])('`whileSuspended` waits for a thread in state %s at most %i times', (state, waits) => {
+])('when a thread stays in state %s, `whileSuspended` waits %i times before continuing', (state, waits) => {
   mockSystem().states.set(C, state);
   const wait = vi.spyOn(Atomics, 'wait').mockReturnValue('timed-out');
   whileSuspended(processes(), A, () => {});

@@ -62,14 +62,17 @@ it('an exited program is no longer the leader, and the next agent reads its exit
   expect([await next.adopt('7'), next.lastEnd]).toMatchObject(['ended', { code: 3, stopped: true }]);
 });
 
-it.each(['started', 'message'])('a program with `ready: %s` follows its READY notifications', (ready) => {
-  const { program, write } = startProgram({ ready });
-  const looks = ['', 'READY=1', 'READY=0'].map((text) => {
-    write('notice', text);
-    return program.poll(100);
-  });
-  expect(looks).toEqual([ready === 'started', true, false]);
-});
+it.each(['started', 'message'])(
+  'a program with `ready: %s` is ready after READY=1 and unready after READY=0',
+  (ready) => {
+    const { program, write } = startProgram({ ready });
+    const looks = ['', 'READY=1', 'READY=0'].map((text) => {
+      write('notice', text);
+      return program.poll(100);
+    });
+    expect(looks).toEqual([ready === 'started', true, false]);
+  },
+);
 
 it('readiness follows the latest ready URL response, and resets for a new run', async () => {
   const fetch = vi.spyOn(globalThis, 'fetch');
@@ -95,7 +98,7 @@ it("truncates a program's output only when it exceeds the limit", () => {
   expect(sizes).toEqual([5, 0]);
 });
 
-it('`assign` requires a restart only when the key changes, and applies `stopMs` immediately', () => {
+it('`assign` requires a restart when `key` changes, but applies a new `stopMs` without a restart', () => {
   const { program } = startProgram();
   const restarts = [...'aabb'].map((key) => program.assign({ key, version: '7', program: programOf({ stopMs: 13 }) }));
   expect([restarts, program.run!.stopMs]).toEqual([[false, false, true, false], 13]);
@@ -114,7 +117,7 @@ it.each([
   ['does not answer within 5000 ms', () => new Promise<never>(() => {})],
   ['does not answer: ECONNREFUSED', () => Promise.reject(new Error('failed', { cause: { code: 'ECONNREFUSED' } }))],
   ['must not have a user or a password', () => Promise.reject(new Error('hunter2'))],
-])('runs one readiness check at a time, and is not ready if the URL %s', async (problem, answer) => {
+])('a program is not ready if its readiness URL %s', async (problem, answer) => {
   const fetch = vi.spyOn(globalThis, 'fetch').mockImplementation(answer);
   const { program, clock } = startProgram({ ready: 'http://mock.invalid' });
   program.poll(100);
@@ -124,7 +127,7 @@ it.each([
   expect([program.poll(100), program.statusText]).toEqual([false, `its ready URL ${problem}`]);
 });
 
-it('a program is not ready before it has a process, and ends even if its folder is gone', async () => {
+it('a program without a pid is not ready, and its exit is reported even if its folder is deleted', async () => {
   const { program } = startProgram();
   Object.assign(program.run!, { id: null });
   expect(program.poll(100)).toBe(false);
@@ -144,6 +147,6 @@ it.each([
   [{ command: ['node', '/releases/7/main.js'] }, true],
   [{ cwd: '/releases/7-data' }, false],
   [{ cwd: 'api' }, false],
-])('`stalePath` flags %j as pointing into the previous version: %s', (options, isStale) => {
+])('`stalePath` detects paths into the previous version (options: %j, stale: %s)', (options, isStale) => {
   expect(startProgram(options).program.stalePath('8', '/releases') !== null).toBe(isStale);
 });

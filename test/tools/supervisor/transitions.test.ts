@@ -93,6 +93,6 @@ it('exits of the old version do not count against the new version', () => {
   expect(memberOnOldVersion({ state: 'waiting', ends: 5 })).toMatchObject({ version: '2', ends: 0 });
 });
 
-it('a job that finished in the old version is not finished in the new version', () => {
+it('a job that finished on the old version still counts as unfinished for the upgrade', () => {
   expect(memberOnOldVersion({ state: 'exited', finished: true })).toMatchObject({ isReady: false, isFinished: false });
 });

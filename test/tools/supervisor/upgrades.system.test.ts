@@ -42,7 +42,7 @@ describe('an upgrade by an agent', () => {
     await deploy(agent, '2', 'reverted');
   });
 
-  it('remembers across an agent restart in which version a job finished', async () => {
+  it('completes when the agent restarts after a one-off job has finished on the new version', async () => {
     const job = { command: ['true'], restart: 'temporary', ready: 'message' } as const;
     const options = versioned({ programs: { job, a: server } });
     const first = await agents.open({ ...options, gate: () => 'unknown' });
@@ -59,7 +59,7 @@ describe('an upgrade by an agent', () => {
     await deploy(agent, '2', 'reverted');
   });
 
-  it('accepts a fixed version while a rollback is stuck', async () => {
+  it('accepts the deploy of a newer version while a rollback is stuck', async () => {
     const marks = agents.folder();
     // Version 1 cannot read what version 2 has written.
     const script = `f=${marks}/$QUORATE_PROGRAM; [ $QUORATE_VERSION = 1 ] || touch $f

@@ -91,7 +91,7 @@ describe('gate results', () => {
     expect(errors).toMatchObject(Array(5).fill({ code: 'gate-failed', message: expect.stringContaining('EACCES') }));
   });
 
-  it('reports a late or invalid result as a failure, except after close', async () => {
+  it('reports an error when the gate times out or returns an invalid value, but not after `close`', async () => {
     const { look, answer, errors, clock, upgrades } = begin();
     await look();
     await look();
@@ -111,7 +111,7 @@ describe('gate results', () => {
   });
 });
 
-it('a new rollout can replace only a stuck rollback, and inherits its rollback versions', () => {
+it('`withRollout` replaces a rollback only if it is stuck, and keeps the versions to roll back to', () => {
   const back = { versions: {}, rollout: { to: '2', from: { a: '1' }, phase: 'back', reason: 'bad' } } as const;
   expect(withAbort(back)).toBe(back);
   for (const to of ['2', '3']) expect(() => withRollout(back, to, { a: '2' }, false)).toThrow('is still running');

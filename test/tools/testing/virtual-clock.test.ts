@@ -35,11 +35,11 @@ it.each([
   [NaN, 0],
   [0, Infinity],
   ['1', 0],
-] as [number, number][])('rejects the start time %o with wall time %o', (startMs, wallMs) => {
+] as [number, number][])('VirtualClock rejects the start time %o with wall time %o', (startMs, wallMs) => {
   expect(() => new VirtualClock(startMs, wallMs)).toThrow(InvalidOptionError);
 });
 
-it("never moves backwards when a timer advances the clock past the outer call's target", async () => {
+it('VirtualClock never moves backwards when a timer callback makes a nested `advance` call', async () => {
   const clock = new VirtualClock();
   clock.after(1, () => clock.advance(100));
   clock.advance(10);

@@ -26,7 +26,7 @@ describe('deterministicAperture', () => {
     );
   });
 
-  it('covers at least `minNodes` nodes, and at most one client arc more', () => {
+  it('gives a client a total weight between `minNodes` and `minNodes` + nodes / clients', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 40 }),

@@ -173,7 +173,7 @@ describe('ConsistentHashing', () => {
     expect(picks(4)).toBe('cega');
   });
 
-  it('routes keyless requests through `fallback`, passing on availability, limits and results', () => {
+  it('routes requests without a key through the `fallback` balancer, within `maxInFlight`', () => {
     const results: unknown[] = [];
     class Watched extends RoundRobin {
       override pick(): Lease {
@@ -244,7 +244,7 @@ describe('ConsistentHashing', () => {
     expect([...counts.keys()]).toEqual(new HashRing(NAMES).getN('hot', 5));
   });
 
-  it('falls back to a node whose weight rounds to zero virtual nodes when no other is available', () => {
+  it('picks a node with a near-zero weight only when no other node is available', () => {
     const balancer = hashing([
       ['a', 1],
       ['light', 0.001],
@@ -254,7 +254,7 @@ describe('ConsistentHashing', () => {
     expect(balancer.pick('key-1').node).toBe('light');
   });
 
-  it('places keys independently of history, even with a node of weight 0', () => {
+  it('places keys identically whether a node starts with weight 0 or is set to 0 later', () => {
     const hash = (nodes: Nodes) => new Maglev(nodes, { tableSize: 251 });
     const came = hashing([['a', 5], 'b', 'c'], { hash });
     came.add('a', 0);
@@ -327,7 +327,7 @@ it('changing a weight gives the same placement as constructing with that weight'
 });
 
 it.each(['removed', 'down'])(
-  'a request that ends on a server that is %s frees no capacity on other servers',
+  'finishing a request on a server frees no capacity elsewhere when that server is %s',
   (state) => {
     const balancer = hashing(['a', 'b', 'c'], { maxInFlight: 1 });
     const leases = balancer.nodes.map((node) => balancer.pickNode(node)!);

@@ -134,7 +134,7 @@ describe('AgentWeights', () => {
     expect(weights).toEqual([50, 50, 10, 20 * 256]);
   });
 
-  it('keeps agent reports across endpoint lists that repeat, change weights or omit a node', async () => {
+  it("keeps a node's reported percentage across endpoint list updates", async () => {
     const balancer = new SmoothWeightedRoundRobin();
     const agents = new AgentWeights(balancer);
     const lists = [
@@ -406,7 +406,7 @@ describe('an agent report', () => {
 it.each([
   [99, 1.5],
   [100, 1],
-])('a reporting gap of `expirationMs` restarts `blackoutMs` (gap: %i ms, weight: %d)', (now, weight) => {
+])('ReportedWeights restarts `blackoutMs` after reports expire (gap: %i ms, weight: %d)', (now, weight) => {
   const balancer = new RecordingBalancer(['a', 'b']);
   const weights = new ReportedWeights(balancer, { blackoutMs: 10, expirationMs: 100 });
   for (const at of [0, now]) {

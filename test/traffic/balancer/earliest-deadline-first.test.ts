@@ -95,7 +95,7 @@ describe('EarliestDeadlineFirst', () => {
     expect(sequence(balancer, 6)).toBe('cbccca');
   });
 
-  it('gives a node with a ramping weight the share of its average weight', () => {
+  it('picks a node in proportion to its average weight while the weight ramps up', () => {
     const nodes = Array.from({ length: 20 }, (_, i) => `n${i}`);
     const balancer = new EarliestDeadlineFirst(nodes);
     const picks = Array.from({ length: 1000 }, (_, i) => {

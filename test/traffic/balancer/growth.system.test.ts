@@ -9,7 +9,7 @@ const names = (count: number): string[] => Array.from({ length: count }, (_, i) 
 
 /** The work per request must not grow with the number of nodes. These tests count operations instead of timing them. */
 describe('the cost of a failed pick', () => {
-  it('a balancer with no eligible node does not rescan its nodes until one changes', () => {
+  it('a balancer with no eligible node does not rescan its nodes until a node changes', () => {
     let looks = 0;
     class Watched extends Members<UncountedMember> {
       pick(): Lease {

@@ -67,7 +67,7 @@ describe('the estimate of a quantile', () => {
   });
 
   it.each(budget([1], [1, 2, 3]))(
-    'seed %d: tracks a tenfold rise within 60 requests, and a fall within 1000',
+    'adapts to a tenfold latency rise within 60 requests, and to a fall within 1000 (seed %d)',
     (seed) => {
       const random = seededRandom(seed);
       const estimate = { latency: 0, requests: 0 };

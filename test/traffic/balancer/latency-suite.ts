@@ -91,7 +91,7 @@ export function latencySuite(name: string, make: BalancerFactory, learn: RecordL
       expect(balancer.pick().node).toBe(second.node);
     });
 
-    it('retries a once-slow node only when its cost has decayed to that of the other node', () => {
+    it("picks a previously slow node again once its latency estimate decays to the other node's", () => {
       const { clock, balancer, serve, latencies } = twoNodes(make, { a: 1000, b: 10 });
       serve(2);
       latencies.a = 10;

@@ -20,7 +20,7 @@ class Counting extends Members<UncountedMember> {
 }
 
 describe('the base class of strategies', () => {
-  it('calls `changed` once at the first pick after any changes, and not for no-ops', () => {
+  it('calls `changed` once on the next pick, and only if the nodes really changed', () => {
     const balancer = new Counting();
     balancer.add('a');
     balancer.add('b', 2);

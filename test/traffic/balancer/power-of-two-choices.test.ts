@@ -102,7 +102,7 @@ describe('PowerOfTwoChoices', () => {
     [0.39, 'b'],
     [0.4, 'a'], // a tie: the first candidate wins
     [0.41, 'a'],
-  ])('compares a busy node (Envoy score 0.4) correctly with an idle node of weight %d', (weight, picked) => {
+  ])('picks the less loaded of a busy node and an idle node of weight %d, as Envoy does', (weight, picked) => {
     let draw = 0;
     const balancer = new PowerOfTwoChoices([['b', 2]], { random: () => draw });
     for (let i = 0; i < 4; i++) balancer.pick();
@@ -139,7 +139,7 @@ describe('PowerOfTwoChoices', () => {
   });
 
   it.each(budget([1], [1, 2, 3]))(
-    'seed %d: caps the peak load at 4 for n requests on n nodes, unlike a single random choice',
+    'puts at most 4 requests on any node when 10,000 requests go to 10,000 nodes (seed %d)',
     (seed) => {
       const names = Array.from({ length: 10_000 }, (_, i) => `${i}`);
       const random = seededRandom(seed);

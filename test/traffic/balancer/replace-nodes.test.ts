@@ -142,7 +142,7 @@ describe('requests in flight during replaceNodes', () => {
   });
 });
 
-it('replaceValidNodes rejects a list that is too long as a whole', async () => {
+it('`replaceValidNodes` throws and changes nothing when the list exceeds `maxNodes`', async () => {
   await using checks = new HealthChecks({ check: () => {}, maxNodes: 2, clock: new VirtualClock() });
   checks.add('a');
   expect(() => replaceValidNodes(checks, ['a', 'b', 'c'], [])).toThrow(OverloadedError);

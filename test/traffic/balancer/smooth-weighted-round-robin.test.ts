@@ -46,7 +46,7 @@ describe('SmoothWeightedRoundRobin', () => {
     );
   });
 
-  it("preserves each node's lag as nodes are added, removed and reweighted", () => {
+  it("keeps each node's pick count near its fair share as nodes are added, removed and reweighted", () => {
     fc.assert(
       fc.property(longEvents, (list) => {
         const picks = play(new SmoothWeightedRoundRobin(), list, () => undefined);

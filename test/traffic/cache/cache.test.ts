@@ -218,7 +218,7 @@ describe('stale values', () => {
     await expect(fetched).rejects.toThrow('down');
   });
 
-  it('serves the stale value even if its loader evicts it synchronously', async () => {
+  it('serves a stale value even if the loader synchronously evicts that entry', async () => {
     const { cache, clock } = setUp({
       maxEntries: 1,
       ttlMs: 10,

@@ -38,18 +38,21 @@ describe('FleetCache hot cache with a TTL function', () => {
     expect(a.status().hot.loads).toBe(requests);
   });
 
-  it.each([0, 300])("expires a copy together with the owner's entry, plus a stale window of %d ms", async (graceMs) => {
-    const { clock, source, a, b } = setUp({ ttlMs: () => 9000, staleWhileRevalidateMs: graceMs });
-    await b.fetch(key);
-    source.value = 'new';
-    await clock.run(8900);
-    await a.fetch(key);
-    await clock.run(99 + graceMs);
-    expect(await a.fetch(key)).toBe('old');
-    await clock.run(1);
-    expect(await Promise.all([a.fetch(key), a.fetch(key)])).toEqual(['new', 'new']);
-    expect(a.status().hot.loads).toBe(2);
-  });
+  it.each([0, 300])(
+    "expires a local copy %d ms (`staleWhileRevalidateMs`) after the owner's entry expires",
+    async (graceMs) => {
+      const { clock, source, a, b } = setUp({ ttlMs: () => 9000, staleWhileRevalidateMs: graceMs });
+      await b.fetch(key);
+      source.value = 'new';
+      await clock.run(8900);
+      await a.fetch(key);
+      await clock.run(99 + graceMs);
+      expect(await a.fetch(key)).toBe('old');
+      await clock.run(1);
+      expect(await Promise.all([a.fetch(key), a.fetch(key)])).toEqual(['new', 'new']);
+      expect(a.status().hot.loads).toBe(2);
+    },
+  );
 
   it('expires a copy by the local TTL if the owner sends no expiry', async () => {
     const { clock, open } = setUp();

@@ -9,7 +9,7 @@ function open() {
   return { deletes, tell, sentKeys: () => tell.mock.calls.map(([, keys]) => keys) };
 }
 
-it('sends a missed clear to a member that rejoins', () => {
+it('the invalidator sends a rejoining member the `clear` that the member missed', () => {
   const { deletes, sentKeys } = open();
   deletes.setMembers([]);
   deletes.record(null);
@@ -17,7 +17,7 @@ it('sends a missed clear to a member that rejoins', () => {
   expect(sentKeys()).toEqual([null]);
 });
 
-it('resends an unacknowledged delete to a member that rejoins', async () => {
+it('the invalidator resends an unacknowledged delete when the member rejoins', async () => {
   const { deletes, tell, sentKeys } = open();
   tell.mockRejectedValueOnce(new Error('unreachable'));
   deletes.record('k');

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { keyOwnedBy, setUp } from './fleet-fixtures.js';
 
 describe('FleetCache.delete', () => {
-  it("still clears a member's cache when more deletes follow a backlog overflow", async () => {
+  it("clears a reconnected member's cache even if deletes continued after the backlog overflowed", async () => {
     const { a, b, network, clock } = setUp();
     await b.fetch(keyOwnedBy('b'));
     network.disconnect('a', 'b');

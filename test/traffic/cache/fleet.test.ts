@@ -246,7 +246,7 @@ it('FleetCache delivers all missed deletes to each member after every outage', a
   }
 });
 
-it('a member that missed more than 1000 deletes clears both its caches', async () => {
+it('a FleetCache member clears its own and hot caches after missing more than 1000 deletes', async () => {
   const { a, b, network, clock } = setUp({ members: ['a', 'b'] });
   for (const owner of 'ab') await b.fetch(keyOwnedBy(owner, ['a', 'b']));
   network.disconnect('a', 'b');
@@ -287,7 +287,7 @@ it("aborting a fetch cancels the owner's load without reporting an error", async
   expect([b.status().own.loading, a.status().ownersAway, errors]).toEqual([0, 0, []]);
 });
 
-it('a closed member loads locally without reporting an error', async () => {
+it('a closed FleetCache loads values locally without reporting an error', async () => {
   const { a, errors } = setUp();
   await a.close();
   expect([await a.fetch(keyOwnedBy('b')), errors]).toEqual(['old', []]);

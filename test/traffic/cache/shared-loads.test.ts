@@ -38,7 +38,7 @@ it('eviction from a full cache does not affect in-flight loads', async () => {
   expect(loads.some(({ signal }) => signal.aborted)).toBe(false);
 });
 
-it('a loader that throws does not lock its key', async () => {
+it('a key can be loaded again after its loader throws', async () => {
   let calls = 0;
   const { cache } = setUp({
     load: () => {
@@ -58,7 +58,7 @@ it('Cache runs only one background refresh per key', async () => {
   expect(loads).toHaveLength(1);
 });
 
-it('a delete during a load discards its result, and the next caller loads again', async () => {
+it('deleting a key during a load discards the loaded value, so the next caller loads again', async () => {
   const { cache, loads } = setUp();
   const before = cache.fetch('a');
   cache.delete('a');

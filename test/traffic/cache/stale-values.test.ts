@@ -32,7 +32,7 @@ describe('FleetCache delete delivery', () => {
     expect(await atB()).toEqual(['new', 'new', 'old']);
   });
 
-  it('sends a rejoining member only the deletes made while it was unlisted', async () => {
+  it('sends a rejoining member only the deletes made while it was absent from the member list', async () => {
     const { d, list, atB, source } = await withLists();
     await list('b', 'd');
     await d.delete('x');
@@ -66,7 +66,7 @@ describe('FleetCache delete delivery', () => {
     expect(await atB()).toEqual(['new', others, others]);
   });
 
-  it('delivers deletes to an unlisted member that has fetched from this member', async () => {
+  it('sends deletes to a peer outside the member list if that peer has fetched from the sender', async () => {
     const { a, open, source, clock } = setUp();
     const members = [...ids, 'd'];
     const d = open('d', { members });

@@ -100,7 +100,7 @@ describe('configureNfdS', () => {
     expect(Math.abs(best! / (1000 / 3 / (0.1 ** 3 * 0.9)) - 1)).toBeLessThan(0.001);
   });
 
-  it('terminates quickly when a wide range of intervals barely fails', () => {
+  it('finishes the search even when many intervals only just miss the recurrence requirement', () => {
     // With these delays, the recurrence time is the same for every interval that fits one heartbeat.
     const flat = { exceeds: (ms: number) => Math.min(1, Math.max(0, (1000 - ms) / 1000)) };
     const needed = { detectionTimeMs: 1000, mistakeDurationMs: 1e6, loss: 0, delay: flat };

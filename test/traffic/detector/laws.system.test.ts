@@ -131,7 +131,7 @@ describe.each(Object.entries(detectors))('%s', (name, make) => {
     expect(paused.deadline() - resumed).toBeLessThan(1.000_001 * timeoutMs);
   });
 
-  it('times out the first heartbeat after `expectFrom`', () => {
+  it('suspects a process that sends no heartbeat after `expectFrom`', () => {
     const detector = make(INTERVAL);
     detector.expectFrom(0);
     expect(detector.isSuspect(INTERVAL)).toBe(false);

@@ -59,6 +59,9 @@ it('ExponentialPhi never learns intervals above an explicit `maxIntervalMs`', ()
   expect(play(new ExponentialPhi({ maxIntervalMs: 2000 }), times(50, 60_000)).mistakes).toBe(50);
 });
 
-it.each([2500, 10_000, 30_000])('ExponentialPhi ignores intervals of %d ms, which cause no suspicion', (interval) => {
-  expect(play(new ExponentialPhi(), times(50, interval)).timeout).toBeCloseTo(36_841, 0);
-});
+it.each([2500, 10_000, 30_000])(
+  'ExponentialPhi keeps its default timeout when heartbeats arrive every %d ms',
+  (interval) => {
+    expect(play(new ExponentialPhi(), times(50, interval)).timeout).toBeCloseTo(36_841, 0);
+  },
+);

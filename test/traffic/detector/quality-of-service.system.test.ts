@@ -23,7 +23,7 @@ describe('qualityOfNfdS', () => {
     fc.assert(property, { numRuns: budget(12, 500) });
   });
 
-  it('does work proportional to the heartbeats that can still arrive, not to `shiftMs`', () => {
+  it('does almost no extra work when `shiftMs` is 1,000 times larger', () => {
     const asked = [1000, 1_000_000].map((shiftMs) => {
       let count = 0;
       const exceeds = (ms: number): number => (count++, Math.exp(-ms / 20));

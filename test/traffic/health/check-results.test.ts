@@ -3,7 +3,7 @@ import { warnOnce } from '../../../src/base/core/report.js';
 import { checkRandom, failureFromResult, resultReader } from '../../../src/traffic/health/check-results.js';
 import { catchWarnings } from '../../support/warnings.js';
 
-it('a `false` health check result counts as a failure only after the check has returned `true`', () => {
+it("a health check's `false` result counts as a failure only if the check has returned `true` before", () => {
   catchWarnings();
   const read = resultReader(warnOnce);
   const answers = [new Error('down'), false, false, true, false, false];

@@ -14,16 +14,16 @@ async function turnsUntil(timeoutMs: number, turnMs: number): Promise<number> {
   }
 }
 
-it('the timeout fires on time when the event loop is not blocked', async () => {
+it('`onFairTimeout` fires on time when the event loop is not blocked', async () => {
   expect(await turnsUntil(1000, 1)).toBeGreaterThanOrEqual(1000);
   expect(await turnsUntil(1000, 1)).toBeLessThan(1020);
 });
 
-it('the timeout waits at least eight event loop turns, however long each turn is blocked', async () => {
+it('`onFairTimeout` waits at least eight event loop turns when the event loop is blocked', async () => {
   expect(await turnsUntil(100, 10_000)).toBeGreaterThanOrEqual(8);
 });
 
-it('the timeout still fires when the event loop is always blocked', async () => {
+it('`onFairTimeout` still fires when every event loop turn is blocked', async () => {
   expect(await turnsUntil(100, 10_000)).toBeLessThan(20);
 });
 
@@ -36,7 +36,7 @@ it('a cancelled timeout never fires, even if an I/O callback cancels it in the s
 });
 
 it.each(Array.from({ length: 20 }, (_, i) => i / 7))(
-  'fires without spinning on a clock that starts at the fractional time %d',
+  '`onFairTimeout` does not busy-loop when the clock starts at the fractional time %d',
   async (startMs) => {
     const clock = new VirtualClock(startMs);
     const after = vi.spyOn(clock, 'after');

@@ -67,7 +67,7 @@ describe('HealthChecks', () => {
     expect(harness.checks.status()).toMatchObject([{ healthy: true, failures: 0, checks: 11, error: { cause } }]);
   });
 
-  it('applies `firstDecides` to the first conclusive result', async () => {
+  it("with `firstDecides`, ignores a local EMFILE error and uses the next check's result", async () => {
     const results = ['EMFILE', 'ECONNREFUSED'];
     const check = (): void => {
       const code = results.shift();
@@ -462,7 +462,7 @@ describe('HealthChecks reporting', () => {
     expect((await run('-----', { firstDecides: true })).reports).toEqual(['0 a Error: refused']);
   });
 
-  it('calls `onRecovery` listeners once enough successes follow a failure, until removed', async () => {
+  it('calls `onRecovery` listeners after enough consecutive successful checks', async () => {
     const harness = new Harness({ intervalMs: 1 });
     harness.results = Array.from('+++-+-+++-++', (result) => result === '+');
     const times: number[] = [];

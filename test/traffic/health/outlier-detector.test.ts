@@ -208,7 +208,7 @@ describe('OutlierDetector: ejections', () => {
     expect(events).toEqual(lengths.flatMap((ms) => [`n0 consecutive-failures ${ms}`, 'n0 returns']));
   });
 
-  it('lowers the multiplier by one for each full interval without an ejection', () => {
+  it('lowers the ejection time multiplier by one for each full interval without an ejection', () => {
     const { detector, send, passTo } = setUp(3);
     const multiplierAt = (now: number): number => {
       passTo(now);

@@ -121,6 +121,6 @@ it.each([
   { req: { httpVersionMajor: 2 }, stream: { closed: true } },
   { req: { httpVersionMajor: 2 }, stream: { destroyed: true } },
   { req: { httpVersionMajor: 1, socket: { destroyed: true } } },
-])('`hasDisconnected` returns true for the not yet closed response %j', (response) => {
+])('`hasDisconnected` detects a disconnect before the `close` event for the response %j', (response) => {
   expect(hasDisconnected(response as never)).toBe(true);
 });

@@ -23,9 +23,12 @@ it('the Host check allows the configured host names on any port', () => {
   ]);
 });
 
-it.each(['ops.example.com:80', 'https://ops.example.com', '', 7])('refuses %j as a host name', (name) => {
-  expect(() => new AllowedHosts([name as string])).toThrow('a host name without a port');
-});
+it.each(['ops.example.com:80', 'https://ops.example.com', '', 7])(
+  'the Host check rejects %j as a configured host name',
+  (name) => {
+    expect(() => new AllowedHosts([name as string])).toThrow('a host name without a port');
+  },
+);
 
 it.each(['[:::]', '1.2.3.999', 'localhost:99999'])(
   'the Host check rejects %s, which is not a valid URL host',

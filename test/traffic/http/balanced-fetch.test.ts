@@ -295,7 +295,7 @@ describe('timeouts', () => {
     });
   });
 
-  it('a timeout aborts a request to a recently responsive server, and discards the late response', async () => {
+  it('a request times out even if the server answered earlier, and the late response is discarded', async () => {
     let cancelled = false;
     const late = new Response(new ReadableStream({ cancel: () => void (cancelled = true) }));
     const clock = new VirtualClock();
@@ -496,14 +496,17 @@ describe('unhealthy servers', () => {
     expect(api.status()[0]!.state).toBe('up');
   });
 
-  it.each(['a', 'b'])('are tried despite their ejection when all others fail (%s recovers first)', async (first) => {
-    let isBack = false;
-    const reply = (server: string): Reply => (isBack && server === first ? 200 : refused);
-    const { api } = setUp(reply, { servers: ['http://a', 'http://b'] });
-    for (let i = 0; i < 10; i++) await errorOf(get(api));
-    isBack = true;
-    for (let i = 0; i < 10; i++) expect(await get(api)).toBe(`by ${first}`);
-  });
+  it.each(['a', 'b'])(
+    'receive requests despite ejection when all other servers fail (server %s recovers first)',
+    async (first) => {
+      let isBack = false;
+      const reply = (server: string): Reply => (isBack && server === first ? 200 : refused);
+      const { api } = setUp(reply, { servers: ['http://a', 'http://b'] });
+      for (let i = 0; i < 10; i++) await errorOf(get(api));
+      isBack = true;
+      for (let i = 0; i < 10; i++) expect(await get(api)).toBe(`by ${first}`);
+    },
+  );
 
   it('are detected by health checks, and listed with their reasons in the `no-server` error', async () => {
     const { api, clock } = setUp((_, { path }) => (path === '/health' ? 500 : 200), {
@@ -660,11 +663,14 @@ describe('after a certificate error that may come from a redirect', () => {
     expect([await get(api), asked()]).toEqual(['by b', 'ab']);
   });
 
-  it.each([refused, reset])('a POST has an unknown outcome if the probe fails with %s', async (error) => {
-    const { api, asked } = setUp((_, { init }) => (init.method === 'POST' ? expired : error), secure);
-    await expect(api.fetch('/', { method: 'POST' })).rejects.toMatchObject({ outcome: 'unknown' });
-    expect(asked()).toBe('aa');
-  });
+  it.each([refused, reset])(
+    'a POST has the outcome `unknown` if a follow-up request to test the server fails with %s',
+    async (error) => {
+      const { api, asked } = setUp((_, { init }) => (init.method === 'POST' ? expired : error), secure);
+      await expect(api.fetch('/', { method: 'POST' })).rejects.toMatchObject({ outcome: 'unknown' });
+      expect(asked()).toBe('aa');
+    },
+  );
 });
 
 function setUpHttps(
@@ -713,7 +719,7 @@ describe('a POST that hits an untrusted certificate', () => {
 });
 
 describe('balancedFetch', () => {
-  it('does not retry a POST whose redirect led to a host that refused it', async () => {
+  it('does not retry a POST when the redirect target refuses the connection', async () => {
     const elsewhere = Object.assign(new Error('connect'), { code: 'ECONNREFUSED', syscall: 'connect', port: 81 });
     const { api, asked } = setUpHttps(() => elsewhere);
     await expect(api.fetch('/', post)).rejects.toMatchObject({ outcome: 'unknown' });

@@ -87,7 +87,7 @@ describe('unreachable servers', () => {
     expect(await hedged(new RoundRobin(servers), send, { idempotent: true, delayMs: 60_000 })).toBe('e');
   });
 
-  it('count against the limits of retrying() if the error may concern another host', async () => {
+  it('count against the limits of `retrying` if the error does not identify the server', async () => {
     const send = (node: string) => (node === 'e' ? node : Promise.reject(refused));
     await expect(retrying(new RoundRobin(servers), send, { idempotent: true })).rejects.toBe(refused);
   });
@@ -140,7 +140,7 @@ describe('the body of a Request', () => {
     [200, 'POST order'],
     [303, 'GET '],
     [307, 'POST order'],
-  ])('is resent on a retry to a server that responds with %d', async (status, expected) => {
+  ])('is resent after a refused connection when the next server responds with %d', async (status, expected) => {
     const { node } = await SmallServer.http((request, response) => {
       response.writeHead(request.url === '/' ? status : 200, { location: '/next' }).write(`${request.method} `);
       request.pipe(response);
@@ -191,7 +191,7 @@ describe('drain', () => {
     expect(bench.proxy.status()).toMatchObject([{ inFlight: 0, failures: 0 }]);
   });
 
-  it('moves an unanswered GET of a proxy to another server after timeoutMs', async () => {
+  it('retries a proxied GET on another server if it is still unanswered after `timeoutMs`', async () => {
     const hung = await startListener();
     const bench = await ProxyFixture.start([hung.address, await SmallServer.http((_, response) => response.end('b'))]);
     const answer = bench.ask();

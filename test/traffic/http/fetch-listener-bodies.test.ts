@@ -51,7 +51,7 @@ it('`fetchListener` lets a handler keep reading the request body after respondin
 });
 
 it.each([true, false])(
-  'fails the body without calling onError when the client disconnects (responded: %s)',
+  'a client disconnect rejects the body read without calling `onError` (responded: %s)',
   async (isAnswered) => {
     const onError = vi.fn();
     const began = deferred<{ body: Promise<string> }>();

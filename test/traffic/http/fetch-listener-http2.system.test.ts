@@ -5,7 +5,7 @@ import { deferred } from '../../../src/base/waiting/index.js';
 import { fetchListener } from '../../../src/entries/http/node.js';
 import { listen } from './serve-listener.js';
 
-it('sends the full response to a slow HTTP/2 client that never half-closes, then closes the stream', async () => {
+it('`fetchListener` sends the full response to a slow HTTP/2 client that never ends its request', async () => {
   const [answer, gaveUp] = ['x'.repeat(10_000), deferred()];
   const server = createServer(
     fetchListener(({ body }) => {

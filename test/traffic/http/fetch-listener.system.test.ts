@@ -17,7 +17,7 @@ it.each([
   ['POST', 'streamed', stream],
   ['GET', 'streamed', stream],
 ])(
-  'a %s with an endless body gets its %s response, then is disconnected at MAX_DRAINED_BYTES',
+  'an endless %s upload receives the %s response and is disconnected at MAX_DRAINED_BYTES',
   async (method, _, body) => {
     const listener = fetchListener(() => new Response(body(), { status: 404 }));
     let bytesRead = (): number => NaN;

@@ -48,7 +48,7 @@ it("`fetchListener` aborts the request's signal when the client disconnects", as
   await answer;
 });
 
-it('applies backpressure to a response body, and cancels it when the client disconnects', async () => {
+it('`fetchListener` applies backpressure to a response body, and cancels it on disconnect', async () => {
   const chunk = new Uint8Array(2 ** 20);
   let pulls = 0;
   let cancel = (): void => {};
@@ -61,7 +61,7 @@ it('applies backpressure to a response body, and cancels it when the client disc
   await cancelled;
 });
 
-it('cancels a response body that the handler returns after the client disconnected', async () => {
+it('`fetchListener` cancels a response body that is returned after the client disconnected', async () => {
   const client = new AbortController();
   let cancel = (): void => {};
   const cancelled = new Promise<void>((resolve) => (cancel = resolve));
@@ -74,7 +74,7 @@ it('cancels a response body that the handler returns after the client disconnect
   await cancelled;
 });
 
-it('destroys the connection when a response body fails, so the client sees the truncation', async () => {
+it('`fetchListener` destroys the connection when the response body stream fails', async () => {
   let body!: ReadableStreamDefaultController<Uint8Array>;
   const url = await serve(() => {
     const stream = new ReadableStream<Uint8Array>({ start: (controller) => void (body = controller) });
@@ -93,7 +93,7 @@ it("`fetchListener` does not abort the request's signal after a completed respon
   expect((await began.promise).aborted).toBe(false);
 });
 
-it('does not call the handler if the client disconnected while middleware was running', async () => {
+it('`fetchListener` skips the handler if the client disconnected while middleware was running', async () => {
   const handler = vi.fn(echoUrl);
   const passed = deferred();
   const url = await serveListener((incoming, outgoing) => {
@@ -300,7 +300,7 @@ it('`fetchListener` closes the connection when the request body cannot be draine
   expect(incoming.socket.destroyed).toBe(true);
 });
 
-it('aborts and reports a response body that fails while the client is not reading', async () => {
+it('`fetchListener` aborts and reports a response whose body fails while the client is not reading', async () => {
   const failure = new Error('no room');
   const reported = deferred<unknown>();
   let body!: ReadableStreamDefaultController;

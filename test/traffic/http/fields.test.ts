@@ -104,7 +104,7 @@ it.each([
   ['2.0', '100-continue', [], true],
   ['2.0', '100-continue', [{ ':status': 100 }], false],
 ])(
-  'for HTTP/%s with `Expect: %s` and the 1xx responses %j sent, `awaitsContinue` returns %s',
+  'given HTTP/%s, `Expect: %s` and prior 1xx responses %j, `awaitsContinue` returns %s',
   (httpVersion, field, sentInfoHeaders, awaits) => {
     const req = { httpVersion, httpVersionMajor: parseInt(httpVersion), headers: { expect: field } };
     expect(awaitsContinue({ req, stream: { sentInfoHeaders } } as never)).toBe(awaits);

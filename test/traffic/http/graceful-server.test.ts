@@ -59,7 +59,7 @@ it('close() fails the readiness probe immediately, but accepts connections for `
   expect([server.listening, web.signal.aborted]).toEqual([false, true]);
 });
 
-it('serves a request that arrives on a keep-alive connection during shutdown', async () => {
+it('graceful shutdown still serves a request that arrives on a keep-alive connection', async () => {
   const { web, ask, kept, clock } = await start();
   const client = await kept();
   const closed = web.close();
@@ -69,7 +69,7 @@ it('serves a request that arrives on a keep-alive connection during shutdown', a
   await closed;
 });
 
-it('closes idle connections on shutdown, including connections that never sent a request', async () => {
+it('graceful shutdown closes idle connections, including those that never sent a request', async () => {
   const { web, kept, clock, url, server } = await start();
   await kept();
   send(url, '');
@@ -79,7 +79,7 @@ it('closes idle connections on shutdown, including connections that never sent a
   await closed;
 });
 
-it('destroys streams and upgraded connections after `timeoutMs`, without reporting an error', async () => {
+it('graceful shutdown silently destroys streams and upgraded connections after `timeoutMs`', async () => {
   const { web, ask, clock, url, server, onError } = await start({ timeoutMs: 3000 });
   const { response } = await ask();
   response.write('first');
@@ -93,7 +93,7 @@ it('destroys streams and upgraded connections after `timeoutMs`, without reporti
   expect(onError).not.toHaveBeenCalled();
 });
 
-it('reports requests that are still unanswered at the shutdown timeout', async () => {
+it('graceful shutdown reports requests that are still unanswered at the timeout', async () => {
   const { web, ask, clock, onError } = await start();
   await ask();
   const closed = web.close();
@@ -106,7 +106,7 @@ it('throws if given something other than a server, such as an Express app', () =
   expect(() => new GracefulServer((() => {}) as never)).toThrow('such as app.listen() returns');
 });
 
-it('tracks a request that goes to a `checkContinue` listener', async () => {
+it('graceful shutdown waits for a request that a `checkContinue` listener is handling', async () => {
   const { web, url, server } = await start();
   const client = send(url, 'PUT / HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 0\r\n\r\n');
   const [, response] = (await once(server, 'checkContinue')) as [IncomingMessage, ServerResponse];
@@ -118,7 +118,7 @@ it('tracks a request that goes to a `checkContinue` listener', async () => {
   await closed;
 });
 
-it('sends `Connection: close` on every response that is in flight at shutdown', async () => {
+it('graceful shutdown adds `Connection: close` to every in-flight response', async () => {
   const { web, ask } = await start();
   const open = [await ask(), await ask(), await ask()];
   const closed = web.close();

@@ -110,7 +110,7 @@ it('no request is forwarded if the client disconnected while middleware was runn
   expect(bench.proxy.status()).toMatchObject([{ requests: 0 }]);
 });
 
-it("the server's Content-Type overrides the middleware's, but other middleware headers win", async () => {
+it("middleware response headers override the upstream server's headers, except Content-Type", async () => {
   const bench = await ProxyFixture.inFrontOf((_, response) =>
     response.writeHead(200, { 'content-type': 'text/server', 'x-by': 'server' }).end(),
   );

@@ -113,7 +113,7 @@ describe('a keep-alive connection', () => {
   });
 
   it.each(['', 'HTTP/1.1 408 Timeout\r\n\r\n'])(
-    'does not fail a POST if the server has just closed the connection with %j',
+    'does not cause a POST to fail when the server has just sent %j and closed the connection',
     async (last) => {
       let kept: Socket | undefined;
       const server = await SmallServer.http(
@@ -238,7 +238,7 @@ describe('a request body on which middleware called setEncoding()', () => {
   });
 });
 
-it('forwards every chunk when read() returns one at a time, as in Node.js 26, Bun and Deno', async () => {
+it('the proxy forwards the whole body when `read()` returns only one chunk per call', async () => {
   const server = await serveRaw('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n1\r\nb\r\n0\r\n\r\n');
   const bench = await ProxyFixture.start([server], {
     responseHeaders(answer) {

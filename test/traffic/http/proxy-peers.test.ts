@@ -28,7 +28,7 @@ describe('proxied response headers', () => {
     expect((await (await ProxyFixture.start([server])).ask()).headers['content-disposition']).toBe(value);
   });
 
-  it('are trimmed without losing the last byte (0xA0) of à', async () => {
+  it('keep a trailing UTF-8 "à", whose last byte (0xA0) looks like whitespace', async () => {
     const server = await serveRaw(`${OK}Location: \t${utf8('/voilà')} \t\r\nContent-Length: 0\r\n\r\n`);
     expect((await (await ProxyFixture.start([server])).ask()).headers.location).toBe(utf8('/voilà'));
   });
@@ -232,7 +232,7 @@ describe('a client that offers an h2c upgrade', () => {
     expect((await bench.ask({ method: 'POST', headers: offer }, 'body')).body).toBe('body');
   });
 
-  it('gets no tunnel, through which it could spoof forwarding headers', async () => {
+  it('has its Upgrade header removed, so that no tunnel is opened', async () => {
     const bench = await ProxyFixture.inFrontOf(({ headers }, response) => response.end(headers.upgrade ?? 'none'));
     expect((await bench.ask({ headers: offer })).body).toBe('none');
   });

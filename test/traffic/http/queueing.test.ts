@@ -49,7 +49,7 @@ it('`close` waits for an in-flight request to a removed server', async () => {
   await Promise.all([open, closed]);
 });
 
-it('a proxy queues POSTs while its only live server is full, and dequeues a disconnected client', async () => {
+it('the proxy queues requests while its only live server is full, and drops those that disconnect', async () => {
   const live = await serveListener((request, response) => void text(request).then((body) => response.end(body)));
   const dead = createServer();
   const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock: new VirtualClock() });
@@ -93,7 +93,7 @@ it('a fetch that is aborted just as it is assigned a server rejects and releases
   expect(balancer.inFlight(held.node)).toBe(0);
 });
 
-it('the time in the queue counts towards timeoutMs', async () => {
+it("time spent in the queue counts towards a fetch's `timeoutMs`", async () => {
   const { api, clock, held, onError } = silentFetch();
   api.fetch('/', { method: 'POST' }).catch(onError);
   await clock.run(600);

@@ -115,13 +115,16 @@ it.each([
 it.each([
   ['http://a/order', ['POST a', 'POST b']],
   ['http://a:81/thanks', ['POST a', 'OPTIONS a']],
-])('a node-fetch style ECONNREFUSED that names only the URL %s leads to the requests %j', async (url, expected) => {
-  const error = Object.assign(new Error(`request to ${url} failed, reason: refused`), { code: 'ECONNREFUSED' });
-  const { fetch, sent } = fakeFetch((server, { init }) => (server === 'a' && init.method === 'POST' ? error : 200));
-  await using api = balancedFetch({ servers: ['a', 'b'], fetch, random: () => 0 });
-  await api.fetch('/order', POST).then(
-    (response) => response.text(),
-    () => {},
-  );
-  expect(sent.map(({ server, init }) => `${init.method} ${server}`)).toEqual(expected);
-});
+])(
+  'after a node-fetch ECONNREFUSED error for the URL %s, balancedFetch has sent the requests %j',
+  async (url, expected) => {
+    const error = Object.assign(new Error(`request to ${url} failed, reason: refused`), { code: 'ECONNREFUSED' });
+    const { fetch, sent } = fakeFetch((server, { init }) => (server === 'a' && init.method === 'POST' ? error : 200));
+    await using api = balancedFetch({ servers: ['a', 'b'], fetch, random: () => 0 });
+    await api.fetch('/order', POST).then(
+      (response) => response.text(),
+      () => {},
+    );
+    expect(sent.map(({ server, init }) => `${init.method} ${server}`)).toEqual(expected);
+  },
+);

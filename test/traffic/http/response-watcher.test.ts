@@ -107,7 +107,7 @@ describe('a request', () => {
     expect(inFlight()).toBe(0);
   });
 
-  it('counts as in flight for ten seconds if the response is unread, which stays readable', async () => {
+  it('stops counting as in flight after ten seconds if its response is not read', async () => {
     const clock = new VirtualClock();
     const { api, inFlight } = await serve(json, clock);
     const response = await api.fetch('/');

@@ -732,7 +732,7 @@ describe('an upgrade request', () => {
   it.each([
     ['there is no server', [] as SmallServer[], 503],
     ['the server refuses', undefined, 403],
-  ])('has its connection closed despite early data when %s', async (_, servers, status) => {
+  ])('is closed when %s, even if the client has already sent data', async (_, servers, status) => {
     servers ??= [await SmallServer.http((_, response) => response.writeHead(403).end())];
     const bench = await ProxyFixture.start(servers);
     const client = bench.connect();

@@ -15,7 +15,7 @@ function setUp(servers = ['a.test', 'b.test', 'c.test']) {
   return { pool, turn: pool.pick(GET) };
 }
 
-it('a server that is listed again gets the new weight, but keeps its in-flight count and drain state', async () => {
+it('re-adding a server updates its weight but keeps its in-flight count and drain state', async () => {
   const { pool, turn } = setUp(['a.test']);
   const drained = pool.drain('a.test');
   pool.setServers([{ url: 'a.test', weight: 3 }]);

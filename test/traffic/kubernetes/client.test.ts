@@ -151,7 +151,7 @@ describe('a request without an answer', () => {
     expect(api.requests[0]!.signal.aborted).toBe(true);
   });
 
-  it('has the outcome `unknown` when the client closes, whereas later requests have `failed`', async () => {
+  it('rejects with `closed` and the outcome `unknown` when the client is closed', async () => {
     const client = answering('silence').client();
     const ended = errorOf(client.request(update));
     await nextTurn();

@@ -220,7 +220,7 @@ describe('a silent watch', () => {
   it.each([
     ['the server ends', (api: MockApi) => api.watch.end()],
     ['a proxy cuts', (api: MockApi) => api.watch.destroy(reset())],
-  ])("triggers a relist when %s it, in case the server's resourceVersion went backwards", async (_, end) => {
+  ])('is followed by a fresh list request when %s the watch', async (_, end) => {
     const { api, clock, nodes } = await follow(ONE);
     Object.assign(api, { items: TWO, version: 4 });
     await clock.run(600_000);
@@ -266,7 +266,7 @@ describe('the backoff', () => {
     expect(delaysOf(api.requests)).toEqual([ms]);
   });
 
-  it('is followed by a relist when the watch permission is missing, so servers still update', async () => {
+  it('is followed by a fresh list request when the watch is refused with 403', async () => {
     const { api, clock, nodes } = await follow(ONE, {}, toWatches({ status: 403 }));
     api.items = TWO;
     await clock.run(800);

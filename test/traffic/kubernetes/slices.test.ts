@@ -86,7 +86,7 @@ describe('the address family', () => {
   });
 
   it.each([undefined, 'IPv4'] as const)(
-    'stays IPv4 while only the IPv6 slice shows a pod as ready, with family %s',
+    'does not switch to IPv6 when a pod is ready only in the IPv6 slice (`family`: %s)',
     async (family) => {
       const { lists, errors } = await follow([v6('a', 'fd00::1'), slice('b', [pod('10.0.0.1', { ready: false })])], {
         family,
@@ -99,7 +99,7 @@ describe('the address family', () => {
     expect((await follow([v6('a', 'fd00::1'), slice('b', null)])).nodes()).toEqual(['[fd00::1]:80']);
   });
 
-  it('is reported if the Service lacks it', async () => {
+  it('causes an error if the Service has no addresses of the requested family', async () => {
     const { lists, errors } = await follow([slice('a', ['10.0.0.1'])], { family: 'IPv6' });
     expect([lists, errors[0]!.message]).toEqual([[], expect.stringContaining('has no IPv6 addresses')]);
   });
@@ -117,7 +117,7 @@ describe('the port', () => {
     expect([nodes(), errors]).toEqual([['10.0.0.2:8080'], []]);
   });
 
-  it('keeps all pods while it is renamed in one slice after the other', async () => {
+  it('can be renamed one slice at a time without dropping any pod', async () => {
     const named = (port: string) => [1, 2, 3].map((n) => withPorts(`s${n}`, [`10.0.0.${n}`], { [port]: 80 }));
     const { api, nodes } = await follow(named('web'));
     for (const renamed of named('http')) {

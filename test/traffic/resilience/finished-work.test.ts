@@ -9,10 +9,13 @@ it.each([
   ['a stream', new ReadableStream(), true],
   ['an object with a body', { body: Readable.from([]) }, true],
   ['a list of responses', [new Response('')], true],
-])('TimeLimit forwards an abort after the task returns only for a streaming result: %s', async (_, result, aborts) => {
-  const caller = new AbortController();
-  let own: AbortSignal | undefined;
-  await new TimeLimit({ timeoutMs: 60_000 }).run((signal) => ((own = signal), result), { signal: caller.signal });
-  caller.abort();
-  expect(own!.aborted).toBe(aborts);
-});
+])(
+  'after the task returns, TimeLimit forwards an abort only if the result is a stream: %s',
+  async (_, result, aborts) => {
+    const caller = new AbortController();
+    let own: AbortSignal | undefined;
+    await new TimeLimit({ timeoutMs: 60_000 }).run((signal) => ((own = signal), result), { signal: caller.signal });
+    caller.abort();
+    expect(own!.aborted).toBe(aborts);
+  },
+);

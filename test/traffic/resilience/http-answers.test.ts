@@ -16,7 +16,7 @@ describe('a Response that a task returns', () => {
     [408, 'counts throttles retries'],
     [500, 'counts throttles retries'],
     [503, 'counts throttles drop retries'],
-  ])('returns status %d to the caller, with the policy effects "%s"', async (status, expected) => {
+  ])('reaches the caller unchanged with status %d (effects on the policies: "%s")', async (status, expected) => {
     const drops: boolean[] = [];
     const algorithm = { limit: 1, update: ({ dropped }: { dropped: boolean }) => void drops.push(dropped) };
     const [breaker, throttle, retry] = [

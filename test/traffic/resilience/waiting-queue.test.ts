@@ -30,12 +30,15 @@ describe('a waiting queue', () => {
   it.each([
     [null, [0, 'closed', 2, 3]],
     [undefined, [0, 'closed', 'closed', 'closed']],
-  ])('when the serve() callback returns %s for the second call, the results are %j', async (verdict, expected) => {
-    const { queue, results } = setUp([0, 0, 0, 1]);
-    queue.serve((at) => (at === 1 ? verdict : at));
-    queue.close();
-    expect(await results).toEqual(expected);
-  });
+  ])(
+    'when the `serve` callback returns %s for the second queued call, the results are %j',
+    async (verdict, expected) => {
+      const { queue, results } = setUp([0, 0, 0, 1]);
+      queue.serve((at) => (at === 1 ? verdict : at));
+      queue.close();
+      expect(await results).toEqual(expected);
+    },
+  );
 
   it('removes abort listeners whether calls time out, are served or are shed', async () => {
     const { signal } = new AbortController();

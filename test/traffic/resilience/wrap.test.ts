@@ -60,7 +60,7 @@ describe('wrap', () => {
     expect(parts[1]!.status).toMatchObject({ state: 'closed' });
   });
 
-  it('accepts any pair in the documented order, and reversed only where that is harmless', () => {
+  it('accepts any two policies in the documented order, and rejects unsafe reversed orders', () => {
     const mayWrap = new Map<Policy, Policy[]>([
       [breaker, [total, retry, throttle]],
       [bulkhead, [total, retry, throttle, breaker, attempt]],

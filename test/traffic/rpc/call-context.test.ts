@@ -41,14 +41,17 @@ describe('the context of a handler', () => {
     expect(signal.reason).toBe('closed');
   });
 
-  it.each(['before', 'after'])('leaves no listener or deadline when its signal is first read %s its end', (when) => {
-    const { clock, caller, call } = setUp();
-    const early = when === 'before' ? call.signal : undefined;
-    call.end('ok', undefined);
-    const signal = early ?? call.signal;
-    clock.advance(100);
-    expect([signal.aborted, getEventListeners(caller.signal, 'abort')]).toEqual([false, []]);
-  });
+  it.each(['before', 'after'])(
+    'leaks no abort listener or timer when `signal` is first read %s the call ends',
+    (when) => {
+      const { clock, caller, call } = setUp();
+      const early = when === 'before' ? call.signal : undefined;
+      call.end('ok', undefined);
+      const signal = early ?? call.signal;
+      clock.advance(100);
+      expect([signal.aborted, getEventListeners(caller.signal, 'abort')]).toEqual([false, []]);
+    },
+  );
 
   it('keeps what middleware adds to its metadata', () => {
     const { call } = setUp();

@@ -4,7 +4,7 @@ import { math, services } from './math-service.js';
 import { Scene } from './scene.js';
 
 describe('a server that stops', () => {
-  it('notifies a client that called before hundreds of short-lived clients', async () => {
+  it('notifies an early client even after hundreds of other clients have come and gone', async () => {
     const time = new Scene();
     const server = await time.server('server', services);
     const balancer = new RoundRobin();

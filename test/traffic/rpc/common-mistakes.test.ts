@@ -133,7 +133,7 @@ describe('middleware', () => {
     expect(runs).toBe(1);
   });
 
-  it('fails only the calls that reach it if it returns no handler function', async () => {
+  it('a middleware that returns no handler fails only the calls that reach that middleware', async () => {
     const wrong = (async () => {}) as never;
     expect(await setUp([() => () => 5, wrong]).order()).toBe(5);
     await expect(setUp([wrong]).order()).rejects.toMatchObject({ code: 'internal' });
@@ -154,7 +154,7 @@ describe('middleware', () => {
   it.each([
     [7, 1],
     [undefined, 0],
-  ])("dropping the handler's output %s in middleware logs %d warnings", async (output, count) => {
+  ])("when middleware discards the handler's output %s, the server logs %d warnings", async (output, count) => {
     const warnings = catchWarnings();
     await setUp([(next) => async (input, context) => void (await next(input, context))], {
       order: async () => output,

@@ -67,7 +67,7 @@ describe('Protobuf', () => {
     ['map<int32, int32>', { '01': '2' }, { 1: 2 }],
     ['map<bool, int32>', { 0: 5, 1: 6 }, { false: 5, true: 6 }],
     ['map<string, int32>', null, {}],
-  ])('coerces to %s the value %o, and warns once', (type, field, arrived) => {
+  ])('a %s field coerces the value %o and warns once', (type, field, arrived) => {
     const warnings = catchWarnings();
     const { input, output, json } = codecsOf(`${type} field = 1;`);
     for (const codec of [input, output, json!.output])
@@ -86,10 +86,13 @@ describe('Protobuf', () => {
     ['Note', [new Date(1), 'a', ['a']]],
     ['repeated string', [[null], 'a', new Set(['a'])]],
     ['map<int32, int32>', [new Map([[1, 1]]), { a: 1 }, { 1: 3e9 }]],
-  ])('refuses values that would change meaning as %s, even after a coerced null', (type, values) => {
-    const { input } = codecsOf(`string first = 1; ${type} field = 2;`);
-    for (const field of values) expect(() => input.encode({ first: null, field })).toThrow(/^field/);
-  });
+  ])(
+    'a %s field rejects values that cannot be coerced safely, even after another field was coerced',
+    (type, values) => {
+      const { input } = codecsOf(`string first = 1; ${type} field = 2;`);
+      for (const field of values) expect(() => input.encode({ first: null, field })).toThrow(/^field/);
+    },
+  );
 
   it('leaves out an empty field of a oneof if a later one is set', () => {
     catchWarnings();

@@ -31,19 +31,19 @@ it('gRPC warns of a header that is set after the first item', async () => {
   expect(warnings).toMatchObject(warningAbout('metadata late'));
 });
 
-it('warns about a metadata name that gRPC reserves', () => {
+it('using a metadata name that gRPC reserves logs a warning', () => {
   const warnings = catchWarnings();
   withMetadata({}, { host: 'a', 'grpc-trace-bin': 'AQ==', 'grpc-cost': '1', 'grpc-more': '2' });
   expect(warnings).toMatchObject(warningAbout('grpc-cost'));
 });
 
-it('warns about global metadata that cannot be propagated', () => {
+it('global metadata that cannot be propagated causes a warning', () => {
   const warnings = catchWarnings();
   propagateMetadata({ local: 'é', 'global-plain': 'e', 'global-tenant': 'é' }, {});
   expect(warnings).toMatchObject(warningAbout('global-tenant'));
 });
 
-it('warns about error details that cannot be sent over HTTP', async () => {
+it('error details that cannot be sent over HTTP cause a warning', async () => {
   const warnings = catchWarnings();
   const error = new RequestError('sold-out', 'none is left', { details: { left: 0n } });
   await scene({ none: () => Promise.reject(error) }).send('echo/none', null, {});

@@ -135,7 +135,7 @@ describe.each([
     expect((await read(response)).split(`"${text(LARGE)}"`)[1]).toContain('"error"');
   });
 
-  it('reads a large item only after aborting a stalled upload, when memory is full', async () => {
+  it('aborts a stalled upload to free memory for a large stream item', async () => {
     const { send, pass, isPending } = setUp(Call);
     const item = frame('1'.padEnd(LARGE));
     const [first] = times(5, () => send('up', openBody(item.subarray(0, 250_000)).body, up));

@@ -15,7 +15,7 @@ async function linesOf(chunks: string[], cancel = (): void => {}): Promise<unkno
 }
 
 describe('NDJSON lines', () => {
-  it('may be split, blank, at the limit, and without a last line break', async () => {
+  it('are parsed when split across chunks, blank, at the size limit or missing the final newline', async () => {
     expect(await linesOf(['1', '2', '3\n\r\n456\n\n7\n8', '9'])).toEqual([123, 456, 7, 89]);
   });
 

@@ -53,7 +53,7 @@ describe.each([
   });
 });
 
-it('a call whose body is still arriving counts toward `maxCalls`, so a Connect stream is refused', async () => {
+it('a call counts toward `maxCalls` while its request body is still arriving', async () => {
   const { send, stream } = scene({}, { maxCalls: 1 }, { log() {} });
   void send('echo/one', openBody().body, PLAIN);
   expect((await streamOf(stream('echo/down', messages([])), 'echo/down')).own).toMatchObject({ code: 'overloaded' });

@@ -31,7 +31,7 @@ function setUp(stalled: number) {
   return { send, after };
 }
 
-test('when memory is full, a small body is served and a large one waits for stalled uploads to abort', async () => {
+test('with the memory budget exhausted, large uploads wait but small uploads are served', async () => {
   const { send, after } = setUp(32);
   expect(await after(5000)).toEqual([]);
   send(65_537, true);

@@ -157,7 +157,7 @@ it.each([
   ['before', 'failed', 2],
   ['after', 'unknown', 1],
 ])(
-  'middleware that throws %s the handler has the outcome `%s`, and runs %i times for two calls',
+  'if middleware throws %s the handler, two calls with one key get outcome `%s` and run %i times',
   async (when, outcome, count) => {
     const time = new Scene();
     let calls = 0;

@@ -231,7 +231,7 @@ describe('asynchronous authentication', () => {
     expect(await time.settled(echo(1, { metadata }).catch((error: RequestError) => error.code))).toBe(expected);
   });
 
-  it('throws from of() for a call that did not go through the middleware', () => {
+  it('`of()` throws for a call that did not pass through the authentication middleware', () => {
     expect(() => users.of({} as CallContext)).toThrow('not authenticated');
   });
 });

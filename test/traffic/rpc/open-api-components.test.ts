@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Components, schemaRef } from '../../../src/traffic/rpc/http/open-api/components.js';
 
-it('three different schemas with the same name are each stored once', () => {
+it('`openApiOf` stores three different schemas with the same name as separate components', () => {
   const components = new Components({});
   const types = ['string', 'number', 'boolean'];
   const references = [...types, ...types].map((type) => components.add('item', { type }));

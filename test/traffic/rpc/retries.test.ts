@@ -79,7 +79,7 @@ describe.each([
     ['not-found', 'failed', 'look', hedges, 'answered'],
     ['rate-limited', 'failed', 'look', hedges, 'answered'],
   ] as const)(
-    'the error `%s` (outcome %s) in method `%s` leads to attempts on %d servers, recorded as %s',
+    'a call that fails with `%s` (outcome %s) in `%s` tries %d servers, and records each as %s',
     async (code, outcome, name, count, end) => {
       const { time, client, called, ends } = await scene(throwing(code, outcome), options);
       expect(await time.rejection(client[name]())).toMatchObject({ code });

@@ -23,7 +23,7 @@ async function setUp(scene: Scene) {
   return { queue, server, transport, client: (await scene.client(['server'])).service(counter) };
 }
 
-it('responses blocked by a full send queue are delivered unchanged unless their deadline passes', async () => {
+it('a response delayed by a full send queue is still delivered, unless its deadline passes', async () => {
   const scene = new Scene();
   const { queue, client } = await setUp(scene);
   queue.isFull = true;

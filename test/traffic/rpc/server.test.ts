@@ -25,7 +25,7 @@ describe('a server', () => {
     expect(server.status().running).toBe(0);
   });
 
-  it('lets a handler set response metadata that the protocol cannot send', () => {
+  it('lets a handler set response trailers even if the protocol does not support trailers', () => {
     const { call } = setUp((_, context) => (answerMetadata(context).trailers['cost'] = '3'));
     expect(call()).toBe('3');
   });

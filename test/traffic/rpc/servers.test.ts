@@ -97,7 +97,7 @@ describe('a client', () => {
     await expect(time.settled(who(undefined, { timeoutMs: 100 }))).rejects.toMatchObject({ code: 'unreachable' });
   });
 
-  it('fails with `unreachable` or `timeout` when the deadline passes between two steps', async () => {
+  it('fails with `unreachable` or `timeout` whenever the deadline expires during server selection', async () => {
     const time = new Scene();
     const { clock } = time;
     let steps = 0;
@@ -255,7 +255,7 @@ describe('a server that stops', () => {
     await time.settled(closed);
   });
 
-  it('fails no call of a client that connects while the last call ends', async () => {
+  it('does not fail the calls of a client that connects just as the shutdown finishes', async () => {
     const time = new Scene();
     const transport = time.transport('a');
     const slow = (): Promise<string> => pauseInBackground(time.clock, 500).then(() => 'a');

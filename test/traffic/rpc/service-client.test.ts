@@ -22,7 +22,7 @@ describe.each(['one', 'many'])('a call to the method `%s`', (name) => {
   }
 
   it.each(['own', 'outer'] as const)(
-    'with its own and an outer signal, is aborted by the %s signal and keeps its other options',
+    'is aborted by the %s signal when both its own signal and a parent signal are set',
     async (which) => {
       const both = { own: new AbortController(), outer: new AbortController() };
       const call = await sent({
@@ -44,7 +44,7 @@ describe.each(['one', 'many'])('a call to the method `%s`', (name) => {
     await expect(sent({ within: { timeLeftMs: 0 } })).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' });
   });
 
-  it("merges the parent's global metadata without mutating or overriding its own", async () => {
+  it("inherits the parent call's global metadata, but its own values take precedence", async () => {
     const within = { metadata: { secret: 's', 'global-a': 'outer', 'global-b': 'outer' } };
     const { metadata } = await sent({ metadata: Object.freeze({ 'global-a': 'own' }), within });
     expect(metadata).toEqual({ 'global-a': 'own', 'global-b': 'outer' });

@@ -61,7 +61,7 @@ async function scene(hasStore = true, inMemory: object = { owner }) {
 }
 
 describe.each([true, false])('a retry with a renewed token (with a store: %s)', (hasStore) => {
-  it('gets the response of a call that outlasted its timeout', async () => {
+  it("gets the first call's response even if that call timed out on the client", async () => {
     const { inTurn } = await scene(hasStore);
     expect(await inTurn([40_000, { timeoutMs: 100 }], [40_000], [40_000], [1])).toEqual([
       'timeout',
@@ -121,7 +121,7 @@ describe('a call with an in-memory idempotency key', () => {
     expect(context.signal.aborted).toBe(true);
   });
 
-  it.each([0, 6000])('is aborted by its timeout at the latest if the server closes after %i ms', async (ms) => {
+  it.each([0, 6000])('has its signal aborted when the server is closed %i ms into the call', async (ms) => {
     const { time, server, context } = await start();
     await time.clock.run(ms);
     await Promise.all([server.close(), time.clock.run(12_000)]);

@@ -57,7 +57,7 @@ describe('one side of a stream', () => {
     expect(sent).toEqual([grant, grant]);
   });
 
-  it('accumulates credit, spends it even on empty items, and stops waiting on failure', async () => {
+  it('sends only as many items as its flow-control credit allows, even if the items are empty', async () => {
     const { clock, link } = setUp();
     for (let i = 0; i < 3; i++) link.receive({ credit: 64 });
     const sending = link.sendAll(Array.from({ length: 5 }, () => new Uint8Array(0)));

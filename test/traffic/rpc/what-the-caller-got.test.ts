@@ -148,7 +148,7 @@ describe('the log of a server', () => {
     expect(records).toMatchObject([{ code: 'refused' }]);
   });
 
-  it('records work that starts after the response was sent', async () => {
+  it('records a call even if middleware runs the handler after the response was sent', async () => {
     const records: CallRecord[] = [];
     const later: Middleware<CallContext> = (next) => (input, context) =>
       queueMicrotask(() => void next(input, context));
@@ -170,7 +170,7 @@ describe('an OpenTelemetry span', () => {
     expect(fake.errors).toEqual([expect.stringContaining('cannot hold'), expect.any(Error)]);
   });
 
-  it('has its traceparent logged by the service that starts the trace', async () => {
+  it('appears as `traceparent` in the log record, even on the server that starts the trace', async () => {
     const [fake, write] = [new FakeOpenTelemetry(), vi.fn()];
     const middleware = [callSpans(fake.api, { side: 'server' }), logging(write)];
     const { time, calls } = await scene('a transport', () => 1, { middleware });
@@ -180,27 +180,30 @@ describe('an OpenTelemetry span', () => {
 });
 
 describe('an error from a nested call', () => {
-  it.each([1, 2, 3])('keeps its code in `details` through %d services, which log `dependency-failed`', async (hops) => {
-    const time = new Scene();
-    const codes: string[] = [];
-    const serve = (id: string, get: (_: void, context: CallContext) => unknown): Promise<unknown> =>
-      time.server(id, implement(shop, { get, sum: throwBug, list: throwBug }), {
-        middleware: [logging(({ code }) => codes.push(code))],
+  it.each([1, 2, 3])(
+    'reaches the caller through %d services as `dependency-failed`, with its code in `details`',
+    async (hops) => {
+      const time = new Scene();
+      const codes: string[] = [];
+      const serve = (id: string, get: (_: void, context: CallContext) => unknown): Promise<unknown> =>
+        time.server(id, implement(shop, { get, sum: throwBug, list: throwBug }), {
+          middleware: [logging(({ code }) => codes.push(code))],
+        });
+      const clientOf = async (id: string) =>
+        (await time.client([id], { transport: time.transport(`to-${id}`) })).service(shop);
+      await serve('s0', () => Promise.reject(new RequestError('sold-out', 'none is left')));
+      for (let hop = 1; hop <= hops; hop++) {
+        const next = await clientOf(`s${hop - 1}`);
+        await serve(`s${hop}`, (_, within) => next.get(undefined, { within }));
+      }
+      expect(await time.rejection((await clientOf(`s${hops}`)).get())).toMatchObject({
+        code: 'dependency-failed',
+        details: { code: 'sold-out' },
+        message: 'a nested call failed (sold-out): none is left',
       });
-    const clientOf = async (id: string) =>
-      (await time.client([id], { transport: time.transport(`to-${id}`) })).service(shop);
-    await serve('s0', () => Promise.reject(new RequestError('sold-out', 'none is left')));
-    for (let hop = 1; hop <= hops; hop++) {
-      const next = await clientOf(`s${hop - 1}`);
-      await serve(`s${hop}`, (_, within) => next.get(undefined, { within }));
-    }
-    expect(await time.rejection((await clientOf(`s${hops}`)).get())).toMatchObject({
-      code: 'dependency-failed',
-      details: { code: 'sold-out' },
-      message: 'a nested call failed (sold-out): none is left',
-    });
-    expect(codes).toEqual(['sold-out', ...Array<string>(hops).fill('dependency-failed')]);
-  });
+      expect(codes).toEqual(['sold-out', ...Array<string>(hops).fill('dependency-failed')]);
+    },
+  );
 });
 
 describe('an unexpected handler error without onError', () => {

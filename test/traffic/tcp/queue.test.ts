@@ -43,7 +43,7 @@ it("the TCP proxy resets a client's connection after `timeoutMs` in the queue", 
   expect(errors).toMatchObject([{ code: 'timeout' }]);
 });
 
-it('the TCP proxy keeps a client queued after a failed connect, even if that server is drained', async () => {
+it('the TCP proxy keeps a client queued when the server that refused the client is drained', async () => {
   const { proxy, port, back, client, clock, queued } = await full();
   const dead = await refusingAddress();
   proxy.setServers([back.address, dead]);

@@ -141,7 +141,7 @@ describe('connecting', () => {
     [999, 0],
     [1000, 1],
     [3000, -1],
-  ])('when the first connect takes %i ms, uses server %i (-1 for none)', async (ms, index) => {
+  ])('when the first connection attempt takes %i ms, uses the server at index %i (-1 for none)', async (ms, index) => {
     const servers = [await startNamedServer(), await startNamedServer()];
     const { port, front, clock } = await startProxy({ servers, connectTimeoutMs: 1000, timeoutMs: 3000 });
     front.server.on('connection', () => clock.advance(ms));
@@ -154,7 +154,7 @@ describe('connecting', () => {
     [60_000, 4999, 0],
     [60_000, 5000, 1],
   ])(
-    'derives the connect timeout from timeoutMs %i: a %i ms connect leads to server %i',
+    'with `timeoutMs` %i and a first connection attempt of %i ms, uses the server at index %i',
     async (timeoutMs, ms, index) => {
       const servers = [await startNamedServer(), await startNamedServer()];
       const { port, front, clock } = await startProxy({ servers, timeoutMs });
@@ -193,7 +193,7 @@ describe('connecting', () => {
     expect(proxy.status()).toMatchObject([{ requests: 1 }]);
   });
 
-  it('forwards a half-close received before the first server list, then times out on silence', async () => {
+  it('forwards a half-close that the client sent before the server list arrived', async () => {
     const { port, front, back, release, clock, open } = await proxyAwaitingServers();
     dial(port).end();
     await once(await front.next(), 'end');

@@ -19,7 +19,7 @@ describe('XA in MySQL', () => {
   });
 
   it.each([true, false])(
-    'confirms a commit from another connection only if the fence row exists (exists: %s)',
+    '`end` on another connection reports a commit only if the fence row exists (exists: %s)',
     async (shows) => {
       const { query, sent } = scriptedDatabase('mysql', { 'FROM fence': shows ? [{}] : [] });
       expect(await engine.end(query, id, 'commit', false)).toBe(shows);
@@ -41,7 +41,7 @@ describe('XA in MySQL', () => {
     expect(sent.join()).toMatch(/^XA END.*XA ROLLBACK/);
   });
 
-  it('lists branches with either formatId only if their uncommitted rows are in this database', async () => {
+  it('`list` returns branches of both supported formatIds, but only from its own database', async () => {
     const data = new TextEncoder().encode(`t%3A${coordinator}:b`);
     const prepared = { 'XA RECOVER': [1, 2, 7697013].map((formatID) => ({ formatID, gtrid_length: 4, data })) };
     const { query, sent } = scriptedDatabase('mysql', { ...prepared, 'AS age': [{ age: '17' }] });

@@ -27,7 +27,7 @@ it.each([
   },
 );
 
-it('XA does not list the transactions of other programs that have the default format', async () => {
+it("`prepared` omits other programs' XA transactions, even if they use the default formatId", async () => {
   expect(await new XaBranches(server('8.4.0', 1), { coordinator }).prepared()).toEqual([]);
 });
 

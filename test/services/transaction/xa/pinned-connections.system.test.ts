@@ -82,7 +82,7 @@ onDatabases(['mariadb', 'mysql'], 'the connection of a prepared branch', (here) 
     expect(await isOpen(kept)).toBe(true);
   });
 
-  it('waits CLOSING_MS after closing a connection before committing its branch from another', async () => {
+  it('a branch is not committed until CLOSING_MS after its original connection was closed', async () => {
     const clock = new VirtualClock();
     const times: number[] = [];
     const note = (text: string) => text.startsWith('XA COMMIT') && times.push(clock.now());
@@ -108,7 +108,7 @@ onDatabases(['mariadb', 'mysql'], 'the connection of a prepared branch', (here) 
   });
 
   it.each(['confirm', 'recover', 'settle'] as const)(
-    '%s does not trust an XA COMMIT from another connection that succeeds without committing',
+    '`%s` still commits a branch when the first XA COMMIT reports success but has no effect',
     async (way) => {
       let commits = 0;
       const database = intercept(here.database, (text, run) =>

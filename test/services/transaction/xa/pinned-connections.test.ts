@@ -36,7 +36,7 @@ it.each([
   expect([await ended, discarded]).toEqual([[false, CLOSING_MS], [true]]);
 });
 
-it('connections are pinned again after the cooldown, and a quick decision starts no cooldown', async () => {
+it('connection pinning resumes after COOLDOWN_MS, and continues while decisions arrive in time', async () => {
   const { kept, prepare, clock } = start();
   await prepare('slow');
   await clock.run(COOLDOWN_MS);

@@ -55,7 +55,7 @@ onDatabases(ALL_SERVERS, 'XA on a realistically configured server', (here) => {
     expect(await moneyOf(0)).toBe(before + count);
   });
 
-  it('Database objects that wrap the same pool share its reserved last connection', async () => {
+  it('concurrent XA transactions do not deadlock when two Database objects share one pool', async () => {
     await using pool = poolOf(here.dialect === 'postgres' ? 'postgres' : 'root', 3);
     const [both, before] = [[open(pool.open()), open(pool.open())], await moneyOf(0)];
     await Promise.all(Array.from({ length: 8 }, (_, n) => pay(both[n % 2]!, 0)));

@@ -19,7 +19,7 @@ it('`exploreFaults` stops at `maxRuns`, and counts only fully tested fault point
   expect(scenario).toHaveBeenCalledTimes(4); // the first run has no fault
 });
 
-it('`exploreFaults` reports where a timer was set when a crash is injected before it fires', async () => {
+it('the `exploreFaults` error for a crash before a timer names the file that set the timer', async () => {
   async function scenario() {
     await using world = await openWorld();
     await world.withFaults(() => world.runOn('a', () => new Promise((resolve) => globalThis.setTimeout(resolve, 5))));

@@ -90,7 +90,7 @@ it("a test app allows synchronous zlib and crypto calls, and pauses its clock du
   expect(Date.now()).toBe(before);
 });
 
-it("a test app works under vitest's fake timers, and does not restore them after `useRealTimers`", async () => {
+it("a test app works under vitest's fake timers, and respects a later `useRealTimers`", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   await using world = await openTestApp(singleMember);

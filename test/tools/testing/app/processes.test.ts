@@ -23,7 +23,7 @@ it('the same seed reproduces a run within one process, and a different seed does
   expect(await run(2)).not.toBe(first);
 });
 
-it('a crash stops all code, rejects the pending request, and loses the in-flight write', async () => {
+it('crashing a test app process cancels its timers, pending request and unfinished write', async () => {
   const seen: string[] = [];
   const holds = processHolds();
   await using world = await openTestApp(singleMember, () => seen.push('main'));
@@ -94,7 +94,7 @@ it('a test app restarts a program after a transient error, and fails on any othe
   expect(globalThis.setTimeout).toBe(real);
 });
 
-it('`close` throws an unreported uncaught error, only the first time', async () => {
+it('the first `close` of a test app rethrows an uncaught error, and the second succeeds', async () => {
   const world = await openTestApp({ ...singleMember, log() {} });
   await world.runOn('a', () => void globalThis.setTimeout(() => JSON.parse('{'), 5));
   await sleep(10);
@@ -117,7 +117,7 @@ it('withFaults times out a workload that hangs', async () => {
   await expect(world.withFaults(() => new Promise(() => {}), { timeoutMs: 500 })).rejects.toThrow(/500 ms[^]*seed 1/);
 });
 
-it("a test app warns when a process uses another process's `App`, but not when the test does", async () => {
+it('a test app warns when one simulated process uses the `App` of another', async () => {
   let shared!: App;
   const warnings: string[] = [];
   await using world = await openTestApp(

@@ -17,7 +17,7 @@ function countState({ role, reads, install }: RaftState): void {
 describe('the Raft machine', () => {
   runCases(machineCases({ ...raftSetup(countState), runs: budget(4, 20) }, { earlyWakesIdle: true }));
 
-  it('was exercised as leader and candidate, with pending reads and snapshot installs', () => {
+  it('the conformance runs covered leaders, candidates, pending reads and snapshot installs', () => {
     for (const count of Object.values(seen)) expect(count).toBeGreaterThan(budget(50, 100));
   });
 });

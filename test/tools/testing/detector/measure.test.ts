@@ -43,7 +43,7 @@ it('a heartbeat exactly at the deadline causes no false positive', () => {
   expect(measured([0, 13, 26, 30], 0)).toMatchObject({ mistakes: 0, mistakeDurationMs: { value: 0 } });
 });
 
-it('deadlines that are always in the past count as one false positive from the first heartbeat', () => {
+it('`measureDetector` counts one long false positive when the deadline is always in the past', () => {
   const sentAt = Float64Array.of(0, 10, 20, 30);
   const trace = { intervalMs: 10, sentAt, arrivedAt: sentAt.map((at) => at + 4) };
   const measure = (deadline: number) =>

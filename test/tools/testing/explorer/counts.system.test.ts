@@ -45,14 +45,14 @@ function testPublishedCounts<State>(name: string, model: Model<State>, expected:
 }
 
 function suite<State>(model: Model<State>, expected: Counts): void {
-  it('has the published number of states, breadth-first', () => {
+  it('a breadth-first search finds the published number of states', () => {
     const result = explore(model, { freeze: true });
     expect(counts(result)).toEqual(expected);
     expect(result).toMatchObject({ complete: true, stopped: null, violation: null, missProbability: 0 });
     expect(result.properties.map(({ outcome }) => outcome)).toEqual(model.properties!.map(() => 'holds'));
   });
 
-  it('has the same number of states depth-first, with paths at least as long', () => {
+  it('a depth-first search finds the same number of states as a breadth-first search', () => {
     const result = explore(model, { order: 'depth-first' });
     expect(counts(result).slice(0, 2)).toEqual(expected.slice(0, 2));
     expect(result.depth).toBeGreaterThanOrEqual(expected[2]);

@@ -99,7 +99,7 @@ it.each([
   ]);
 });
 
-it('`formatPath` prints a looping counterexample with the first action that reaches each state', () => {
+it('`formatPath` prints the steps of a looping counterexample and where the loop restarts', () => {
   const { violation } = explore<number, number>({
     initial: [0],
     next: (at, to) => [1, 3].forEach((by) => to(by, (at + by) % 2)),

@@ -41,16 +41,19 @@ describe.each(orders)('published counts, %j', (options) => {
     expect(exploreMachines(singleCopyRegister(2), options)).toMatchObject({ distinct: 93, violation: null });
   });
 
-  it.runIf(isThorough)('matches the published state count for ping-pong to 5, lossy and duplicating', () => {
-    expect(exploreMachines(pingPong(5), options)).toMatchObject({ distinct: 4094, complete: true, violation: null });
-  });
+  it.runIf(isThorough)(
+    'matches the published state count for ping-pong up to 5 on a lossy, duplicating network',
+    () => {
+      expect(exploreMachines(pingPong(5), options)).toMatchObject({ distinct: 4094, complete: true, violation: null });
+    },
+  );
 
   it.runIf(isThorough)('matches the published state count for a Paxos register with 3 servers and 2 clients', () => {
     expect(exploreMachines(paxosRegister(2), options)).toMatchObject({ distinct: 16_668, violation: null });
   });
 });
 
-it('finds that a register with two servers is not linearizable, in readable steps', () => {
+it('the explorer finds a readable linearizability violation in a register with two servers', () => {
   const { violation } = exploreMachines(singleCopyRegister(2, 2));
   expect(violation!.name).toBe('linearizable');
   const text = formatPath(violation!.path!);
@@ -298,7 +301,7 @@ describe('timers and random draws', () => {
     ['bigint', (drawn: number) => BigInt(drawn)],
     ['Set', (drawn: number) => new Set([drawn])],
     ['Map', (drawn: number) => new Map([['drawn', drawn]])],
-  ])('explores every pair of random values, even if they change only a %s inside a message', (_, wrap) => {
+  ])('explores every pair of random draws when the drawn values are sent inside a %s', (_, wrap) => {
     const model = reacting(({ type }, random) => {
       const draw = () => wrap(Math.round(nextRandom(random)));
       return type === 'command' ? { messages: [{ to: 'n', message: [draw(), draw()], after: 0 }] } : {};
@@ -435,7 +438,7 @@ describe('storage and crashes', () => {
     ).toBeNull();
   });
 
-  it('feeds the commands from `answer` back within the same step', () => {
+  it('runs the commands that `answer` returns within the same step', () => {
     const model = sum({ crashes: 0, storage: 'atOnce', maxCommands: 1, properties: [] });
     const totals: number[] = [];
     exploreMachines({

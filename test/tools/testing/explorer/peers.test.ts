@@ -132,7 +132,7 @@ describe('peer notifications', () => {
     expect(exploreMachines(lock(deaf)).generated).toBe(exploreMachines(lock({})).generated);
   });
 
-  it('can repeat a notification lost in a crash, within the `peerNotices` budget', () => {
+  it('can notify a node again after it crashes, up to `peerNotices` notifications in total', () => {
     const restarted = ({ crashes }: LockState): boolean => crashes === 1;
     const properties = [
       sometimes<LockState>('forgotten', (state) => restarted(state) && state.notices === 1 && present(state) === ''),

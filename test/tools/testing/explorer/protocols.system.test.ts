@@ -13,7 +13,7 @@ describe('exhaustive exploration of small models', () => {
     expectAllToHold(exploreMachines({ ...raft({ elections: 1, network }), symmetry: serversSymmetry() }));
   });
 
-  it('Zab keeps its invariants when an update is refused between two others', () => {
+  it('Zab keeps its invariants when the second of three updates is refused', () => {
     const model = zab({ servers: 2, epochs: 1, updates: 3, window: 1, network });
     expectAllToHold(exploreMachines({ ...model, symmetry: zabSymmetry(2) }));
   });

@@ -126,14 +126,11 @@ describe('the Raft machine with a planted bug', () => {
   };
   afterAll(() => [separately, tooEarly].forEach(removeMutant));
 
-  it.runIf(isThorough)(
-    'has two uncommitted configurations when a change does not wait for the previous step',
-    async () => {
-      const module = (await import(`${plant(separately)}entries/raft.ts`)) as ExploredRaft;
-      const { violation } = exploreMachines(raft({ elections: 2, ask: changing, network: threeInFlight, module }));
-      expect(violation!.name).toBe('a leader has one configuration of its term that is not committed');
-    },
-  );
+  it.runIf(isThorough)('has two uncommitted configurations when the steps of a membership change overlap', async () => {
+    const module = (await import(`${plant(separately)}entries/raft.ts`)) as ExploredRaft;
+    const { violation } = exploreMachines(raft({ elections: 2, ask: changing, network: threeInFlight, module }));
+    expect(violation!.name).toBe('a leader has one configuration of its term that is not committed');
+  });
 
   it.runIf(isThorough)(
     'loses committed entries when membership changes too early (Ongaro, raft-dev, 2015)',

@@ -138,7 +138,7 @@ describe('checkLinearizability', () => {
     expect(checkLinearizability([unknown(1, 0, write(1))], registerModel()).verdict).toBe('ok');
   });
 
-  it('treats equal writes of unknown outcome as interchangeable instead of trying every subset', () => {
+  it('decides a history with 40 writes of unknown outcome without trying every subset', () => {
     const writes = Array.from({ length: 40 }, (_, i) => unknown(i, i, write(i % 2)));
     const reads = Array.from({ length: 20 }, (_, i) => ok(1000, [1000 + i, 1000.5 + i], read, i % 2));
     const result = checkLinearizability([...writes, ...reads], registerModel());
@@ -170,7 +170,7 @@ describe('checkLinearizability', () => {
     expect(checkLinearizability(history, registerModel(), { maxSteps: 3 }).verdict).toBe('ok');
   });
 
-  it('distinguishes calls with equal inputs by non-plain outputs such as Dates', () => {
+  it('distinguishes calls that differ only in the Date that they return', () => {
     const history = [2, 1, 0].map((time, at) => ok(at, [0, 1 + at], 'tick', new Date(time)));
     const result = checkLinearizability<number, string, Date>(history, {
       init: () => 0,

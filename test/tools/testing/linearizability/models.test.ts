@@ -157,7 +157,7 @@ describe('queueModel', () => {
 });
 
 describe('violations in models that use hindsight', () => {
-  it('reports the real state even if no operation observed it', () => {
+  it('a violation reports the actual state, including a value that no operation has read', () => {
     const history = sequential<KeyValueInput, KeyValueOutput>(
       [{ op: 'put', key: 'k', value: 'unread' }, undefined],
       [
@@ -193,7 +193,7 @@ describe('lockModel', () => {
     expect(verdict(lockModel(), [...again, ok(1, [102, 103], acquire('a'), null)])).toBe('violation by 6');
   });
 
-  it('counts an acquire of unknown outcome as using a token if it took effect', () => {
+  it('rejects reuse of the token taken by an acquire whose outcome was unknown', () => {
     const begin = [ok(1, [0, 1], acquire('a'), 1), ok(1, [2, 3], release('a'), true), unknown(2, 4, acquire('b'))];
     const held = [...begin, ok(1, [5, 6], acquire('a'), null), ok(2, [7, 8], release('b'), true)];
     expect(verdict(lockModel(), held)).toBe('ok');
@@ -277,7 +277,7 @@ describe('malformed histories', () => {
   });
 });
 
-it('does not mistake an enqueue that returned null for an empty dequeue', () => {
+it('`queueModel` does not mistake an enqueue that returned null for an empty dequeue', () => {
   const enqueue = (value: string) => ({ op: 'enqueue', value }) as const;
   const puts = [ok(1, [5, 12], enqueue('a'), null), ok(2, [4, 12], enqueue('b'), null)];
   expect(verdict(queueModel(), [...puts, ok(3, [7, 17], { op: 'dequeue' } as const, null)])).toBe('ok');

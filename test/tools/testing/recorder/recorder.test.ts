@@ -358,7 +358,7 @@ describe('raftReplayRules', () => {
     expect(normalise!({ ...late, term: 3 }, 'raft', 'b')).not.toEqual(normalise!(late, 'raft', 'b'));
   });
 
-  it('`covers` lets an acknowledgement replace only lower acknowledgements of the same term', () => {
+  it('`covers` is true for a higher acknowledgement in the same term, but not in another term', () => {
     expect(covers!({ ...ack, matchIndex: 8 }, ack)).toBe(true);
     expect(covers!(ack, { ...ack, matchIndex: 8 })).toBe(false);
     expect(covers!({ ...ack, term: 3, matchIndex: 8 }, ack)).toBe(false);

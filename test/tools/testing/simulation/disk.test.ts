@@ -85,7 +85,7 @@ it('a simulated disk truncates a torn tail once, and keeps records appended afte
   expect([target.open(), target.records]).toEqual([true, [1, 3]]);
 });
 
-it('a simulated disk fails to open with a corrupt middle record, even if the last is corrupt too', () => {
+it('a simulated disk fails to open when both a middle record and the last record are corrupt', () => {
   const target = disk(1, 2, 3);
   target.flipBits(0.5);
   target.flipBits(1);
@@ -122,7 +122,7 @@ it('a simulated disk opens again once a checkpoint has dropped the corrupt recor
   expect([target.open(), target.records]).toEqual([true, [2, 3]]);
 });
 
-it('a simulated disk fails to open when a checkpoint retains a corrupt record, even the last', () => {
+it('a simulated disk fails to open when a checkpoint retains a corrupt record as the last record', () => {
   const target = disk(7, 8, 1);
   target.flipBits(0.5);
   replace(target, 'checkpoint', 8, 100);

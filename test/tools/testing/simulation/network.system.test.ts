@@ -138,7 +138,7 @@ describe('restoring links with `mend`', () => {
     expect(probes.texts('b')).toEqual(['held up']);
   });
 
-  it('a new `clog` fault is not ended by the expiry of an earlier, already repaired `clog`', () => {
+  it('the expiry of a repaired `clog` fault does not end a later `clog` fault', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'clog', links: link, ms: 10 });
     probes.simulation.mend(link);

@@ -25,7 +25,7 @@ it('a link is cut in one direction until the last of its cuts ends', () => {
 });
 
 it.each(['restore', 'heal'] as const)(
-  "`%s` delivers a link's buffered messages in order, even after a second `clog` and a `cut`",
+  '`%s` delivers buffered messages in order on a link that has both `clog` and `cut` faults',
   (end) => {
     const { network, arrived } = clogged();
     network.clog(LINK);

@@ -51,7 +51,7 @@ describe('a crash', () => {
     expect([probes.host('a').up, probes.host('a').lost]).toEqual([false, true]);
   });
 
-  it('hits the node that takes the given step when `node` is null', () => {
+  it('with `node: null`, crashes whichever node executes the step given by `afterStep`', () => {
     const fault = { type: 'crash', node: null, downMs: 5 } as const;
     const probes = new Probes({ faults: [{ afterStep: 3, fault }] });
     for (const id of ['a', 'b', 'c']) probes.command(id, { type: 'wakeAt', at: Infinity });

@@ -64,7 +64,7 @@ it("a simulation calls `onSend` with each message's send and arrival times", () 
   expect(sent).toEqual([{ at: 1, from: 'a', to: 'b', message: 'hello', arrivesAt: 4 }]);
 });
 
-it('reports `arrivesAt: null` for messages that are dropped on sending', () => {
+it('`onSend` receives `arrivesAt: null` for a message that the simulated network drops', () => {
   const arrivals: (number | null)[] = [];
   const probes = new Probes({ onSend: ({ arrivesAt }) => arrivals.push(arrivesAt) }, { loss: 1 });
   probes.send('a', 'b', 'lost');
@@ -125,7 +125,7 @@ it('a simulation rejects a negative `seed`', () => {
   expect(() => new Probes({ seed: -1 })).toThrow(/seed/);
 });
 
-it('shrinks a list to the elements that a failure needs', () => {
+it('`shrink` keeps only the list elements that are needed to reproduce a failure', () => {
   const items = Array.from({ length: 100 }, (_, i) => i);
   expect(shrink(items, (some) => some.includes(13) && some.includes(77))).toEqual([13, 77]);
 });
@@ -141,7 +141,7 @@ it('`shrink` returns a list that still fails when its budget runs out', () => {
   expect(calls).toBe(6);
 });
 
-it('produces the same trace after the faults are round-tripped through JSON', () => {
+it('a simulation produces the same trace after its faults are round-tripped through JSON', () => {
   const faults = nemesis({ seed: 7, nodes, durationMs: 5000, weights: { lostDiskEveryMs: Infinity } });
   const again = JSON.parse(JSON.stringify(faults)) as TimedFault[];
   const traces = [faults, again].map((list) => {

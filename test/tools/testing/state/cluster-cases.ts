@@ -16,16 +16,19 @@ export function testCluster(protocol: TestClusterOptions): void {
     expect(cluster.ids.map((id) => cluster.member(id).local.total())).toEqual([5, 5, 5]);
   });
 
-  it.each(['crash', 'stop'] as const)('keeps working after a %s of the leader, which catches up later', async (end) => {
-    await using cluster = await openTestCluster(booking, protocol);
-    const leader = cluster.member(await cluster.leader());
-    await cluster.state.add();
-    await cluster[end](leader.id);
-    await expect(leader.state.total()).rejects.toThrow(`member ${leader.id} is not running; await its restart`);
-    expect(await cluster.state.add()).toBe(2);
-    await cluster.restart(leader.id);
-    expect(leader.local.total()).toBe(2);
-  });
+  it.each(['crash', 'stop'] as const)(
+    'keeps serving after a leader %s, and the old leader catches up when restarted',
+    async (end) => {
+      await using cluster = await openTestCluster(booking, protocol);
+      const leader = cluster.member(await cluster.leader());
+      await cluster.state.add();
+      await cluster[end](leader.id);
+      await expect(leader.state.total()).rejects.toThrow(`member ${leader.id} is not running; await its restart`);
+      expect(await cluster.state.add()).toBe(2);
+      await cluster.restart(leader.id);
+      expect(leader.local.total()).toBe(2);
+    },
+  );
 
   it('supports a rolling upgrade', async () => {
     await using cluster = await openTestCluster(booking, protocol);

@@ -58,7 +58,7 @@ describe('the faults of a test cluster', () => {
     expect([...types].sort()).toEqual(['crash', 'heal', 'isolate', 'partition', 'restart', 'stop']);
   });
 
-  it('repairs the cluster after a workload that throws, and reports a restart that fails', async () => {
+  it('`withFaults` restarts all members when the workload throws, and rejects if a restart fails', async () => {
     await using cluster = await openTestCluster(booking);
     const failing = cluster.withFaults(() => cluster.advance(20_000).then(() => Promise.reject(new Error('mine'))));
     await expect(cluster.withFaults(() => {})).rejects.toThrow(/await the earlier withFaults/);

@@ -20,18 +20,18 @@ it('`run` times out at `timeoutMs`, excluding time spent in `advance`', async ()
   expect(clock.now()).toBe(570);
 });
 
-it('resolves each of several overlapping `advance` calls at its own time', async () => {
+it('the time driver resolves each overlapping `advance` call at its own target time', async () => {
   const { clock, driver } = setUp();
   expect(await Promise.all([30, 10, 20].map((ms) => driver.advance(ms).then(() => clock.now())))).toEqual([30, 10, 20]);
 });
 
-it('`follow` advances the clock when nothing else is waiting', async () => {
+it("the time driver's `follow` advances the clock until the given promise settles", async () => {
   const { clock, driver } = setUp();
   await driver.follow(new Promise<void>((resolve) => clock.after(7, resolve)));
   expect(clock.now()).toBe(7);
 });
 
-it('`close` rejects all pending calls', async () => {
+it('closing the time driver rejects all pending calls', async () => {
   const { driver, never } = setUp();
   const ended = Promise.allSettled([driver.call(never), driver.run(never), driver.advance(5)]);
   driver.close();

@@ -18,7 +18,7 @@ it('`Timeline` skips idle time without heartbeat timers observing a gap', () => 
   expect(beats).toEqual(beats.map((_, at) => 100 * at));
 });
 
-it.each([1, 30_000, 60_000, 60_001, DAY_MS])('fires a job that repeats every %i ms on time', (everyMs) => {
+it.each([1, 30_000, 60_000, 60_001, DAY_MS])('`Timeline` fires a repeating %i ms timer on schedule', (everyMs) => {
   const timeline = new Timeline(0, 1000);
   const times: number[] = [];
   const job = (): void => {
@@ -31,7 +31,7 @@ it.each([1, 30_000, 60_000, 60_001, DAY_MS])('fires a job that repeats every %i 
   expect(times).toEqual(Array.from({ length: 21 }, (_, at) => at * everyMs));
 });
 
-it('fires a short timer on time when it is set after a long wait', () => {
+it('`Timeline` fires a short timer on schedule after a long idle period', () => {
   const timeline = new Timeline(0, 1000);
   const { stateClock: clock } = timeline;
   let firedAt = 0;

@@ -368,7 +368,7 @@ it.each([
   [new ClosedError('the source'), 0],
   [new DOMException('aborted', 'AbortError'), 0],
   [new Error('broken'), 1],
-])('`sourceReporter` logs the endpoint source error %s %i times', (error, times) => {
+])('given the error %s, `sourceReporter` writes %i log lines', (error, times) => {
   const log = vi.fn();
   sourceReporter({ log }, {})(error);
   expect(log).toHaveBeenCalledTimes(times);

@@ -7,11 +7,11 @@ it.each([
   ['2001:db8:1:2::3', '20010db800010002/64'],
   ['::1', '0000000000000000/64'],
   ['example.com', undefined],
-])('the network of %s is %s', (address, network) => {
+])('`clientNetwork` maps the address %s to %s', (address, network) => {
   expect(clientNetwork(address)).toBe(network);
 });
 
-it('a client keeps one key across its /64 addresses and spoofed X-Forwarded-For values', () => {
+it('`clientNetwork` gives one key for a whole /64 network, even with a spoofed X-Forwarded-For', () => {
   const keyOf = (remoteAddress: string, forwarded: string): string | undefined => {
     const headers = { 'x-forwarded-for': forwarded };
     return clientNetwork(clientAddress({ remoteAddress, headers }, { trusted: trustedProxies(['10.0.0.0/8']) })!);

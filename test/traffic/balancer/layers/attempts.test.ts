@@ -73,7 +73,7 @@ describe('hedged attempts', () => {
   });
 
   it.each([true, false])(
-    'a non-retryable error ends the request only if it is a server response: %s',
+    "a hedge's non-retryable error fails the request only if the server sent it (`isAnswer`: %s)",
     async (isAnswer) => {
       const rules = { ...newRules(), isAnswer: () => isAnswer };
       const send = (node: string) =>

@@ -266,7 +266,7 @@ describe('ConnectionLimits', () => {
     expect(() => limitsOf([], { [option]: value })).toThrow(InvalidOptionError);
   });
 
-  it("resets a removed server's in-flight count once its last request ends, so it can be re-added", () => {
+  it("resets a removed server's in-flight count when its last request ends", () => {
     const limits = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1 });
     for (let round = 0; round < 2; round++) {
       limits.add('a');

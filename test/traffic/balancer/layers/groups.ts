@@ -174,7 +174,7 @@ export function groupsSuite(name: string, { make }: GroupsTraits): void {
       expect(() => table(balancerOf())).not.toThrow();
     });
 
-    it('exposes its inner layers to layer order checks before any node is added', () => {
+    it('detects an invalid layer order inside its groups even before any node is added', () => {
       const balancer = balancerOf(() => new SlowStart(new LeastConnections()));
       expect(() => new SlowStart(balancer)).toThrow(LayerOrderError);
     });

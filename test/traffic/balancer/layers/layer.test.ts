@@ -286,15 +286,18 @@ describe('HealthGate and OutlierEjection', () => {
     return { balancer, gate, returned };
   }
 
-  it.each([true, false])('an ejection ends when the node turns healthy again (gate outside: %s)', (gateIsOutside) => {
-    const { balancer, gate, returned } = failing(gateIsOutside);
-    gate.setHealthy('b', true); // no effect: b was never marked unhealthy
-    expect(sequence(balancer, 2)).toBe('aa');
-    gate.setHealthy('b', false);
-    gate.setHealthy('b', true);
-    expect(sequence(balancer, 2)).toBe('ba');
-    expect(returned).toEqual(['b']);
-  });
+  it.each([true, false])(
+    'an ejection ends when the node becomes healthy again (HealthGate is the outer layer: %s)',
+    (gateIsOutside) => {
+      const { balancer, gate, returned } = failing(gateIsOutside);
+      gate.setHealthy('b', true); // no effect: b was never marked unhealthy
+      expect(sequence(balancer, 2)).toBe('aa');
+      gate.setHealthy('b', false);
+      gate.setHealthy('b', true);
+      expect(sequence(balancer, 2)).toBe('ba');
+      expect(returned).toEqual(['b']);
+    },
+  );
 
   it('a recovered node stays ejected with `endsEjections: false`', () => {
     const { balancer, gate } = failing(true, { endsEjections: false });

@@ -183,7 +183,7 @@ describe('OutlierEjection', () => {
   });
 
   it.each(budget([1], [1, 2, 3]))(
-    'ejects only the one node of ten that fails a third of its requests (seed %d)',
+    'ejects only the faulty node when one of ten nodes fails a third of its requests (seed %d)',
     (seed) => {
       const random = seededRandom(seed);
       const ejections: string[] = [];

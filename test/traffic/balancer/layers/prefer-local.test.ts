@@ -33,13 +33,16 @@ describe('PreferLocal', () => {
     [2, { a: 0.7, b: 0.3 }],
     [1, { a: 0.35, b: 0.65 }],
     [0, { b: 1 }],
-  ])('keeps a local share of 1.4 times the available fraction: %d of 4 nodes', (available, expected) => {
-    const balancer = zones();
-    addNodes(balancer, 'a', 4);
-    addNodes(balancer, 'b', 2);
-    onlyAvailable(balancer, 'a', available);
-    expect(shares(balancer, 1000)).toEqual(expected);
-  });
+  ])(
+    'with %d of 4 local nodes available, keeps 1.4 times that fraction of the traffic local',
+    (available, expected) => {
+      const balancer = zones();
+      addNodes(balancer, 'a', 4);
+      addNodes(balancer, 'b', 2);
+      onlyAvailable(balancer, 'a', available);
+      expect(shares(balancer, 1000)).toEqual(expected);
+    },
+  );
 
   it('spills over to other zones in proportion to their available weight', () => {
     const balancer = zones();

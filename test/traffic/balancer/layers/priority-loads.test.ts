@@ -79,7 +79,7 @@ describe('priorityLoads', () => {
     expect(priorityLoads([0.5, 0.25, 1], { overprovisioning: 1 })).toEqual([50, 25, 25]);
   });
 
-  it('returns integers that sum to 100, skips dead levels, and overflows only the excess', () => {
+  it('returns integer loads that sum to 100, filling healthy levels in priority order', () => {
     const share = fc.oneof(fc.constant(0), fc.double({ min: 0, max: 1, noNaN: true }));
     fc.assert(
       fc.property(fc.array(share, { maxLength: 12 }), (shares) => {

@@ -193,7 +193,7 @@ describe('signals, delays and budget of hedged', () => {
     expect(signals.map(({ aborted }) => aborted)).toEqual([false, true]);
   });
 
-  it('queues only once, and starts the hedge delay when the request is sent', async () => {
+  it('does not hedge a request while it is still waiting in the queue', async () => {
     const clock = new VirtualClock();
     const budget = new RetryBudget({ now: () => clock.now() });
     const limits = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock });

@@ -61,7 +61,7 @@ describe.each(['retrying', 'hedged'])('a retry of %s that waits for a full serve
     expect(limits.inFlight('b')).toBe(0);
   });
 
-  it('tries the dead server again, up to `maxAttempts`, when the full server is removed', async () => {
+  it('retries the failed server up to `maxAttempts` when the full server is removed', async () => {
     const { limits, send, result } = await waiting();
     limits.remove('b');
     expect(await result).toBe(refused);
@@ -82,7 +82,7 @@ it('`hedged` does not queue a retry of a failed hedge while the first attempt is
 });
 
 it.each(['a', 'b'])(
-  'with per-group ConnectionLimits, each request that ends on node %s admits a queued request',
+  'with per-group ConnectionLimits, finishing a request on node %s admits a queued request',
   async (node) => {
     const clock = new VirtualClock();
     const make = () => new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock });

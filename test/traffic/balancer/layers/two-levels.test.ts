@@ -111,7 +111,7 @@ describe('TwoLevels', () => {
     expect(() => balancer.pick('z')).toThrow(OverloadedError);
   });
 
-  it('reports a failure for a group that had no free node, so that it does not look fast', () => {
+  it('reports a failure to the group balancer when the picked group has no free node', () => {
     const results: string[] = [];
     const balancer = twoLevels({ make: () => new OneRequestPerNode(), groups: recordingFactory(results)() });
     for (const node of ['a', 'b']) balancer.add(node);

@@ -118,7 +118,7 @@ describe('Heartbeats over a transport', () => {
   });
 
   it.each(['stop', 'close'] as const)(
-    'trusts a new instance with the same gpid at its first heartbeat after `%s`',
+    'after a peer calls `%s`, trusts its replacement with the same process id on the first heartbeat',
     async (end) => {
       const { processes, a, b } = await pair();
       let current = b;
@@ -374,7 +374,7 @@ describe('reporting by Heartbeats', () => {
   };
 
   it.each(['failed', 'error'] as const)(
-    'a listener for `%s` alone prevents a failure from being uncaught',
+    'a failure is not thrown as uncaught when the only listener is for `%s`',
     async (event) => {
       const processes = new Processes();
       const { heartbeats } = processes.start('a', 1, { detector });

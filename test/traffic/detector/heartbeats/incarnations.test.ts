@@ -140,7 +140,7 @@ describe('a retired incarnation', () => {
     expect(run.machine.counters().retired).toBeLessThan(75);
   });
 
-  it("is reinstated quickly if an older incarnation's late heartbeat displaced it", () => {
+  it('is trusted again after a late heartbeat from an older incarnation is mistaken for a restart', () => {
     const run = monitorTrusting(second);
     run.step({ type: 'peer', id: 'b', up: false });
     run.beat('b', { run: first });
@@ -149,7 +149,7 @@ describe('a retired incarnation', () => {
     expect(run.peer('b')).toMatchObject({ condition: 'trusted', run: second });
   });
 
-  it('stays retired if a newer incarnation replaced it, even after an older one appears', () => {
+  it('stays retired even after a late heartbeat from a still older incarnation is accepted', () => {
     const run = monitorTrusting(second);
     run.beat('b', { run: third });
     run.step({ type: 'peer', id: 'b', up: false });

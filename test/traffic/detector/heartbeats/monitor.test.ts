@@ -109,7 +109,7 @@ describe('a monitor', () => {
     expect(run.takeEvents()).toEqual(['suspected a', 'suspected b', 'suspected c', 'suspected d']);
   });
 
-  it('keeps suspecting a peer after a heartbeat so late that the next is already overdue', () => {
+  it('keeps suspecting a peer after a late heartbeat if the next heartbeat is already overdue', () => {
     const run = new MachineRun({ detector: (_peer, intervalMs) => new ChenNfdE({ intervalMs, marginMs: 500 }) });
     run.watch('b');
     run.runWith(['b'], 20_000);
@@ -145,7 +145,7 @@ describe('a monitor', () => {
     expect(run.takeEvents()).toEqual(['trusted b']);
   });
 
-  it('never suspects a stopped peer, and ignores heartbeats that its stop message overtook', () => {
+  it('never suspects a stopped peer, and ignores heartbeats that arrive after the stop message', () => {
     const run = new MachineRun();
     run.watch('b');
     run.beat('b');
@@ -211,7 +211,7 @@ describe('a monitor', () => {
     expect(run.machine.counters().refused).toBe(5);
   });
 
-  it('evicts the longest-gone peer for a new peer, but never an explicitly watched peer', () => {
+  it('at `maxPeers`, evicts the peer that has been down longest, unless it is watched explicitly', () => {
     const run = new MachineRun({ watchAll: true, maxPeers: 4 });
     run.watch('b');
     for (const id of ['c', 'b', 'd', 'e']) run.beat(id);

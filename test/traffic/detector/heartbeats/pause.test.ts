@@ -123,7 +123,7 @@ describe('a monitor whose timers are often late', () => {
 });
 
 describe('a paused monitor', () => {
-  it('acts on a disconnect at the end of the grace period, unless the peer is back', () => {
+  it('suspects a peer that is still disconnected when the grace period ends', () => {
     const run = runWithPause(60_000, PEERS, () => new FixedTimeout({ timeoutMs: 3_600_000 }));
     for (const id of PEERS) run.step({ type: 'peer', id, up: false });
     run.takeOutputs();
@@ -152,7 +152,7 @@ describe('a paused monitor', () => {
     }
   });
 
-  it('suspects on disconnect immediately only once the grace period is over', () => {
+  it('defers suspecting a disconnected peer only during the grace period', () => {
     const run = runWithPause(60_000, []);
     run.step({ type: 'peer', id: 'b', up: false });
     run.run(999);

@@ -96,7 +96,7 @@ describe('httpCheck response status', () => {
     [309, false],
     [401, true],
     [402, false],
-  ])('with `expectedStatus` 300 to 308 and 401, status %d passes: %s', async (status, passes) => {
+  ])('accepts only the statuses and ranges in `expectedStatus` (status: %d, accepted: %s)', async (status, passes) => {
     const message = await runCheck(withStatus(status), { expectedStatus: [[300, 308], 401] });
     expect(message === undefined).toBe(passes);
     if (!passes) expect(message).toContain('expected 300 to 308, 401');

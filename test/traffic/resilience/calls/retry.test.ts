@@ -110,7 +110,7 @@ it.each([
   [504, false, 2],
   [505, false, 0],
   [504, true, 0],
-])('Retry retries a Response with status %i (caller aborted: %s) %i times', async (status, aborts, retries) => {
+])('for a Response with status %i (caller aborted: %s), Retry makes %i retries', async (status, aborts, retries) => {
   const caller = new AbortController();
   const retry = new Retry({ idempotent: true, backoffMs: 0, clock: new VirtualClock() });
   const task = (): Response => {

@@ -39,7 +39,7 @@ describe('vegas', () => {
     expect(recentMedian(settle(algorithm, 30, 3000))).toBeLessThan(40);
   });
 
-  it('does not let its minimum RTT drift upward from its own queueing', () => {
+  it("keeps its limit near the server's capacity during a long run", () => {
     const limits = settle(vegas({ random: () => 0.5 }), 100, 50_000);
     expect(Math.max(...limits)).toBeLessThan(125);
   });

@@ -51,7 +51,7 @@ describe('ChargeBatcher', () => {
     [false, ['a', 'b', 'c'], 1],
     [true, ['a'], 1],
   ])(
-    'with `isPooled` %s and earlier calls for %j, collects a batch for %i event loop turns',
+    'with `isPooled` %s and previous keys %j, waits %i event loop turns before sending a batch',
     async (isPooled, keys, turns) => {
       const { clock, answers, batches, ask } = setUp(isPooled);
       const first = ask(...keys);
@@ -88,7 +88,7 @@ describe('ChargeBatcher', () => {
     expect(batches).toEqual(['a3,b3', 'd3']);
   });
 
-  it('does not end an outage on a reply to a request sent before it', async () => {
+  it('still treats the store as down when a request sent before the outage succeeds', async () => {
     const { clock, answers, requests, ask } = setUp(false);
     const asked = ask('a', 'b', 'c');
     await clock.run(0);
@@ -98,7 +98,7 @@ describe('ChargeBatcher', () => {
     expect(requests.isAway).toBe(true);
   });
 
-  it('does not start a new outage on a late error', async () => {
+  it('does not treat the store as down when an old request fails after a newer request succeeded', async () => {
     const { clock, answers, requests, ask } = setUp(false);
     void ask('a');
     await clock.run(400);

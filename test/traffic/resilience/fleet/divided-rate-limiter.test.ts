@@ -22,7 +22,7 @@ describe('DividedRateLimiter', () => {
     expect(all).toBeLessThanOrEqual(1000 + 20);
   });
 
-  it('overshoots the limit in proportion to unknown members, until setMembers() is called', () => {
+  it('exceeds the limit while the member count is too low, until `setMembers` corrects the count', () => {
     const members = Array.from({ length: 4 }, () => make(3));
     expect(countAllowed(members, 30) / 3000).toBeCloseTo(4 / 3, 1);
     for (const one of members) one.setMembers(4);
@@ -59,7 +59,7 @@ describe('DividedRateLimiter', () => {
   });
 });
 
-it('DividedRateLimiter keeps its share when a registry lists no members, and reports that', async () => {
+it('DividedRateLimiter reports an error and keeps its share when the member count is set to 0', async () => {
   const errors: unknown[] = [];
   const limiter = new DividedRateLimiter({ limit: 4, windowMs: 1e9, onError: (error) => errors.push(error) });
   for (const count of [2, 0]) limiter.setMembers(count);
@@ -69,7 +69,7 @@ it('DividedRateLimiter keeps its share when a registry lists no members, and rep
   expect(() => limiter.setMembers(-1)).toThrow('members is -1');
 });
 
-it("DividedRateLimiter remembers an idle key's oversized batch while other keys are active", () => {
+it('DividedRateLimiter does not evict an idle key that has exceeded its share with a large batch', () => {
   const limiter = new DividedRateLimiter({ limit: 1000, windowMs: 1000, members: 10 });
   const passedAt: number[] = [];
   for (let now = 0; now < 30_000; now += 500) {
@@ -79,7 +79,7 @@ it("DividedRateLimiter remembers an idle key's oversized batch while other keys 
   expect(passedAt).toEqual([0, 12_000, 24_000]);
 });
 
-it('DividedRateLimiter retains an idle key until a burst larger than `maxMembers` has refilled', () => {
+it("DividedRateLimiter does not evict an idle key before the key's burst allowance has refilled", () => {
   const limiter = new DividedRateLimiter({ limit: 1, windowMs: 1000, burst: 50, maxMembers: 2 });
   limiter.allow('a', 50, 0);
   for (let now = 0; now < 40_000; now += 1000) limiter.allow('b', 1, now);

@@ -151,7 +151,7 @@ export function sqlLimitCases(here: DatabaseFixture): void {
     expect([await limiter.allow(), await rowsIn('migrated')]).toEqual([true, 1]);
   });
 
-  it("falls back to a member's share during an outage, reports once, then resumes the counts", async () => {
+  it('enforces a local share of the limit during an outage, then returns to the stored counts', async () => {
     let isDown = false;
     const errors: unknown[] = [];
     const options = {
@@ -178,7 +178,7 @@ export function sqlLimitCases(here: DatabaseFixture): void {
     expect([errors, limiter.status().isAway]).toMatchObject([[{ code: 'database-unavailable' }], false]);
   });
 
-  it('keeps live counts when it sweeps the expired rows between them', async () => {
+  it('deletes expired rows without changing the counts of other keys', async () => {
     const make = () => new SqlRateLimiter({ ...RULE, database: here.database, table: 'mixed' });
     const first = make();
     await countAllowed([...'abcde'].map((key, i) => first.allow(key, i + 1)));

@@ -20,11 +20,14 @@ it("init() rejects a `windowMs` that differs from the limiter's", () => {
 it.each([
   [7, 8],
   [() => 7, 4],
-])('init() rejects the mismatched limit %s, after which a refusal counts as %i hits', async (limit, totalHits) => {
-  const store = storeWith(1_000_000);
-  expect(() => store.init({ ...RULE, limit })).toThrow('3, as in the limiter');
-  expect(await store.increment('a')).toMatchObject({ totalHits });
-});
+])(
+  "`init` throws if `limit` (%s) differs from the limiter's, and a refusal then reports %i hits",
+  async (limit, totalHits) => {
+    const store = storeWith(1_000_000);
+    expect(() => store.init({ ...RULE, limit })).toThrow('3, as in the limiter');
+    expect(await store.increment('a')).toMatchObject({ totalHits });
+  },
+);
 
 it('the express-rate-limit store never reports negative `totalHits` when `burst` exceeds `limit`', async () => {
   const store = storeWith(0, 10);

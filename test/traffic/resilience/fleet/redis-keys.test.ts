@@ -62,7 +62,7 @@ it("a Redis limiter skips a legacy key that would collide with another limiter's
 });
 
 it.each([{}, { batchSize: 1 }, { batchSize: 3 }])(
-  'charges each call once on a cluster whose ACL allows only legacy keys, with %j',
+  'a Redis Cluster limiter with %j counts each call once if the ACL allows only legacy keys',
   async (options) => {
     const refusalOf = (keys: unknown[]) =>
       keys.length > 1 ? 'CROSSSLOT' : keys.join().includes('default') && 'NOPERM a key';

@@ -28,7 +28,7 @@ function setUp(options: object, replies: unknown[]) {
 }
 
 describe('Redis rate limit store', () => {
-  it("sends each key's cost and count, and returns its debt", async () => {
+  it("sends each key's cost and call count to Redis, and returns each key's usage", async () => {
     const { scripts, charge } = setUp({ name: 'n', keyPrefix: 'p:' }, [[4, '5']]);
     expect(await charge('a', '%')).toEqual([4, 5]);
     expect(scripts).toEqual([{ keys: ['p:n:3/900/3:a', 'p:n:3/900/3:%0025'], values: '100,7,1,7,2' }]);
@@ -37,13 +37,13 @@ describe('Redis rate limit store', () => {
   it.each([
     [{}, true],
     [{ name: 'n' }, false],
-  ])('with %j, uses the script that reads role markers: %s', async (options, reads) => {
+  ])('with the options %j, whether the Lua script reads `storedRole` is %s', async (options, reads) => {
     const redis = { eval: async (script: string) => Number(script.includes('storedRole')) };
     const store = redisStoreOf({ ...RULE, ...options, redis }, RULE);
     expect(await store.charge([{ key: 'a', cost: 1, times: 1 }], 100)).toEqual([Number(reads)]);
   });
 
-  it("passes the legacy key's debt to the script for the main key", async () => {
+  it('carries the usage stored under the legacy key over to the main key', async () => {
     const { scripts, charge } = setUp({ batchSize: 1 }, [0, [0], 31, [45]]);
     expect(await charge('a')).toEqual([45]);
     expect(scripts.slice(2).map(({ values }) => values)).toEqual(['100,0,7,1,2', '100,31,7,1,0']);

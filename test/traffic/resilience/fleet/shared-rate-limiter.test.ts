@@ -36,7 +36,7 @@ describe('a shared limiter', () => {
     }
   }
 
-  it("does not apply another key's cached refusal to a new key when the key table rotates", async () => {
+  it('allows a new key after another key was refused, even with a small `maxKeys`', async () => {
     const fake = new FakeRedis();
     const limiter = fake.make({ maxKeys: 2 });
     fake.answer = () => Promise.resolve(FULL);
@@ -127,7 +127,7 @@ describe('a shared limiter', () => {
     expect(fake.asked).toBe(1);
   });
 
-  it('does not cache a refusal that was in flight during reset(), even for a numeric key', async () => {
+  it('does not cache a refusal if `reset` is called while the request is in flight', async () => {
     const fake = new FakeRedis();
     const limiter = fake.make();
     fake.answer = () => Promise.resolve(FULL);

@@ -66,7 +66,7 @@ describe('rate limit store on PostgreSQL', () => {
   });
 });
 
-it('the MySQL store locks rows in order, and clamps each debt between zero and the capacity', async () => {
+it('the MySQL store locks rows in key order, and clamps usage between zero and the capacity', async () => {
   const rows = Object.entries({ 'p:a': 0, 'p:b': 1005, 'p:c': 9000 }).map(([id, at]) => ({
     id,
     full_at: at,

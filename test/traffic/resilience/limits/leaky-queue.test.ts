@@ -132,15 +132,12 @@ it('LeakyQueue regains its full capacity after calls complete or abort', async (
 it.each([
   [2, 0],
   [20, 1],
-])(
-  'LeakyQueue with `maxKeys` %i queues %i calls when the oldest of three keys is used again',
-  async (maxKeys, queued) => {
-    const { clock, queue } = setUp({ maxKeys });
-    for (const key of 'abca') void queue.run(() => {}, { key });
-    expect(queue.status().queued).toBe(queued);
-    await clock.run(100);
-  },
-);
+])('LeakyQueue forgets the oldest key beyond `maxKeys` (`maxKeys`: %i, queued calls: %i)', async (maxKeys, queued) => {
+  const { clock, queue } = setUp({ maxKeys });
+  for (const key of 'abca') void queue.run(() => {}, { key });
+  expect(queue.status().queued).toBe(queued);
+  await clock.run(100);
+});
 
 it("LeakyQueue passes the caller's signal to the task, even after queueing", async () => {
   const { clock, queue } = setUp();

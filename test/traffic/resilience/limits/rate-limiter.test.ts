@@ -241,7 +241,7 @@ describe.each([
     }
   });
 
-  it('keeps its counters, and all keys of a full table', () => {
+  it('leaves `status()` unchanged, even when the limiter holds `maxKeys` keys', () => {
     const { limiter } = setUp({ maxKeys: 4 });
     for (const key of 'abcdef') limiter.allow(key);
     const before = limiter.status();
@@ -257,7 +257,7 @@ describe.each([
   });
 });
 
-it('`setLimit` does not double-count a key that is in both the old and the current key table', () => {
+it("`setLimit` preserves each key's usage across repeated limit changes near `maxKeys`", () => {
   const clock = new VirtualClock();
   const limiter = new RateLimiter({ limit: 10, windowMs: 1e9, maxKeys: 4, clock });
   for (const key of ['a', 'b', 'c', 'a']) limiter.allow(key, 2);

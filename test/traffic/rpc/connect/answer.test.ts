@@ -21,7 +21,7 @@ it("the handler's `host` metadata prefers the Host header to the URL's host", as
   expect(await response.json()).toBe('shop.example');
 });
 
-it('responds with 500 when the handler itself encounters malformed data', async () => {
+it('a Connect call returns 500 when the handler itself encounters malformed data', async () => {
   const response = await answer(() => Promise.reject(new RequestError('malformed', 'a row', { outcome: 'unknown' })));
   expect(response.status).toBe(500);
 });

@@ -32,7 +32,7 @@ const openUnread = (count: number, connection?: string) =>
   openMany(count, () => server.open('watch', connection).sendAll(LARGE));
 
 describe('gRPC requests under a memory budget', () => {
-  it('are all handled in a burst, and release their memory while their responses wait', async () => {
+  it('are all handled in a burst, even while their responses remain unread', async () => {
     await openMany(11, () => server.open('get', 'a').sendAll(1, LARGE));
     expect(server.handled).toBe(11);
   });
@@ -59,7 +59,7 @@ describe('gRPC requests under a memory budget', () => {
     expect(calls.map(({ writtenBytes }) => writtenBytes)).toEqual([7, 7, 7, 7, 7]);
   });
 
-  it('are aborted when stalled, at most one for each request that is waiting for memory', async () => {
+  it('are aborted when stalled, but only as many as are needed to free memory for waiting requests', async () => {
     const calls = await openUnfinished(7);
     await advance(5000);
     calls[0]!.sendPart(16_384);
@@ -113,7 +113,7 @@ describe('stream items', () => {
     expect(begun(calls.slice(4))).toBe('01100');
   });
 
-  it('end the call of a stalled reader, but not of a slow one', async () => {
+  it('fail the call with `overloaded` if the client stops reading, but not if it reads slowly', async () => {
     const calls = await openUnread(5);
     await advance(31_000);
     calls[0]!.readPiece();
@@ -123,7 +123,7 @@ describe('stream items', () => {
     expect([server.codes, server.errors]).toMatchObject([['overloaded'], [{ code: 'overloaded' }]]);
   });
 
-  it('wait indefinitely for a paused reader that blocks no other connection or small call', async () => {
+  it('wait indefinitely for a paused reader as long as no other connection needs the memory', async () => {
     const calls = await openUnread(7, 'a');
     expect(begun(await openMany(1, () => server.open('get', 'a').sendAll(9)))).toBe('1');
     await advance(600_000);
@@ -170,7 +170,7 @@ describe('unary responses', () => {
     expect([begun(await ask(1, 9, 'a')), begun(await openUnread(1, 'b'))]).toEqual(['0', '1']);
   });
 
-  it('may use four times the memory budget, and are dropped once they stall', async () => {
+  it('are buffered up to four times the memory budget, and dropped if clients stop reading', async () => {
     const calls = await openMany(17, (more) => server.open('get').sendAll(LARGE + more));
     expect([statuses(calls.slice(-2)), begun(await ask(1, 65_536))]).toEqual(['-8', '1']);
     await advance(6000);

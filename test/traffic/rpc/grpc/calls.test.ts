@@ -6,7 +6,7 @@ import { VirtualClock } from 'quorate/testing';
 import { GrpcServerCalls } from '../../../../src/traffic/rpc/grpc/calls.js';
 import { services } from '../math-service.js';
 
-it('closing a gRPC server ends open calls with UNAVAILABLE, and counts them until their streams close', () => {
+it('closing a gRPC server ends open calls with UNAVAILABLE', () => {
   const clock = new VirtualClock();
   const server = rpcServer({ services, clock });
   const calls = new GrpcServerCalls({ maxCalls: 3, maxMessageBytes: 9, compresses: false }, clock, () => {});

@@ -311,7 +311,7 @@ describe('a gRPC client request', () => {
 });
 
 describe('onMetadata', () => {
-  it("runs in its own call's async context, as does the source, even on a shared connection", async () => {
+  it('runs in the async context of its own call, even when calls share a connection', async () => {
     const [{ upload }, storage, seen] = [await serveRawHttp2(echo), new AsyncLocalStorage<string>(), [] as string[]];
     onTestFinished(() => storage.disable()); // an enabled AsyncLocalStorage slows down every promise in the process
     const call = (name: string) => {

@@ -12,7 +12,7 @@ describe('connecting', () => {
       'sends GOAWAY at once',
       (socket: Socket) => socket.resume().end(Buffer.concat([rawFrame(SETTINGS, 0, 0), goAway(0, 0)])),
     ],
-  ])('backs off exponentially across all calls and reports once when a server %s', async (_, onSocket) => {
+  ])('reconnects with exponential backoff and reports one error when a server %s', async (_, onSocket) => {
     const [clock, { address, sockets }] = [new VirtualClock(), await serveRawTcp(onSocket)];
     const { write, client, errors } = clientOf([address], { clock, random: () => 0, timeoutMs: 4000 });
     const calls = Array.from({ length: 20 }, () => failureOf(write(1)));

@@ -68,7 +68,7 @@ it.each([
   [8, false, 'cancelled'],
   [0, true, 'connection-lost'],
 ])(
-  'a status in the headers followed by reset code %i (connection lost: %s) yields `%s`',
+  'grpc-status followed by stream reset code %i (connection lost: %s) fails the call with `%s`',
   async (rstCode, isLost, code) => {
     const { connection, stream, start, result } = setUp();
     start();
@@ -112,7 +112,7 @@ it('a timed-out attempt does not probe the connection if response headers have a
 });
 
 it.each(['response', 'trailers'])(
-  'does not call onMetadata for a `%s` event after the attempt has expired',
+  'a gRPC client does not call `onMetadata` for a `%s` event after the attempt times out',
   (event) => {
     const { call, attempt, stream, start } = setUp();
     start();

@@ -34,7 +34,7 @@ it('a gRPC client reports an unresponsive server once, at the seventh consecutiv
   expect(reports).toEqual([0, 0, 0, 0, 0, 0, 1, 1]);
 });
 
-it('a gRPC connection is retired after exceeding 900 stream resets plus one per 35 ms', async () => {
+it('a gRPC client stops using a connection that exceeds the stream reset rate limit', async () => {
   const { address } = await serveRawHttp2(() => {});
   const { clock, connections } = setUp();
   const connection = connections.connectionTo(address);

@@ -10,7 +10,7 @@ it('a gRPC server accepts 300 MB of concurrent uploads', async () => {
   expect(answers.filter(({ status }) => status === 0)).toHaveLength(100);
 });
 
-it('serves small calls despite 256 MiB of unread responses, and large calls once the readers stall', async () => {
+it('a gRPC server keeps serving calls while clients leave 256 MiB of responses unread', async () => {
   const text = 'x'.repeat(16 << 20);
   const { session, grpc, clock } = await start({}, () => text);
   for (let count = 0; count < 16; count++)

@@ -208,7 +208,7 @@ export function testCallGuarantees(transport: RpcTestTransport): void {
     expect(await failure(client.take([1, LARGE]))).toMatchObject({ code: 'too-large', outcome: 'unknown' });
   });
 
-  it('delivers a large output over HTTP, and otherwise fails with `reply-dropped`', async () => {
+  it('returns a large output on HTTP transports, and fails with `reply-dropped` on other transports', async () => {
     const { client, expectRecorded } = await scene(transport, () => LARGE);
     if (transport.isHttp) expect(await pay(client)).toBe(LARGE);
     else expect(await failure(pay(client))).toMatchObject({ code: 'reply-dropped', outcome: 'unknown' });
@@ -355,7 +355,7 @@ export function testCallGuarantees(transport: RpcTestTransport): void {
     });
   });
 
-  it('keeps a lone surrogate over HTTP, and otherwise replaces it with U+FFFD', async () => {
+  it('preserves a lone surrogate on HTTP transports, and replaces it with U+FFFD on other transports', async () => {
     const text = `${'a'.repeat(60)}\ud83d`;
     const { client } = await scene(transport, (input, call) => (call.method === 'list' ? [text] : (input ?? text)));
     const calls = [client.pay(text), client.pay(null), read(client.list(1)).then(([item]) => item)];

@@ -55,7 +55,7 @@ function acceptedValues(
 }
 
 describe('value fidelity', () => {
-  it.each([...COMMON_CODECS])('%s round-trips each value, warns, or refuses it with its path', (_, codec) => {
+  it.each([...COMMON_CODECS])('%s never silently changes a value', (_, codec) => {
     expect(acceptedValues(codec, VALUES, (field) => ({ field }))).toEqual(
       expect.arrayContaining([19.99, 2 ** 64, '\ud83d']),
     );
@@ -65,7 +65,7 @@ describe('value fidelity', () => {
     expect(() => codec.encode({ a: [1, { b: 1n }] })).toThrow('a[1].b is a bigint');
   });
 
-  it.each(TYPES)('a Protobuf %s field round-trips each value, warns, or refuses it with its path', (name) => {
+  it.each(TYPES)('a Protobuf %s field never silently changes a value', (name) => {
     const converted = name.endsWith('64')
       ? ['1', 1n]
       : {
@@ -84,7 +84,7 @@ describe('value fidelity', () => {
     expect(acceptedValues(codecOf(`map<string, ${name}> field = 1;`), all, (a) => ({ field: { a } }))).toEqual(single);
   });
 
-  it.each(KEYS)('a Protobuf map with %s keys round-trips each key, warns, or refuses it with its path', (name) => {
+  it.each(KEYS)('a Protobuf map with %s keys never silently changes a key', (name) => {
     const wide = [63n, 64n].flatMap((bits) => [2n ** bits - 1n, 2n ** bits, -(2n ** bits)]);
     const keys = [...VALUES.filter((value) => typeof value !== 'symbol'), ...wide, '01', '-0', '12345678'].map(String);
     expect(
@@ -93,7 +93,7 @@ describe('value fidelity', () => {
   });
 
   it.each(['repeated int32', 'map<string, int32>'])(
-    'a Protobuf %s field round-trips each collection, warns, or refuses it with its path',
+    'a Protobuf %s field never silently changes a collection',
     (kind) => {
       acceptedValues(codecOf(`${kind} field = 1;`), [...VALUES, null], (field) => ({ field }));
     },

@@ -2,12 +2,15 @@ import { expect, it } from 'vitest';
 import { catchWarnings } from '../../../support/warnings.js';
 import { codecsOf } from './shop.js';
 
-it.each(['int32', 'sint32', 'sfixed32', 'uint32', 'fixed32'])('a %s round-trips its minimum and maximum', (type) => {
-  const { input } = codecsOf(`repeated ${type} list = 1; map<${type}, ${type}> byKey = 2;`);
-  const list = /^[uf]/.test(type) ? [0, 2 ** 31, 2 ** 32 - 1] : [-(2 ** 31), -1, 2 ** 31 - 1];
-  const value = { list, byKey: Object.fromEntries(list.map((item) => [item, item])) };
-  expect(input.decode(input.encode(value))).toEqual(value);
-});
+it.each(['int32', 'sint32', 'sfixed32', 'uint32', 'fixed32'])(
+  'a Protobuf %s field round-trips its minimum and maximum values',
+  (type) => {
+    const { input } = codecsOf(`repeated ${type} list = 1; map<${type}, ${type}> byKey = 2;`);
+    const list = /^[uf]/.test(type) ? [0, 2 ** 31, 2 ** 32 - 1] : [-(2 ** 31), -1, 2 ** 31 - 1];
+    const value = { list, byKey: Object.fromEntries(list.map((item) => [item, item])) };
+    expect(input.decode(input.encode(value))).toEqual(value);
+  },
+);
 
 it('decoding a repeated field merges packed and unpacked values, with no carry-over between messages', () => {
   const { input } = codecsOf('repeated int32 list = 1;');

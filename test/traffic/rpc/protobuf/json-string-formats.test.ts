@@ -40,7 +40,7 @@ it('`formatMask` and `parseMask` convert every path between snake_case and camel
   expect([formatMask(paths), parseMask('aBC,d.eF')]).toEqual(['aBC,d.eF', { paths }]);
 });
 
-it('an integer may have a fraction and an exponent, as long as it is whole', () => {
+it('a ProtoJSON integer may be written with a fraction or exponent if its value is whole', () => {
   expect(['-1.50e1', '1200.0e-2', '1.55e1', '15e-1'].map(parseInteger)).toEqual(['-15', '12', undefined, undefined]);
 });
 
@@ -53,9 +53,12 @@ it.each([
   [formatTimestamp, 0n, 1e9],
   [formatDuration, -315_576_000_001n, 0],
   [formatDuration, 0n, -1e9],
-])('%o returns undefined for the invalid value of %s seconds and %i nanoseconds', (format, seconds, nanos) => {
-  expect(format({ seconds, nanos })).toBeUndefined();
-});
+])(
+  'the formatter %o returns undefined for an invalid time of %s seconds and %i nanoseconds',
+  (format, seconds, nanos) => {
+    expect(format({ seconds, nanos })).toBeUndefined();
+  },
+);
 
 it('an empty field mask has no paths', () => {
   expect(parseMask('')).toEqual({ paths: [] });

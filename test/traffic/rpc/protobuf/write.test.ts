@@ -130,7 +130,7 @@ it('fields named like Object.prototype members can be omitted', () => {
   expect(() => input.encode({ constructor: () => 'a' })).toThrow('must be a string');
 });
 
-it('a oneof field named like an Object.prototype member does not override a sibling set to 0', () => {
+it('a oneof field set to 0 is encoded even if another field of the oneof is named `toString`', () => {
   const { input } = codecsOf('oneof by { int32 a = 1; string to_string = 2; }');
   expect(input.decode(input.encode({ a: 0 }))).toEqual({ a: 0 });
 });

@@ -273,7 +273,7 @@ describe('a session with expiry', () => {
     expect(sessions.status()).toMatchObject({ kept: 2, expired: 1 });
   });
 
-  it('with only `maxLifeMs`, is never renewed, and keeps its start time after a failover', () => {
+  it('keeps its original `maxLifeMs` deadline after failing over to another node', () => {
     const { balancer, cookieOf, nodeOf, time } = sessionsOf({ maxLifeMs: 100_000 });
     const cookie = cookieOf();
     time.wall += 60_000;

@@ -78,7 +78,7 @@ describe('draining a node with weight 0', () => {
     expect(() => balancer.pick()).toThrow(NoNodeError);
   });
 
-  it('draining works through a layer', () => {
+  it('a HealthGate stops picking the node, but still allows `pickNode`', () => {
     const gate = new HealthGate(new RoundRobin());
     gate.add('a');
     gate.add('b');

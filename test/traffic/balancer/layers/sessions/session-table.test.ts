@@ -210,7 +210,7 @@ describe('SessionTable', () => {
   });
 
   it.each([{ failed: true }, { aborted: true }])(
-    'moves a session back when the request that moved it ends with %j',
+    'returns a session to its original node when the failover request ends with %j',
     (result) => {
       const { table, pick } = tableOf(['a', 'b']);
       pick('x');
@@ -223,7 +223,7 @@ describe('SessionTable', () => {
     },
   );
 
-  it('does not move a session back if it was used again or its old node was removed', () => {
+  it('keeps a session on its failover node once it is used again or the original node is removed', () => {
     const { table, pick } = tableOf(['a', 'b']);
     pick('x', 'y');
     table.setAvailable('a', false);
