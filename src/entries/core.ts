@@ -40,7 +40,7 @@ export { checkNodeId, isNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../base/
 export { checkOptionNames, type OptionNames, type NumberRange } from '../base/core/options.js';
 export { reasonOf } from '../base/core/reason.js';
 export { nextRandom, seededRandom, seedRandom, type RandomState } from '../base/core/random.js';
-export { pauseInBackground as pause } from '../base/waiting/pause.js';
+export { sleepInBackground as pause } from '../base/waiting/sleep.js';
 export { isSealed, SEALED } from '../base/core/sealed.js';
 export type {
   SchemaInput,
@@ -94,7 +94,7 @@ export { /** @deprecated internal */ checkOptions } from '../base/core/options.j
 export { /** @deprecated internal */ checkRecord } from '../base/core/options.js';
 export { /** @deprecated internal */ isCount } from '../base/core/parsing.js';
 export { /** @deprecated internal */ isIdentity } from '../base/core/parsing.js';
-export { /** @deprecated internal */ isShortage } from '../base/core/reason.js';
+export { /** @deprecated internal */ isResourceExhausted as isShortage } from '../base/core/reason.js';
 export { /** @deprecated internal */ nextUint32 } from '../base/core/random.js';
 export { /** @deprecated internal */ streamOf } from '../base/core/random.js';
 export { /** @deprecated internal */ Interruptible } from '../base/waiting/interruptible.js';
@@ -108,4 +108,4 @@ export { /** @deprecated internal */ checkClock } from '../base/core/system.js';
 export { /** @deprecated internal */ systemNow } from '../base/core/system.js';
 export { /** @deprecated internal */ systemRandom } from '../base/core/system.js';
 export { /** @deprecated internal */ holdProcess } from '../base/waiting/process-hold.js';
-export { /** @deprecated internal */ tell } from '../base/core/call-listener.js';
+export { /** @deprecated internal */ callListeners as tell } from '../base/core/call-listener.js';

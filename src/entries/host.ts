@@ -49,12 +49,12 @@ export type { TracedProposal, TracedRequest, TracedService, TracedWork } from '.
 // Internal helpers that a release exported. They stay, for the programs that use them.
 export { /** @deprecated internal */ appendRecords } from '../io/driver/append-records.js';
 export { /** @deprecated internal */ checkpointChunks } from '../io/driver/checkpoint.js';
-export { /** @deprecated internal */ checkpointUnderWay } from '../io/driver/checkpoint.js';
+export { /** @deprecated internal */ pendingCheckpoint as checkpointUnderWay } from '../io/driver/checkpoint.js';
 export { /** @deprecated internal */ chunksOf } from '../io/driver/checkpoint.js';
 export { /** @deprecated internal */ checkGroup } from '../io/driver/group.js';
 export { /** @deprecated internal */ maxPayloadBytes } from '../io/driver/group.js';
 export { /** @deprecated internal */ newIdentity } from '../io/driver/group.js';
-export { /** @deprecated internal */ changingError } from '../replication/log/log-errors.js';
+export { /** @deprecated internal */ changeInProgressError as changingError } from '../replication/log/log-errors.js';
 export { /** @deprecated internal */ invalidChangeError } from '../replication/log/log-errors.js';
 export { /** @deprecated internal */ journalLostError } from '../replication/log/log-errors.js';
 export { /** @deprecated internal */ lostChangeError } from '../replication/log/log-errors.js';
@@ -69,9 +69,9 @@ export { /** @deprecated internal */ sameMembers } from '../io/driver/members.js
 export { /** @deprecated internal */ checkChange } from '../replication/log/membership.js';
 export { /** @deprecated internal */ isReachable } from '../replication/log/membership.js';
 export { /** @deprecated internal */ targetOf } from '../replication/log/membership.js';
-export { /** @deprecated internal */ withStrangers } from '../replication/log/membership.js';
-export { /** @deprecated internal */ tell } from '../io/driver/node-events.js';
-export { /** @deprecated internal */ tellFailure } from '../io/driver/node-events.js';
+export { /** @deprecated internal */ withNewLearners as withStrangers } from '../replication/log/membership.js';
+export { /** @deprecated internal */ callListeners as tell } from '../io/driver/node-events.js';
+export { /** @deprecated internal */ emitFailure as tellFailure } from '../io/driver/node-events.js';
 export { /** @deprecated internal */ PendingReads } from '../replication/log/pending-reads.js';
 export { /** @deprecated internal */ PendingRequests } from '../replication/log/pending-requests.js';
 export { /** @deprecated internal */ encodeHeader } from '../replication/log/snapshot-header.js';

@@ -293,5 +293,5 @@ it('a `ClosedError` on the last attempt is retried only while the process is sto
   const judge = () => errors.map((error) => decideRetry(error, 1, { maxAttempts: 1, backoffMs: 1, maxBackoffMs: 1 }));
   expect(judge()[0]).toMatchObject({ isDead: true });
   setStopping(() => false);
-  expect(judge()).toMatchObject([{ isDead: false, putOffMs: 1000 }, { isDead: true }, { isDead: true }]);
+  expect(judge()).toMatchObject([{ isDead: false, postponeMs: 1000 }, { isDead: true }, { isDead: true }]);
 });

@@ -1,6 +1,6 @@
 import Sqlite from 'libsql';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { pauseInBackground } from '../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../src/base/waiting/index.js';
 import { memoryStore, Tasks } from '../../src/entries/coordination.js';
 import { FinalError, openSchedule } from '../../src/entries/jobs.js';
 import { memoryJobs } from '../../src/entries/jobs/embedded.js';
@@ -36,7 +36,7 @@ beforeEach(() => {
 });
 const onError = (error: unknown): void => void reports.push(String(error));
 const log = (_level: string, message: string): void => void reports.push(message);
-const sleep = (ms: number, signal?: AbortSignal) => pauseInBackground(clock, ms, signal);
+const sleep = (ms: number, signal?: AbortSignal) => sleepInBackground(clock, ms, signal);
 const advance = (ms: number) => drive(clock, sleep(ms), 100);
 const openDatabase = () => intercept(sqliteDatabase(new Sqlite(':memory:')), (_, run) => run(), clock);
 

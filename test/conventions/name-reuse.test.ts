@@ -6,7 +6,7 @@ import { PeakEwma } from 'quorate/balancer';
 import { BoundedLoads } from 'quorate/hashing';
 import { memoryJobs } from 'quorate/jobs/embedded';
 import { VirtualClock } from 'quorate/testing';
-import { pause } from '../../src/base/waiting/index.js';
+import { sleep } from '../../src/base/waiting/index.js';
 import { drive } from '../services/jobs/drive.js';
 import { sendByte, refusingAddress, tunnel } from '../traffic/tcp/loopback.js';
 
@@ -54,7 +54,7 @@ it('removing a running job leaves a new job with the same id intact', async () =
   await drive(clock, queue.add('first', { id: 'x', key: 'k' }));
   await drive(clock, engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 60_000, limits: {} }));
   const removal = queue.remove('x');
-  await drive(clock, pause(clock, 100), 10);
+  await drive(clock, sleep(clock, 100), 10);
   // Another process finishes the job and reuses its id before this process polls.
   const second = { queue: 'q', id: 'x', key: null, priority: 0, input: '"second"', meta: '', children: null };
   const get = engine.get.bind(engine);

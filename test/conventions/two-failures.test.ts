@@ -5,7 +5,7 @@ import { FinalError, RetryLaterError } from 'quorate/jobs';
 import { memoryJobs } from 'quorate/jobs/embedded';
 import { memoryStreams } from 'quorate/stream';
 import { VirtualClock } from 'quorate/testing';
-import { pause } from '../../src/base/waiting/index.js';
+import { sleep } from '../../src/base/waiting/index.js';
 import { decideRetry } from '../../src/base/waiting/retry-decision.js';
 import { examineQueues } from '../../src/services/jobs/problems.js';
 import { SLOW_MS } from '../../src/services/stream/append-queue.js';
@@ -25,7 +25,7 @@ describe.each(['first', 'last'])('two simultaneous failures, with the worse one 
         const outcome = appends[0]!.records[0]!.key as 'unknown' | 'failed';
         throw new QuorateError('internal', 'the partition is broken', { outcome });
       }
-      await pause(clock, SLOW_MS); // so the retry has one request for each partition
+      await sleep(clock, SLOW_MS); // so the retry has one request for each partition
       throw new QuorateError('unavailable', 'nothing was sent', { outcome: 'failed' });
     };
     const keys = inOrder('unknown', 'failed');
@@ -37,7 +37,7 @@ describe.each(['first', 'last'])('two simultaneous failures, with the worse one 
   it('a `FinalError` wins over a `RetryLaterError` in the same cause chain', () => {
     const [outer, cause] = inOrder<Error>(new FinalError('no such card'), new RetryLaterError({ delayMs: 5 }));
     const verdict = decideRetry(Object.assign(outer, { cause }), 1, { backoffMs: 1, maxBackoffMs: 1 });
-    expect(verdict).toMatchObject({ isDead: true, putOffMs: undefined });
+    expect(verdict).toMatchObject({ isDead: true, postponeMs: undefined });
   });
 
   function queueWithoutWorker() {

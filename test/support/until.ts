@@ -1,10 +1,10 @@
-import { pauseInBackground } from '../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../src/base/waiting/index.js';
 import { systemClock } from '../../src/entries/core.js';
 import { nextTurn } from './next-turn.js';
 
 /** Polls the condition every 20 ms until it holds. A rejection counts as false. */
 export async function until(condition: () => Promise<boolean>): Promise<void> {
-  while (!(await condition().catch(() => false))) await pauseInBackground(systemClock, 20);
+  while (!(await condition().catch(() => false))) await sleepInBackground(systemClock, 20);
 }
 
 /**

@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { pause } from '../../src/base/waiting/index.js';
+import { sleep } from '../../src/base/waiting/index.js';
 import { Jobs, type Queue } from '../../src/entries/jobs.js';
 import { memoryJobs } from '../../src/entries/jobs/embedded.js';
 import { VirtualClock } from '../../src/entries/testing.js';
@@ -68,7 +68,7 @@ export async function stalledQueues() {
     async (job) => {
       if (job.id === 'failing') throw new Error('status 500');
       job.progress({ page: 7 });
-      if (job.id === 'slow') await pause(clock, 3_000_000, job.signal);
+      if (job.id === 'slow') await sleep(clock, 3_000_000, job.signal);
     },
     { concurrency: 3, ttlMs: 600_000 },
   );

@@ -1,7 +1,7 @@
 import { checkBytes } from '../core/bytes.js';
 import type { Clock } from '../core/clock.js';
 import { InvalidOptionError, MalformedError, QuorateError } from '../core/errors.js';
-import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
+import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { warnOnce } from '../core/report.js';
 import { isPromise } from '../core/callback-results.js';
 import { checkClock, systemClock } from '../core/system.js';
@@ -87,7 +87,7 @@ export class HybridClock {
       after = MIN_TIMESTAMP,
       storeBound,
     } = checkOptions('options', options);
-    checkFewKeys('HybridClock', options, 'clock maxOffsetMs after storeBound');
+    checkOptionKeysLite('HybridClock', options, 'clock maxOffsetMs after storeBound');
     this.#clock = checkClock(clock);
     this.#maxOffsetMs = checkNumber('maxOffsetMs', maxOffsetMs, { min: 1 });
     ({ ms: this.#ms, counter: this.#counter } = checkTimestamp('after', after));

@@ -1,6 +1,6 @@
 import { MalformedError } from '../core/errors.js';
 import { checkNodeId, type NodeId } from '../core/node-id.js';
-import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { isCount } from '../core/parsing.js';
 
 /** A timestamp of a {@link LamportClock}. Plain data. Timestamps are unique as long as node ids are unique. */
@@ -33,7 +33,7 @@ export class LamportClock {
   /** @throws InvalidOptionError */
   constructor(options: LamportClockOptions) {
     const { id, after = 0 } = checkOptions('options', options, 'an object with id');
-    checkFewKeys('LamportClock', options, 'id after');
+    checkOptionKeysLite('LamportClock', options, 'id after');
     this.#node = checkNodeId('id', id);
     this.#time = checkNumber('after', after, { min: 0 });
   }

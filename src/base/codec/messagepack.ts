@@ -1,6 +1,6 @@
 import { checkBytes, copyBytes } from '../core/bytes.js';
 import type { Codec } from '../core/codec.js';
-import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { Decoder } from './decoder.js';
 import { explainFailure, NotEncodableError } from './encode-error.js';
 import { Encoder } from './encoder.js';
@@ -35,7 +35,7 @@ export interface MessagePackOptions {
  * @throws InvalidOptionError
  */
 export function messagePackCodec(options: MessagePackOptions = {}): Codec {
-  checkFewKeys('messagePackCodec', options, 'maxDepth maxValues');
+  checkOptionKeysLite('messagePackCodec', options, 'maxDepth maxValues');
   const maxDepth = checkNumber('maxDepth', checkOptions('options', options).maxDepth ?? 64, { min: 1, max: 1024 });
   const maxValues = checkNumber('maxValues', options.maxValues ?? 1 << 20, { min: 1 });
   const encoder = new Encoder({ maxDepth, maxValues });

@@ -19,7 +19,7 @@ interface CoercionAttempts {
   /** The candidate values: the string itself, then its possible coercions. */
   readonly readings: readonly unknown[];
   /** The schema's error message for each candidate tried so far. */
-  readonly complaints: string[];
+  readonly errorMessages: string[];
 }
 
 /**
@@ -48,7 +48,7 @@ export function coercionsOf(value: unknown): unknown[] {
  * and the last (a list) got similar messages, both probably have the wrong type. The error for the coerced value ("too
  * large") then helps more than "expected a number".
  */
-function bestForError({ readings: candidates, complaints: errorMessages }: CoercionAttempts): unknown {
+function bestForError({ readings: candidates, errorMessages }: CoercionAttempts): unknown {
   const [first = '', last = ''] = [errorMessages[0], errorMessages.at(-1)];
   const common = Array.from(first).findIndex((letter, i) => letter !== last[i]);
   const isAboutType = common < 0 || common > first.length / 2;
@@ -106,9 +106,9 @@ export async function validateCoercing<Output>(
     let hasChanged = false;
     for (const [key, issue] of issuesByPath) {
       const path = pathOf(issue);
-      const trial = trials.get(key) ?? { readings: coercionsOf(valueAt(input, path)), complaints: [] };
+      const trial = trials.get(key) ?? { readings: coercionsOf(valueAt(input, path)), errorMessages: [] };
       trials.set(key, trial);
-      const tried = trial.complaints.push(issue.message);
+      const tried = trial.errorMessages.push(issue.message);
       if (trial.readings.length === 1 || tried > trial.readings.length) continue;
       const candidate = tried < trial.readings.length ? trial.readings[tried] : bestForError(trial);
       input = replaceAt(input, path, rename(candidate, path));

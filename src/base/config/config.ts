@@ -6,7 +6,7 @@ import { reasonOf } from '../core/reason.js';
 import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.js';
 import { checkSchema, type SchemaOutput, type StandardSchema } from '../core/standard-schema.js';
 import { checkClock } from '../core/system.js';
-import { checkSignal, unlessAborted, waitAtMost, withLimit } from '../waiting/index.js';
+import { checkSignal, unlessAborted, waitAtMost, withTimeout } from '../waiting/index.js';
 import { buildSettings, type BuiltSettings, type NamedLayer } from './build.js';
 import { ConfigError, type ConfigProblem } from './config-error.js';
 import type { ConfigSource } from './source.js';
@@ -321,9 +321,9 @@ class ReloadScheduler {
     this.#isStale = false;
     this.#cancelTimer();
     const { clock, timeoutMs, reload } = this.#options;
-    const limit = { clock, timeoutMs, signal: this.#closing.signal, awaitsAction: true, letsProcessEnd: true };
+    const limit = { clock, timeoutMs, signal: this.#closing.signal, awaitsAction: true, letsProcessExit: true };
     try {
-      await withLimit({ ...limit, what: 'a source or the schema' }, (signal) => reload(signal, isRequested));
+      await withTimeout({ ...limit, what: 'a source or the schema' }, (signal) => reload(signal, isRequested));
     } catch (error) {
       this.#closing.signal.throwIfAborted();
       throw error;

@@ -7,7 +7,7 @@ export interface ParsedReference {
    */
   readonly operator: string;
   /** The text after the operator. */
-  readonly word: string;
+  readonly operand: string;
 }
 
 /** Whether a name is in upper case, like an environment variable. */
@@ -33,9 +33,9 @@ export function parseReference(reference: string, exists: (name: string) => bool
   const name = rawName.trim();
   const [start, head = '', symbol = ''] = /^\s*(\w*)([-+=?#%/^,@[!*])/.exec(rawName) ?? [];
   if (start === undefined || exists(name) || (symbol === '-' && isHyphenated(name, head, word)))
-    return operator === ':' && isSubstring(name, word) ? null : { name, operator, word };
+    return operator === ':' && isSubstring(name, word) ? null : { name, operator, operand: word };
   return head !== '' && '-+=?'.includes(symbol)
-    ? { name: head, operator: symbol, word: reference.slice(start.length) }
+    ? { name: head, operator: symbol, operand: reference.slice(start.length) }
     : null;
 }
 

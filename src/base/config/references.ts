@@ -168,7 +168,7 @@ export class ReferenceResolver {
       (name) => this.#settingOf(name) !== null || this.#originOf(name) !== undefined,
     );
     if (parsed === null) return this.#fail(from, 'uses shell syntax that is not supported; write $${ for the text ${');
-    const { name, operator, word } = parsed;
+    const { name, operator, operand: word } = parsed;
     const found = this.#find(parsed, from);
     if (found === FAILED) return found;
     const isSet = found !== null && !(found.value === '' && operator.length === 2);
@@ -196,7 +196,7 @@ export class ReferenceResolver {
   }
 
   /** Looks up the setting or variable that a reference names; null if there is none. */
-  #find({ name, operator, word }: ParsedReference, from: Path): Expansion | null {
+  #find({ name, operator, operand: word }: ParsedReference, from: Path): Expansion | null {
     const to = name.split('.');
     // In `port: ${PORT}`, PORT is the variable and not the setting itself.
     const setting = pathKey(to) === pathKey(from) ? null : this.#settingOf(name);

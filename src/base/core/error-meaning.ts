@@ -1,6 +1,6 @@
 import { ERRORS, OTHER, type ErrorCode, type ErrorMeaning } from './error-table.js';
 import { hasBrand, isQuorateError, QuorateError } from './errors.js';
-import { causesOf, isShortage } from './reason.js';
+import { causesOf, isResourceExhausted } from './reason.js';
 
 /** The fields that Node.js, `undici` and database drivers add to their errors. */
 interface PlatformError extends Error {
@@ -49,7 +49,7 @@ export function meaningOf(error: unknown): ErrorMeaning {
   const causes: PlatformError[] = causesOf(error);
   const quorateError = causes.find((cause) => isQuorateError(cause));
   if (quorateError !== undefined) return classifyQuorateError(quorateError);
-  if (isShortage(error)) return { ...ERRORS.overloaded, outcome: 'unknown', fault: 'caller' };
+  if (isResourceExhausted(error)) return { ...ERRORS.overloaded, outcome: 'unknown', fault: 'caller' };
   if (wasNotSent(error)) return ERRORS.unreachable;
   if (causes.some(({ name }) => name === 'TimeoutError')) return ERRORS.timeout;
   if (causes.some(({ name }) => name === 'AbortError')) return ERRORS.cancelled;

@@ -1,9 +1,9 @@
-import { tell } from './call-listener.js';
+import { callListeners } from './call-listener.js';
 import type { Cancel } from './clock.js';
 
 /**
  * The listeners of a `subscribe` method. Every listener receives all changes in order, including changes that another
- * listener causes. If a listener throws, `tell` rethrows its error later as an uncaught exception, and the other
+ * listener causes. If a listener throws, `callListeners` rethrows its error later as an uncaught exception, and the other
  * listeners are still called.
  */
 export class Listeners<Change extends readonly unknown[]> {
@@ -22,7 +22,8 @@ export class Listeners<Change extends readonly unknown[]> {
   emit(...change: Change): void {
     if (this.#changes.push(change) > 1) return;
     for (const next of this.#changes)
-      for (const entry of [...this.#entries]) if (this.#entries.has(entry)) tell(() => entry.listener(...next));
+      for (const entry of [...this.#entries])
+        if (this.#entries.has(entry)) callListeners(() => entry.listener(...next));
     this.#changes.length = 0;
   }
 

@@ -180,7 +180,7 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
  * A lightweight {@link checkOptionKeys} for small primitives. The warning lists all options, which keeps spelling
  * suggestions and logger adapters out of the bundle. Do not use it for a call that accepts `log` or a security option.
  */
-export function checkFewKeys<Options extends object | undefined, const Keys extends string>(
+export function checkOptionKeysLite<Options extends object | undefined, const Keys extends string>(
   call: string,
   options: Options,
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,

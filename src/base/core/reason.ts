@@ -55,6 +55,6 @@ export function parseWaitMs(ms: unknown): number | undefined {
 }
 
 /** Whether this machine or process ran out of files, buffers or memory. Such an error says nothing about a server. */
-export function isShortage(error: unknown): boolean {
+export function isResourceExhausted(error: unknown): boolean {
   return causesOf(error).some((cause) => 'code' in cause && /^E([MN]FILE|NOBUFS|NOMEM)$/.test(String(cause.code)));
 }

@@ -1,4 +1,4 @@
-import { tell } from './call-listener.js';
+import { callListeners } from './call-listener.js';
 import type { Clock } from './clock.js';
 import { isLogger, ALLOWED_LOGGERS, toLog, type Log, type Logger } from './log.js';
 import { reasonOf } from './reason.js';
@@ -51,9 +51,9 @@ export function reporter<Details extends readonly unknown[] = []>(
   const { clock = systemClock } = options;
   const onError = resolveOnError(options);
   const log = resolveLogOption(options);
-  if (onError) return (error, ...details) => tell(() => onError(error as never, ...details));
+  if (onError) return (error, ...details) => callListeners(() => onError(error as never, ...details));
   if (log !== undefined)
-    return (error, ...details) => tell(() => log('error', event, { ...fieldsOf?.(...details), error }));
+    return (error, ...details) => callListeners(() => log('error', event, { ...fieldsOf?.(...details), error }));
   const isDue = createThrottle(REPEAT_AFTER_MS);
   let deadCount = 0;
   const printSummary = (): void => {
@@ -136,7 +136,7 @@ export function createWarnOnce(options: LogOptions): WarnOnce {
   if (log === undefined) return warnOnce;
   const isFirst = createThrottle(Infinity);
   return (kind, code, describe) => {
-    if (isFirst(kind, 0)) tell(() => log('warn', describe(), { code }));
+    if (isFirst(kind, 0)) callListeners(() => log('warn', describe(), { code }));
   };
 }
 

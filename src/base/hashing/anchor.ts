@@ -3,7 +3,7 @@
  * nodes.
  */
 import { InvalidOptionError } from '../core/errors.js';
-import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, type KeyHash } from './key.js';
@@ -55,7 +55,7 @@ export class AnchorHash extends BucketHash {
   /** @throws InvalidOptionError for an invalid option, or more nodes than the capacity */
   constructor(nodes: NodesLike, options: AnchorHashOptions) {
     super('AnchorHash', checkOptions('options', options, 'an object with a capacity').hash ?? hashKey32);
-    checkFewKeys('AnchorHash', options, 'capacity hash');
+    checkOptionKeysLite('AnchorHash', options, 'capacity hash');
     this.capacity = checkNumber('capacity', options.capacity, { min: 1, max: MAX_CAPACITY });
     this.#A = new Uint32Array(this.capacity);
     this.#R = new Uint32Array(this.capacity);

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../core/errors.js';
-import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
+import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { checkSync } from '../core/callback-results.js';
 import { checkNodes, sortedNames, type ConsistentHash, type Nodes, type NodesLike } from './consistent-hash.js';
 import type { Key, KeyLike } from './key.js';
@@ -57,7 +57,7 @@ export class BoundedLoads {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: BoundedLoadsOptions = {}) {
     const { epsilon = 0.25, placement = (initial: Nodes) => new HashRing(initial) } = checkOptions('options', options);
-    checkFewKeys('BoundedLoads', options, 'epsilon placement');
+    checkOptionKeysLite('BoundedLoads', options, 'epsilon placement');
     this.#epsilon = checkNumber('epsilon', epsilon, { min: 0, max: 1000, integer: false });
     const list = checkNodes(nodes);
     this.#placement = checkSync('placement', checkFunction('placement', placement)(list));

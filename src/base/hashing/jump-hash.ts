@@ -1,4 +1,4 @@
-import { checkFewKeys, checkOptions } from '../core/options.js';
+import { checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
 import { jumpOfHash } from './jump.js';
 import { hashKey32, type KeyHash } from './key.js';
@@ -27,7 +27,7 @@ export interface JumpHashOptions {
 export class JumpHash extends LaidOut {
   constructor(nodes: NodesLike = [], options: JumpHashOptions = {}) {
     super(checkOptions('options', options).hash ?? hashKey32);
-    checkFewKeys('JumpHash', options, 'hash');
+    checkOptionKeysLite('JumpHash', options, 'hash');
     this.addAll(nodes);
   }
 

@@ -1,6 +1,6 @@
 import { isBytes } from '../core/bytes.js';
 import { InvalidOptionError } from '../core/errors.js';
-import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
 import { bytesOf, type Key } from './key.js';
 import { wordAt } from './mix.js';
@@ -38,7 +38,7 @@ export class KetamaRing extends Ring {
   readonly #md5: Md5;
 
   constructor(nodes: NodesLike, options: KetamaRingOptions) {
-    checkFewKeys('KetamaRing', options, 'md5');
+    checkOptionKeysLite('KetamaRing', options, 'md5');
     checkOptions('options', options, 'an object with md5, such as that of quorate/hashing/node');
     const md5 = checkMd5(options.md5);
     super(nodes, (key) => wordAt(md5(bytesOf(key)), 0) >>> 0);

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../core/errors.js';
-import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
+import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { checkSync } from '../core/callback-results.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, refuseBigint, type KeyHash } from './key.js';
@@ -60,7 +60,7 @@ export class Maglev extends LaidOut {
   constructor(nodes: NodesLike = [], options: MaglevOptions = {}) {
     checkOptions('options', options);
     const { tableSize = 65_537, hash = hashKey32, permutation = defaultPermutation(hash) } = options;
-    checkFewKeys('Maglev', options, 'tableSize hash permutation');
+    checkOptionKeysLite('Maglev', options, 'tableSize hash permutation');
     super(hash);
     this.tableSize = checkPrime('tableSize', tableSize, MAX_TABLE_SIZE);
     this.#permutation = checkFunction('permutation', permutation);

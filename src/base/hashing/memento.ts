@@ -2,7 +2,7 @@
  * The base class maps buckets to nodes: `checked` validates the node list, and `name` and `nameAll` assign buckets to
  * nodes.
  */
-import { checkFewKeys, checkOptions } from '../core/options.js';
+import { checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.js';
 import type { NodesLike } from './consistent-hash.js';
 import { jumpOfHash } from './jump.js';
@@ -39,7 +39,7 @@ export class MementoHash extends BucketHash {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: MementoHashOptions = {}) {
     super('MementoHash', checkOptions('options', options).hash ?? hashKey32);
-    checkFewKeys('MementoHash', options, 'hash');
+    checkOptionKeysLite('MementoHash', options, 'hash');
     for (const node of this.checked(nodes)) this.name(this.addBucket(), node);
   }
 

@@ -1,4 +1,4 @@
-import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
 import { hashKey32, refuseBigint, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './layout-hash.js';
@@ -37,7 +37,7 @@ export class MultiProbe extends LaidOut {
 
   constructor(nodes: NodesLike = [], options: MultiProbeOptions = {}) {
     const { probes = 21, hash = hashKey32 } = checkOptions('options', options);
-    checkFewKeys('MultiProbe', options, 'probes hash');
+    checkOptionKeysLite('MultiProbe', options, 'probes hash');
     super(hash);
     this.#nodeHash = hash;
     this.#probes = checkNumber('probes', probes, { min: 1, max: 1024 });

@@ -1,4 +1,4 @@
-import { checkFewKeys, checkOptions } from '../core/options.js';
+import { checkOptionKeysLite, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, refuseBigint, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './layout-hash.js';
@@ -28,7 +28,7 @@ export class RendezvousHash extends LaidOut {
 
   constructor(nodes: NodesLike = [], options: RendezvousHashOptions = {}) {
     const { hash = hashKey32 } = checkOptions('options', options);
-    checkFewKeys('RendezvousHash', options, 'hash');
+    checkOptionKeysLite('RendezvousHash', options, 'hash');
     super(hash);
     this.#nodeHash = hash;
     this.addAll(nodes);

@@ -1,6 +1,6 @@
 import { sum } from '../core/arithmetic.js';
 import { InvalidOptionError } from '../core/errors.js';
-import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, refuseBigint, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './layout-hash.js';
@@ -143,7 +143,7 @@ export class HashRing extends Ring {
   /** @param nodes - a list of node names or `[name, weight]` pairs, or an object that maps names to weights */
   constructor(nodes: NodesLike = [], options: HashRingOptions = {}) {
     const { pointsPerNode = 160, hash = hashKey32 } = checkOptions('options', options);
-    checkFewKeys('HashRing', options, 'pointsPerNode hash');
+    checkOptionKeysLite('HashRing', options, 'pointsPerNode hash');
     super([], hash);
     this.#pointHash = hash;
     this.#pointsPerNode = checkNumber('pointsPerNode', pointsPerNode, { min: 1, max: 65_536 });

@@ -1,6 +1,6 @@
 /** A message id is a gpid (global process id, which changes at every restart) followed by a counter. */
 import { MalformedError, QuorateError } from '../core/errors.js';
-import { checkNumber, checkFewKeys, checkOptions } from '../core/options.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { warnOnce } from '../core/report.js';
 import { compareGpids, formatGpid, parseGpid, parseOption, type Gpid } from './gpid.js';
 
@@ -104,7 +104,7 @@ function defaultCounter(prefix: string, { pid, startTimeUs }: Gpid): Counter {
  * @throws InvalidOptionError when a field of the gpid or an option is wrong
  */
 export function messageIds(gpid: Gpid | string, options: MessageIdsOptions = {}): MessageIds {
-  checkFewKeys('messageIds', options, 'first');
+  checkOptionKeysLite('messageIds', options, 'first');
   const text = formatGpid(gpid);
   const prefix = `${text}/`;
   const first = checkOptions('options', options).first ?? null;

@@ -3,7 +3,7 @@ import { networkInterfaces } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
 import { InvalidOptionError } from '../core/errors.js';
-import { checkFewKeys, checkOptions } from '../core/options.js';
+import { checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { isPromise } from '../core/callback-results.js';
 import { formatGpid, parseGpid, type Gpid } from './gpid.js';
 import { recordLocalGpid, recordSharedGpid } from './message-id.js';
@@ -47,7 +47,7 @@ let cachedIp: string | undefined;
  * @throws InvalidOptionError naming the option, its value and what is allowed
  */
 export function localGpid(options: Partial<LocalGpidOptions> = {}): Gpid {
-  checkFewKeys('localGpid', options, 'ip port nonce');
+  checkOptionKeysLite('localGpid', options, 'ip port nonce');
   if (isPromise(options)) throw new InvalidOptionError('options', options, 'awaited first');
   checkOptions('options', options, 'an object, such as { port: 4100 }');
   const { ip = (cachedIp ??= findIp()), port = 0, nonce = process.pid < LOW_PID_LIMIT } = options;

@@ -2,7 +2,7 @@ import type { Clock } from '../core/clock.js';
 import { isTemporary } from '../core/error-meaning.js';
 import { isQuorateError } from '../core/errors.js';
 import { systemRandom } from '../core/system.js';
-import { pause, pauseInBackground } from './pause.js';
+import { sleep, sleepInBackground } from './sleep.js';
 import { holdProcessUntil } from './process-hold.js';
 import { recordLastError, withAnySignal } from './signals.js';
 
@@ -24,7 +24,7 @@ export interface RetryOptions extends BackOff {
    * For `retryTemporary`: returns a signal that aborts when a retry is worth making at once, as after an election. The
    * current wait then ends, and the backoff is reset.
    */
-  readonly news?: (() => AbortSignal) | undefined;
+  readonly retrySignal?: (() => AbortSignal) | undefined;
 }
 
 /** The cap on the backoff exponent: large enough to reach any limit, and small enough to keep the result finite. */
@@ -55,14 +55,14 @@ export function backOffMs(backOff: BackOff, failures: number, random: () => numb
  */
 export async function backOffUntilWoken(options: RetryOptions, failures: number, wakeUp: AbortSignal): Promise<number> {
   const { clock, signal, random } = options;
-  if (wakeUp.aborted) await pauseInBackground(clock, backOffMs(options, 1, random), signal);
+  if (wakeUp.aborted) await sleepInBackground(clock, backOffMs(options, 1, random), signal);
   else
-    await withAnySignal([signal, wakeUp], (end) => pauseInBackground(clock, backOffMs(options, failures, random), end));
+    await withAnySignal([signal, wakeUp], (end) => sleepInBackground(clock, backOffMs(options, failures, random), end));
   return wakeUp.aborted ? 0 : failures;
 }
 
 /**
- * Retries a call while it fails with a temporary error. Keeps the process alive. If an enclosing {@link withLimit}
+ * Retries a call while it fails with a temporary error. Keeps the process alive. If an enclosing {@link withTimeout}
  * times out, its error includes the last failure.
  *
  * @param mayRetry - whether to retry after this error
@@ -75,7 +75,7 @@ export async function retryTemporary<Result>(
 ): Promise<Result> {
   const { clock, signal, random } = options;
   for (let failures = 1, backoffStep = 1; ; failures++, backoffStep++) {
-    const wakeUp = options.news?.();
+    const wakeUp = options.retrySignal?.();
     try {
       const result = await attempt();
       recordLastError(signal);
@@ -84,7 +84,7 @@ export async function retryTemporary<Result>(
       signal?.throwIfAborted();
       if (!mayRetry(error, failures)) throw error;
       recordLastError(signal, error);
-      if (wakeUp === undefined) await pause(clock, backOffMs(options, failures, random), signal);
+      if (wakeUp === undefined) await sleep(clock, backOffMs(options, failures, random), signal);
       else backoffStep = await holdProcessUntil(clock, backOffUntilWoken(options, backoffStep, wakeUp));
       signal?.throwIfAborted();
     }
@@ -109,7 +109,7 @@ export async function retryForever<Result>(
       signal?.throwIfAborted();
       if (isQuorateError(error, 'closed')) throw error;
       report(error);
-      await pauseInBackground(clock, backOffMs(options, failures, random), signal);
+      await sleepInBackground(clock, backOffMs(options, failures, random), signal);
       signal?.throwIfAborted();
     }
   }

@@ -1,5 +1,5 @@
 import type { Cancel } from '../core/clock.js';
-import { deferred, type Deferred } from './limit.js';
+import { deferred, type Deferred } from './timeout.js';
 import { onAbort } from './signals.js';
 
 /** Options of a {@link Feed}. */

@@ -1,5 +1,5 @@
 import { OverloadedError } from '../core/errors.js';
-import { deferred, unlessAborted, withLimit, type ActionLimit } from './limit.js';
+import { deferred, unlessAborted, withTimeout, type TimeoutOptions } from './timeout.js';
 
 /**
  * A FIFO mutex per key: work for the same key runs serially, in call order. The lock is held until the work settles.
@@ -37,8 +37,8 @@ export class KeyedMutex<Key> {
    *
    * @throws OverloadedError, TimeoutError; `signal.reason`
    */
-  startWithin<Result>(key: Key, limit: ActionLimit, work: () => Promise<Result>): Promise<Result> {
-    return this.#run(key, (acquired) => withLimit({ ...limit, outcome: 'failed' }, () => acquired), work);
+  startWithin<Result>(key: Key, limit: TimeoutOptions, work: () => Promise<Result>): Promise<Result> {
+    return this.#run(key, (acquired) => withTimeout({ ...limit, outcome: 'failed' }, () => acquired), work);
   }
 
   async #run<Result>(

@@ -74,12 +74,12 @@ export interface RetryDecision {
    */
   readonly isDead: boolean;
   /** The backoff before the next attempt, in whole milliseconds. */
-  readonly pauseMs: number;
+  readonly backoffMs: number;
   /**
    * If set, the work should be postponed by this delay without counting the attempt, as for a {@link RetryLaterError}.
    * Not all components support this.
    */
-  readonly putOffMs: number | undefined;
+  readonly postponeMs: number | undefined;
 }
 
 /**
@@ -89,16 +89,21 @@ export interface RetryDecision {
  */
 export function decideRetry(thrown: unknown, attempt: number, rules: RetryRules, random?: () => number): RetryDecision {
   const { maxAttempts = Infinity, retriesFinal = false, pausesMs } = rules;
-  const { isFinal, retryAfterMs = 0, laterMs, isCutOff: wasInterruptedByShutdown = false } = retryHintsOf(thrown);
+  const {
+    isFinal,
+    retryAfterMs = 0,
+    requestedDelayMs: laterMs,
+    isCutOff: wasInterruptedByShutdown = false,
+  } = retryHintsOf(thrown);
   const plannedMs = pausesMs?.[Math.min(attempt, pausesMs.length) - 1] ?? backOffMs(rules, attempt, random);
   if (wasInterruptedByShutdown && !isFinal)
-    return { isDead: false, pauseMs: SHUTDOWN_BACKOFF_MS, putOffMs: SHUTDOWN_BACKOFF_MS };
+    return { isDead: false, backoffMs: SHUTDOWN_BACKOFF_MS, postponeMs: SHUTDOWN_BACKOFF_MS };
   const requestedMs = retryAfterMs < UNIX_TIME_MS ? retryAfterMs : 0; // some services send a Unix time as Retry-After
   return {
     isDead: (isFinal && !retriesFinal) || attempt >= maxAttempts,
-    pauseMs: Math.min(Math.ceil(Math.max(plannedMs, requestedMs)), MAX_DELAY_MS),
+    backoffMs: Math.min(Math.ceil(Math.max(plannedMs, requestedMs)), MAX_DELAY_MS),
     // At least 1 ms, or a job that is always postponed could keep its worker in a busy loop.
-    putOffMs: isFinal || laterMs === undefined ? undefined : Math.max(1, Math.ceil(laterMs)),
+    postponeMs: isFinal || laterMs === undefined ? undefined : Math.max(1, Math.ceil(laterMs)),
   };
 }
 
@@ -107,7 +112,7 @@ interface RetryHints {
   readonly isFinal: boolean;
   readonly retryAfterMs?: number | undefined;
   /** The delay that a {@link RetryLaterError} requested. */
-  readonly laterMs?: number | undefined;
+  readonly requestedDelayMs?: number | undefined;
   /** Compatibility: whether the handler failed only because it called a component that was closed during shutdown. */
   readonly isCutOff?: boolean;
 }
@@ -118,7 +123,7 @@ function retryHintsOf(thrown: unknown): RetryHints {
     return {
       isFinal: causes.some((cause) => isQuorateError(cause, 'final')),
       retryAfterMs: retryAfterOf(thrown),
-      laterMs: retryAfterOf(causes.find((cause) => RETRY_LATER in cause)),
+      requestedDelayMs: retryAfterOf(causes.find((cause) => RETRY_LATER in cause)),
       isCutOff: isProcessStopping() && causes.some((cause) => isQuorateError(cause, 'closed')),
     };
   } catch {

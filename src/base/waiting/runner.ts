@@ -3,8 +3,8 @@ import type { Cancel, Clock } from '../core/clock.js';
 import { QuorateError, TimeoutError } from '../core/errors.js';
 import { checkNumber } from '../core/options.js';
 import type { Report, WarnOnce } from '../core/report.js';
-import { deferred, waitAtMost } from './limit.js';
-import { pauseInBackground } from './pause.js';
+import { deferred, waitAtMost } from './timeout.js';
+import { sleepInBackground } from './sleep.js';
 import { trackLastError, onAbort, withAnySignal, type LastError } from './signals.js';
 import { runObserved } from './simulated.js';
 import { onDeadline, soon } from './timers.js';
@@ -258,7 +258,7 @@ export class Runner {
   #scheduleAbandon(attemptOptions: AttemptOptions, attempt: Attempt, abandon: () => void): Cancel {
     const ended = new AbortController();
     const wait = async (): Promise<void> => {
-      await pauseInBackground(this.#options.clock, GRACE_MS, ended.signal);
+      await sleepInBackground(this.#options.clock, GRACE_MS, ended.signal);
       await withAnySignal([ended.signal, attempt.released, attemptOptions.holdUntil], (any) =>
         this.#awaitStuck(attemptOptions, attempt, any),
       );
@@ -280,7 +280,7 @@ export class Runner {
       const problem = `${what} has not stopped ${GRACE_MS + heldMs} ms after its signal aborted, and the work behind it waits ${limit}`;
       const remedy = 'pass the signal to all that the handler awaits';
       report(new QuorateError('timeout', `${problem}; ${remedy}`, { cause: attempt.reason, outcome: 'unknown' }));
-      await pauseInBackground(clock, Math.min(REMINDER_MS, holdMs - heldMs), signal);
+      await sleepInBackground(clock, Math.min(REMINDER_MS, holdMs - heldMs), signal);
     }
     this.#stuckCount--;
   }

@@ -5,7 +5,7 @@ import { isQuorateError, TimeoutError } from '../core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.js';
 import { systemClock } from '../core/system.js';
-import { waitAtMost } from './limit.js';
+import { waitAtMost } from './timeout.js';
 import { resumeWork, setStopping } from './work.js';
 
 /** Options of {@link stopOnSignals}. */

@@ -1,7 +1,7 @@
 import type { Cancel } from '../core/clock.js';
 import { InvalidOptionError } from '../core/errors.js';
 
-/** Holds the latest retry error within a `withLimit` call, so that a timeout can report it. */
+/** Holds the latest retry error within a `withTimeout` call, so that a timeout can report it. */
 export interface LastError {
   error?: unknown;
   /** The holder of the enclosing call. */

@@ -1,4 +1,4 @@
-import { watchLimit, type WaitLimit } from './limit.js';
+import { watchTimeout, type WaitLimit } from './timeout.js';
 
 /** Calls that wait until a condition holds. They are checked in the order of their arrival. */
 export class WaitingCalls {
@@ -31,7 +31,7 @@ export class WaitingCalls {
           fail(error);
         }
       };
-      const endLimit = watchLimit(limit, () => finish(resolve, undefined), fail);
+      const endLimit = watchTimeout(limit, () => finish(resolve, undefined), fail);
       this.#checks.set(check, fail);
     });
   }

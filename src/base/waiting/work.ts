@@ -1,5 +1,5 @@
 import type { Cancel, Clock } from '../core/clock.js';
-import { waitAtMost } from './limit.js';
+import { waitAtMost } from './timeout.js';
 
 /** How long background work gets to finish during a graceful shutdown, in milliseconds. */
 export const DRAIN_MS = 8000;

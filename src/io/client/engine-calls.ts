@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
-import { deferred, watchLimit } from '../../base/waiting/index.js';
+import { deferred, watchTimeout } from '../../base/waiting/index.js';
 
 /** Options of {@link EngineCalls}. */
 export interface EngineCallsOptions {
@@ -65,7 +65,7 @@ export class EngineCalls {
       call.abort(reason);
     };
     const timeOut = (): void => giveUp(new TimeoutError(engine, timeoutMs));
-    const unwatch = watchLimit({ clock, timeoutMs, signal: callerSignal }, timeOut, giveUp);
+    const unwatch = watchTimeout({ clock, timeoutMs, signal: callerSignal }, timeOut, giveUp);
     this.#inFlight.add(giveUp);
     try {
       action(call.signal).then(resolve, reject);

@@ -13,7 +13,7 @@ export function unavailableError(engine: string, why: string, options?: QuorateE
 }
 
 /** Returns the result of a request, or `null` if the request fails with the given error code. */
-export function unlessRefused<Result>(code: ErrorCode, request: Promise<Result>): Promise<Result | null> {
+export function nullOnError<Result>(code: ErrorCode, request: Promise<Result>): Promise<Result | null> {
   return request.catch((error: unknown) => {
     if (isQuorateError(error, code)) return null;
     throw error;

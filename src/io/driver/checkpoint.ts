@@ -5,7 +5,7 @@ import { checkWrite } from './check-methods.js';
 /** For each journal and group, a promise that resolves when all checkpoints started so far have ended. */
 const pendingCheckpoints = new WeakMap<Journal, Map<string, Promise<void>>>();
 
-/** Calls `Journal.checkpoint` and records the call for {@link checkpointUnderWay}. @group Inner */
+/** Calls `Journal.checkpoint` and records the call for {@link pendingCheckpoint}. @group Inner */
 export function checkpoint(
   journal: Journal,
   group: string,
@@ -27,7 +27,7 @@ export function checkpoint(
  * journal writes one checkpoint at a time, and an abandoned checkpoint takes a moment to end. The checkpoint of a
  * closed node may still truncate the log, so the next node must wait before it reads the log.
  */
-export function checkpointUnderWay(journal: Journal, group: string): Promise<void> | undefined {
+export function pendingCheckpoint(journal: Journal, group: string): Promise<void> | undefined {
   return pendingCheckpoints.get(journal)?.get(group);
 }
 

@@ -1,15 +1,15 @@
-import { tell } from '../../base/core/call-listener.js';
+import { callListeners } from '../../base/core/call-listener.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 
-export { tell };
+export { callListeners };
 
 /**
  * Emits the error that stopped a node. If there is no listener, `onError` gets the error. If there is no `onError`
  * either, the error becomes an uncaught exception.
  */
-export function tellFailure(error: unknown, emit: () => boolean, onError?: (error: unknown) => void): void {
-  tell(() => {
+export function emitFailure(error: unknown, emit: () => boolean, onError?: (error: unknown) => void): void {
+  callListeners(() => {
     if (emit()) return;
     if (!onError) throw error;
     onError(error);
@@ -25,7 +25,7 @@ export function nodeFailedError(error: unknown): QuorateError {
 }
 
 /** Whether this error of a background call is normal in a healthy cluster, as when a member is down or closing. */
-export function isRoutine(error: unknown): boolean {
+export function isExpectedError(error: unknown): boolean {
   const { duration, kind } = meaningOf(error);
   return duration === 'temporary' || kind === 'stopped' || kind === 'outdated';
 }

@@ -3,7 +3,7 @@ import type { Journal, JournalRecord } from '../../base/core/journal.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { encodeBlock } from './blocks.js';
 import { checkpoint } from './checkpoint.js';
-import { isRoutine } from './node-events.js';
+import { isExpectedError } from './node-events.js';
 
 /** The target size of a checkpoint chunk: small enough that encoding a chunk does not delay messages for long. */
 const CHUNK_BYTES = 64 * 1024;
@@ -59,7 +59,7 @@ export class RecordCheckpoints {
     this.#bytesSinceCheckpoint = 0;
     const onDone = (error?: unknown): void => {
       this.#isWriting = false;
-      if (error !== undefined && !isRoutine(error)) this.#report(error);
+      if (error !== undefined && !isExpectedError(error)) this.#report(error);
     };
     // The checkpoint replaces all records, so none are kept or carried over. After a failed checkpoint the journal is
     // either unchanged or has failed too, which the next append reports.

@@ -2,7 +2,7 @@ import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
 import { isPromise } from '../../base/core/callback-results.js';
 import { isSealed } from '../../base/core/sealed.js';
-import { checkpointUnderWay } from './checkpoint.js';
+import { pendingCheckpoint } from './checkpoint.js';
 
 /**
  * Replays a group from the journal: first its checkpoint, if any, then the later records. Before reading, waits for any
@@ -14,7 +14,7 @@ export async function replayGroup(
   replay: (record: JournalRecord) => void,
   restore?: (chunks: AsyncIterable<Uint8Array>) => Promise<void>,
 ): Promise<void> {
-  await checkpointUnderWay(journal, group);
+  await pendingCheckpoint(journal, group);
   for await (const item of checkReplay(journal.replay({ group }))) {
     checkItem(item);
     if (item.type === 'checkpoint') {

@@ -33,7 +33,7 @@ export interface DialOptions extends ServerSettings {
   /** The keys passed to every script call. The first key is also the name of the pub/sub channel. */
   readonly keys: readonly string[];
   /** Whether the process may exit while connections are open. */
-  readonly letsProcessEnd?: boolean;
+  readonly letsProcessExit?: boolean;
 }
 
 /** Connects to one server. The connection lasts until the signal aborts. @throws QuorateError with outcome `failed` */
@@ -43,7 +43,10 @@ export type Dial = (url: string, signal: AbortSignal) => Promise<Redis>;
 const KEEP_ALIVE_MS = 10_000;
 
 /** Creates an engine's {@link Dial} function. */
-export function createDial(Client: RedisClient, { tls, report, lua, letsProcessEnd }: DialOptions): Dial {
+export function createDial(
+  Client: RedisClient,
+  { tls, report, lua, letsProcessExit: letsProcessEnd }: DialOptions,
+): Dial {
   const newClient = (url: string): Redis => {
     try {
       return new Client(url, {

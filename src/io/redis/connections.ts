@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis';
 import { Buffer } from 'node:buffer';
 import { QuorateError } from '../../base/core/errors.js';
 import { retryTemporary } from '../../base/waiting/index.js';
-import { unlessRefused } from '../client/errors.js';
+import { nullOnError } from '../client/errors.js';
 import type { RedisAddress } from './address.js';
 import { Cluster, redirectOf } from './cluster.js';
 import { Connection, createDial, Subscription, type Dial, type DialOptions, type RedisClient } from './connection.js';
@@ -93,7 +93,7 @@ export class RedisConnections {
   /** Returns a section of the primary's `INFO` output; `''` if the user lacks permission. */
   async info(section: string, signal: AbortSignal): Promise<string> {
     const request = this.#primary().run(signal, (client) => client.info(section));
-    return (await unlessRefused('unauthorized', unlessRefused('wrong-server', request))) ?? '';
+    return (await nullOnError('unauthorized', nullOnError('wrong-server', request))) ?? '';
   }
 
   /**

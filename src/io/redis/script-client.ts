@@ -1,7 +1,7 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { pickOptions } from '../../base/core/options.js';
-import { pauseInBackground } from '../../base/waiting/index.js';
+import { sleepInBackground } from '../../base/waiting/index.js';
 import { AdaptiveTimeout } from '../client/adaptive-timeout.js';
 import { EngineCalls } from '../client/engine-calls.js';
 import { checkServerOptions, type ServerSettings, type ServerOptions } from '../client/settings.js';
@@ -63,7 +63,7 @@ export class ScriptClient {
       ...settings,
       lua,
       keys,
-      letsProcessEnd: true,
+      letsProcessExit: true,
       hint: notify,
       onGap: () => notify(null),
     });
@@ -126,7 +126,7 @@ export class ScriptClient {
     this.#isListening = true;
     while (this.#listeners.size > 0 && !signal.aborted) {
       this.#connections.listen();
-      await pauseInBackground(this.#clock, SUBSCRIPTION_CHECK_MS, signal);
+      await sleepInBackground(this.#clock, SUBSCRIPTION_CHECK_MS, signal);
     }
     this.#isListening = false;
   }

@@ -42,13 +42,13 @@ export interface CalledCluster {
   /** The id of the cluster to which a peer must belong, if that is known. */
   expected(to: NodeId): number | undefined;
   /** Called with the cluster id that a peer has reported in a reply. */
-  told?(from: NodeId, id: number): void;
+  onClusterId?(from: NodeId, id: number): void;
 }
 
 /** The cluster for which a node serves requests. */
 export interface ServedCluster {
   /** Returns the cluster id to report in replies. */
-  told(): number | undefined;
+  reportedId(): number | undefined;
   /** Why a request for the cluster `expected` is refused; `null` if it is served. */
   refusal(expected: number): string | null;
 }

@@ -266,7 +266,7 @@ export class ChannelRequests implements Requests {
       onError: reporter(options, 'a request handler failed', logFields),
       maxServingPerPeer,
       send: (to, envelope) =>
-        this.#closed ? 'closed' : trySend(channel, to, addClusterId(envelope, this.servedCluster?.told())),
+        this.#closed ? 'closed' : trySend(channel, to, addClusterId(envelope, this.servedCluster?.reportedId())),
     });
     this.#warnOnce = createWarnOnce(options);
     this.#deadlines = new Deadlines({
@@ -394,7 +394,7 @@ export class ChannelRequests implements Requests {
       if (refusal !== null) this.#server.refuse(from, run, id, 'not-served', refusal);
       return refusal === null;
     }
-    if (run === this.#incarnation) this.calledCluster?.told?.(from, clusterId);
+    if (run === this.#incarnation) this.calledCluster?.onClusterId?.(from, clusterId);
     return type === 'error' || clusterId === (this.calledCluster?.expected(from) ?? clusterId);
   }
 

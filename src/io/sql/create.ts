@@ -2,7 +2,7 @@ import { reporter } from '../../base/core/report.js';
 import { systemRandom } from '../../base/core/system.js';
 import { retryTemporary } from '../../base/waiting/index.js';
 import type { Database, SqlDialect } from './database.js';
-import { faultOf } from './errors.js';
+import { classifySqlError } from './errors.js';
 import type { Query } from './query.js';
 import { statement } from './statement.js';
 
@@ -95,7 +95,7 @@ export async function createMissing(
     if (needed.length > 0) await runDdl(dialect, query, needed);
     for (const part of optional) {
       await runDdl(dialect, query, [part]).catch((error: unknown) => {
-        if (faultOf(error) === 'duplicate') return;
+        if (classifySqlError(error) === 'duplicate') return;
         reporter(
           { clock, log: owner.log },
           `an index is missing, so queries are slow until you run "${part.text}"`,
@@ -105,7 +105,7 @@ export async function createMissing(
     return tablesOf(schema).filter(isNew);
   };
   const isRace = (error: unknown, failures: number): boolean =>
-    failures <= MAX_RETRIES && ['duplicate', 'conflict'].includes(faultOf(error));
+    failures <= MAX_RETRIES && ['duplicate', 'conflict'].includes(classifySqlError(error));
   return retryTemporary({ ...RETRIES, clock, random: systemRandom }, () => database.connection(attempt), isRace);
 }
 
@@ -128,7 +128,7 @@ async function exists(dialect: SqlDialect, query: Query, { kind, table, name }: 
   if (kind === 'column') {
     return query(`SELECT ${name} FROM ${table} WHERE 1 = 0`).then(
       () => true,
-      (error: unknown) => (faultOf(error) === 'missing' ? false : Promise.reject(error as Error)),
+      (error: unknown) => (classifySqlError(error) === 'missing' ? false : Promise.reject(error as Error)),
     );
   }
   const [tableName, schema = null] = table.replaceAll('`', '').split('.').reverse();

@@ -4,7 +4,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { retryTemporary, waitAtMost } from '../../base/waiting/index.js';
-import { faultOf, preparedFaultOf } from './errors.js';
+import { classifySqlError, preparedFaultOf } from './errors.js';
 import { LeasedConnection, databaseUnavailable } from './leased-connection.js';
 import { hasCommitted, type DriverQuery, type Query } from './query.js';
 import { Statements } from './statements.js';
@@ -182,7 +182,7 @@ export class Database {
    */
   retryConflicts<Result>(attempt: () => Promise<Result>, mayRepeat = (): boolean => true): Promise<Result> {
     const mayRetry = (error: unknown, failures: number): boolean =>
-      failures <= this.#maxRetries && faultOf(error) === 'conflict' && mayRepeat();
+      failures <= this.#maxRetries && classifySqlError(error) === 'conflict' && mayRepeat();
     return retryTemporary({ ...BACK_OFF, clock: this.clock, random: this.#random }, attempt, mayRetry);
   }
 

@@ -126,7 +126,7 @@ export function fullReasonOf(error: unknown): string {
 }
 
 /** Classifies a driver error. */
-export function faultOf(error: unknown): SqlFault {
+export function classifySqlError(error: unknown): SqlFault {
   const faults = errorChainOf(error).map(classifyDriverError);
   return faults.find((fault) => fault !== 'other') ?? 'other';
 }
@@ -180,7 +180,7 @@ const SQLITE_PERMANENT_NUMBERS: readonly number[] = [1, 3, 8, 18, 19, 20, 23, 25
 /** Whether the statement would keep failing until someone intervenes. */
 export function isPermanent(error: unknown): boolean {
   // Our row-locking triggers report retryable conflicts with codes that are otherwise permanent.
-  if (faultOf(error) === 'conflict') return false;
+  if (classifySqlError(error) === 'conflict') return false;
   return errorChainOf(error).some(isPermanentDriverError);
 }
 
@@ -235,7 +235,7 @@ export function isLockTimeout(error: unknown): boolean {
 
 /** Whether a trigger refused to change a row that a transaction branch may still roll back. */
 export function isLockedByBranch(error: unknown): boolean {
-  return faultOf(error) === 'conflict' && fullReasonOf(error).includes(LOCKED_BY_BRANCH);
+  return classifySqlError(error) === 'conflict' && fullReasonOf(error).includes(LOCKED_BY_BRANCH);
 }
 
 /**

@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { SqlConnection } from './database.js';
-import { faultOf, fullReasonOf, isPermanent, isRefusedLogin } from './errors.js';
+import { classifySqlError, fullReasonOf, isPermanent, isRefusedLogin } from './errors.js';
 import { rowsOf, type Query } from './query.js';
 
 /** A connection that one caller has checked out of the pool. Tracks whether the connection is broken. */
@@ -29,7 +29,7 @@ export class LeasedConnection {
     try {
       return await send();
     } catch (error) {
-      if (faultOf(error) !== 'lost') throw error;
+      if (classifySqlError(error) !== 'lost') throw error;
       this.isBroken = true;
       throw databaseUnavailable(error);
     }

@@ -1,11 +1,11 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import {
   backOffMs,
-  pauseInBackground,
+  sleepInBackground,
   unlessAborted,
   waitAtMost,
   withAnySignal,
-  withLimit,
+  withTimeout,
   type WaitLimit,
 } from '../../base/waiting/index.js';
 import { isMaintenance } from '../client/engine-calls.js';
@@ -54,7 +54,7 @@ export function scopeToCall(database: Database, signal?: AbortSignal): Database 
   }
   const { inPool, extra } = shares.get(pool)!;
   if (extra === undefined || !isMaintenance(signal)) return database.through(() => inPool.acquire(signal));
-  return database.through(() => inPool.acquireOr(extra, signal));
+  return database.through(() => inPool.acquireWithFallback(extra, signal));
 }
 
 /**
@@ -109,7 +109,7 @@ class PoolShare {
   }
 
   /** Like `acquire`, but also tries `fallback` after a short delay, and uses whichever connection arrives first. */
-  acquireOr(fallback: PoolShare, signal: AbortSignal | undefined): Promise<RevocableConnection> {
+  acquireWithFallback(fallback: PoolShare, signal: AbortSignal | undefined): Promise<RevocableConnection> {
     const served = new AbortController();
     return withAnySignal([signal, served.signal], async (waitSignal) => {
       const primary = this.acquire(signal, waitSignal);
@@ -134,7 +134,7 @@ class PoolShare {
     try {
       let isRunning = await (willRetry ? this.#slots.pauseFor(revoking) : revoking);
       for (let checks = 1; isRunning; checks++) {
-        await pauseInBackground(this.#database.clock, backOffMs(CHECK_BACKOFF, checks));
+        await sleepInBackground(this.#database.clock, backOffMs(CHECK_BACKOFF, checks));
         isRunning = await this.#killOnServer(tag);
       }
     } catch {
@@ -178,7 +178,7 @@ class PoolShare {
   }
 
   #connectWithin(timeoutMs: number, connect?: Connect): Promise<SqlConnection> {
-    return withLimit({ ...this.#limit(timeoutMs), what: 'the pool' }, (signal) =>
+    return withTimeout({ ...this.#limit(timeoutMs), what: 'the pool' }, (signal) =>
       this.#connectUnlessAborted(signal, connect),
     );
   }
@@ -192,6 +192,6 @@ class PoolShare {
   }
 
   #limit(timeoutMs: number): WaitLimit {
-    return { clock: this.#database.clock, timeoutMs, letsProcessEnd: true };
+    return { clock: this.#database.clock, timeoutMs, letsProcessExit: true };
   }
 }

@@ -8,7 +8,7 @@ interface ErrorRule {
   /** Codes of PostgreSQL (SQLSTATE) or of its driver. */
   readonly codes: RegExp;
   /** A pattern that the message must match, if the code alone is ambiguous. */
-  readonly words?: RegExp;
+  readonly messagePattern?: RegExp;
   readonly code: string;
   readonly outcome: Outcome;
   readonly remedy: string;
@@ -16,7 +16,7 @@ interface ErrorRule {
 
 const NO_REPLICA_IDENTITY: ErrorRule = {
   codes: /^55000/,
-  words: /repli/i,
+  messagePattern: /repli/i,
   code: 'not-supported',
   outcome: 'failed',
   remedy: 'as the owner of the table store, run ALTER TABLE on it with REPLICA IDENTITY FULL',
@@ -27,7 +27,7 @@ const POOLER = /^08P01/;
 
 const POOLER_LOGIN: ErrorRule = {
   codes: POOLER,
-  words: /authentication failed|no such user|login rejected|SSL required/i,
+  messagePattern: /authentication failed|no such user|login rejected|SSL required/i,
   code: 'unauthorized',
   outcome: 'failed',
   remedy: 'check user, password and tls',
@@ -38,14 +38,14 @@ const RULES: readonly ErrorRule[] = [
   POOLER_LOGIN,
   {
     codes: POOLER,
-    words: /no such database/,
+    messagePattern: /no such database/,
     code: 'wrong-server',
     outcome: 'failed',
     remedy: 'check the database in the url',
   },
   {
     codes: POOLER,
-    words: /no more connections|query_wait_timeout/,
+    messagePattern: /no more connections|query_wait_timeout/,
     code: 'unavailable',
     outcome: 'failed',
     remedy: 'try again later',
@@ -118,7 +118,7 @@ export function needsSchemaSetup(error: unknown): boolean {
   return /^(3F000|42P01|42883)$/.test(codeOf(error)) || matchesRule(error, NO_REPLICA_IDENTITY);
 }
 
-function matchesRule(error: unknown, { codes, words }: ErrorRule): boolean {
+function matchesRule(error: unknown, { codes, messagePattern: words }: ErrorRule): boolean {
   return (
     codes.test(codeOf(error)) && (words === undefined || causesOf(error).some(({ message }) => words.test(message)))
   );

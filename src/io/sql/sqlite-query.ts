@@ -1,5 +1,5 @@
 import { transactionControlOf } from './transaction-state.js';
-import { faultOf } from './errors.js';
+import { classifySqlError } from './errors.js';
 import type { DriverQuery, Row } from './query.js';
 
 /*
@@ -30,7 +30,7 @@ const MAX_PREPARED = 100;
  * Whether an error left its statement active. That happens when libsql, recognized by `rawCode`, finds the database
  * busy.
  */
-const staysActive = (error: unknown): boolean => faultOf(error) === 'conflict' && 'rawCode' in Object(error);
+const staysActive = (error: unknown): boolean => classifySqlError(error) === 'conflict' && 'rawCode' in Object(error);
 
 /** Creates the function that runs statements on a handle. */
 export function sqliteQuery(handle: SqliteHandle & { exec?(text: string): unknown }): DriverQuery {

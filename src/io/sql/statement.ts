@@ -2,7 +2,7 @@ import { QuorateError } from '../../base/core/errors.js';
 import { checkFunction } from '../../base/core/options.js';
 import { causesOf, reasonOf } from '../../base/core/reason.js';
 import type { SqlDialect } from './database.js';
-import { faultOf, fullReasonOf, isForbidden } from './errors.js';
+import { classifySqlError, fullReasonOf, isForbidden } from './errors.js';
 import { rowsOf, withSnakeCaseColumns, type DriverQuery, type Row } from './query.js';
 
 /** A function that runs one statement, with placeholders already converted for the dialect. */
@@ -69,7 +69,7 @@ function withRemedy(error: unknown): unknown {
     const remedy = 'grant the user of this database SELECT, INSERT, UPDATE and DELETE on the tables of quorate';
     return new QuorateError('no-permission', `a permission is missing: ${reason}; ${remedy}`, { cause: error });
   }
-  if (faultOf(error) !== 'missing') return error;
+  if (classifySqlError(error) !== 'missing') return error;
   if (/\btraceparent\b/.test(rootReason)) {
     const remedy = 'call createTable() once, or add the column traceparent of type text';
     const message = `the option traces needs a column: ${reason}; ${remedy}`;

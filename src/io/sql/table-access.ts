@@ -4,7 +4,7 @@ import type { LogOptions } from '../../base/core/report.js';
 import { unlessAborted, waitAtMost } from '../../base/waiting/index.js';
 import { hasTable } from './create.js';
 import type { Database, SqlDialect, TransactionBounds } from './database.js';
-import { faultOf, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from './errors.js';
+import { classifySqlError, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from './errors.js';
 import { checkFormatIn, prepareTables } from './format.js';
 import { listenerOf, type Listen } from './listen.js';
 import { UNQUALIFIED, currentQualifier, locate, qualifyTables, qualifierIn, type TableLocation } from './locate.js';
@@ -360,7 +360,7 @@ export function engineError(error: unknown, outcomeIfLost: Outcome): unknown {
     if (outcomeIfLost === 'failed' && !isTemporary(refusal)) return refusal;
     return transientError(outcomeIfLost, message);
   }
-  if (faultOf(error) === 'conflict') return transientError(outcomeIfLost);
+  if (classifySqlError(error) === 'conflict') return transientError(outcomeIfLost);
   const isDriverError = !isQuorateError(error) && typeof (Object(error) as { code?: unknown }).code === 'string';
   return isDriverError && !isPermanent(error) ? transientError('unknown') : error;
 }

@@ -1,7 +1,7 @@
-import { tell } from '../../base/core/call-listener.js';
+import { callListeners } from '../../base/core/call-listener.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { systemRandomId } from '../../base/core/system.js';
-import { pauseInBackground, unlessAborted, WakeablePause, withLimit } from '../../base/waiting/index.js';
+import { sleepInBackground, unlessAborted, WakeablePause, withTimeout } from '../../base/waiting/index.js';
 import type { Connections } from './table-access.js';
 import type { Listen } from './listen.js';
 import { scopeToCall } from './pool-share.js';
@@ -44,8 +44,8 @@ export class WakeNotifier {
   constructor({ database, listen }: Connections, prefix: string) {
     const name = channelOf(prefix);
     const send = (messages: readonly string[]): Promise<unknown> =>
-      withLimit(
-        { clock: database.clock, timeoutMs: PROBE_INTERVAL_MS, what: 'NOTIFY', letsProcessEnd: true },
+      withTimeout(
+        { clock: database.clock, timeoutMs: PROBE_INTERVAL_MS, what: 'NOTIFY', letsProcessExit: true },
         (signal) =>
           scopeToCall(database, signal).connection((query) =>
             sql`SELECT pg_notify(${name}::text, value) FROM json_array_elements_text(${JSON.stringify(messages)}::text::json)`.run(
@@ -61,7 +61,7 @@ export class WakeNotifier {
   watch(message: string, wake: () => void): Cancel {
     const watcher = { message, wake };
     this.#watchers.add(watcher);
-    queueMicrotask(() => this.#watchers.has(watcher) && tell(wake));
+    queueMicrotask(() => this.#watchers.has(watcher) && callListeners(wake));
     const { name, listen } = this.#channel ?? {};
     if (this.#watchers.size === 1 && listen !== undefined) {
       const { signal } = (this.#watching = new AbortController());
@@ -73,7 +73,8 @@ export class WakeNotifier {
 
   /** Wakes this process's watchers of `message`, or all of its watchers if `message` is omitted. */
   wake(message?: string): void {
-    for (const watcher of [...this.#watchers]) if (watcher.message === (message ?? watcher.message)) tell(watcher.wake);
+    for (const watcher of [...this.#watchers])
+      if (watcher.message === (message ?? watcher.message)) callListeners(watcher.wake);
   }
 
   /**
@@ -101,7 +102,7 @@ export class WakeNotifier {
       this.#unsent.clear();
       // Safe to ignore: watchers also poll, and report an outage themselves.
       await channel.send(messages).catch(() => {});
-      await pauseInBackground(this.#clock, BATCH_DELAY_MS, this.#closed.signal);
+      await sleepInBackground(this.#clock, BATCH_DELAY_MS, this.#closed.signal);
     }
     this.#sending = undefined;
   }
@@ -109,7 +110,7 @@ export class WakeNotifier {
   async #poll(signal: AbortSignal): Promise<void> {
     this.#isChannelWorking = false;
     while (!signal.aborted) {
-      await pauseInBackground(this.#clock, POLL_MS, signal);
+      await sleepInBackground(this.#clock, POLL_MS, signal);
       if (!this.#isChannelWorking) this.wake();
     }
   }
@@ -119,7 +120,7 @@ export class WakeNotifier {
       await this.#listen(listen, name, signal).catch(() => {}); // watchers also poll, and report errors
       if (signal.aborted) return;
       this.#isChannelWorking = false;
-      await pauseInBackground(this.#clock, 4 * POLL_MS, signal);
+      await sleepInBackground(this.#clock, 4 * POLL_MS, signal);
     }
   }
 

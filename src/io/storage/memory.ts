@@ -30,7 +30,7 @@ interface MemoryGroup {
   /** The live log entries, with contiguous indexes. */
   entries: StoredRecord[];
   /** The live records with index 0. */
-  loose: StoredRecord[];
+  unindexed: StoredRecord[];
   /** The highest index allowed for the next entry. */
   next: number;
   proposedNext: number;
@@ -57,7 +57,7 @@ export class MemoryStore {
   group(name: string): MemoryGroup {
     const existing = this.groups.get(name);
     if (existing !== undefined) return existing;
-    const group = { entries: [], loose: [], next: 1, proposedNext: 1, checkpoint: undefined, checkpointing: false };
+    const group = { entries: [], unindexed: [], next: 1, proposedNext: 1, checkpoint: undefined, checkpointing: false };
     this.groups.set(name, group);
     return group;
   }
@@ -146,7 +146,7 @@ export class MemoryJournal implements Journal {
       const newest = state.entries.at(-1);
       state.checkpoint = { sequence, data, carry: carry.map((record) => ({ ...record })) };
       state.entries = state.entries.filter(({ position, record }) => position >= boundary || record.index >= keepFrom);
-      state.loose = state.loose.filter(({ position }) => position >= boundary);
+      state.unindexed = state.unindexed.filter(({ position }) => position >= boundary);
       if (newest === undefined || newest.position < boundary) state.next = next;
     } finally {
       state.checkpointing = false;
@@ -176,7 +176,7 @@ export class MemoryJournal implements Journal {
     const group = this.#store.group(record.group);
     const stored = { position: this.#store.end++, record };
     if (record.index === 0) {
-      group.loose.push(stored);
+      group.unindexed.push(stored);
       return;
     }
     const first = group.entries[0]?.record.index ?? record.index;
@@ -190,8 +190,8 @@ export class MemoryJournal implements Journal {
   }
 }
 
-function recordsOf(groups: Iterable<Pick<MemoryGroup, 'entries' | 'loose'>>): JournalRecord[] {
-  const stored = Array.from(groups, ({ entries, loose }) => [entries, loose]).flat(2);
+function recordsOf(groups: Iterable<Pick<MemoryGroup, 'entries' | 'unindexed'>>): JournalRecord[] {
+  const stored = Array.from(groups, ({ entries, unindexed: loose }) => [entries, loose]).flat(2);
   return stored.sort((a, b) => a.position - b.position).map(({ record }) => record);
 }
 

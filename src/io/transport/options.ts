@@ -1,5 +1,5 @@
 import { messagePackCodec } from '../../base/codec/messagepack.js';
-import { tell } from '../../base/core/call-listener.js';
+import { callListeners } from '../../base/core/call-listener.js';
 import type { Codec } from '../../base/core/codec.js';
 import { InvalidOptionError, type QuorateError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
@@ -73,11 +73,11 @@ export function checkReports<Problem>(
   const report = reporter(options, 'a transport has a problem');
   if (onProblem !== undefined && onProblem !== null) {
     if (typeof onProblem !== 'function') throw new InvalidOptionError(name, onProblem, 'a function, or left out');
-    return { report, reportProblem: (error) => tell(() => onProblem(error)) };
+    return { report, reportProblem: (error) => callListeners(() => onProblem(error)) };
   }
   const log = resolveLogOption(options);
   const logDebug = (error: Problem): void =>
-    tell(() => log?.('debug', 'a connection failed', { reason: reasonOf(error) }));
+    callListeners(() => log?.('debug', 'a connection failed', { reason: reasonOf(error) }));
   return { report, reportProblem: (error, isExpected) => (isExpected ? logDebug(error) : report(error)) };
 }
 

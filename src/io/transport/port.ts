@@ -1,4 +1,4 @@
-import { tell } from '../../base/core/call-listener.js';
+import { callListeners } from '../../base/core/call-listener.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Channel, ChannelListener, ChannelSupport, DropReason } from '../../base/core/transport.js';
 
@@ -83,23 +83,23 @@ export class Port implements Channel {
     };
   }
 
-  /** Hands a message to the listener. `tell` keeps an error in the listener from reaching the transport. */
+  /** Hands a message to the listener. `callListeners` keeps an error in the listener from reaching the transport. */
   deliver(from: NodeId, message: unknown): void {
     const listener = this.#listener;
-    if (listener !== null) tell(() => listener.message(from, message));
+    if (listener !== null) callListeners(() => listener.message(from, message));
   }
 
   /** Notifies the listener that a peer has connected or disconnected. */
   notify(id: NodeId, up: boolean): void {
     const listener = this.#listener;
-    if (this.#hasAnnouncedPeers && listener?.peer !== undefined) tell(() => listener.peer!(id, up));
+    if (this.#hasAnnouncedPeers && listener?.peer !== undefined) callListeners(() => listener.peer!(id, up));
   }
 
   #announcePeers(listener: ChannelListener): void {
     if (this.#listener !== listener || this.#hasAnnouncedPeers) return;
     this.#hasAnnouncedPeers = true;
     for (const id of this.#host.connectedPeers()) {
-      if (this.#listener === listener) tell(() => listener.peer?.(id, true));
+      if (this.#listener === listener) callListeners(() => listener.peer?.(id, true));
     }
   }
 }

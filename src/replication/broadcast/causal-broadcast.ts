@@ -1,4 +1,4 @@
-import { tell } from '../../base/core/call-listener.js';
+import { callListeners } from '../../base/core/call-listener.js';
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
@@ -8,7 +8,7 @@ import { checkClock, systemClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
 import { ChannelDriver } from '../../io/driver/channel-driver.js';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.js';
-import { tellFailure } from '../../io/driver/node-events.js';
+import { emitFailure } from '../../io/driver/node-events.js';
 import { CausalBroadcastMachine, type BroadcastOptions } from './machine.js';
 import { parseMessage, type BroadcastMessage } from './messages.js';
 import { initialState, type BroadcastCommand, type BroadcastOutput, type BroadcastState } from './state.js';
@@ -130,7 +130,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
 
   #deliver(output: BroadcastOutput): void {
     const { sender } = output;
-    tell(() => {
+    callListeners(() => {
       if (output.type === 'delivered') this.emit('value', output.value, sender);
       else if (output.type === 'resumed') this.emit('resumed', sender);
       else if (!this.emit('lost', sender, output.count)) this.#report(lostError(sender, output.count));
@@ -146,7 +146,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
 
   #fail(onError: ReportOptions['onError']): void {
     const { failed } = this.#driver;
-    tellFailure(failed, () => this.emit('error', failed as QuorateError), onError);
+    emitFailure(failed, () => this.emit('error', failed as QuorateError), onError);
   }
 }
 

@@ -5,7 +5,7 @@ import type { Report } from '../../base/core/report.js';
 import { MemberListCheck, type MemberListCheckOptions, type OptionCheck } from '../../io/driver/member-list-check.js';
 import { idsOf, type Member } from '../../io/driver/members.js';
 import { ClusterId, formatClusterId, type ClusterIdOptions, type ClusterStamp } from './cluster-id.js';
-import { seePage } from './log-errors.js';
+import { seeRecoveryGuide } from './log-errors.js';
 import type { MemberProblem } from './problems.js';
 
 /** The fields that a {@link ClusterGate} adds to a message. Versions up to 0.2.0 ignore them. */
@@ -36,7 +36,7 @@ interface GatedNode<Message> extends MemberListCheckOptions {
   readonly electionTimeoutMs: number;
   readonly machine: { state(): ClusterIdOptions['state'] };
   /** `reign` returns the term or ballot in which this member leads, or 0. */
-  readonly evidence: Pick<ClusterIdOptions, 'reign'>;
+  readonly divergenceChecks: Pick<ClusterIdOptions, 'leaderTerm'>;
   readonly senders: SenderChecks<Message>;
   readonly currentMembers: () => readonly Member[];
 }
@@ -69,9 +69,9 @@ export class ClusterGate<Message> {
   readonly #contacts = new Map<NodeId, LastContact>();
 
   constructor(node: GatedNode<Message>, report: Report, save: ClusterIdOptions['save']) {
-    const { identity, machine, evidence, currentMembers, transport } = node;
+    const { identity, machine, divergenceChecks: evidence, currentMembers, transport } = node;
     const others = (): NodeId[] => idsOf(currentMembers()).filter((id) => id !== transport.id);
-    this.id = new ClusterId({ state: machine.state(), identity, reign: evidence.reign, others, save });
+    this.id = new ClusterId({ state: machine.state(), identity, leaderTerm: evidence.leaderTerm, others, save });
     this.#node = node;
     this.#report = report;
     this.#memberListCheck = new MemberListCheck(node);
@@ -145,7 +145,7 @@ export class ClusterGate<Message> {
   #problem(member: NodeId, stamp: ClusterStamp): MemberProblem {
     const own = `${this.#node.transport.id} to the cluster ${formatClusterId(this.id.stamp)}`;
     const message = `${member} belongs to the cluster ${formatClusterId(stamp)}, and ${own}, so they ignore each other`;
-    const remedy = `check the directories and addresses of both ${seePage('other-cluster')}`;
+    const remedy = `check the directories and addresses of both ${seeRecoveryGuide('other-cluster')}`;
     return { member, reason: 'other-cluster', message, remedy };
   }
 

@@ -35,7 +35,7 @@ export interface ClusterIdOptions {
   /** Random hexadecimal digits, from which a new id is taken. */
   readonly identity: string;
   /** The term or ballot in which this member leads; 0 if it is not the leader. */
-  readonly reign: () => number;
+  readonly leaderTerm: () => number;
   /** The ids of the other members, including learners. */
   readonly others: () => readonly NodeId[];
   /** Asks the machine to store the encoded stamp in its state and in the journal. */
@@ -50,7 +50,7 @@ export class ClusterId {
   /** The newest stamp, whose write may be pending. */
   #latest: ClusterStamp;
   /** Leaders: the last stamp of each follower. */
-  readonly #followerStamps = new Map<NodeId, { readonly reign: number; readonly stamp: ClusterStamp }>();
+  readonly #followerStamps = new Map<NodeId, { readonly leaderTerm: number; readonly stamp: ClusterStamp }>();
 
   constructor(options: ClusterIdOptions) {
     this.#options = options;
@@ -73,7 +73,7 @@ export class ClusterId {
 
   /** The stamp on this member's messages. */
   get stamp(): ClusterStamp {
-    return this.#durable === 0 && this.#options.reign() > 0 ? this.#ownProposal : this.#durable;
+    return this.#durable === 0 && this.#options.leaderTerm() > 0 ? this.#ownProposal : this.#durable;
   }
 
   /** Whether this member belongs to the cluster with this id, though it may not know yet that the id is final. */
@@ -92,17 +92,17 @@ export class ClusterId {
   recordReply(from: NodeId, stamp: ClusterStamp): void {
     if (!this.#options.others().includes(from)) return;
     if (stamp > 0) return this.adopt(stamp);
-    this.#followerStamps.set(from, { reign: this.#options.reign(), stamp });
+    this.#followerStamps.set(from, { leaderTerm: this.#options.leaderTerm(), stamp });
     this.tryFinalize();
   }
 
   /** Leaders: makes the proposal final if all other members have stored it. */
   tryFinalize(): void {
-    const term = this.#options.reign();
+    const term = this.#options.leaderTerm();
     if (this.#latest > 0 || term === 0) return;
     const { stamp } = this;
     const answers = this.#options.others().map((id) => this.#followerStamps.get(id));
-    if (answers.every((answer) => answer?.reign === term && answer.stamp === stamp)) this.adopt(-stamp);
+    if (answers.every((answer) => answer?.leaderTerm === term && answer.stamp === stamp)) this.adopt(-stamp);
   }
 
   /** Watches an append of the machine's writes, to learn when a stamp is durable. Returns the same promise. */

@@ -5,7 +5,7 @@ import type { Report } from '../../base/core/report.js';
 import type { CalledCluster } from '../../io/requests/request-envelope.js';
 import { ChannelRequests, type Requests } from '../../io/requests/request.js';
 import { formatClusterId } from './cluster-id.js';
-import { seePage } from './log-errors.js';
+import { seeRecoveryGuide } from './log-errors.js';
 import { internalsOf } from './node-internals.js';
 
 /**
@@ -16,7 +16,7 @@ export function serveOwnCluster(requests: Requests, node: object): void {
   const id = internalsOf(node).clusterId;
   if (id === undefined || !(requests instanceof ChannelRequests)) return;
   requests.servedCluster = {
-    told: () => id.advertised,
+    reportedId: () => id.advertised,
     refusal: (expected) => (id.matches(expected) ? null : mismatchMessage('this member', id.final, expected)),
   };
 }
@@ -57,7 +57,7 @@ export class ClientCluster implements CalledCluster {
   }
 
   /** Records the cluster id that a member reported in a response. */
-  told(from: NodeId, found: number): void {
+  onClusterId(from: NodeId, found: number): void {
     if (!this.#members.has(from)) return;
     this.#expected ??= found;
     if (found === this.#expected) return void this.#candidate?.members.delete(from);
@@ -75,5 +75,5 @@ export class ClientCluster implements CalledCluster {
 function mismatchMessage(member: string, found: number | undefined, expected: number): string {
   const has = found === undefined ? 'has no cluster id yet' : `belongs to the cluster ${formatClusterId(found)}`;
   const remedy = 'check its directory and address; a client follows a new cluster only if all members belong to it';
-  return `${member} ${has}, but the caller uses the cluster ${formatClusterId(expected)}; ${remedy} ${seePage('other-cluster')}`;
+  return `${member} ${has}, but the caller uses the cluster ${formatClusterId(expected)}; ${remedy} ${seeRecoveryGuide('other-cluster')}`;
 }

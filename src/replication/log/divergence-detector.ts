@@ -10,7 +10,7 @@ import type { MemberProblem } from './problems.js';
 /** The log position that a member has acknowledged to this leader. */
 export interface AckedPosition {
   /** The term or ballot of the acknowledgement. */
-  readonly reign: number;
+  readonly leaderTerm: number;
   /** The highest acknowledged index. */
   index: number;
   /**
@@ -23,7 +23,7 @@ export interface AckedPosition {
 /** The protocol-specific checks of a {@link DivergenceDetector}. */
 export interface DivergenceChecks<Message> {
   /** The term or ballot in which this node leads; 0 if it is not the leader. */
-  readonly reign: () => number;
+  readonly leaderTerm: () => number;
   /** The highest index that this node knows to be committed. */
   readonly committed: () => number;
   /**
@@ -43,7 +43,7 @@ export interface DivergenceChecks<Message> {
 /** Options of a {@link DivergenceDetector}. */
 export interface DivergenceDetectorOptions<Message> {
   /** The protocol-specific checks. */
-  readonly evidence: DivergenceChecks<Message>;
+  readonly divergenceChecks: DivergenceChecks<Message>;
   readonly state: { readonly leader: NodeId | null; readonly round: number };
   readonly isMember: (id: NodeId) => boolean;
   /** Called once for each member that has lost acknowledged entries. */
@@ -99,16 +99,16 @@ export class DivergenceDetector<Message> {
     this.#pendingRead ??= {
       incarnation: read.incarnation,
       ask: read.ask,
-      committed: this.#options.evidence.committed(),
+      committed: this.#options.divergenceChecks.committed(),
     };
   }
 
   /** Checks an incoming message. Must be called before the machine processes the message. */
   received(from: NodeId, message: Message): void {
-    const { evidence: checks, diverged } = this.#options;
+    const { divergenceChecks: checks, diverged } = this.#options;
     const index = checks.contradicts(message, from) || this.#checkReadIndex(from, message as ReadMessage);
     if (index > 0) return diverged(from, index);
-    const term = checks.reign();
+    const term = checks.leaderTerm();
     if (term > 0) this.#checkFollower(from, message, term);
   }
 
@@ -121,11 +121,11 @@ export class DivergenceDetector<Message> {
   }
 
   #checkFollower(from: NodeId, message: Message, term: number): void {
-    const { evidence: checks, state, isMember } = this.#options;
+    const { divergenceChecks: checks, state, isMember } = this.#options;
     const acked = this.#acked.get(from);
     const index = checks.confirms(message);
-    if (acked?.reign !== term) {
-      if (index > 0 && isMember(from)) this.#acked.set(from, { reign: term, index, round: state.round });
+    if (acked?.leaderTerm !== term) {
+      if (index > 0 && isMember(from)) this.#acked.set(from, { leaderTerm: term, index, round: state.round });
     } else if (index > acked.index) {
       acked.index = index;
       acked.round = state.round;

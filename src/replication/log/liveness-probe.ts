@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { watchLimit } from '../../base/waiting/index.js';
+import { watchTimeout } from '../../base/waiting/index.js';
 import type { RoundExtractors } from './round-trips.js';
 
 interface PendingProbe {
@@ -60,7 +60,7 @@ export class LivenessProbe<Message> {
       if (isEnough(alive)) end();
     };
     const probe = { rounds: new Set<number>(), onReply };
-    const unwatch = watchLimit({ clock, timeoutMs, signal }, end, end);
+    const unwatch = watchTimeout({ clock, timeoutMs, signal }, end, end);
     this.#probes.add(probe);
     triggerHeartbeat(controller.signal);
     await ended;

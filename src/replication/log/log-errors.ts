@@ -79,7 +79,7 @@ function unknownOutcomeError(subject: string, advice: string): QuorateError {
 }
 
 /** Another membership change is in progress. Code `change-in-progress`. */
-export function changingError(): QuorateError {
+export function changeInProgressError(): QuorateError {
   return new QuorateError('change-in-progress', 'another change of members is under way; wait until it ends');
 }
 
@@ -121,7 +121,7 @@ export function refusedError(reason: Exclude<Refusal, 'overloaded'>, leader: Nod
     case 'transferring':
       return new QuorateError('transferring', 'leadership is being handed over; ask the next leader in a moment');
     case 'changing':
-      return changingError();
+      return changeInProgressError();
     case 'invalidChange':
       return invalidChangeError();
     case 'noSuccessor':
@@ -163,11 +163,11 @@ export function journalLostError(id: NodeId, by: NodeId, hasWrittenAlone = false
 export function rejoinRemedy(id: NodeId, page: 'lost-disk' | 'old-copy'): string {
   const nodeSteps = 'remove it with changeMembers, open it with an empty journal and without members, and add it again';
   const start = 'start it with "quorate cluster start --rejoin" or the option rejoin: true of openMember';
-  return `stop ${id}, ${nodeSteps}; for a store or a state, just move its folder away, and ${start} ${seePage(page)}`;
+  return `stop ${id}, ${nodeSteps}; for a store or a state, just move its folder away, and ${start} ${seeRecoveryGuide(page)}`;
 }
 
 /** A reference to a disaster recovery guide, for error messages. */
-export function seePage(
+export function seeRecoveryGuide(
   page: 'lost-disk' | 'lost-majority' | 'full-disk' | 'old-copy' | 'new-addresses' | 'other-cluster',
 ): string {
   return `(see docs/guide/disasters/${page}.md)`;

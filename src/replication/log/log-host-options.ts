@@ -46,7 +46,7 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
    */
   readonly commitRoleOf: (message: Message) => CommitRole;
   /** The checks that detect from messages that a journal has lost entries. */
-  readonly evidence: DivergenceChecks<Message>;
+  readonly divergenceChecks: DivergenceChecks<Message>;
   readonly senders: SenderChecks<Message>;
   /** Called with each message before the machine gets it. */
   readonly received?: (from: NodeId, message: Message) => void;

@@ -4,12 +4,12 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { trySend } from '../../base/core/transport.js';
-import { checkSignal, linkAbort, pauseInBackground, watchLimit, holdProcessUntil } from '../../base/waiting/index.js';
+import { checkSignal, linkAbort, sleepInBackground, watchTimeout, holdProcessUntil } from '../../base/waiting/index.js';
 import { ChannelDriver } from '../../io/driver/channel-driver.js';
 import { maxPayloadBytes } from '../../io/driver/group.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import { idsOf } from '../../io/driver/members.js';
-import { isRoutine, tell } from '../../io/driver/node-events.js';
+import { isExpectedError, callListeners } from '../../io/driver/node-events.js';
 import { checkCallOptions } from '../../io/requests/call-options.js';
 import { AppliedLog, type AnyEntry } from './applied-log.js';
 import { ClusterGate } from './cluster-gate.js';
@@ -73,7 +73,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly snapshots: SnapshotTaking;
   readonly addresses: MemberAddresses;
   /** Detects members whose logs have lost or contradict committed entries. */
-  readonly witness: DivergenceDetector<Message>;
+  readonly divergenceDetector: DivergenceDetector<Message>;
   readonly messageLimits: MessageLimits;
   /** The manager that changes the members automatically, if any. */
   steward: MembershipManager | null = null;
@@ -132,12 +132,12 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const triggerHeartbeat = (signal: AbortSignal): void => void this.log.reads.read({ signal }).catch(() => undefined);
     this.#livenessProbe = new LivenessProbe({ ...options, triggerHeartbeat });
     this.#changes = this.#openChanges();
-    this.witness = this.#openDivergenceDetector();
+    this.divergenceDetector = this.#openDivergenceDetector();
     const send = (to: NodeId, notice: Message): void => void trySend(channel, to, this.#gate.stamp(to, notice));
     this.#notices = new CommitNotices({ clock, roleOf, send });
     this.driver = new ChannelDriver({
       ...options,
-      startsAfter: isOnlyVoter(transport.id, options.standing(0)) ? waitForOpenToReturn() : undefined,
+      startsAfter: isOnlyVoter(transport.id, options.diagnostics(0)) ? waitForOpenToReturn() : undefined,
       gate: this.#gate,
       holds: (to, message) => this.#notices.tryDelay(to, message),
       sent: (to, message) => this.#onSent(to, message),
@@ -145,7 +145,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       store: (writes, stored) => this.#gate.id.watch(storeWrites(options, writes, stored)),
       peerChanged: () => this.#onPeerChanged(),
       ended: (reason) => this.#onClosed(reason),
-      failed: (error) => tell(() => events.emit('failed', error) || this.unheard(error)),
+      failed: (error) => callListeners(() => events.emit('failed', error) || this.unheard(error)),
     });
     this.addresses = new MemberAddresses(transport);
     try {
@@ -170,7 +170,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       isDiskLow: () => internalsOf(this.#options.events).diskGuard?.isLow() === true,
       hasBacklog: () => this.log.hasBacklog,
       submit: (index) => this.driver.command({ type: 'snapshot', index }),
-      failed: (error) => tell(() => events.emit('snapshotFailed', error) || this.unheard(error)),
+      failed: (error) => callListeners(() => events.emit('snapshotFailed', error) || this.unheard(error)),
       fail: (error) => this.driver.fail(error),
     });
   }
@@ -180,15 +180,15 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       ...this.#options,
       leader: () => this.#options.machine.state().leader,
       problems: () => this.#problems(),
-      probeLiveness: (isEnough, signal) => this.rollCall(isEnough, signal),
+      probeLiveness: (isEnough, signal) => this.probeLiveness(isEnough, signal),
       submit: (change, signal) => this.requireOpen().requests.change(change, { signal }),
     });
   }
 
   #openDivergenceDetector(): DivergenceDetector<Message> {
-    const { evidence, machine, currentMembers, transport } = this.#options;
+    const { divergenceChecks: evidence, machine, currentMembers, transport } = this.#options;
     return new DivergenceDetector({
-      evidence,
+      divergenceChecks: evidence,
       state: machine.state(),
       isMember: (id) => idsOf(currentMembers()).includes(id),
       reverted: ({ message, remedy }) => this.#report(new QuorateError('journal-reverted', `${message}; ${remedy}`)),
@@ -205,13 +205,13 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   #onSent(to: NodeId, message: Message): void {
     this.#roundTrips.sent(to, message);
     this.#livenessProbe.sent(message);
-    this.witness.sent(message);
+    this.divergenceDetector.sent(message);
   }
 
   #onReceived(from: NodeId, message: Message): void {
     this.#roundTrips.received(from, message);
     this.#livenessProbe.received(from, message);
-    this.witness.received(from, message);
+    this.divergenceDetector.received(from, message);
     if (this.#options.roundsOf.answered(message) > 0) {
       this.#watch.heartbeatAnswered();
       this.messageLimits.forgetOldRefusals();
@@ -275,7 +275,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
 
   #onTooLarge({ peer: member, index }: LogMachineOutput<Entry> & { type: 'tooLarge' }): void {
     const error = tooLargeEntryError({ member, index });
-    tell(() => this.#options.events.emit('tooLarge', { member, index }) || this.#report(error));
+    callListeners(() => this.#options.events.emit('tooLarge', { member, index }) || this.#report(error));
   }
 
   /** Handles the error of a `failed` or `snapshotFailed` event that has no listener. */
@@ -285,7 +285,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   }
 
   /** Records the leader. Returns whether it changed. */
-  noteLeader(leader: NodeId | null): boolean {
+  updateLeader(leader: NodeId | null): boolean {
     if (leader === this.#leader) return false;
     this.#leader = leader;
     if (leader !== null) this.#leaderChanges++;
@@ -301,7 +301,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
 
   /** Handles a failure to receive or store another member's snapshot. The machine requests the snapshot again. */
   installFailed(error: unknown): void {
-    if (this.driver.over === null && !isRoutine(error)) this.#report(error);
+    if (this.driver.over === null && !isExpectedError(error)) this.#report(error);
     this.snapshots.installFailed();
   }
 
@@ -329,7 +329,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
    * closes.
    */
   heartbeat(signal = this.#closeController.signal): Promise<void> {
-    return pauseInBackground(this.#options.clock, this.#options.heartbeatIntervalMs, signal);
+    return sleepInBackground(this.#options.clock, this.#options.heartbeatIntervalMs, signal);
   }
 
   /** Stores the snapshot that was taken, and keeps the log entries from `firstIndex` on. */
@@ -337,7 +337,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const { encode, group, events } = this.#options;
     this.snapshots.store({ ...snapshot, carry: encode(group, carry) }, ({ index }) => {
       this.driver.command({ type: 'compacted', index, firstIndex });
-      tell(() => events.emit('snapshot', index));
+      callListeners(() => events.emit('snapshot', index));
     });
   }
 
@@ -345,9 +345,9 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   install(index: number, installed: () => void): void {
     this.snapshots.install(index, () => {
       // Reset the divergence detector: the snapshot may cover a member's removal and re-addition.
-      this.witness.keep([]);
+      this.divergenceDetector.keep([]);
       this.log.installed(index);
-      tell(() => this.#options.events.emit('installed', index));
+      callListeners(() => this.#options.events.emit('installed', index));
       installed();
     });
   }
@@ -362,12 +362,12 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
     checkCallOptions('ready', options, 'signal timeoutMs', this.#options);
     const signal = checkSignal(options.signal);
-    const { transport, clock, standing: diagnostics, electionTimeoutMs } = this.#options;
+    const { transport, clock, diagnostics, electionTimeoutMs } = this.#options;
     // A successful read is not enough, because a removed member can still read for a while.
     const isMember = (): boolean => diagnostics(electionTimeoutMs).isMember && this.steward?.hasRole() !== false;
     const controller = new AbortController();
     const giveUp = (): void => controller.abort();
-    const unwatch = watchLimit({ clock, timeoutMs, signal }, giveUp, giveUp);
+    const unwatch = watchTimeout({ clock, timeoutMs, signal }, giveUp, giveUp);
     try {
       while (!controller.signal.aborted) {
         const isOpen = this.driver.over === null; // A read on a closed node would hang until its timeout.
@@ -395,7 +395,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
    *
    * @throws ClosedError, or the signal's reason
    */
-  async rollCall(isEnough: (alive: readonly NodeId[]) => boolean, signal?: AbortSignal): Promise<NodeId[]> {
+  async probeLiveness(isEnough: (alive: readonly NodeId[]) => boolean, signal?: AbortSignal): Promise<NodeId[]> {
     const { id } = this.#options.transport;
     const controller = new AbortController();
     const unlink = linkAbort(controller, [signal, this.#closeController.signal]);
@@ -414,7 +414,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const problems = this.#watch.find(this.driver.diskSilentMs);
     const explained = this.steward?.explain(problems) ?? problems;
     const added = internalsOf(this.#options.events).findProblems?.() ?? [];
-    return [...this.#gate.problems, ...explained, ...this.witness.problems, ...added];
+    return [...this.#gate.problems, ...explained, ...this.divergenceDetector.problems, ...added];
   }
 
   /** Combines the status of machine, queues and host. A node that has stopped shows as a follower. */

@@ -7,14 +7,14 @@ export interface LogWrites<Write> {
   readonly group: string;
   readonly encode: (group: string, writes: readonly Write[]) => readonly JournalRecord[];
   /** Returns a record of the commit index, if that has advanced since the last such record. */
-  readonly takeCommitNote?: () => Write | null;
+  readonly takeCommitMarker?: () => Write | null;
 }
 
 /**
  * Appends the machine's writes to the journal. A record of the commit index is piggybacked, so it needs no extra fsync.
  */
 export function storeWrites<Write>(
-  { journal, group, encode, takeCommitNote: takeCommitMarker }: LogWrites<Write>,
+  { journal, group, encode, takeCommitMarker }: LogWrites<Write>,
   writes: readonly Write[],
   stored: (count: number) => void,
 ): Promise<void> {
@@ -25,7 +25,7 @@ export function storeWrites<Write>(
 /** Appends the latest commit index when the node closes. Never rejects. */
 export async function storeLastCommit<Write>(log: LogWrites<Write>): Promise<void> {
   try {
-    const marker = log.takeCommitNote?.();
+    const marker = log.takeCommitMarker?.();
     if (marker) await log.journal.append(log.encode(log.group, [marker]));
   } catch {
     // The journal is already closed or broken. It keeps the previous commit index.

@@ -6,7 +6,7 @@ import type { Transport } from '../../base/core/transport.js';
 import { checkSignal, linkAbort, onDeadline, holdProcessUntil } from '../../base/waiting/index.js';
 import { idsOf } from '../../io/driver/members.js';
 import { checkCallOptions } from '../../io/requests/call-options.js';
-import { changingError, noLiveMajorityError, NotLeaderError, silentVoterError } from './log-errors.js';
+import { changeInProgressError, noLiveMajorityError, NotLeaderError, silentVoterError } from './log-errors.js';
 import { checkChange, isReachable, targetOf, type Membership } from './membership.js';
 import type { MemberProblem, ProtocolDiagnostics } from './problems.js';
 import type { ChangeMembersOptions, MembershipChange, MembershipRequest } from './replicated-log.js';
@@ -24,7 +24,7 @@ export interface ProtocolMembers {
    * Returns the protocol's diagnostics, such as the voters. On a leader, they list the members that have been silent
    * for `silentMs`.
    */
-  readonly standing: (silentMs: number) => ProtocolDiagnostics;
+  readonly diagnostics: (silentMs: number) => ProtocolDiagnostics;
 }
 
 /** Options of {@link MemberChanges}. */
@@ -67,7 +67,7 @@ export class MemberChanges {
     const signal = checkSignal(options.signal);
     signal?.throwIfAborted();
     if (this.#activeSignal?.aborted === false)
-      throw leader() === transport.id ? changingError() : new NotLeaderError(leader());
+      throw leader() === transport.id ? changeInProgressError() : new NotLeaderError(leader());
     const controller = new AbortController();
     const unlink = linkAbort(controller, [signal]);
     this.#activeSignal = controller.signal;
@@ -82,7 +82,7 @@ export class MemberChanges {
   }
 
   async #submit(change: MembershipChange, controller: AbortController): Promise<void> {
-    const { clock, callTimeoutMs: timeoutMs, standing: diagnostics, problems, submit } = this.#options;
+    const { clock, callTimeoutMs: timeoutMs, diagnostics, problems, submit } = this.#options;
     const targetVoters = idsOf(targetOf({ voters: [], learners: [] }, change).voters);
     const check = (): void => {
       const { voters, silent } = diagnostics(timeoutMs);
@@ -99,7 +99,7 @@ export class MemberChanges {
   }
 
   async #requireLiveMajority(change: MembershipChange, signal: AbortSignal): Promise<void> {
-    const { transport, leader, probeLiveness, membership, standing: diagnostics } = this.#options;
+    const { transport, leader, probeLiveness, membership, diagnostics } = this.#options;
     const probe = (): Promise<NodeId[]> => probeLiveness((answered) => this.#isCertainlySafe(change, answered), signal);
     let alive = await probe();
     // The outcome depends on a learner that missed the probe but was active recently. Probe again: by then the learner
@@ -117,7 +117,7 @@ export class MemberChanges {
    * would still promote such a learner, until it has been silent for an election timeout.
    */
   #isCertainlySafe(change: MembershipChange, alive: readonly NodeId[]): boolean {
-    const { membership, standing: diagnostics, electionTimeoutMs } = this.#options;
+    const { membership, diagnostics, electionTimeoutMs } = this.#options;
     const { silent } = diagnostics(electionTimeoutMs);
     const unconfirmed = idsOf(membership().learners).filter((id) => !alive.includes(id) && !silent.includes(id));
     return this.#isSafe(change, alive, unconfirmed);
@@ -128,7 +128,7 @@ export class MemberChanges {
    * caught up. Returns true for an invalid change, which the machine will refuse.
    */
   #isSafe(change: MembershipChange, alive: readonly NodeId[], unconfirmed: readonly NodeId[] = []): boolean {
-    const { membership, canReach, standing: diagnostics } = this.#options;
+    const { membership, canReach, diagnostics } = this.#options;
     const current = membership();
     const target = targetOf(current, change);
     if (!isReachable(idsOf(current.voters, current.learners), target)) return true;

@@ -49,7 +49,7 @@ export function isReachable(present: readonly NodeId[], { voters, learners }: Me
  * The first step of a change: the current members, plus the new members as learners; `null` if there are no new
  * members. A learner with a new address counts as new, or it might never be reached.
  */
-export function withStrangers(current: Membership, target: Membership): Membership | null {
+export function withNewLearners(current: Membership, target: Membership): Membership | null {
   const voters = idsOf(current.voters);
   const isKnown = ({ id, address }: Member): boolean =>
     voters.includes(id) || current.learners.some((learner) => learner.id === id && learner.address === address);
@@ -68,7 +68,7 @@ export function nextMembers(
   target: Membership,
   hasCaughtUp: (id: NodeId) => boolean,
 ): Membership | 'reached' | 'later' {
-  const joined = withStrangers(current, target);
+  const joined = withNewLearners(current, target);
   if (joined !== null) return joined;
   const voters = idsOf(current.voters);
   if (!target.voters.every(({ id }) => voters.includes(id) || hasCaughtUp(id))) return 'later';

@@ -28,7 +28,7 @@ interface LimitedNode {
   readonly channel: Channel;
   readonly currentMembers: () => readonly Member[];
   /** Returns the protocol's diagnostics, which include its quorum test. */
-  readonly standing: (silentMs: number) => ProtocolDiagnostics;
+  readonly diagnostics: (silentMs: number) => ProtocolDiagnostics;
 }
 
 /**
@@ -55,7 +55,7 @@ export class MessageLimits {
   }
 
   /** Submits a member's current size limits to the machine. */
-  tell(peer: NodeId): void {
+  submitLimits(peer: NodeId): void {
     const { channel } = this.#node;
     const maxBytes = Math.min(maxPayloadBytes(channel, [peer]), this.#maxUnrefusedBytes(peer));
     const batchBytes = advisedPayloadBytes(channel, peer);
@@ -66,7 +66,7 @@ export class MessageLimits {
     for (const [member, { at }] of this.#refusals) {
       if (this.#node.clock.now() - at < REFUSAL_TTL_MS) continue;
       this.#refusals.delete(member);
-      this.tell(member);
+      this.submitLimits(member);
     }
   }
 
@@ -79,7 +79,7 @@ export class MessageLimits {
     const declared = maxPayloadBytes(this.#node.channel, members);
     if (this.#refusals.size === 0) return declared;
     this.forgetOldRefusals();
-    const { isQuorum } = this.#node.standing(0);
+    const { isQuorum } = this.#node.diagnostics(0);
     const memberLimits = members.map((member) => this.#maxUnrefusedBytes(member));
     const quorumRejectsAbove = (size: number): boolean => isQuorum(members.filter((_, i) => memberLimits[i]! <= size));
     return Math.min(declared, ...memberLimits.filter(quorumRejectsAbove));

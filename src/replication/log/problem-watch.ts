@@ -33,7 +33,7 @@ interface WatchedNode {
    * Returns the protocol's diagnostics, which list the lagging followers and the members that have been silent for
    * `silentMs`.
    */
-  readonly standing: (silentMs: number) => ProtocolDiagnostics;
+  readonly diagnostics: (silentMs: number) => ProtocolDiagnostics;
 }
 
 function isSamePosition(a: FollowerPosition, b: FollowerPosition): boolean {
@@ -55,7 +55,7 @@ export class ProblemWatch {
 
   /** Called for each heartbeat reply. Reports a stuck follower once. */
   heartbeatAnswered(): void {
-    const { clock, standing: diagnostics, electionTimeoutMs } = this.#node;
+    const { clock, diagnostics, electionTimeoutMs } = this.#node;
     if (clock.now() - this.#checkedAt < Math.max(electionTimeoutMs, MIN_INTERVAL_MS)) return;
     this.#checkedAt = clock.now();
     const { behind = [], silent } = diagnostics(electionTimeoutMs);
@@ -75,7 +75,7 @@ export class ProblemWatch {
 
   find(diskSilentMs: number): MemberProblem[] {
     const { transport, machine, currentMembers, stalledWriteMs, electionTimeoutMs } = this.#node;
-    const diagnostics = this.#node.standing(electionTimeoutMs);
+    const diagnostics = this.#node.diagnostics(electionTimeoutMs);
     const stuck = (diagnostics.behind ?? []).filter((position) => {
       const previous = this.#lagging.get(position.id);
       return previous && isSamePosition(previous, position) && previous.checks >= STUCK_CHECKS;

@@ -2,7 +2,7 @@ import { isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { PeerProblemReason, PeerStatus, TransportStatus } from '../../base/core/transport.js';
 import type { Member } from '../../io/driver/members.js';
-import { rejoinRemedy, seePage } from './log-errors.js';
+import { rejoinRemedy, seeRecoveryGuide } from './log-errors.js';
 
 /**
  * The reason why this node or another member of a replicated log does not work. One of the transport's reasons, see
@@ -91,7 +91,7 @@ export interface NodeDiagnostics {
   /** Whether this node is a member, as far as it knows. */
   readonly isMember: boolean;
   /** How many initial members must have started before a new cluster can bootstrap. */
-  readonly foundersNeeded: number;
+  readonly initialMembersNeeded: number;
   /** Whether these members are enough to elect a leader and to decide. */
   readonly isQuorum: (ids: readonly NodeId[]) => boolean;
   /** The members that vote. */
@@ -118,7 +118,7 @@ export interface NodeDiagnostics {
 /** The part of a {@link NodeDiagnostics} that the protocol provides. */
 export type ProtocolDiagnostics = Pick<
   NodeDiagnostics,
-  'isMember' | 'foundersNeeded' | 'isQuorum' | 'voters' | 'silent' | 'behind' | 'clusterProblems'
+  'isMember' | 'initialMembersNeeded' | 'isQuorum' | 'voters' | 'silent' | 'behind' | 'clusterProblems'
 >;
 
 /** The problems of this node and of the whole cluster, then those of other members. Empty when all is well. */
@@ -128,7 +128,7 @@ export function findProblems(diagnostics: NodeDiagnostics): MemberProblem[] {
   const problems: MemberProblem[] = [];
   if (diskSilentMs > 0) {
     const message = `the disk of ${id} has finished no write for ${Math.round(diskSilentMs)} ms`;
-    const remedy = `make room on it, or replace it ${seePage('full-disk')}`;
+    const remedy = `make room on it, or replace it ${seeRecoveryGuide('full-disk')}`;
     problems.push({ member: id, reason: 'disk-stalled', message, remedy });
   }
   const others = members.filter((member) => member.id !== id);
@@ -167,7 +167,7 @@ function clusterProblem(diagnostics: NodeDiagnostics, reachable: readonly NodeId
   if (isFollowing(diagnostics)) return null;
   if (!isQuorum(reachable)) {
     const message = `${id} reaches ${reachable.length} of ${members.length} members, too few to decide anything`;
-    const remedy = `start or repair the members that it cannot reach ${seePage('lost-majority')}`;
+    const remedy = `start or repair the members that it cannot reach ${seeRecoveryGuide('lost-majority')}`;
     return { member: id, reason: 'no-majority', message, remedy };
   }
   if (state.leader !== null) return null;
@@ -242,14 +242,14 @@ function addressProblem(
   if (isReachedById || typeof peer?.address === 'string') return null;
   if (address !== null) {
     const message = `this transport cannot use its address, ${JSON.stringify(address)}`;
-    const remedy = `give it another address with changeMembers ${seePage('new-addresses')}`;
+    const remedy = `give it another address with changeMembers ${seeRecoveryGuide('new-addresses')}`;
     return { reason: 'invalid-address', message, remedy };
   }
   const remedy = 'set its address in the option members or with setAddress, or have the member connect';
   return { reason: 'no-address', message: 'no address is known for it here, and it has not connected', remedy };
 }
 
-function bootstrapRemedy({ state, members, foundersNeeded }: NodeDiagnostics): string {
+function bootstrapRemedy({ state, members, initialMembersNeeded: foundersNeeded }: NodeDiagnostics): string {
   if (state.admitted) return 'start it';
   const all =
     foundersNeeded === members.length ? 'all its members' : `${foundersNeeded} of its ${members.length} members`;
@@ -266,7 +266,7 @@ export function failureProblem(member: NodeId, { message, cause }: Error): Membe
     return { member, reason: 'failed', message, remedy: rejoinRemedy(member, 'old-copy') };
   }
   if (isQuorateError(cause, 'journal-full')) {
-    const remedy = `make room on the disk, then restart this server ${seePage('full-disk')}`;
+    const remedy = `make room on the disk, then restart this server ${seeRecoveryGuide('full-disk')}`;
     return { member, reason: 'failed', message, remedy };
   }
   if (!isQuorateError(cause, 'journal-lost')) {

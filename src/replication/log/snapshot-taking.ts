@@ -2,7 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
 import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { deferred, type Deferred } from '../../base/waiting/index.js';
-import { checkpoint, checkpointChunks, checkpointUnderWay } from '../../io/driver/checkpoint.js';
+import { checkpoint, checkpointChunks, pendingCheckpoint } from '../../io/driver/checkpoint.js';
 import { LocalSnapshot } from './local-snapshot.js';
 import { hasSnapshots, restoreFrom, snapshotToStore } from './snapshot-contract.js';
 import { openSnapshot } from './snapshot-header.js';
@@ -217,7 +217,7 @@ export class SnapshotTaking {
     const snapshot = this.#snapshot;
     if (snapshot?.index !== index) return; // the machine answers for a snapshot that was dropped
     const { journal, group, clock } = this.#options;
-    const activeCheckpoint = checkpointUnderWay(journal, group);
+    const activeCheckpoint = pendingCheckpoint(journal, group);
     // Another checkpoint is being written. Submit this snapshot again afterwards, since the records in `carry` may have
     // changed by then. Skip that if the snapshot was dropped: the machine remembers one request only, and would forget
     // the next snapshot's request.

@@ -7,7 +7,7 @@ import { checkSignal, deferred, waitAtMost } from '../../base/waiting/index.js';
 import type { MembershipCommand } from './commands.js';
 import { MAX_EVENTS } from './dissemination.js';
 import type { MembershipMachine } from './machine.js';
-import { isLiving, utf8Length } from './member.js';
+import { isLive, utf8Length } from './member.js';
 import { MAX_EVENT_BYTES, MAX_RELAYS, type GroupEvent } from './messages.js';
 
 /** A message that a member sent to the whole group. */
@@ -53,7 +53,7 @@ interface PendingQuery {
   readonly answers: Map<NodeId, unknown>;
   readonly missing: Set<NodeId>;
   /** Whether the caller has stopped waiting for answers. */
-  isOver: boolean;
+  isAbandoned: boolean;
   readonly done: () => void;
 }
 
@@ -119,16 +119,16 @@ export class Broadcasts {
     const { timeoutMs = 2 * rounds * this.#gossipIntervalMs, relays = 0 } = options;
     checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     this.broadcast(name, value, checkNumber('relays', relays, { min: 0, max: MAX_RELAYS }));
-    const others = Array.from(this.#machine.members()).filter(isLiving);
+    const others = Array.from(this.#machine.members()).filter(isLive);
     const missing = new Set([this.#machine.self, ...others].map((member) => member.name));
     const answered = deferred();
-    const pending: PendingQuery = { answers: new Map(), missing, isOver: false, done: answered.resolve };
+    const pending: PendingQuery = { answers: new Map(), missing, isAbandoned: false, done: answered.resolve };
     this.#unsentQueries.push(pending);
     try {
       await waitAtMost({ clock: this.#clock, timeoutMs, signal }, answered.promise);
     } finally {
-      pending.isOver = true;
-      for (const [time, other] of this.#queriesByTime) if (other.isOver) this.#queriesByTime.delete(time);
+      pending.isAbandoned = true;
+      for (const [time, other] of this.#queriesByTime) if (other.isAbandoned) this.#queriesByTime.delete(time);
     }
     return { answers: pending.answers, missing: [...missing] };
   }
@@ -147,7 +147,7 @@ export class Broadcasts {
     const { name, origin: from, relays, time } = event;
     if (isOwn) this.#unqueued--;
     const pending = isOwn && relays !== null ? this.#unsentQueries.shift() : undefined;
-    if (pending?.isOver === false) this.#queriesByTime.set(time, pending);
+    if (pending?.isAbandoned === false) this.#queriesByTime.set(time, pending);
     if (relays === null) return { name, value: this.#codec.decode(event.body), from };
     const value = await this.#handlers.get(name)?.(this.#codec.decode(event.body), from);
     if (value === undefined) return null;

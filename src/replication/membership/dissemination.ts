@@ -113,7 +113,7 @@ export class Dissemination {
   }
 
   /**
-   * Called when this member's status (`standing`) becomes `leaving`: from now on it gossips only departures and its own
+   * Called when this member's status (`status`) becomes `leaving`: from now on it gossips only departures and its own
    * updates and events.
    */
   beginLeave(now: number): void {
@@ -128,7 +128,7 @@ export class Dissemination {
    * members leave at once, their messages reach mostly each other.
    */
   #shouldGossip(name: NodeId, state?: Member['state']): boolean {
-    if (this.#group.standing !== 'leaving' || name === this.#group.self.name) return true;
+    if (this.#group.status !== 'leaving' || name === this.#group.self.name) return true;
     return state === 'left' && this.#relayRounds < MAX_RELAY_ROUNDS;
   }
 
@@ -164,7 +164,7 @@ export class Dissemination {
       const { updates, events } = this.takePiggyback(name);
       this.#group.send(name, { type: 'gossip', updates, events });
     }
-    if (this.#group.standing === 'leaving' && this.#updates.size > 1 && ++this.#relayRounds === MAX_RELAY_ROUNDS)
+    if (this.#group.status === 'leaving' && this.#updates.size > 1 && ++this.#relayRounds === MAX_RELAY_ROUNDS)
       this.#updates.retain(({ member }) => this.#shouldGossip(member.name));
     const isDone = this.#isDone || receivers.length === 0;
     this.#gossipAt = isDone ? Infinity : now + options.gossipIntervalMs;

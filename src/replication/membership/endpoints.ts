@@ -4,7 +4,7 @@ import { checkSignal, Feed, onAbort } from '../../base/waiting/index.js';
 import type { Endpoint } from '../../traffic/health/endpoint.js';
 import type { HealthSource } from '../../traffic/health/health-source.js';
 import type { Membership } from './membership.js';
-import { isLiving, type Member } from './member.js';
+import { isLive, type Member } from './member.js';
 
 /** Options of {@link memberEndpoints}. */
 export interface MemberEndpointsOptions {
@@ -46,7 +46,7 @@ export function memberEndpoints(
     newest() {
       return membership
         .members()
-        .filter(isLiving)
+        .filter(isLive)
         .map(toEndpoint)
         .map(readEndpoint)
         .filter((endpoint) => endpoint !== null);
@@ -78,7 +78,7 @@ function readEndpoint(result: Endpoint | string | null): Endpoint | null {
 export function memberHealth(membership: Membership): HealthSource {
   const isHealthy = (node: string): boolean => {
     const member = membership.member(node);
-    return member === undefined || isLiving(member);
+    return member === undefined || isLive(member);
   };
   return {
     isHealthy,

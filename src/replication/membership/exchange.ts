@@ -2,7 +2,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { nextRandom } from '../../base/core/random.js';
 import { BYTES_PER_BUCKET, bucketCountFor } from './digest.js';
 import type { Group } from './group.js';
-import { isLiving, type Member } from './member.js';
+import { isLive, type Member } from './member.js';
 import { MESSAGE_BYTES, updateBytes, type Sync } from './messages.js';
 import type { MembershipState } from './state.js';
 
@@ -23,7 +23,7 @@ const LARGE_BACKLOG = 128;
 
 /**
  * Anti-entropy: the `sync` timer syncs the member list with a random member, and the `heal` timer retries failed
- * members and missing seeds. This member's status (`standing`) is `displaced` while a newer process has its name.
+ * members and missing seeds. This member's status (`status`) is `displaced` while a newer process has its name.
  */
 export class Exchange {
   readonly #group: Group;
@@ -79,7 +79,7 @@ export class Exchange {
       this.#syncWithRandomMember();
     }
     if (this.#healAt > now) return;
-    const isDisplaced = this.#group.standing === 'displaced';
+    const isDisplaced = this.#group.status === 'displaced';
     this.#healAt = this.#joining && !isDisplaced ? now + this.#group.options.probeIntervalMs : this.#nextHeal(now);
     if (this.#joining) this.#trySeeds();
     else if (isDisplaced) this.#syncWithRandomMember();
@@ -128,7 +128,7 @@ export class Exchange {
 
   /** This member's record; empty if a newer process has taken its name. */
   get #self(): readonly Member[] {
-    return this.#group.standing === 'displaced' ? [] : [this.#group.self];
+    return this.#group.status === 'displaced' ? [] : [this.#group.self];
   }
 
   /** The bytes available in a message for members and the digest. */
@@ -189,7 +189,7 @@ export class Exchange {
     const { members, random } = this.#group;
     const failed = Array.from(members.goneMembers()).filter(({ state }) => state === 'failed');
     const candidates = [...new Set([...this.#missingSeeds(), ...failed.map(({ name }) => name)])];
-    const probability = candidates.length / (candidates.length + members.living);
+    const probability = candidates.length / (candidates.length + members.liveCount);
     if (candidates.length > 0 && nextRandom(random) < probability)
       this.requestSync(candidates[this.#randomIndex(candidates.length)]!);
   }
@@ -197,7 +197,7 @@ export class Exchange {
   #missingSeeds(): readonly NodeId[] {
     return this.#seeds.filter((name) => {
       const member = this.#group.members.get(name);
-      return member === undefined || !isLiving(member);
+      return member === undefined || !isLive(member);
     });
   }
 

@@ -19,7 +19,7 @@ export class Group {
   readonly counters: MembershipCounters;
   self: Member;
   /** This member's status: in the group, leaving, left, or displaced by a newer process with its name. */
-  standing: Standing;
+  status: Standing;
   /** The logical clock of events. */
   time: number;
   #messages: readonly Outgoing<MembershipMessage>[] = NOTHING.messages;
@@ -31,13 +31,13 @@ export class Group {
     this.random = { ...state.random };
     this.counters = { ...state.counters };
     this.self = state.self;
-    this.standing = state.standing;
+    this.status = state.standing;
     this.time = state.time;
   }
 
   /** How many members are alive or suspected, including this one. */
   get size(): number {
-    return this.members.living + 1;
+    return this.members.liveCount + 1;
   }
 
   /** Updates this member's own record. The higher incarnation makes other members accept the update. */

@@ -79,12 +79,12 @@ export class MembershipMachine implements Machine<
   }
 
   state(): MembershipState {
-    const { random, self, standing, time, members, counters } = this.#group;
+    const { random, self, status, time, members, counters } = this.#group;
     const { timers, ...known } = members.state();
     return {
       random: { ...random },
       self,
-      standing,
+      standing: status,
       time,
       ...known,
       ...this.#exchange.state(),
@@ -104,7 +104,7 @@ export class MembershipMachine implements Machine<
 
   /** Whether this member is in the group, is leaving, has left, or was displaced by another process with its name. */
   get standing(): Standing {
-    return this.#group.standing;
+    return this.#group.status;
   }
 
   /** Returns another member by name; `undefined` if it is unknown. */
@@ -152,8 +152,8 @@ export class MembershipMachine implements Machine<
       this.#isStarted = true;
       return this.#start(now);
     }
-    const { options, counters, members, standing } = this.#group;
-    if (lateMs <= options.probeIntervalMs || standing !== 'member') return;
+    const { options, counters, members, status } = this.#group;
+    if (lateMs <= options.probeIntervalMs || status !== 'member') return;
     // This process was paused, so silence during that time is no evidence that other members failed.
     counters.pauses++;
     this.#probing.adjustSlowness(1);
@@ -192,9 +192,9 @@ export class MembershipMachine implements Machine<
   }
 
   #join(seeds: readonly NodeId[], now: number): void {
-    const { standing, self } = this.#group;
-    if (standing === 'leaving' || standing === 'left') {
-      this.#group.standing = 'member';
+    const { status, self } = this.#group;
+    if (status === 'leaving' || status === 'left') {
+      this.#group.status = 'member';
       this.#ownRecord.publish({ state: 'alive' }, now);
       this.#start(now);
     }
@@ -203,23 +203,23 @@ export class MembershipMachine implements Machine<
   }
 
   #setMetadata(metadata: MemberMetadata, now: number): void {
-    if (this.#group.standing === 'member') this.#ownRecord.publish({ metadata }, now);
+    if (this.#group.status === 'member') this.#ownRecord.publish({ metadata }, now);
     else this.#group.self = Object.freeze({ ...this.#group.self, metadata });
   }
 
   #leave(now: number): void {
-    const { standing, members } = this.#group;
+    const { status, members } = this.#group;
     this.#probing.start(Infinity);
     this.#exchange.stop();
-    if (standing === 'leaving') return;
-    if (standing === 'member') this.#ownRecord.publish({ state: 'left' }, now);
-    this.#group.standing = 'leaving';
-    if (standing === 'member' && members.living > 0) this.#gossip.beginLeave(now);
+    if (status === 'leaving') return;
+    if (status === 'member') this.#ownRecord.publish({ state: 'left' }, now);
+    this.#group.status = 'leaving';
+    if (status === 'member' && members.liveCount > 0) this.#gossip.beginLeave(now);
     else this.#depart();
   }
 
   #depart(): void {
-    this.#group.standing = 'left';
+    this.#group.status = 'left';
     this.#gossip.stop();
     this.#group.output({ type: 'departed' });
   }
@@ -230,7 +230,7 @@ export class MembershipMachine implements Machine<
     if (message.type === 'answer') return this.#events.receive(message);
     for (const update of message.updates) this.#applyUpdate(update, from, now);
     for (const event of message.events) this.#events.learn(event, now);
-    if (this.#group.standing === 'displaced') return;
+    if (this.#group.status === 'displaced') return;
     switch (message.type) {
       case 'ping': {
         const { sequence, run } = message;
@@ -272,7 +272,7 @@ export class MembershipMachine implements Machine<
     for (const member of members) {
       const isAccused = member.state === 'failed' || member.state === 'suspect';
       if (!isAccused || member.name === this.#group.self.name) this.#applyUpdate({ member, accuser: null }, from, now);
-      else if (member.name !== from && (member.state === 'suspect' || this.#memberUpdates.isLiving(member.name)))
+      else if (member.name !== from && (member.state === 'suspect' || this.#memberUpdates.isLive(member.name)))
         this.#applyUpdate({ member: withState(member, 'suspect'), accuser: from }, from, now);
     }
     if (ask) return this.#exchange.answer(from, digest);
@@ -286,7 +286,7 @@ export class MembershipMachine implements Machine<
     this.#memberUpdates.expire(now);
     if (this.#gossip.gossipAt <= now) {
       const isDone = this.#gossip.gossip(now);
-      if (isDone && this.#group.standing === 'leaving') this.#depart();
+      if (isDone && this.#group.status === 'leaving') this.#depart();
     }
     this.#exchange.expire(now);
   }

@@ -3,7 +3,7 @@ import { LinkedMap } from '../../base/collections/linked-map.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { nextRandom, type RandomState } from '../../base/core/random.js';
 import { differenceOf, Digest, nameHashOf } from './digest.js';
-import { isLiving, type Member } from './member.js';
+import { isLive, type Member } from './member.js';
 import type { MemberUpdate } from './messages.js';
 import { deadlineOf, type Suspicion } from './suspicion.js';
 
@@ -23,7 +23,7 @@ interface Suspect {
   /** When the member is declared failed, unless it refutes the suspicion. */
   readonly deadline: number;
   /** The suspicion was cleared or replaced, so this deadline is stale. */
-  isOver: boolean;
+  isStale: boolean;
 }
 
 /** A member that has failed or left. */
@@ -65,7 +65,7 @@ export class MemberTable {
       if (goneAt === Infinity) this.#addLiving(update.member);
       else this.#gone.set(name, { update, goneAt });
       if (suspicion !== null)
-        this.#addSuspect({ update, suspicion, deadline: timers[`suspect ${name}`]!, isOver: false });
+        this.#addSuspect({ update, suspicion, deadline: timers[`suspect ${name}`]!, isStale: false });
     }
     this.#cursor = cursor;
   }
@@ -75,7 +75,7 @@ export class MemberTable {
   }
 
   /** How many others are alive or suspected. */
-  get living(): number {
+  get liveCount(): number {
     return this.#living.length;
   }
 
@@ -143,7 +143,7 @@ export class MemberTable {
   /** The earliest suspicion deadline. */
   get nextDeadline(): number {
     const queue = this.#deadlines;
-    while (queue.next?.isOver === true) queue.take();
+    while (queue.next?.isStale === true) queue.take();
     return queue.nextAt;
   }
 
@@ -179,7 +179,7 @@ export class MemberTable {
     if (suspicion !== null) this.#addSuspect(suspectOf(update, suspicion));
     else this.#clearSuspicion(name);
     const index = this.#indexes[name];
-    if (!isLiving(member)) {
+    if (!isLive(member)) {
       const known = this.#gone.get(name);
       if (known === undefined) this.#gone.set(name, { update, goneAt: now });
       else known.update = update;
@@ -243,17 +243,18 @@ export class MemberTable {
   #addSuspect(suspect: Suspect): void {
     const { name } = suspect.update.member;
     const former = this.#suspects.get(name);
-    if (former !== undefined) former.isOver = true;
+    if (former !== undefined) former.isStale = true;
     this.#suspects.set(name, suspect);
     this.#deadlines.add(suspect.deadline, suspect);
-    if (this.#deadlines.size > 2 * this.#suspects.size + MAX_STALE) this.#deadlines.retain(({ isOver }) => !isOver);
+    if (this.#deadlines.size > 2 * this.#suspects.size + MAX_STALE)
+      this.#deadlines.retain(({ isStale: isOver }) => !isOver);
   }
 
   /** Ends the suspicion of a member. */
   #clearSuspicion(name: NodeId): void {
     const suspect = this.#suspects.get(name);
     if (suspect === undefined) return;
-    suspect.isOver = true;
+    suspect.isStale = true;
     this.#suspects.delete(name);
   }
 
@@ -286,5 +287,5 @@ export class MemberTable {
 }
 
 function suspectOf(update: MemberUpdate, suspicion: Suspicion): Suspect {
-  return { update, suspicion, deadline: deadlineOf(suspicion), isOver: false };
+  return { update, suspicion, deadline: deadlineOf(suspicion), isStale: false };
 }

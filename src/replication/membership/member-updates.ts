@@ -3,7 +3,7 @@ import { nextRandom } from '../../base/core/random.js';
 import type { MemberChange } from './commands.js';
 import type { Dissemination } from './dissemination.js';
 import type { Group } from './group.js';
-import { hasValidStartTime, isLiving, sameDetails, supersedes, withState, type Member } from './member.js';
+import { hasValidStartTime, isLive, sameDetails, supersedes, withState, type Member } from './member.js';
 import type { MemberUpdate } from './messages.js';
 import { suspicionOf, suspicionTimes, type Suspicion } from './suspicion.js';
 
@@ -32,16 +32,16 @@ export class MemberUpdates {
     return Math.min(members.nextDeadline, (members.oldestGone?.goneAt ?? Infinity) + options.forgetAfterMs);
   }
 
-  isLiving(name: NodeId): boolean {
+  isLive(name: NodeId): boolean {
     const member = this.#group.members.get(name);
-    return member !== undefined && isLiving(member);
+    return member !== undefined && isLive(member);
   }
 
   /** Applies an update about an unknown member. */
   applyNew(update: MemberUpdate, now: number): void {
     // Do not add a member that has failed or left. It may have been evicted here already, and peers that still remember
     // it would keep adding it back.
-    if (isLiving(update.member)) this.#add(update, now);
+    if (isLive(update.member)) this.#add(update, now);
   }
 
   /** Applies an update about a known member. */
@@ -73,7 +73,7 @@ export class MemberUpdates {
   /** Suspects a member after a failed probe, unless it has restarted since. */
   accuse(name: NodeId, run: string, now: number): void {
     const member = this.#group.members.get(name);
-    if (member?.run !== run || !isLiving(member)) return;
+    if (member?.run !== run || !isLive(member)) return;
     this.#group.counters.accused++;
     const accuser = this.#group.self.name;
     if (member.state === 'suspect') return this.#confirm(member, accuser, now);
@@ -135,7 +135,7 @@ export class MemberUpdates {
     const { members, random } = this.#group;
     // If the previous holder of the name is still running, notify it at its old address.
     const hasMoved = member.run !== known.run && known.state === 'alive' && member.address !== known.address;
-    if (hasMoved && nextRandom(random) * members.living < MOVE_NOTIFIERS)
+    if (hasMoved && nextRandom(random) * members.liveCount < MOVE_NOTIFIERS)
       this.#group.send(known.name, { type: 'gossip', updates: [update], events: [] });
     this.#put(update, now);
     for (const type of changesOf(known, member)) this.#group.output({ type, member });
@@ -168,7 +168,7 @@ export class MemberUpdates {
 function changesOf(before: Member, after: Member): MemberChange['type'][] {
   const change = changeOfState(before, after);
   // One update can change both the state and the address or metadata.
-  const isSameRun = before.run === after.run && before.state !== 'left' && isLiving(after);
+  const isSameRun = before.run === after.run && before.state !== 'left' && isLive(after);
   const isUpdated = isSameRun && !sameDetails(before, after);
   if (change === null) return isUpdated ? ['updated'] : [];
   return isUpdated ? [change, 'updated'] : [change];
@@ -176,7 +176,7 @@ function changesOf(before: Member, after: Member): MemberChange['type'][] {
 
 function changeOfState(before: Member, after: Member): MemberChange['type'] | null {
   if (after.state === 'left') return before.state === 'left' ? null : 'left';
-  if (after.state === 'failed') return isLiving(before) ? 'failed' : null;
+  if (after.state === 'failed') return isLive(before) ? 'failed' : null;
   if (before.state === 'left') return 'joined';
   if (before.run !== after.run) return 'restarted';
   if (after.state === 'suspect') return before.state === 'suspect' ? null : 'suspected';

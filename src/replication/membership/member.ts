@@ -43,7 +43,7 @@ export const MAX_INCARNATION = 2 ** 40;
 const RANKS: Readonly<Record<MemberState, number>> = { alive: 0, suspect: 1, failed: 2, left: 3 };
 
 /** Whether a member is alive or suspected. */
-export function isLiving(member: Pick<Member, 'state'>): boolean {
+export function isLive(member: Pick<Member, 'state'>): boolean {
   return member.state === 'alive' || member.state === 'suspect';
 }
 

@@ -1,4 +1,4 @@
-import { tell } from '../../base/core/call-listener.js';
+import { callListeners } from '../../base/core/call-listener.js';
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
@@ -274,7 +274,7 @@ export class Membership extends Emitter<MembershipEvents> {
     const processed = new Promise<void>((resolve) => soon(this.#clock, resolve));
     return processed.then(() => {
       const { self } = this.#machine;
-      if (self !== before) tell(() => this.emit('announced', self));
+      if (self !== before) callListeners(() => this.emit('announced', self));
     });
   }
 
@@ -413,7 +413,7 @@ export class Membership extends Emitter<MembershipEvents> {
       case 'answer':
         return this.#broadcasts.receiveAnswer(output.time, output.by, output.body);
       case 'answered':
-        return tell(() => this.emit('answered', output));
+        return callListeners(() => this.emit('answered', output));
       case 'forgotten':
         return this.#updateAddress(output.member);
       case 'namesake':
@@ -430,13 +430,13 @@ export class Membership extends Emitter<MembershipEvents> {
       case 'recovered':
       case 'failed':
     }
-    tell(() => this.emit(output.type, output.member));
+    callListeners(() => this.emit(output.type, output.member));
   }
 
   async #onEvent(event: GroupEvent, isOwn: boolean): Promise<void> {
     try {
       const broadcast = await this.#broadcasts.receive(event, isOwn);
-      if (broadcast !== null) tell(() => this.emit('broadcast', broadcast));
+      if (broadcast !== null) callListeners(() => this.emit('broadcast', broadcast));
     } catch (cause) {
       const message = `could not read or answer "${event.name}" from ${event.origin}: ${reasonOf(cause)}`;
       if (!this.#isClosed) this.#emitError(new QuorateError('query-failed', message, { cause }));
@@ -446,11 +446,11 @@ export class Membership extends Emitter<MembershipEvents> {
   #onConflict(holder: Member): void {
     this.#nameHolder = holder;
     for (const { reject } of this.#joining) reject(nameTaken(holder));
-    tell(() => this.emit('conflict', holder) || this.#joining.size > 0 || this.#report(nameTaken(holder)));
+    callListeners(() => this.emit('conflict', holder) || this.#joining.size > 0 || this.#report(nameTaken(holder)));
   }
 
   #emitError(error: QuorateError): void {
-    tell(() => this.emit('error', error) || this.unheard(error));
+    callListeners(() => this.emit('error', error) || this.unheard(error));
   }
 
   /** Handles an `error` event that has no listener. @internal */

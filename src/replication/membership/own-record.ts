@@ -2,7 +2,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { formatGpid, parseGpidFields } from '../../base/id/gpid.js';
 import type { Dissemination } from './dissemination.js';
 import type { Group } from './group.js';
-import { contradicts, isLiving, isNewerRun, MAX_INCARNATION, startTimeOf, supersedes, type Member } from './member.js';
+import { contradicts, isLive, isNewerRun, MAX_INCARNATION, startTimeOf, supersedes, type Member } from './member.js';
 
 /** The callbacks from {@link OwnRecord} to its machine. */
 export interface OwnRecordHost {
@@ -19,7 +19,7 @@ export interface OwnRecordHost {
 
 /**
  * Publishes this member's record, and responds to gossip about this member. A record's `run` is the id of its process,
- * which includes the start time. If a newer live process has the same name, this member's status (`standing`) becomes
+ * which includes the start time. If a newer live process has the same name, this member's status becomes
  * `displaced`.
  */
 export class OwnRecord {
@@ -45,19 +45,19 @@ export class OwnRecord {
 
   /** Handles a received record with this member's name. */
   receive(received: Member, from: NodeId, now: number): void {
-    const { self, standing } = this.#group;
+    const { self, status } = this.#group;
     if (received.run === self.run) {
-      if (standing !== 'member') return;
+      if (status !== 'member') return;
       if (supersedes(received, self) || contradicts(received, self)) this.#refute(received, now);
       else if (received.state !== 'alive') this.sendTo(from); // the sender missed the refutation
     } else if (!isNewerRun(received.run, self.run)) {
-      if (standing === 'member') this.sendTo(from);
-    } else if (!isLiving(received) || (received.address !== null && received.address === self.address)) {
+      if (status === 'member') this.sendTo(from);
+    } else if (!isLive(received) || (received.address !== null && received.address === self.address)) {
       this.#supersede(received, now); // two processes cannot have one address, so the other one is gone
-    } else if (standing === 'member') {
+    } else if (status === 'member') {
       // A newer live process has this name, so suspend this member. A leaving member skips this: it no longer claims
       // the name, and must keep running to finish its departure.
-      this.#group.standing = 'displaced';
+      this.#group.status = 'displaced';
       this.#host.pause(now);
       this.#group.output({ type: 'conflict', member: received });
     }
@@ -78,8 +78,8 @@ export class OwnRecord {
    * for example, if a predecessor seems newer because the clock was set back.
    */
   #supersede({ run }: Member, now: number): void {
-    if (this.#group.standing === 'displaced') {
-      this.#group.standing = 'member';
+    if (this.#group.status === 'displaced') {
+      this.#group.status = 'member';
       this.#host.start(now);
     }
     const gpid = { ...parseGpidFields(this.#group.self.run), startTimeUs: startTimeOf(run)! + 1 };

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { isTemporary, meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { exponentialMs, pauseInBackground, backOffUntilWoken } from '../../base/waiting/index.js';
+import { exponentialMs, sleepInBackground, backOffUntilWoken } from '../../base/waiting/index.js';
 import type { ChannelRequests } from '../../io/requests/request.js';
 import { LEADER_POLL_MS, type LeaderPollReply, type LeaderPoll } from './leader-notifier.js';
 
@@ -214,7 +214,7 @@ export class LeaderSearch {
     this.#isPinging = true;
     while (this.#lateCount > 0 && !this.#closeController.signal.aborted) {
       this.#hasResponse = false;
-      await pauseInBackground(this.#clock, PING_MS, this.#closeController.signal);
+      await sleepInBackground(this.#clock, PING_MS, this.#closeController.signal);
       if (this.#hasResponse || this.#lateCount === 0) continue;
       const id = this.#route.target();
       await this.#request(id, 'members', PING_TIMEOUT_MS).catch((error: unknown) => {

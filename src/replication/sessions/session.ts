@@ -4,9 +4,9 @@ import { checkBytes, copyBytes } from '../../base/core/bytes.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { ClosedError, isQuorateError, OverloadedError, QuorateError } from '../../base/core/errors.js';
 import { streamOf } from '../../base/core/random.js';
-import { checkSignal, onAbort, withLimit } from '../../base/waiting/index.js';
+import { checkSignal, onAbort, withTimeout } from '../../base/waiting/index.js';
 import { checkMethods } from '../../io/driver/check-methods.js';
-import { isRoutine } from '../../io/driver/node-events.js';
+import { isExpectedError } from '../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { openCall } from '../../io/requests/open-calls.js';
 import { parseAnswer, SessionExpiredError, unexpectedAnswerError, type SessionAnswer } from './answer.js';
@@ -451,7 +451,7 @@ class ClientSession<Result> implements Session<Result> {
     const { clock } = this.#options.rules;
     const command = { type: 'close', stampMs: stampMs(clock), session: this.number } as const;
     const limit = { clock, timeoutMs: CLOSE_TIMEOUT_MS, what: 'closing the session' };
-    await withLimit(limit, (signal) => proposeOnce(this.#proposer, command, signal)).catch(ignoreCloseError);
+    await withTimeout(limit, (signal) => proposeOnce(this.#proposer, command, signal)).catch(ignoreCloseError);
   }
 
   get #keepAliveMs(): number {
@@ -477,7 +477,7 @@ class ClientSession<Result> implements Session<Result> {
     const lowest = this.#lowest === 1 ? 1 : this.#offset + this.#lowest;
     const command = { type: 'keepAlive', stampMs: stampMs(clock), session, lowest } as const;
     const answer = await proposeOnce(this.#proposer, command).catch((error: unknown) => {
-      if (!isRoutine(error)) this.#options.report(error);
+      if (!isExpectedError(error)) this.#options.report(error);
     });
     const isExpired = answer?.type === 'refused' && answer.code === 'session-expired';
     if (isExpired && this.#closing === null && session === this.number) this.#expire();

@@ -104,7 +104,7 @@ export interface SessionTraits<Result> {
    * Returns a cheap lower bound of a result's encoded size. If set, a result that is too large to cache is still
    * returned to the attempt that produced it.
    */
-  readonly leastBytes?: ((result: Result, maxBytes: number) => number) | undefined;
+  readonly minResultBytes?: ((result: Result, maxBytes: number) => number) | undefined;
   /** Whether to warn of an entry that is skipped because it is not a command of a session. */
   readonly warnsOfMalformed?: boolean;
 }
@@ -147,7 +147,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #codec: Codec;
   readonly #startOf: (data: Uint8Array) => number;
   readonly #isSmall: (result: Result) => boolean;
-  readonly #leastBytes: SessionTraits<Result>['leastBytes'];
+  readonly #minResultBytes: SessionTraits<Result>['minResultBytes'];
   readonly #warnsOfMalformed: boolean;
   #warnOnce = warnOnce;
   #table = new SessionTable();
@@ -159,7 +159,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     this.#codec = codec;
     this.#startOf = traits.startOf ?? (() => 0);
     this.#isSmall = traits.isSmall;
-    this.#leastBytes = traits.leastBytes;
+    this.#minResultBytes = traits.minResultBytes;
     this.#warnsOfMalformed = traits.warnsOfMalformed ?? false;
     if (machine.restoredFromBackup !== undefined) this.restoredFromBackup = machine.restoredFromBackup.bind(machine);
     registerWrapper(this, {
@@ -305,7 +305,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
       cached.setValue(result);
       return answerOf(result);
     }
-    const leastBytes = this.#leastBytes?.(result, maxResultBytes);
+    const leastBytes = this.#minResultBytes?.(result, maxResultBytes);
     const bytes = (leastBytes ?? 0) > maxResultBytes ? null : this.#encode(result, maxResultBytes);
     cached.setBytes(bytes);
     return bytes === null && leastBytes === undefined ? refused('result-not-kept') : answerOf(result);

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
 import { allocateBytes, copyBytes } from '../../base/core/bytes.js';
-import { stamped } from './calls/stamp.js';
+import { withTimestamp } from './calls/stamp.js';
 
 /*
  * The first byte of a log entry that is a batch of timestamped commands, each prefixed with a 4-byte length. A single
@@ -26,7 +26,7 @@ export function encodeBatch(commands: readonly Uint8Array[]): Uint8Array {
  * each command only once.
  */
 export function stampedBatch(batch: Uint8Array, timeMs: number): Uint8Array {
-  const stamp = stamped(NO_COMMAND, timeMs);
+  const stamp = withTimestamp(NO_COMMAND, timeMs);
   const commands = splitBatch(batch);
   const entry = allocateBytes(commands.reduce((sum, { length }) => sum + LENGTH_BYTES + stamp.length + length, 1));
   let at = 0;

@@ -90,7 +90,7 @@ export interface StateClient<State extends AnyState = AnyState> extends ClusterC
 /** An internal extension of clients and members, for loops that retry `ask`. */
 export interface WithRouteSignal {
   /** Returns a signal that aborts when the route changes, so that a retry can skip its backoff. See `LeaderRoute`. */
-  readonly news?: (() => AbortSignal) | undefined;
+  readonly retrySignal?: (() => AbortSignal) | undefined;
 }
 
 /** An internal extension of clients and members, for services that size their batches and pages. */
@@ -210,7 +210,7 @@ export function openClientWith<State extends AnyState, More extends object>(
     watch: watches.open.bind(watches) as WatchQuery<State>,
     ask: (body, callOptions) => caller.ask(body, callOptions),
     status: () => ({ members: route.members, leader: route.leader, knownLeader: route.knownLeader }),
-    ...({ news: route.news, roomBytes: payloadLimitOf(transport, settings.group) } satisfies WithRouteSignal &
+    ...({ retrySignal: route.news, roomBytes: payloadLimitOf(transport, settings.group) } satisfies WithRouteSignal &
       WithPayloadLimit),
     ...({ partOf: createPartClients(caller, watches) } satisfies WithParts),
     close,

@@ -90,7 +90,7 @@ export class ClockCheck {
     for (let round = 0; round < MAX_ROUNDS; round++) {
       const confirmed = deferred();
       void this.#compare(offsets, confirmed.resolve).then(confirmed.resolve);
-      await waitAtMost({ clock, timeoutMs: ROUND_TIMEOUT_MS, letsProcessEnd: true }, confirmed.promise);
+      await waitAtMost({ clock, timeoutMs: ROUND_TIMEOUT_MS, letsProcessExit: true }, confirmed.promise);
       if (this.#hasAgreed) return;
       await reachQuorum();
     }

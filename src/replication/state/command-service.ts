@@ -6,7 +6,7 @@ import { plainCommand } from '../sessions/session-command.js';
 import { splitBatch, encodeBatch, isBatch, stampedBatch } from './batch.js';
 import { Batcher } from './batcher.js';
 import { notRunError, type CommandAnswer } from './call-result.js';
-import { stamped } from './calls/stamp.js';
+import { withTimestamp } from './calls/stamp.js';
 import { encodeCall } from './command.js';
 import type { CollectionMachine } from './machine.js';
 import type { Peers } from './peers.js';
@@ -74,7 +74,7 @@ export class CommandService {
     // If the log is due to switch from calls to updates, do that first, but only in a new log. In an existing log an
     // unavailable member can delay the switch, so `Housekeeping` performs it in the background.
     if (!kind.isChangeoverDue || kind.announced.length > 0) return this.#propose(command, options);
-    return this.#proposeAfter(this.changeOver(), command, options);
+    return this.#proposeAfter(this.switchToUpdates(), command, options);
   }
 
   #proposeAfter(step: Promise<void>, command: Uint8Array, options: CallOptions | undefined): Promise<CommandAnswer> {
@@ -85,7 +85,7 @@ export class CommandService {
   }
 
   /** Switches the log to updates. The log refuses if a member has since announced that it needs calls. */
-  changeOver(): Promise<void> {
+  switchToUpdates(): Promise<void> {
     return (this.#changingOver ??= this.#changeOver().finally(() => (this.#changingOver = null)));
   }
 
@@ -96,7 +96,8 @@ export class CommandService {
     // code, and get different results from the calls that it has yet to replay.
     const answers = await Promise.allSettled(kind.announced.map((member) => peers.ask(member, READ)));
     if (answers.some(({ status }) => status === 'rejected')) return;
-    if (kind.isChangeoverDue) await log.propose(stamped(plainCommand(encodeCall({ name: UPDATES, args: [] })), 0));
+    if (kind.isChangeoverDue)
+      await log.propose(withTimestamp(plainCommand(encodeCall({ name: UPDATES, args: [] })), 0));
   }
 
   #propose(command: Uint8Array, options: CallOptions | undefined): Promise<CommandAnswer> {
@@ -120,7 +121,7 @@ export class CommandService {
         ? this.#batcher.propose(stampedBatch(command, time), UNBATCHED)
         : Promise.reject(noBatchesError());
     }
-    const entry = stamped(command, time);
+    const entry = withTimestamp(command, time);
     if (!takesBatches) return log.propose(entry, options);
     return trace(batchChannel, { bytes: entry.length }, () => this.#batcher.propose(entry, options));
   }

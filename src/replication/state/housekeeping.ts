@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { Report } from '../../base/core/report.js';
 import { WakeablePause } from '../../base/waiting/index.js';
-import { isRoutine } from '../../io/driver/node-events.js';
+import { isExpectedError } from '../../io/driver/node-events.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import { plainCommand, sessionLimits } from '../sessions/session-command.js';
 import { encodeCall, type StateCall } from './command.js';
@@ -59,7 +59,8 @@ export class Housekeeping {
     if (this.#isRunning) return this.#pause.wake();
     this.#isRunning = true;
     const { done, report } = this.#options;
-    const failed = (error: unknown): void => void (isRoutine(error) || this.#closed.signal.aborted || report(error));
+    const failed = (error: unknown): void =>
+      void (isExpectedError(error) || this.#closed.signal.aborted || report(error));
     for (let task = this.#nextTask(); !this.#closed.signal.aborted; task = this.#nextTask()) {
       if (task === null && this.#hasSessionLimits()) break;
       await task?.().catch(failed);
@@ -91,7 +92,7 @@ export class Housekeeping {
     if (!this.#hasSessionLimits()) return () => propose(sessionLimits(SESSION_LIMITS));
     const gone = programs.members.find((member) => !Object.hasOwn(addresses, member));
     if (gone !== undefined) return proposalOf(announcement(gone, null));
-    return kind.isChangeoverDue ? () => commands.changeOver() : null;
+    return kind.isChangeoverDue ? () => commands.switchToUpdates() : null;
   }
 
   close(): void {

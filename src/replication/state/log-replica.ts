@@ -2,7 +2,7 @@ import { isBytes } from '../../base/core/bytes.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { Journal } from '../../base/core/journal.js';
 import type { Transport } from '../../base/core/transport.js';
-import { WakeablePause, holdProcessUntil, withLimit } from '../../base/waiting/index.js';
+import { WakeablePause, holdProcessUntil, withTimeout } from '../../base/waiting/index.js';
 import { closeAfterDrain } from '../../base/waiting/work.js';
 import { isPromise } from '../../base/core/callback-results.js';
 import type { ChannelRequests, Requests } from '../../io/requests/request.js';
@@ -71,7 +71,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly transport: Transport;
   readonly journal: Journal;
   /** Returns a signal that aborts when the route to the leader changes, so that a retry can skip its backoff. */
-  readonly news: () => AbortSignal;
+  readonly retrySignal: () => AbortSignal;
   /** How many bytes fit into a request or an answer. */
   readonly roomBytes: number;
   /** Tracks this member's quotas, heap and disk. */
@@ -121,7 +121,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     }));
     const self = async (body: unknown, signal?: AbortSignal, timeoutMs?: number): Promise<unknown> => {
       if (isBytes(body)) return commands.propose(body, signal && { signal });
-      return withLimit({ clock, signal, timeoutMs, what: 'onRequest' }, (end) => service.answerOther(body, end));
+      return withTimeout({ clock, signal, timeoutMs, what: 'onRequest' }, (end) => service.answerOther(body, end));
     };
     const route = (this.#route = new LeaderRoute<CallResult>({
       transport,
@@ -130,7 +130,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       self,
       leader: () => node.status().leader,
     }));
-    this.news = route.news;
+    this.retrySignal = route.news;
     this.roomBytes = payloadLimitOf(transport, settings.group);
     const caller = (this.#caller = new Caller({
       ...settings,

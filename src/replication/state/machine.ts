@@ -12,7 +12,7 @@ import { splitBatch, isBatch } from './batch.js';
 import type { CommandAnswer, CallResult } from './call-result.js';
 import { CallLog } from './calls/call-log.js';
 import type { CommandEffects } from './calls/comparison.js';
-import { stamped, startOfCommand } from './calls/stamp.js';
+import { withTimestamp, startOfCommand } from './calls/stamp.js';
 import type { ChangeVisitor, ReadTracker } from './change-log.js';
 import { belongsToPart } from './combine.js';
 import { nameOfCall, readCall, unknownFunction, type StateCall } from './command.js';
@@ -101,7 +101,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
       {
         startOf: (data) => (this.contents.chain === null ? startOfCommand(data) : 0),
         isSmall: (result) => result !== undefined && 'value' in result && isSmall(result.value),
-        leastBytes: definition.leastResultBytes,
+        minResultBytes: definition.leastResultBytes,
       },
     );
     const parts = this.#parts();
@@ -237,7 +237,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
   }
 
   firstCommand(): Uint8Array {
-    return stamped(this.#sessions.firstCommand(), 0); // timestamp 0, so that all members produce the same bytes
+    return withTimestamp(this.#sessions.firstCommand(), 0); // timestamp 0, so that all members produce the same bytes
   }
 
   restoredFromBackup(index: number): void {

@@ -2,7 +2,7 @@ import type { Cancel } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { resolveLogOption, reporter, warn, type Report } from '../../base/core/report.js';
-import { isRoutine } from '../../io/driver/node-events.js';
+import { isExpectedError } from '../../io/driver/node-events.js';
 import type { MemberProblem } from '../log/problems.js';
 import { EffectComparison } from './calls/comparison.js';
 import type { CheckedSettings } from './client.js';
@@ -212,7 +212,7 @@ export class ReplicaMaintenance {
       await node.snapshot().catch(this.#reportFailure);
   }
 
-  readonly #reportFailure = (error: unknown): void => void (isRoutine(error) || this.#report(error));
+  readonly #reportFailure = (error: unknown): void => void (isExpectedError(error) || this.#report(error));
 
   /** Stops housekeeping and rollback polling. The member still serves requests. */
   stop(): void {

@@ -52,7 +52,7 @@ export class Peers {
   }
 
   /** Whether any connected member runs a version of quorate that lacks a feature. */
-  anyLacks(feature: string): boolean {
+  anyLacksFeature(feature: string): boolean {
     return membersLacking(feature, this.all, this.#transport).length > 0;
   }
 

@@ -145,7 +145,7 @@ export class Store {
   }
 
   /** Whether another release uses one of this program's collection names with a different kind. */
-  get mayClash(): boolean {
+  get mayHaveKindConflict(): boolean {
     return this.#foreign.some(({ name }) => Object.hasOwn(this.#declared, name));
   }
 
@@ -153,7 +153,7 @@ export class Store {
    * An error if a declared collection has data stored under another kind, such as a map that is now declared as a
    * queue; otherwise `null`. The collection would look empty, so this error blocks all commands and queries.
    */
-  get clash(): QuorateError | null {
+  get kindConflict(): QuorateError | null {
     const named = this.#foreign.find(
       ({ name, collection }) => Object.hasOwn(this.#declared, name) && !isEmpty(collection),
     );

@@ -19,7 +19,7 @@ export interface VersionsOptions {
   readonly kind: LogKind;
   /** See `ReplicaOptions.revertTo`. */
   readonly revertTo: number | undefined;
-  readonly peers: Pick<Peers, 'voters' | 'all' | 'anyLacks'>;
+  readonly peers: Pick<Peers, 'voters' | 'all' | 'anyLacksFeature'>;
   /**
    * Decides whether `revert` may run automatically. Present only if the state has a `revert` function and the option
    * `revertTo` is not set.
@@ -122,9 +122,9 @@ export class Versions {
     const { id, kind, machine } = this.#options;
     const { contents } = machine;
     const data = ahead?.version ?? this.data;
-    if (ahead === undefined && contents.store.mayClash) contents.showCommitted();
+    if (ahead === undefined && contents.store.mayHaveKindConflict) contents.showCommitted();
     const isOutvoted = kind.isOutvoted(id);
-    if (!isOutvoted && (data === 0 || data === this.program)) return contents.store.clash;
+    if (!isOutvoted && (data === 0 || data === this.program)) return contents.store.kindConflict;
     const { message, remedy } = isOutvoted ? divergedProblem(id, 'most members') : this.#difference(data);
     return new QuorateError(isOutvoted ? 'not-deterministic' : this.differenceCode, `${message}; ${remedy}`);
   }
@@ -224,7 +224,7 @@ export class Versions {
       const { wanted, failure } = this.#factsOf(member, data);
       // A member whose migration failed still counts towards the new version, so that the next upgraded member attempts
       // the migration too. Otherwise that member would report ready, and the faulty rollout would continue.
-      const hasVote = failure === null || (wanted > data && !peers.anyLacks('migration-turns'));
+      const hasVote = failure === null || (wanted > data && !peers.anyLacksFeature('migration-turns'));
       return hasVote && counted.includes(member) ? wanted : data;
     });
     versions.sort((a, b) => a - b);

@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/core/clock.js';
-import { waitAtMost } from '../../base/waiting/limit.js';
+import { waitAtMost } from '../../base/waiting/timeout.js';
 import { closeAfterDrain, CLOSE_MS, DRAIN_MS, drainTogether, workOf } from '../../base/waiting/work.js';
 import type { LockHolders } from '../coordination/recipes/holders.js';
 import type { CoordinationStore } from '../coordination/store.js';

@@ -3,7 +3,7 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import { checkClock } from '../../base/core/system.js';
-import { checkSignal, retryTemporary, withLimit } from '../../base/waiting/index.js';
+import { checkSignal, retryTemporary, withTimeout } from '../../base/waiting/index.js';
 import { READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.js';
 import { BACK_OFF } from '../engine-client/link.js';
 import type { AppEngine, AppSettings } from './app.js';
@@ -28,7 +28,7 @@ export async function waitForEngine(
     return isTemporary(error);
   };
   try {
-    await withLimit({ clock, timeoutMs, signal: checkSignal(callerSignal), what: 'the engine' }, (signal) =>
+    await withTimeout({ clock, timeoutMs, signal: checkSignal(callerSignal), what: 'the engine' }, (signal) =>
       retryTemporary(
         { ...BACK_OFF, clock, signal, random: settings.random },
         () => store.get('ready', { signal }),

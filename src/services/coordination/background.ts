@@ -24,7 +24,7 @@ interface BackgroundSettings extends StoreOptions {
    * Returns a signal that aborts when the client learns of a new route to the leader. A failed call can then be retried
    * at once, without waiting out its backoff.
    */
-  news?: (() => AbortSignal) | undefined;
+  retrySignal?: (() => AbortSignal) | undefined;
 }
 
 const settingsByStore = new WeakMap<CoordinationStore, BackgroundSettings>();
@@ -65,12 +65,12 @@ export function loggingOf(store: CoordinationStore, { log }: LogOptions = {}): L
  * the rest of their backoff. It is passed on as `RetryOptions.news`.
  */
 export function setRouteSignal(store: CoordinationStore, routeSignal: (() => AbortSignal) | undefined): void {
-  settingsByStore.get(store)!.news = routeSignal;
+  settingsByStore.get(store)!.retrySignal = routeSignal;
 }
 
 /** Returns the function that was passed to {@link setRouteSignal}. */
 export function routeSignalOf(store: CoordinationStore): (() => AbortSignal) | undefined {
-  return settingsByStore.get(store)?.news;
+  return settingsByStore.get(store)?.retrySignal;
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../base/core/options.js';
 import { checkClock } from '../../base/core/system.js';
-import { pauseInBackground } from '../../base/waiting/index.js';
+import { sleepInBackground } from '../../base/waiting/index.js';
 import type { StoreOptions } from './background.js';
 import { createStore, STORE_KEYS } from './create-store.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from './engine.js';
@@ -68,7 +68,7 @@ export class MemoryEngine implements StoreEngine {
     ) {
       const remainingMs = expiresAt - this.clock.now();
       if (remainingMs <= 0) return this.#end(id);
-      await pauseInBackground(this.clock, remainingMs);
+      await sleepInBackground(this.clock, remainingMs);
     }
   }
 

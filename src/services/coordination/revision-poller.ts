@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/core/clock.js';
-import { deferred, onAbort, pauseInBackground } from '../../base/waiting/index.js';
+import { deferred, onAbort, sleepInBackground } from '../../base/waiting/index.js';
 
 /** Options of {@link RevisionPoller}. */
 export interface RevisionPollerOptions {
@@ -86,7 +86,7 @@ export class RevisionPoller {
     const { clock, pollMs, readRevision } = this.#options;
     this.#isPolling = true;
     for (;;) {
-      await pauseInBackground(clock, pollMs);
+      await sleepInBackground(clock, pollMs);
       if (this.#waiters.size === 0) break;
       try {
         const revision = await readRevision();

@@ -3,7 +3,7 @@ import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report, ReportOptions } from '../../base/core/report.js';
-import { backOffMs, onDeadline, waitAtMost, holdProcessUntil, withLimit } from '../../base/waiting/index.js';
+import { backOffMs, onDeadline, waitAtMost, holdProcessUntil, withTimeout } from '../../base/waiting/index.js';
 import { markAsMaintenance } from '../../io/client/engine-calls.js';
 import { throttleReports } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
@@ -99,7 +99,7 @@ export const SLOW_OPEN_FRACTION = 0.9;
 export async function renewEarly(session: EngineSession, clock: Clock): Promise<number | null> {
   const sentAt = clock.now();
   const limit = { clock, timeoutMs: session.ttlMs / RENEWALS_PER_TTL, what: 'a renewal of the session' };
-  const isAlive = await withLimit(limit, (signal) => session.renew(markAsMaintenance(signal))).catch(() => false);
+  const isAlive = await withTimeout(limit, (signal) => session.renew(markAsMaintenance(signal))).catch(() => false);
   return isAlive ? (session.countedAt?.() ?? sentAt) : null;
 }
 
@@ -166,9 +166,9 @@ export class RenewingSession implements Session {
     const intervalMs = this.#session.ttlMs / RENEWALS_PER_TTL;
     const sentAt = clock.now();
     let delayMs = backOffMs({ backoffMs: intervalMs / 10, maxBackoffMs: Infinity }, 1, this.#random);
-    const limit = { clock, timeoutMs: intervalMs, what: 'a renewal of the session', letsProcessEnd: true };
+    const limit = { clock, timeoutMs: intervalMs, what: 'a renewal of the session', letsProcessExit: true };
     try {
-      const isAlive = await withLimit(limit, (signal) => this.#session.renew(markAsMaintenance(signal)));
+      const isAlive = await withTimeout(limit, (signal) => this.#session.renew(markAsMaintenance(signal)));
       if (this.#ended.signal.aborted) return;
       if (!isAlive) return this.lose(ENDED_BY_ENGINE);
       const countedAt = this.#session.countedAt?.() ?? sentAt;
@@ -210,7 +210,7 @@ export class RenewingSession implements Session {
 
   /** Ends the session, with a bounded wait: an unresponsive engine will expire it anyway. */
   #end(): Promise<void> {
-    const limit = { clock: this.#clock, timeoutMs: END_TIMEOUT_MS, letsProcessEnd: true };
+    const limit = { clock: this.#clock, timeoutMs: END_TIMEOUT_MS, letsProcessExit: true };
     return (this.#ending ??= waitAtMost(limit, this.#session.end().catch(reportUnlessOutage(this.#report))));
   }
 

@@ -6,9 +6,9 @@ import {
   backOffMs,
   checkSignal,
   recordLastError,
-  pause,
+  sleep,
   retryTemporary,
-  withLimit,
+  withTimeout,
   type RetryOptions,
 } from '../../base/waiting/index.js';
 import { throttleReports } from '../../io/client/errors.js';
@@ -60,8 +60,8 @@ export async function withLockOptions<Result>(
   if (timeoutMs === Infinity) return wait(signal);
   checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
   const limit = { clock, timeoutMs, signal, what, outcome: 'failed', awaitsAction: true } as const;
-  if (tryAcquire === undefined) return withLimit(limit, wait);
-  if (timeoutMs > 0) return withLimit(limit, wait).catch((error: unknown) => throwAsBusy(what, error));
+  if (tryAcquire === undefined) return withTimeout(limit, wait);
+  if (timeoutMs > 0) return withTimeout(limit, wait).catch((error: unknown) => throwAsBusy(what, error));
   const acquired = await tryAcquire(signal).catch((cause: unknown) => {
     const isUnavailable = signal?.aborted !== true && (isTemporary(cause) || isQuorateError(cause, 'session-lost'));
     throw isUnavailable ? new TimeoutError(what, 0, { outcome: 'failed', cause }) : cause;
@@ -100,7 +100,7 @@ export function retryCall<Result>(
     clock: store.clock,
     signal,
     random: randomOf(store),
-    news: routeSignalOf(store),
+    retrySignal: routeSignalOf(store),
   };
   return retryTemporary(options, attempt, mayRetry);
 }
@@ -130,7 +130,7 @@ export function backOffAfter(
   failures: number,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  return pause(store.clock, backOffMs(CALL_BACKOFF, failures, randomOf(store)), signal);
+  return sleep(store.clock, backOffMs(CALL_BACKOFF, failures, randomOf(store)), signal);
 }
 
 /** Retries an attempt whose session was lost. The first retry is immediate, since a new session usually helps. */

@@ -17,7 +17,7 @@ import {
   retryTemporary,
   waitAtMost,
   withAnySignal,
-  withLimit,
+  withTimeout,
 } from '../../base/waiting/index.js';
 import { closeAfterDrain, CLOSE_MS } from '../../base/waiting/work.js';
 import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.js';
@@ -160,7 +160,7 @@ export class Link<Engine extends LinkedEngine> {
   }
 
   /** Whether `newId` of this link made an id. @internal */
-  hasMade(id: string): boolean {
+  isOwnId(id: string): boolean {
     return id.startsWith(this.#idPrefix);
   }
 
@@ -169,7 +169,7 @@ export class Link<Engine extends LinkedEngine> {
    *
    * @throws ClosedError
    */
-  own(part: Part): () => void {
+  adopt(part: Part): () => void {
     if (this.#closing !== undefined) throw new ClosedError(this.#ownerName);
     this.#parts.add(part);
     return () => void this.#parts.delete(part);
@@ -188,7 +188,7 @@ export class Link<Engine extends LinkedEngine> {
   ): Promise<Result> {
     if (timeoutMs === undefined) return this.#backgroundTimeout.measure((ms) => this.attempt(signal, request, ms));
     const { clock, engine } = this;
-    const answer = withLimit({ clock, signal, what: engine.name, timeoutMs, letsProcessEnd: true }, request);
+    const answer = withTimeout({ clock, signal, what: engine.name, timeoutMs, letsProcessExit: true }, request);
     if (this.isClosing) answer.then(() => (this.#answeredAt = clock.now())).catch(() => {});
     return answer;
   }
@@ -216,7 +216,7 @@ export class Link<Engine extends LinkedEngine> {
     };
     try {
       return await withAnySignal([given, this.closed], (combinedSignal) =>
-        withLimit({ clock, signal: combinedSignal, what: engine.name, timeoutMs }, (signal) =>
+        withTimeout({ clock, signal: combinedSignal, what: engine.name, timeoutMs }, (signal) =>
           retryTemporary(
             { ...BACK_OFF, clock, random, signal },
             () => this.attempt(signal, request, exponentialMs(ATTEMPT_MS, timeouts)),

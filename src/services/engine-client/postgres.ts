@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import { checkNumber, pickOptions } from '../../base/core/options.js';
-import { waitAtMost, withLimit } from '../../base/waiting/index.js';
+import { waitAtMost, withTimeout } from '../../base/waiting/index.js';
 import { checkServerOptions } from '../../io/client/settings.js';
 import type { EngineTlsOptions } from '../../io/client/tls.js';
 import { checkUrl } from '../../io/client/url.js';
@@ -39,7 +39,7 @@ export async function openWithPool<Engine extends { createTables(): Promise<void
   const connections = { ...openConnections(open, max, settings.clock), schema, log: options.log };
   try {
     const engine = create(connections);
-    await withLimit({ clock: settings.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'postgres' }, () =>
+    await withTimeout({ clock: settings.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'postgres' }, () =>
       engine.createTables(),
     );
     return engine;

@@ -6,14 +6,14 @@ import { failureOf } from './values.js';
 /** The result of an attempt. The error is wrapped because a handler may throw `undefined`. */
 export interface AttemptResult {
   /** The job's next state. If its `isUncounted` is set, the attempt does not count towards `maxAttempts`. */
-  readonly ending: Ending;
+  readonly nextState: Ending;
   readonly error?: { readonly thrown: unknown };
 }
 
 /** Returns the job to its queue, without using up an attempt. */
-export const REQUEUED: AttemptResult = { ending: { type: 'retry', delayMs: 0, isUncounted: true } };
-export const CANCELLED: AttemptResult = { ending: { type: 'dead', outcome: CANCELLED_OUTCOME } };
-export const CANCELLED_UNSTARTED: AttemptResult = { ending: { ...CANCELLED.ending, isUncounted: true } };
+export const REQUEUED: AttemptResult = { nextState: { type: 'retry', delayMs: 0, isUncounted: true } };
+export const CANCELLED: AttemptResult = { nextState: { type: 'dead', outcome: CANCELLED_OUTCOME } };
+export const CANCELLED_UNSTARTED: AttemptResult = { nextState: { ...CANCELLED.nextState, isUncounted: true } };
 
 /**
  * Builds the result of a successful attempt. If the return value cannot be stored, the job is still marked as done, so
@@ -22,8 +22,8 @@ export const CANCELLED_UNSTARTED: AttemptResult = { ending: { ...CANCELLED.endin
 export function succeeded(result: unknown): AttemptResult {
   try {
     const outcome = result === undefined ? '{}' : encode('the result', { result }, MAX_TEXT_BYTES);
-    return { ending: { type: 'done', outcome } };
+    return { nextState: { type: 'done', outcome } };
   } catch (thrown) {
-    return { ending: { type: 'done', outcome: failureOf(thrown) }, error: { thrown } };
+    return { nextState: { type: 'done', outcome: failureOf(thrown) }, error: { thrown } };
   }
 }

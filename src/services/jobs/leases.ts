@@ -1,6 +1,6 @@
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
-import { Batch, Deadlines, exponentialMs, pauseInBackground, retryForever } from '../../base/waiting/index.js';
+import { Batch, Deadlines, exponentialMs, sleepInBackground, retryForever } from '../../base/waiting/index.js';
 import { markAsMaintenance } from '../../io/client/engine-calls.js';
 import type { Claim, Claimed, Exchanged, Settlement } from './engine.js';
 import { ATTEMPT_MS, BACK_OFF } from '../engine-client/link.js';
@@ -39,7 +39,7 @@ interface PendingWrite {
 
 /** A claim that waits to be sent with the next writes. */
 interface PendingClaim {
-  readonly make: () => Claim;
+  readonly createClaim: () => Claim;
   readonly resolve: (claimed: Claimed | null) => void;
 }
 
@@ -47,7 +47,7 @@ interface PendingClaim {
 interface SettleResult extends Exchanged {
   readonly sentAt: number;
   /** The reason to report for runs that lost their job. */
-  readonly whyNot: string;
+  readonly lossReason: string;
 }
 
 /**
@@ -96,7 +96,7 @@ export class Leases {
   /** Sends a run's progress or result. Resolves with whether the run still owned its job. Never rejects. */
   async write(run: JobRun): Promise<boolean> {
     const write = { run, holds: false };
-    this.#hasPendingResult ||= run.ending !== undefined;
+    this.#hasPendingResult ||= run.nextState !== undefined;
     await this.#batch.add(write);
     return write.holds;
   }
@@ -111,7 +111,7 @@ export class Leases {
    * got no response. Call it only if {@link canExchange}.
    */
   exchange(make: () => Claim): Promise<Claimed | null> {
-    return new Promise((resolve) => (this.#pendingClaim = { make, resolve }));
+    return new Promise((resolve) => (this.#pendingClaim = { createClaim: make, resolve }));
   }
 
   /** Renews expired leases. Await it before a claim, or the worker would reclaim its own running jobs. */
@@ -140,7 +140,7 @@ export class Leases {
     const { clock } = link;
     while (!signal.aborted) {
       this.#tick = { dueAt: clock.now() + ttlMs / 6, lateMs: clock.now() - this.#tick.dueAt };
-      await pauseInBackground(clock, ttlMs / 6, signal);
+      await sleepInBackground(clock, ttlMs / 6, signal);
       if (this.#isRenewing) continue;
       const due = this.#expiringWithin((ttlMs * 2) / 3);
       this.#isRenewing = true;
@@ -158,7 +158,7 @@ export class Leases {
     const expiry = leaseLost(run.stored.id, this.#expiryReason());
     run.leaseError = expiry;
     const pauses = this.#blockedMs() > 0 ? EXPIRY_GRACE.pauses : 0;
-    for (let count = 0; count < pauses; count++) await pauseInBackground(link.clock, EXPIRY_GRACE.pauseMs, signal);
+    for (let count = 0; count < pauses; count++) await sleepInBackground(link.clock, EXPIRY_GRACE.pauseMs, signal);
     if (run.leaseError !== expiry || run.isStored) return;
     run.isOverdue = true;
     if (run.hasSignal) run.abort(expiry);
@@ -192,7 +192,7 @@ export class Leases {
     const runs = [...new Set(sent.map(({ run }) => run))];
     if (runs.length === 0) return pendingClaim?.resolve(null);
     const settlements = runs.map((run) => run.takeSettlement(ttlMs));
-    const { answers, claimed, sentAt, whyNot: lossReason } = await this.#settle(settlements, pendingClaim);
+    const { answers, claimed, sentAt, lossReason } = await this.#settle(settlements, pendingClaim);
     for (const [at, run] of runs.entries()) {
       const answer = answers[at] ?? false;
       run.wasExchanged = claimed !== null;
@@ -232,7 +232,7 @@ export class Leases {
       // After a failure the worker retries its claim separately, so that a failing claim cannot block writes.
       const mayClaim = pendingClaim !== undefined && failures === 0 && this.#expiringWithin(0).length === 0;
       if (!mayClaim) pendingClaim?.resolve(null);
-      const claim = mayClaim ? pendingClaim.make() : null;
+      const claim = mayClaim ? pendingClaim.createClaim() : null;
       const isMaintenance = claim === null || settlements.some(({ type }) => type === 'renew');
       const request = (signal: AbortSignal): Promise<Exchanged> =>
         engine.exchange?.(queue, settlements, claim, { signal }) ??
@@ -247,7 +247,7 @@ export class Leases {
           timeoutMs,
         )),
         sentAt,
-        whyNot: RECLAIMED_REASON,
+        lossReason: RECLAIMED_REASON,
       };
     };
     const retryOptions = {
@@ -262,7 +262,7 @@ export class Leases {
         answers: [],
         claimed: null,
         sentAt: 0,
-        whyNot: reasonOf(error),
+        lossReason: reasonOf(error),
       }),
     );
   }

@@ -18,7 +18,7 @@ const stringify = (value: unknown): string => (value === Infinity ? 'Infinity' :
 
 interface QueueUsage {
   /** The last value that a call of `Jobs.queue` gave for each option, as JSON. */
-  readonly given: Map<(typeof WORKER_OPTIONS)[number], string>;
+  readonly lastValues: Map<(typeof WORKER_OPTIONS)[number], string>;
   worker?: QueueRules;
   hasWarned?: boolean;
 }
@@ -37,7 +37,8 @@ export class OptionConflicts {
 
   recordQueue(rules: QueueRules, options: QueueOptions): void {
     const usage = this.#usageOf(rules.name);
-    for (const name of WORKER_OPTIONS) if (options[name] !== undefined) usage.given.set(name, stringify(rules[name]));
+    for (const name of WORKER_OPTIONS)
+      if (options[name] !== undefined) usage.lastValues.set(name, stringify(rules[name]));
     this.#compare(usage);
   }
 
@@ -48,13 +49,13 @@ export class OptionConflicts {
   }
 
   #usageOf(queue: string): QueueUsage {
-    const usage = this.#queues.get(queue) ?? { given: new Map() };
+    const usage = this.#queues.get(queue) ?? { lastValues: new Map() };
     if (this.#queues.size < MAX_QUEUES) this.#queues.set(queue, usage);
     return usage;
   }
 
   #compare(usage: QueueUsage): void {
-    const { given: configured, worker, hasWarned } = usage;
+    const { lastValues: configured, worker, hasWarned } = usage;
     if (worker === undefined || hasWarned === true) return;
     const conflicts = [...configured]
       .filter(([name, value]) => stringify(worker[name]) !== value)

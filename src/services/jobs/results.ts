@@ -6,9 +6,9 @@ import {
   recordLastError,
   WakeablePause,
   withAnySignal,
-  withLimit,
+  withTimeout,
   onAbort,
-  pauseInBackground,
+  sleepInBackground,
   type Deferred,
 } from '../../base/waiting/index.js';
 import { MAX_BATCH, type JobState, type StoredJob } from './engine.js';
@@ -83,7 +83,9 @@ class ResultPoller {
     if (this.#waiters.size >= MAX_WAITERS)
       throw new OverloadedError('the number of callers that wait for results', MAX_WAITERS);
     return withAnySignal([callerSignal, closed], (combined) =>
-      withLimit({ clock, timeoutMs, signal: combined, what: `the job ${id}` }, (signal) => this.#addWaiter(id, signal)),
+      withTimeout({ clock, timeoutMs, signal: combined, what: `the job ${id}` }, (signal) =>
+        this.#addWaiter(id, signal),
+      ),
     );
   }
 
@@ -112,7 +114,7 @@ class ResultPoller {
         for (const waiter of waiters) this.#fail(waiter, error);
       }
       const ms = pollGapMs(this.#waiters.size);
-      if (ms > 0) await pauseInBackground(clock, ms, closed);
+      if (ms > 0) await sleepInBackground(clock, ms, closed);
       // Wait even if no caller remains, so that the next caller can reuse the watch.
       await this.#pause.wait(failures === 0 ? pollMs : backOffMs(BACK_OFF, failures, random), closed);
     }

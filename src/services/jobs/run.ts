@@ -87,7 +87,7 @@ export class JobRun extends Attempt {
   isOverdue = false;
   /** The cancellation mode, once the engine has reported that the job was cancelled. */
   cancelled: CancelMode | undefined;
-  ending: Ending | undefined;
+  nextState: Ending | undefined;
   /** Whether the engine has accepted this run's result. */
   isStored = false;
   /** Whether the request that carried this attempt's last update also claimed new jobs, and got a response. */
@@ -109,7 +109,7 @@ export class JobRun extends Attempt {
 
   /** The batch weight of this run's next settlement. */
   get weight(): number {
-    return weightOf(this.#unsent.checkpoint, this.#unsent.progress, this.ending?.outcome ?? this.#unsent.outcome);
+    return weightOf(this.#unsent.checkpoint, this.#unsent.progress, this.nextState?.outcome ?? this.#unsent.outcome);
   }
 
   /** Aborts the handler of a cancelled job. The run keeps its lease and its key until the handler stops. */
@@ -132,7 +132,7 @@ export class JobRun extends Attempt {
   takeSettlement(ttlMs: number): Settlement {
     const unsent = this.#unsent;
     this.#unsent = {};
-    return { id: this.stored.id, claim: this.#claim, ...unsent, ...(this.ending ?? { type: 'renew', ttlMs }) };
+    return { id: this.stored.id, claim: this.#claim, ...unsent, ...(this.nextState ?? { type: 'renew', ttlMs }) };
   }
 
   /** Creates the `Job` object that the handler receives. */

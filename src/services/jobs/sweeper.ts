@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { Report, ReportOptions } from '../../base/core/report.js';
-import { pauseInBackground, WakeablePause } from '../../base/waiting/index.js';
+import { sleepInBackground, WakeablePause } from '../../base/waiting/index.js';
 import { MAX_BATCH } from './engine.js';
 import type { JobsLink } from './link.js';
 import { MAX_COUNT, type QueueRules } from './rules.js';
@@ -72,7 +72,7 @@ export class Sweeper {
     const signal = this.#signal;
     const { done, dead } = this.#rules.keep;
     for (;;) {
-      await pauseInBackground(this.#link.clock, BUSY_MS, signal);
+      await sleepInBackground(this.#link.clock, BUSY_MS, signal);
       if (signal.aborted) return;
       await this.#sweep().catch((error: unknown) => signal.aborted || this.#report(error));
       await this.#idle.wait(Math.min(IDLE_MS, done.maxAgeMs, dead.maxAgeMs), signal);

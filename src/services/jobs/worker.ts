@@ -5,7 +5,7 @@ import { reporter, createWarnOnce, type LogOptions, type Report, type ReportOpti
 import {
   expectWork,
   holdProcess,
-  pauseInBackground,
+  sleepInBackground,
   retryForever,
   soon,
   WakeablePause,
@@ -163,7 +163,7 @@ export class Worker implements AsyncDisposable {
     });
     this.#pause = new WakeablePause(clock);
     this.#release = [
-      link.own(this),
+      link.adopt(this),
       addWork({
         kind: 'handlers',
         owner: engine,
@@ -237,7 +237,7 @@ export class Worker implements AsyncDisposable {
       this.#reportEngine(error); // the engine was closed
       void this.close();
     });
-    await pauseInBackground(clock, Infinity, draining);
+    await sleepInBackground(clock, Infinity, draining);
     const drained = claiming.then(() => Promise.all(this.#runs.values()));
     await drain(clock, this.#drainMs, drained, () => {
       for (const run of this.#runs.keys()) run.release(draining.reason);
@@ -289,7 +289,7 @@ export class Worker implements AsyncDisposable {
     this.#prefetched?.leave(run);
     this.#pause.wake();
     if (run.stored.key === null) return; // a run without a key is abandoned after one lease anyway
-    await pauseInBackground(this.#link.clock, this.#ttlMs, this.#draining.signal);
+    await sleepInBackground(this.#link.clock, this.#ttlMs, this.#draining.signal);
     this.#exempt.add(run);
     this.#pause.wake();
   }
@@ -340,7 +340,7 @@ export class Worker implements AsyncDisposable {
     // The engine has freed the key, but the handler that lost it may still be cleaning up.
     if (previous?.reason !== undefined && previous.released.aborted) await this.#runs.get(previous);
     const result = await this.#attempt(run, wasLost);
-    run.ending = this.#endingOf(run, result.ending);
+    run.nextState = this.#endingOf(run, result.nextState);
     this.#counts.running--;
     this.#stuck.delete(run);
     this.#prefetched?.leave(run);
@@ -363,7 +363,7 @@ export class Worker implements AsyncDisposable {
   }
 
   /** Counts and reports how a run has ended. */
-  #record(run: JobRun, { ending, error }: AttemptResult): void {
+  #record(run: JobRun, { nextState: ending, error }: AttemptResult): void {
     const { queue, id, attempts } = run.stored;
     const isOwner = run.isStored && run.cancelled !== 'removed';
     const type = run.cancelled === 'dead' && ending.type === 'retry' ? 'dead' : ending.type;
@@ -386,7 +386,7 @@ export class Worker implements AsyncDisposable {
     if (wasLost) {
       const thrown = leaseLost(id, 'its worker died, froze or could not reach the engine');
       if (attempts > maxAttempts || crashes >= maxCrashes)
-        return { ending: { type: 'dead', outcome: failureOf(thrown), isUncounted: true }, error: { thrown } };
+        return { nextState: { type: 'dead', outcome: failureOf(thrown), isUncounted: true }, error: { thrown } };
       this.#reportJob(thrown, { queue, id, attempt: attempts - 1, isDead: false });
     }
     const countsCrash = wasLost && maxCrashes < Infinity;
@@ -418,7 +418,7 @@ export class Worker implements AsyncDisposable {
       );
       run.queueOutcome({ ...outcomeOf({ outcome }), crashes });
       const delayMs = Math.ceil(link.random() * this.#ttlMs);
-      return { ending: { type: 'retry', delayMs, isUncounted: true } };
+      return { nextState: { type: 'retry', delayMs, isUncounted: true } };
     }
     link.runsSuspect = true;
     await this.#leases.write(run); // also requeues the other suspects, before this job can crash
@@ -471,18 +471,22 @@ export class Worker implements AsyncDisposable {
   }
 
   #failed({ stored }: JobRun, thrown: unknown): AttemptResult {
-    const { isDead, pauseMs, putOffMs } = decideRetry(thrown, stored.attempts, this.#rules, this.#link.random);
+    const {
+      isDead,
+      backoffMs: pauseMs,
+      postponeMs: putOffMs,
+    } = decideRetry(thrown, stored.attempts, this.#rules, this.#link.random);
     if (putOffMs !== undefined) {
       // Record when the job's first postponement ended, so that the starvation check excludes earlier time spent in a
       // backlog. The engine computes that time, so it is copied from `runAt` at the second postponement.
       const { error, putOffUntil: before } = outcomeOf(stored);
       const putOffUntil = before === undefined ? null : (before ?? stored.runAt);
       const outcome = JSON.stringify({ error, putOffUntil });
-      return { ending: { type: 'retry', delayMs: putOffMs, outcome, isUncounted: true } };
+      return { nextState: { type: 'retry', delayMs: putOffMs, outcome, isUncounted: true } };
     }
     const outcome = failureOf(thrown);
     return {
-      ending: isDead ? { type: 'dead', outcome } : { type: 'retry', outcome, delayMs: pauseMs },
+      nextState: isDead ? { type: 'dead', outcome } : { type: 'retry', outcome, delayMs: pauseMs },
       error: { thrown },
     };
   }

@@ -90,7 +90,7 @@ export class Contender {
         failure = error;
       }
       recordLastError(signal, failure);
-      queue.note(failure);
+      queue.recordOutcome(failure);
       await this.#pause.wait(pollMs(this.#remote.settings, failure), signal);
       signal.throwIfAborted();
     }

@@ -6,11 +6,11 @@ import {
   after,
   deferred,
   onAbort,
-  pause,
-  pauseInBackground,
+  sleep,
+  sleepInBackground,
   holdProcessUntil,
   withAnySignal,
-  withLimit,
+  withTimeout,
 } from '../../base/waiting/index.js';
 import { throttleReports } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
@@ -74,7 +74,7 @@ export class LeaseElection implements AsyncDisposable {
     const terms = withAnySignal([callerSignal, closing], async (signal) => {
       while (!signal.aborted) {
         await this.#serveTerm(work, signal);
-        await pauseInBackground(settings.clock, longestPollMs(settings), signal);
+        await sleepInBackground(settings.clock, longestPollMs(settings), signal);
       }
     });
     await holdProcessUntil(settings.clock, terms);
@@ -156,7 +156,7 @@ export class LeaseElection implements AsyncDisposable {
     if (term !== null) {
       term.grant.stopWork(reason);
       const what = `the request to stop the work of the leader of ${this.#remote.key}`;
-      await withLimit({ clock, timeoutMs: ttlMs, what }, () => term.stopped);
+      await withTimeout({ clock, timeoutMs: ttlMs, what }, () => term.stopped);
       await term.grant.release();
     }
     await holdProcessUntil(clock, settled);
@@ -196,7 +196,7 @@ export class LeaseElection implements AsyncDisposable {
     } finally {
       unwatch();
     }
-    await pauseInBackground(clock, Infinity, signal);
+    await sleepInBackground(clock, Infinity, signal);
   }
 
   /** Reports work that is still running when others may take the Lease, until the returned function is called. */
@@ -217,7 +217,7 @@ export class LeaseElection implements AsyncDisposable {
   /** Polls until the leader is not `last`. @param last - `undefined` before the first answer */
   async #nextLeader(last: LeaseHolder | null | undefined, signal: AbortSignal): Promise<LeaseHolder | null> {
     const { settings } = this.#remote;
-    if (last !== undefined) await pause(settings.clock, pollMs(settings), signal);
+    if (last !== undefined) await sleep(settings.clock, pollMs(settings), signal);
     for (let reportOutage: Report | undefined; ;) {
       let failure: unknown;
       try {
@@ -230,7 +230,7 @@ export class LeaseElection implements AsyncDisposable {
         (reportOutage ??= throttleReports(settings.clock, settings.report))(error);
         failure = error;
       }
-      await pause(settings.clock, pollMs(settings, failure), signal);
+      await sleep(settings.clock, pollMs(settings, failure), signal);
     }
   }
 }

@@ -3,7 +3,7 @@ import { isTemporary } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
-import { after, pauseInBackground, holdProcessUntil } from '../../base/waiting/index.js';
+import { after, sleepInBackground, holdProcessUntil } from '../../base/waiting/index.js';
 import { throttleReports } from '../../io/client/errors.js';
 import { SessionLostError } from '../coordination/errors.js';
 import type { Fenced } from '../coordination/recipes/fence.js';
@@ -110,7 +110,7 @@ export class LeaseGrant implements Grant {
     const { clock, renewEveryMs } = remote.settings;
     const { signal } = this.#renewals;
     for (let dueAt = this.#options.sentAt + renewEveryMs, failures = 0; ;) {
-      await pauseInBackground(clock, dueAt - clock.now(), signal);
+      await sleepInBackground(clock, dueAt - clock.now(), signal);
       if (!this.#isHeld()) return;
       const sentAt = clock.now();
       try {
@@ -179,7 +179,7 @@ export async function releaseClaim(remote: RemoteLease, claim: LeaseClaim, retry
     } catch (error) {
       const backoffMs = retryMs(remote.settings, failures);
       if (!isTransient(error) || clock.now() + backoffMs >= retryUntil) return report(error);
-      await pauseInBackground(clock, backoffMs);
+      await sleepInBackground(clock, backoffMs);
     }
   }
 }

@@ -96,7 +96,7 @@ export class RemoteLease {
   ): Promise<Lease | null> {
     const { namespace, renewDeadlineMs } = this.settings;
     // Use at most half the deadline, so that a hung request leaves time for a retry.
-    const limit = { signal, timeoutMs: Math.min(renewDeadlineMs / 2, this.#client.timeoutMs), letsProcessEnd: true };
+    const limit = { signal, timeoutMs: Math.min(renewDeadlineMs / 2, this.#client.timeoutMs), letsProcessExit: true };
     const observeRevision = this.#revisions.expect();
     let lease: Lease | null = null;
     try {

@@ -2,10 +2,10 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/cor
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reporter, createWarnOnce } from '../../base/core/report.js';
-import { checkSignal, pause, unlessAborted, waitAtMost } from '../../base/waiting/index.js';
-import { checkpointUnderWay } from '../../io/driver/checkpoint.js';
+import { checkSignal, sleep, unlessAborted, waitAtMost } from '../../base/waiting/index.js';
+import { pendingCheckpoint } from '../../io/driver/checkpoint.js';
 import { Emitter } from '../../io/driver/emitter.js';
-import { nodeFailedError, tell, tellFailure } from '../../io/driver/node-events.js';
+import { nodeFailedError, callListeners, emitFailure } from '../../io/driver/node-events.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { lostError, tooLargeEntryError } from '../../replication/log/log-errors.js';
 import { failureProblem } from '../../replication/log/problems.js';
@@ -110,7 +110,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     const report = reporter(settings, `a task of the log ${settings.group} failed`);
     const node = await PrimaryBackupNode.start(settings, {
       position: this.#position,
-      lost: (range) => tell(() => this.emit('lost', range) || report(writesLostError(range))),
+      lost: (range) => callListeners(() => this.emit('lost', range) || report(writesLostError(range))),
       rewind: () => void (this.#rewinding = this.#rewind(settings).finally(() => (this.#rewinding = null))),
     });
     for (const event of FORWARDED_EVENTS) node.on(event, (...values: unknown[]) => this.emit(event, ...(values as [])));
@@ -130,7 +130,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
       this.#rewinds++;
       this.#position.restored(null);
       await this.#node.close();
-      await checkpointUnderWay(journal, group);
+      await pendingCheckpoint(journal, group);
       await journal.append([]); // wait for the closed node's pending writes
       if ((await journal.readCheckpoint(group, 0, 1)) === null)
         await restoreFrom(stateMachine, copiedChunks(this.#initialSnapshot), createWarnOnce(this.#settings));
@@ -138,7 +138,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     } catch (error) {
       if (this.#isClosed) return;
       this.#failed = nodeFailedError(error);
-      tellFailure(error, () => this.emit('failed', error), onError);
+      emitFailure(error, () => this.emit('failed', error), onError);
     }
   }
 
@@ -174,7 +174,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     const isReady = async (node: PrimaryBackupNode<Result>, leftMs: number): Promise<boolean> => {
       await node.ready({ ...options, timeoutMs: leftMs });
       if (!node.isAhead) return true;
-      await pause(clock, tuning.heartbeatIntervalMs, signal);
+      await sleep(clock, tuning.heartbeatIntervalMs, signal);
       return false;
     };
     for (let leftMs = timeoutMs; ; leftMs = Math.max(0, startedAt + timeoutMs - clock.now())) {

@@ -3,7 +3,7 @@ import { applyRedirect } from '../../io/driver/member-addresses.js';
 import type { Member } from '../../io/driver/members.js';
 import { membersIn } from '../../replication/consensus/leader-log/configuration.js';
 import { currentConfiguration } from '../../replication/consensus/leader-log/state.js';
-import { seePage } from '../../replication/log/log-errors.js';
+import { seeRecoveryGuide } from '../../replication/log/log-errors.js';
 import type { Settings } from './node-options.js';
 import { MAX_ENDS, type EpochRecord } from './record.js';
 import type { PrimaryBackupState } from './state.js';
@@ -71,7 +71,7 @@ export class CloneCheck {
       if (!isQuorateError(error, 'conflict') || (await calls.read()).record?.epoch !== before.epoch) throw error;
       const detail = `the primary ${before.primary} of ${this.#settings.key} was found running out of reach, and ${move}`;
       const remedy = 'if this is a copy, give it its own key; if it has moved, stop the old members and restart it';
-      this.refusal = new QuorateError('wrong-cluster', `${detail}; ${remedy} ${seePage('new-addresses')}`);
+      this.refusal = new QuorateError('wrong-cluster', `${detail}; ${remedy} ${seeRecoveryGuide('new-addresses')}`);
       throw this.refusal;
     }
   }

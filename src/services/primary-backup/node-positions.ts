@@ -1,5 +1,5 @@
 import { QuorateError } from '../../base/core/errors.js';
-import { tell } from '../../io/driver/node-events.js';
+import { callListeners } from '../../io/driver/node-events.js';
 import type { Position } from '../../replication/consensus/joining.js';
 import type { SessionReplicaOptions } from '../../replication/session-token/replica.js';
 import { endOfEpoch, knowsEpochEnds } from './asynchronous.js';
@@ -26,7 +26,7 @@ export class AppliedPosition {
     const isNew = term !== this.#epoch;
     this.#epoch = term;
     this.#index = index;
-    for (const listener of this.#listeners) tell(listener);
+    for (const listener of this.#listeners) callListeners(listener);
     return isNew;
   }
 

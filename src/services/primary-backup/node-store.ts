@@ -1,7 +1,7 @@
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, MalformedError, QuorateError } from '../../base/core/errors.js';
 import { reporter, type Report } from '../../base/core/report.js';
-import { pauseInBackground, withLimit } from '../../base/waiting/index.js';
+import { sleepInBackground, withTimeout } from '../../base/waiting/index.js';
 import { CloneCheck } from './clone-check.js';
 import type { FailoverCommand, FailoverOutput } from './messages.js';
 import { requireSafeStore, type Settings } from './node-options.js';
@@ -37,7 +37,7 @@ export class RecordAccess {
       read: () => this.#read(),
       write: (record, ifRevision) =>
         this.#call((signal) => settings.store.put(settings.key, formatRecord(record), { ifRevision, signal })),
-      pause: (ms) => pauseInBackground(settings.clock, ms, this.#closed.signal),
+      pause: (ms) => sleepInBackground(settings.clock, ms, this.#closed.signal),
     });
   }
 
@@ -64,7 +64,7 @@ export class RecordAccess {
     const { clock, store, storeTimeoutMs: timeoutMs } = this.#settings;
     requireSafeStore(store); // some engines learn their capabilities only from the server
     const what = `the store ${store.engine}`;
-    return withLimit({ clock, timeoutMs, signal: this.#closed.signal, what, letsProcessEnd: true }, send);
+    return withTimeout({ clock, timeoutMs, signal: this.#closed.signal, what, letsProcessExit: true }, send);
   }
 
   async #write({ record, ifRevision }: RecordRequest & { readonly type: 'writeRecord' }): Promise<StoredRecord> {

@@ -4,7 +4,7 @@ import { checkBoolean, checkOptionKeys } from '../../base/core/options.js';
 import { isQuorum } from '../../base/quorum/decide.js';
 import { holdProcessUntil } from '../../base/waiting/index.js';
 import { idsOf } from '../../io/driver/members.js';
-import { tell } from '../../io/driver/node-events.js';
+import { callListeners } from '../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import type { Position } from '../../replication/consensus/joining.js';
 import type { LeaderLogCommand } from '../../replication/consensus/leader-log/commands.js';
@@ -121,10 +121,10 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     super(settings, {
       machine: new PrimaryBackupMachine(settings.tuning, state),
       parse: parseMessage,
-      evidence: epochDivergenceChecks(state),
+      divergenceChecks: epochDivergenceChecks(state),
       ignores: (from, message) => awaitsRecord(state, message, from),
       ended: () => record.close(),
-      standing: () => ({
+      diagnostics: () => ({
         isQuorum: (ids) => state.store.record !== null && isQuorum(quorumOfRecord(state.store.record), ids),
         clusterProblems: clusterProblems({ settings, state, failure: record.failure }),
       }),
@@ -314,7 +314,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
         void this.#record.run(output).then((answer) => driver.command(asLogCommand(answer)));
         return true;
       case 'inSync':
-        tell(() => this.emit('inSync', [...output.members]));
+        callListeners(() => this.emit('inSync', [...output.members]));
         return true;
       case 'promoted':
       case 'left':
@@ -343,7 +343,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     const { role, currentTerm: epoch, termStartIndex, log } = this.#state;
     if (!this.#position.advanced(position) || role !== 'leader' || position.term !== epoch) return;
     const after = { epoch: termAt(log, termStartIndex - 1)!, index: termStartIndex - 1 };
-    tell(() => this.emit('promoted', { epoch, after }));
+    callListeners(() => this.emit('promoted', { epoch, after }));
   }
 
   /** @internal */

@@ -32,7 +32,7 @@ export class Cluster {
       server,
     }));
     this.topology = new Topology([...servers.keys()], replicaOnly);
-    this.routing = new Routing(this.topology, { ...settings, nearMs: 2 * pollMs + waitMs });
+    this.routing = new Routing(this.topology, { ...settings, maxAwaitedLagMs: 2 * pollMs + waitMs });
     const timelines: Timelines = new Map();
     for (const [name, database] of servers) {
       const onFilter = (rules: string): void =>
@@ -62,7 +62,7 @@ export class Cluster {
       await this.route({ startedAt: clock.now(), seen: EMPTY_HISTORY, maxAgeMs: undefined }, timeoutMs);
     for (const server of servers) {
       const problem = this.topology.problemOf(server);
-      if (problem?.isWrong === true || isQuorateError(server.failure, 'wrong-server')) throw problem!.error;
+      if (problem?.isMisconfigured === true || isQuorateError(server.failure, 'wrong-server')) throw problem!.error;
     }
     if (this.topology.primary === undefined) throw this.routing.noPrimary();
     this.#reported = new Map();

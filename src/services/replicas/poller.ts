@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import { isQuorateError } from '../../base/core/errors.js';
-import { Batch, WakeablePause, withLimit, type WaitLimit } from '../../base/waiting/index.js';
+import { Batch, WakeablePause, withTimeout, type WaitLimit } from '../../base/waiting/index.js';
 import type { Database } from '../../io/sql/database.js';
 import type { Probe, Sample } from './observation.js';
 
@@ -37,7 +37,7 @@ export class Poller {
   constructor(options: PollerOptions) {
     const { name, clock, timeoutMs } = options;
     this.#options = options;
-    this.#limit = { clock, timeoutMs, what: `the poll of ${name}`, letsProcessEnd: true };
+    this.#limit = { clock, timeoutMs, what: `the poll of ${name}`, letsProcessExit: true };
     this.#pause = new WakeablePause(clock);
   }
 
@@ -64,7 +64,7 @@ export class Poller {
 
   async #poll(): Promise<void> {
     if (this.#isInFlight) return;
-    await withLimit(this.#limit, () => this.#query()).catch(this.#options.onFailure);
+    await withTimeout(this.#limit, () => this.#query()).catch(this.#options.onFailure);
   }
 
   /** Queries the server. The answer is used even if the connection arrived after the poll timed out. */
@@ -75,7 +75,7 @@ export class Poller {
     const sampling = database.borrow(async (query, discard) => {
       const sentAt = clock.now();
       try {
-        return { ...(await withLimit(this.#limit, () => probe(query))), sentAt, answeredAt: clock.now() };
+        return { ...(await withTimeout(this.#limit, () => probe(query))), sentAt, answeredAt: clock.now() };
       } catch (error) {
         if (isQuorateError(error, 'timeout')) discard(); // close the connection: the query may still be running
         throw error;

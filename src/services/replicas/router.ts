@@ -1,7 +1,7 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { checkSignal } from '../../base/waiting/index.js';
-import { faultOf, fullReasonOf, hasCode } from '../../io/sql/errors.js';
+import { classifySqlError, fullReasonOf, hasCode } from '../../io/sql/errors.js';
 import type { Query } from '../../io/sql/query.js';
 import { statementsOf, type Statements } from '../../io/sql/statements.js';
 import type { Session } from '../../replication/session-token/token.js';
@@ -250,7 +250,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     const isUnavailable = isQuorateError(error, 'database-unavailable');
     const cause = isUnavailable ? error.cause : error;
     const isWrite = route.kind === 'replica' && hasCode(cause, '25006', 1290, 1792, 1836);
-    const isLost = !isWrite && (isUnavailable || faultOf(cause) === 'lost');
+    const isLost = !isWrite && (isUnavailable || classifySqlError(cause) === 'lost');
     if (isLost) this.#cluster.fail(route.node, error);
     this.#cluster.release(route, isLost);
     if (isWrite) {
@@ -285,7 +285,9 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
  * recovery conflict.
  */
 function isWorthRepeating({ kind }: Route, error: unknown): boolean {
-  return isQuorateError(error, 'database-unavailable') || (kind === 'replica' && faultOf(error) === 'conflict');
+  return (
+    isQuorateError(error, 'database-unavailable') || (kind === 'replica' && classifySqlError(error) === 'conflict')
+  );
 }
 
 function checkCall(work: (...values: never[]) => unknown, options: ReadRouteOptions): void {

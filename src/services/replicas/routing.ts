@@ -40,7 +40,7 @@ interface RoutingOptions {
   /**
    * If a replica lags by at most this many milliseconds, a read waits briefly for it instead of going to the primary.
    */
-  readonly nearMs: number;
+  readonly maxAwaitedLagMs: number;
 }
 
 /** Chooses the server of each call from the poll results. It has no clock, and does no I/O. */
@@ -85,7 +85,7 @@ export class Routing {
       return undefined;
     }
     if (request.maxAgeMs === undefined || servers.size === 1) return routeTo(primary, 'primary', () => {});
-    if (waitsForReplica && followers.some(({ lagMs }) => lagMs <= this.#options.nearMs)) return undefined;
+    if (waitsForReplica && followers.some(({ lagMs }) => lagMs <= this.#options.maxAwaitedLagMs)) return undefined;
     return this.#fallBack(primary, request.outer);
   }
 

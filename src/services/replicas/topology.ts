@@ -26,7 +26,7 @@ export interface Follower {
 export interface ServerProblem {
   readonly kind: 'unreachable' | 'writable' | 'foreign' | 'former-primary' | 'diverged' | 'other-timeline';
   readonly error: unknown;
-  readonly isWrong?: boolean;
+  readonly isMisconfigured?: boolean;
 }
 
 const hasAnswered = (server: Server): server is KnownServer => server.sample !== undefined;
@@ -90,7 +90,7 @@ export class Topology {
     const problem = (kind: ServerProblem['kind'], text: string): ServerProblem => ({
       kind,
       error: new QuorateError('wrong-server', `${name} ${text}`),
-      isWrong: kind === 'writable' || kind === 'foreign',
+      isMisconfigured: kind === 'writable' || kind === 'foreign',
     });
     if (sample.isWritable && server.isReplicaOnly)
       return problem('writable', 'takes writes, though it is in replicaOnly; make it a read-only replica');

@@ -2,7 +2,7 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { Transport } from '../../base/core/transport.js';
-import { backOffMs, withAnySignal, withLimit } from '../../base/waiting/index.js';
+import { backOffMs, withAnySignal, withTimeout } from '../../base/waiting/index.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import { decodeOutput, decodeValue, encodeOutput, encodeValue } from '../../traffic/rpc/codecs.js';
 import type { CheckedOutputOf, InputOf, Methods, ServiceDefinition } from '../../traffic/rpc/contract.js';
@@ -167,7 +167,7 @@ export class ShardClient implements AsyncDisposable {
     }
     const path = `${call.service}/${call.method}`;
     const copy = decodeValue(messagePack, encodeValue(messagePack, input));
-    const output = await withLimit({ clock: this.#shards.clock, timeoutMs, signal, what: path }, (callSignal) => {
+    const output = await withTimeout({ clock: this.#shards.clock, timeoutMs, signal, what: path }, (callSignal) => {
       const incoming = { from: this.#id, metadata: { ...metadata }, timeoutMs, caller: { signal: callSignal } };
       return this.#endpoint.server.answerBy((value) => encodeOutput(messagePack, value), path, copy, incoming);
     });

@@ -18,7 +18,7 @@ interface Streak {
   /** `firstAt` by the wall clock, for other processes. */
   readonly since: number;
   /** How long the shard is declined once the streak is long enough. */
-  readonly pauseMs: number;
+  readonly backoffMs: number;
   count: number;
   lastAt: number;
   declinedUntil: number;
@@ -40,7 +40,7 @@ export class ShardFailures {
       this.#streaks.set(shard, (streak = this.#newStreak(now)));
     streak.lastAt = now;
     if (++streak.count >= MIN_FAILURES && now - streak.firstAt >= MIN_FAILING_MS)
-      streak.declinedUntil = now + streak.pauseMs;
+      streak.declinedUntil = now + streak.backoffMs;
   }
 
   /** The shards that are declined, each with the time of its first failure. */
@@ -67,8 +67,8 @@ export class ShardFailures {
     let pauseMs = INITIAL_BACKOFF_MS;
     for (const earlier of this.#streaks.values())
       if (earlier.declinedUntil <= now && now < earlier.declinedUntil + MAX_GAP_MS)
-        pauseMs = Math.max(pauseMs, exponentialMs(earlier.pauseMs, 1, MAX_BACKOFF_MS));
+        pauseMs = Math.max(pauseMs, exponentialMs(earlier.backoffMs, 1, MAX_BACKOFF_MS));
     const since = Math.floor(this.#clock.wall());
-    return { firstAt: now, since, pauseMs, count: 0, lastAt: now, declinedUntil: -Infinity };
+    return { firstAt: now, since, backoffMs: pauseMs, count: 0, lastAt: now, declinedUntil: -Infinity };
   }
 }

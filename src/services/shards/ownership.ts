@@ -136,7 +136,7 @@ export class ShardOwnership {
     onAbort(releasing, released.resolve);
     void this.#track(() => Promise.all([this.#run(options), released.promise]));
     await released.promise;
-    const isDrained = await waitAtMost({ clock, timeoutMs: drainMs, letsProcessEnd: true }, this.#drained.promise);
+    const isDrained = await waitAtMost({ clock, timeoutMs: drainMs, letsProcessExit: true }, this.#drained.promise);
     if (isDrained === undefined) report(new TimeoutError(`the request to stop the work on shard ${shard}`, drainMs));
     this.#lost.abort(releasing.reason);
     await this.#backoff.wait(FAILURE_BACKOFF_MS); // waits only if the ownership ended because `run` failed

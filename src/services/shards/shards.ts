@@ -7,10 +7,10 @@ import { systemRandomId } from '../../base/core/system.js';
 import {
   checkSignal,
   Feed,
-  pauseInBackground,
+  sleepInBackground,
   retryForever,
   holdProcessUntil,
-  withLimit,
+  withTimeout,
 } from '../../base/waiting/index.js';
 import { addWork } from '../../base/waiting/work.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
@@ -146,7 +146,7 @@ export async function joinShards(store: CoordinationStore, options: ShardsOption
   const member = { id: checkLabel('id', id), address: address === undefined ? null : checkLabel('address', address) };
   const ttlMs = checkTtl(options);
   const limit = { clock, signal: checkSignal(options.signal), timeoutMs: OPEN_WITHIN_MS, what: store.engine };
-  await withLimit(limit, (signal) => retryCall(store, signal, () => agreeOnLayout(store, settings, { signal })));
+  await withTimeout(limit, (signal) => retryCall(store, signal, () => agreeOnLayout(store, settings, { signal })));
   return new Shards(settings, member, owns ? ttlMs : null);
 }
 
@@ -329,7 +329,7 @@ export class Shards implements AsyncDisposable {
     try {
       while (!signal.aborted) {
         await retryForever(backgroundRetryOptions(store, signal), serve, report);
-        await pauseInBackground(clock, REJOIN_DELAY_MS, signal);
+        await sleepInBackground(clock, REJOIN_DELAY_MS, signal);
       }
     } catch (error) {
       if (!signal.aborted && !isQuorateError(error, 'closed')) report(error);

@@ -1,6 +1,6 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import type { LogOptions } from '../../base/core/report.js';
-import { backOffMs, WakeablePause, withLimit } from '../../base/waiting/index.js';
+import { backOffMs, WakeablePause, withTimeout } from '../../base/waiting/index.js';
 import { randomOf, reportUnlessOutage } from '../coordination/background.js';
 import { notHeldError } from '../coordination/errors.js';
 import type { Session } from '../coordination/session.js';
@@ -129,7 +129,7 @@ export class MemberTerm {
   async #reconcileLoop(): Promise<void> {
     const { store, clock, report } = this.#settings;
     const { signal } = this.#session;
-    const limit = { clock, signal, timeoutMs: WRITE_WITHIN_MS, what: store.engine, letsProcessEnd: true };
+    const limit = { clock, signal, timeoutMs: WRITE_WITHIN_MS, what: store.engine, letsProcessExit: true };
     const failed = (error: unknown): void => {
       if (!signal.aborted && !isQuorateError(error, 'conflict')) reportUnlessOutage(report)(error);
     };
@@ -137,7 +137,7 @@ export class MemberTerm {
       const unchangedMs = Math.min(this.#failures.leftMs, this.#delayLeftMs() || Infinity);
       const writes = this.#reconcile().slice(0, MAX_WRITES);
       if (writes.length === 0) rounds = 0;
-      await Promise.all(writes.map((write) => withLimit(limit, write).catch(failed)));
+      await Promise.all(writes.map((write) => withTimeout(limit, write).catch(failed)));
       await this.#pause.wait(rounds === 0 ? unchangedMs : backOffMs(BACKOFF, rounds, randomOf(store)), signal);
     }
   }

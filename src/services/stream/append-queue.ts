@@ -70,7 +70,7 @@ export class AppendQueue<Call extends QueuedAppend> {
       await new Promise<void>((resolve) => soon(clock, resolve));
       const calls = this.#takeBatch();
       if (calls.length === 0) continue;
-      await waitAtMost({ clock, timeoutMs: SLOW_MS, letsProcessEnd: true }, this.#send(calls));
+      await waitAtMost({ clock, timeoutMs: SLOW_MS, letsProcessExit: true }, this.#send(calls));
       if (calls.some(({ state }) => state !== 'done')) this.requeue(calls);
     }
     this.#isRunning = false;

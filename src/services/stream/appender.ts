@@ -1,6 +1,6 @@
 import { meaningOf, withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { deferred, unlessAborted, withLimit, type Deferred } from '../../base/waiting/index.js';
+import { deferred, unlessAborted, withTimeout, type Deferred } from '../../base/waiting/index.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import type { WithPayloadLimit } from '../../replication/state/client.js';
 import { SendBuffer, shareRequest } from '../engine-client/send-buffer.js';
@@ -139,7 +139,7 @@ export class Appender {
     if (closed.aborted) throw new ClosedError('Streams');
     return log.useIn(query, async (info) => {
       const appends = this.#split(info, request);
-      if (info.versioned && !request.records.every(({ id }) => log.link.hasMade(id))) mayReuseIds.add(log.link);
+      if (info.versioned && !request.records.every(({ id }) => log.link.isOwnId(id))) mayReuseIds.add(log.link);
       const answers = await new IdCollisionResolver(engine, info, { query }).append(appends);
       return { ...resultOf(info, appends, answers), position: null };
     });
@@ -247,7 +247,7 @@ export class Appender {
     if (timeoutMs <= 0 || untilFree === undefined) return this.#fail(call, refusal);
     this.#queue.setState(call, 'held');
     const limit = { clock, timeoutMs, signal: call.signal, what: 'a held key' };
-    await withLimit(limit, untilFree).then(
+    await withTimeout(limit, untilFree).then(
       () => this.#queue.setState(call, 'ready'),
       () => this.#fail(call, refusal),
     );

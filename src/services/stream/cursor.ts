@@ -110,7 +110,7 @@ export class Cursor {
           ),
         (error) => isTemporary(error) && (this.#report(error), true),
       );
-    const page = await this.#log.noticing(this.#opened, this.#truncationCheck.read(partition, from, read));
+    const page = await this.#log.evictIfDeleted(this.#opened, this.#truncationCheck.read(partition, from, read));
     this.offsets.set(partition, page.next);
     if (page.next < page.end) this.#due.set(partition, undefined);
     else if (this.#due.get(partition) === page.next) this.#due.delete(partition); // the wake-up was for this page

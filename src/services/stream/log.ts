@@ -85,7 +85,7 @@ export class Log {
   /** Makes one attempt at a request, without retries. */
   async use<Result>(signal: AbortSignal, request: (opened: OpenedStream) => Promise<Result>): Promise<Result> {
     const opened = await this.open(signal);
-    return this.noticing(opened, request(opened));
+    return this.evictIfDeleted(opened, request(opened));
   }
 
   /** Makes a request that the user awaits, and retries it while the engine is unavailable. */
@@ -101,7 +101,7 @@ export class Log {
    * none free.
    */
   async useIn<Result>(query: DriverQuery, request: (info: StreamInfo) => Promise<Result>): Promise<Result> {
-    if (this.#opened !== undefined) return this.noticing(this.#opened, request(this.#opened.info));
+    if (this.#opened !== undefined) return this.evictIfDeleted(this.#opened, request(this.#opened.info));
     const result = await request(await this.#define({ query }));
     // A rollback would undo a new stream, so cache only an open from outside the transaction. If that fails, the next
     // append reports it.
@@ -110,7 +110,7 @@ export class Log {
   }
 
   /** Awaits `request`, and drops the cached stream if the request finds that it was deleted. */
-  async noticing<Result>(opened: OpenedStream, request: Promise<Result>): Promise<Result> {
+  async evictIfDeleted<Result>(opened: OpenedStream, request: Promise<Result>): Promise<Result> {
     try {
       return await request;
     } catch (error) {

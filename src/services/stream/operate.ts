@@ -1,4 +1,4 @@
-import { unlessRefused } from '../../io/client/errors.js';
+import { nullOnError } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { countInBatches, unknownNameError } from '../engine-client/operate.js';
 import { countBetween } from './count.js';
@@ -26,7 +26,7 @@ export async function countStreams(engine: StreamEngine, signal: AbortSignal, on
     const bounds = await engine.bounds(info, { signal });
     const groups = await countInBatches(await engine.groups.list(info, { signal }), signal, async (group) => {
       const letters = all.get(deadLetterStreamName(info.name, group));
-      const dead = letters && (await unlessRefused('stream-deleted', readDeadRange(engine, letters, group, signal)));
+      const dead = letters && (await nullOnError('stream-deleted', readDeadRange(engine, letters, group, signal)));
       const stored = await engine.groups.get(info, group, { signal });
       return groupStatus(engine, info, { group, dead: dead?.count ?? 0, ...stored }, bounds);
     });
@@ -41,7 +41,7 @@ export async function countStreams(engine: StreamEngine, signal: AbortSignal, on
   for (const info of all.values()) {
     signal.throwIfAborted();
     if (info.name !== (only ?? info.name) || deadLetterStreams.has(info.name)) continue;
-    const counts = await unlessRefused('stream-deleted', count(info));
+    const counts = await nullOnError('stream-deleted', count(info));
     for (const { group } of counts?.groups ?? []) deadLetterStreams.add(deadLetterStreamName(info.name, group));
     if (counts !== null) counted.push(counts);
   }

@@ -104,7 +104,7 @@ async function* readToEnd(
   const { link } = log;
   const { info } = opened;
   const call = <Result>(request: (signal: AbortSignal) => Promise<Result>): Promise<Result> =>
-    log.noticing(opened, link.call(signal, request));
+    log.evictIfDeleted(opened, link.call(signal, request));
   const bounds = await call((signal) => log.bounds(info, signal, [...from.keys()]));
   const unfinished = [...from].filter(([partition, offset]) => offset < bounds[partition]!.end);
   const truncationCheck = new TruncationCheck(link.engine, info);

@@ -1,5 +1,5 @@
 import { isQuorateError } from '../../base/core/errors.js';
-import { linkAbort, pauseInBackground, retryForever, WakeablePause } from '../../base/waiting/index.js';
+import { linkAbort, sleepInBackground, retryForever, WakeablePause } from '../../base/waiting/index.js';
 import { BACK_OFF } from '../engine-client/link.js';
 import type { StreamInfo } from './engine.js';
 import type { Log } from './log.js';
@@ -68,7 +68,7 @@ export class Sweeper {
         (await retryForever({ ...BACK_OFF, clock, random, signal }, sweep, onFailure).catch(() => null));
       if (hasMore === null) return;
       const everyMs = Math.min(Math.max((maxAgeMs ?? Infinity) * SLACK, MIN_MS), MAX_MS);
-      await (hasMore ? pauseInBackground(clock, STEP_DELAY_MS, signal) : this.#pause.wait(everyMs, signal));
+      await (hasMore ? sleepInBackground(clock, STEP_DELAY_MS, signal) : this.#pause.wait(everyMs, signal));
     }
   }
 

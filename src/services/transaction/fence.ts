@@ -2,7 +2,7 @@ import { InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
 import { warnOfJsonLoss } from '../../base/core/json-loss.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Database } from '../../io/sql/database.js';
-import { faultOf } from '../../io/sql/errors.js';
+import { classifySqlError } from '../../io/sql/errors.js';
 import { changedRows, type DriverQuery, type Query } from '../../io/sql/query.js';
 import { statement, type Statement } from '../../io/sql/statement.js';
 import { checkName, inAppSchema, SqlTable, tableOf } from '../../io/sql/table.js';
@@ -218,7 +218,7 @@ export class BranchFence {
       if (dialect === 'sqlite' && insert === this.#insertQuickly) return (await changedRows(dialect, query, rows)) > 0;
       return dialect === 'mysql' || rows.length > 0;
     } catch (error) {
-      if (faultOf(error) === 'duplicate') return false;
+      if (classifySqlError(error) === 'duplicate') return false;
       throw error;
     }
   }

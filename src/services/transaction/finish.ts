@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/core/errors.js';
-import { backOffMs, pause } from '../../base/waiting/index.js';
-import { faultOf, isLockTimeout } from '../../io/sql/errors.js';
+import { backOffMs, sleep } from '../../base/waiting/index.js';
+import { classifySqlError, isLockTimeout } from '../../io/sql/errors.js';
 import type { Query } from '../../io/sql/query.js';
 import type { BranchContext } from './branch.js';
 import type { BranchFence, FencedOperation, FenceVerdict } from './fence.js';
@@ -93,7 +93,7 @@ export async function endBranch(
     if (clock.now() >= deadline) {
       throw new QuorateError('branch-busy', `the work of ${nameOf(context)} still runs; try again later`);
     }
-    await pause(clock, backOffMs(BACK_OFF, failures), context.signal);
+    await sleep(clock, backOffMs(BACK_OFF, failures), context.signal);
   }
 }
 
@@ -139,7 +139,7 @@ export async function tryEnterFence(
       return verdict;
     } catch (error) {
       await query('ROLLBACK').catch(() => {});
-      if (faultOf(error) === 'conflict') return null;
+      if (classifySqlError(error) === 'conflict') return null;
       throw error;
     } finally {
       await lockTimeoutSql[isPostgres ? 'postgres' : 'mysql'].end(query);

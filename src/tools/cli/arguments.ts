@@ -19,7 +19,7 @@ interface BackupCommand {
   readonly json: boolean;
   readonly acceptTruncated: boolean;
   /** With `--every`: the interval, how many backups to keep, and the keys for test restores. */
-  readonly regularly: { readonly everyMs: number; readonly keep: number; readonly keys: JournalKeys | null } | null;
+  readonly schedule: { readonly everyMs: number; readonly keep: number; readonly keys: JournalKeys | null } | null;
 }
 
 /** The parsed arguments of `journal restore`. */
@@ -80,7 +80,7 @@ export function parseCommand(args: readonly string[], environment: NodeJS.Proces
     }
     case 'backup': {
       const [directory, target] = expectPaths(paths, 'DIRECTORY', 'TARGET');
-      return { type: 'backup', directory, target, json, acceptTruncated, regularly: backupScheduleOf(values) };
+      return { type: 'backup', directory, target, json, acceptTruncated, schedule: backupScheduleOf(values) };
     }
     case 'restore': {
       const [backup, target] = expectPaths(paths, 'BACKUP', 'TARGET');
@@ -93,7 +93,7 @@ export function parseCommand(args: readonly string[], environment: NodeJS.Proces
   }
 }
 
-function backupScheduleOf(values: Values): BackupCommand['regularly'] {
+function backupScheduleOf(values: Values): BackupCommand['schedule'] {
   const { every, keep } = values;
   const keys = journalKeysOf(values);
   if (every !== undefined) {

@@ -47,7 +47,7 @@ export async function runJournalCommand(
     return restore({ ...command, members }, print, layer);
   }
   if (command.type === 'check') return printReport(await inspectFileJournal(command.directory));
-  const { directory, target, regularly: schedule } = command;
+  const { directory, target, schedule } = command;
   if (command.acceptTruncated) return printReport(await backUpTruncated(directory, target));
   if (schedule === null) return printReport(await backupFileJournal(directory, target));
   const { everyMs, keep, keys } = schedule;

@@ -26,7 +26,7 @@ export interface AbsenceSources {
 
 interface Absence {
   /** When the absence began, on the monotonic clock. */
-  readonly began: number;
+  readonly startedAt: number;
   /** The same time as `began`, in ISO 8601. */
   readonly since: string;
   reason: MemberProblem['reason'];
@@ -89,10 +89,10 @@ export class AbsenceTracker {
     const { clock } = this.#sources;
     const awayMs = clock.now() - began;
     const since = new Date(clock.wall() - awayMs).toISOString();
-    const absence = this.#absences.get(member) ?? { began, since, reason, isReported: false };
+    const absence = this.#absences.get(member) ?? { startedAt: began, since, reason, isReported: false };
     this.#absences.set(member, absence);
     absence.reason = reason;
-    if (absence.isReported || clock.now() - absence.began < POLL_MS) return;
+    if (absence.isReported || clock.now() - absence.startedAt < POLL_MS) return;
     absence.isReported = true;
     this.#emit({ name: 'member-away', message: message.startsWith(member) ? message : `${member}: ${message}` });
   }

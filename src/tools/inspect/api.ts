@@ -3,7 +3,7 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { tryOrUndefined } from '../../base/core/callback-results.js';
-import { withLimit } from '../../base/waiting/index.js';
+import { withTimeout } from '../../base/waiting/index.js';
 import type { Tokens } from '../../traffic/http/tokens.js';
 import { clusterViewOf, type ClusterView } from './cluster.js';
 import type { CommandRecord, Commands } from './commands.js';
@@ -168,7 +168,7 @@ export class Api {
 
   async #statusOf(named: NamedPart): Promise<Json> {
     const limit = { clock: this.#deps.clock, timeoutMs: STATUS_TIMEOUT_MS, what: `status() of ${named.name}` };
-    return toJson(await withLimit(limit, () => named.require().status()));
+    return toJson(await withTimeout(limit, () => named.require().status()));
   }
 
   /** Returns the health of each cluster and the status of all parts. One combined response saves the page a request. */

@@ -1,4 +1,4 @@
-import { tell } from '../../base/core/call-listener.js';
+import { callListeners } from '../../base/core/call-listener.js';
 import { reporter } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
 import { Api } from './api.js';
@@ -50,7 +50,7 @@ export function inspectParts(parts: PartsOrEngines, inspected: Inspected, option
   }));
   const events = new EventLog(clock);
   const streams = new EventStreams(events, clock);
-  const commands = new Commands(clock, events, (record) => tell(() => onCommand(record)));
+  const commands = new Commands(clock, events, (record) => callListeners(() => onCommand(record)));
   let peers: Peers | null = null;
   const connectPeers = (transport: Transport | null): void => {
     if (transport === null || peers !== null) return;

@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/core/clock.js';
-import { withLimit } from '../../base/waiting/index.js';
+import { withTimeout } from '../../base/waiting/index.js';
 import { failureOf, type NamedPart } from './parts.js';
 
 /**
@@ -59,9 +59,9 @@ export class Probes {
   async #checkReady(named: NamedPart): Promise<void> {
     const { checks } = named.require();
     const limit = { clock: this.#clock, what: 'the check' };
-    const inner = { ...limit, timeoutMs: READY_TIMEOUT_MS, awaitsAction: true, letsProcessEnd: true };
-    await withLimit({ ...limit, timeoutMs: HARD_TIMEOUT_MS }, () =>
-      withLimit(inner, (signal) => checks.ready?.(signal)),
+    const inner = { ...limit, timeoutMs: READY_TIMEOUT_MS, awaitsAction: true, letsProcessExit: true };
+    await withTimeout({ ...limit, timeoutMs: HARD_TIMEOUT_MS }, () =>
+      withTimeout(inner, (signal) => checks.ready?.(signal)),
     );
   }
 }

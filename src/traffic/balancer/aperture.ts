@@ -1,4 +1,4 @@
-import { checkList, checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkList, checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 
 /** Options of {@link deterministicAperture}. */
 export interface ApertureOptions {
@@ -29,7 +29,7 @@ export function deterministicAperture(
   nodes: Iterable<string>,
   options: ApertureOptions,
 ): [node: string, weight: number][] {
-  checkFewKeys('deterministicAperture', options, 'client clients minNodes');
+  checkOptionKeysLite('deterministicAperture', options, 'client clients minNodes');
   const { client, clients, minNodes = 12 } = checkOptions('options', options, 'an object with client and clients');
   checkNumber('clients', clients, { min: 1 });
   checkNumber('client', client, { min: 0, max: clients - 1 });

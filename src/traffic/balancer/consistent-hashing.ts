@@ -1,5 +1,5 @@
 import { InvalidOptionError, OverloadedError } from '../../base/core/errors.js';
-import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import type { ConsistentHash, WeightedNode } from '../../base/hashing/consistent-hash.js';
 import type { Key, KeyLike } from '../../base/hashing/key.js';
 import { HashRing } from '../../base/hashing/ring.js';
@@ -69,7 +69,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike, options: ConsistentHashingOptions<Context>) {
     super();
-    checkFewKeys('ConsistentHashing', options, 'key hash maxInFlight fallback');
+    checkOptionKeysLite('ConsistentHashing', options, 'key hash maxInFlight fallback');
     checkOptions('options', options, 'an object with a key');
     const { key, hash = (list) => new HashRing(list), maxInFlight, fallback = new RoundRobin() } = options;
     this.#key = checkFunction('key', key, 'a function that returns the key of a request');

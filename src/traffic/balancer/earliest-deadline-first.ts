@@ -1,4 +1,4 @@
-import { checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, drawRandom } from './checks.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
@@ -54,7 +54,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: EarliestDeadlineFirstOptions = {}) {
     super();
-    checkFewKeys('EarliestDeadlineFirst', options, 'random');
+    checkOptionKeysLite('EarliestDeadlineFirst', options, 'random');
     const { random = () => 0 } = checkOptions('options', options);
     this.#startFraction = drawRandom(checkFunction('random', random));
     this.addAll(nodes);

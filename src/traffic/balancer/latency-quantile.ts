@@ -1,4 +1,4 @@
-import { checkNumber, checkFewKeys } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeysLite } from '../../base/core/options.js';
 import type { NodesLike } from './balancer.js';
 import { LatencyChoices, LatencyMember, type LatencyOptions } from './latency-choices.js';
 
@@ -37,7 +37,7 @@ export class LatencyQuantile extends LatencyChoices<QuantileMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: LatencyQuantileOptions = {}) {
     super(options);
-    checkFewKeys('LatencyQuantile', options, 'quantile random now decayMs failureLatencyMs');
+    checkOptionKeysLite('LatencyQuantile', options, 'quantile random now decayMs failureLatencyMs');
     const { quantile = 0.95 } = options;
     this.#quantile = checkNumber('quantile', quantile, { min: 0.01, max: 0.9999, integer: false });
     this.addAll(nodes);

@@ -1,4 +1,4 @@
-import { checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, drawRandom } from './checks.js';
@@ -36,7 +36,7 @@ export class LeastOutstanding extends Members<IndexedMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: LeastOutstandingOptions = {}) {
     super();
-    checkFewKeys('LeastOutstanding', options, 'random');
+    checkOptionKeysLite('LeastOutstanding', options, 'random');
     this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);
     this.addAll(nodes);
   }

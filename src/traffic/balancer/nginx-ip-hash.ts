@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { checkSync } from '../../base/core/callback-results.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction } from './checks.js';
@@ -54,7 +54,7 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
   /** @throws InvalidOptionError for an invalid option or server, including a weight that is not a whole number */
   constructor(nodes: NodesLike, options: NginxIpHashOptions<Context>) {
     super();
-    checkFewKeys('NginxIpHash', options, 'address');
+    checkOptionKeysLite('NginxIpHash', options, 'address');
     this.#address = checkFunction('address', checkOptions('options', options, 'an object with an address').address);
     this.addAll(nodes);
   }

@@ -1,7 +1,7 @@
 import { createHmac, createSecretKey, timingSafeEqual, type KeyObject } from 'node:crypto';
 import { isBytes } from '../../base/core/bytes.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkFewKeys } from '../../base/core/options.js';
+import { checkOptionKeysLite } from '../../base/core/options.js';
 import type { Signer } from './layers/sessions/cookie-token.js';
 
 /** Options of {@link hmacSigner}. */
@@ -35,7 +35,7 @@ const PURPOSE = 'quorate/balancer/sessions 1';
  * @throws InvalidOptionError
  */
 export function hmacSigner(secret: string | Uint8Array, options: HmacSignerOptions = {}): Signer {
-  checkFewKeys('hmacSigner', options, 'previous');
+  checkOptionKeysLite('hmacSigner', options, 'previous');
   const { previous = [] } = options;
   if (!Array.isArray(previous) || previous.length > MAX_PREVIOUS)
     throw new InvalidOptionError('previous', previous, `a list of at most ${MAX_PREVIOUS} secrets`);

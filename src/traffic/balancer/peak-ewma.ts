@@ -1,4 +1,4 @@
-import { checkFewKeys } from '../../base/core/options.js';
+import { checkOptionKeysLite } from '../../base/core/options.js';
 import type { NodesLike } from './balancer.js';
 import { LatencyChoices, LatencyMember, type LatencyOptions } from './latency-choices.js';
 
@@ -20,7 +20,7 @@ export class PeakEwma extends LatencyChoices<LatencyMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: PeakEwmaOptions = {}) {
     super(options);
-    checkFewKeys('PeakEwma', options, 'random now decayMs failureLatencyMs');
+    checkOptionKeysLite('PeakEwma', options, 'random now decayMs failureLatencyMs');
     this.addAll(nodes);
   }
 

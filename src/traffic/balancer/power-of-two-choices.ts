@@ -1,4 +1,4 @@
-import { checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, drawRandom } from './checks.js';
@@ -73,7 +73,7 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: PowerOfTwoChoicesOptions = {}) {
-    checkFewKeys('PowerOfTwoChoices', options, 'random drawByWeight');
+    checkOptionKeysLite('PowerOfTwoChoices', options, 'random drawByWeight');
     const { random = systemRandom, drawByWeight = false } = checkOptions('options', options);
     super(random);
     this.#drawByWeight = drawByWeight;

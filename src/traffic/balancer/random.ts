@@ -1,4 +1,4 @@
-import { checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, drawRandom } from './checks.js';
@@ -29,7 +29,7 @@ export class Random extends UncountedMembers {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: RandomOptions = {}) {
     super();
-    checkFewKeys('Random', options, 'random');
+    checkOptionKeysLite('Random', options, 'random');
     this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);
     this.addAll(nodes);
   }

@@ -1,4 +1,4 @@
-import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { readTime } from '../detector/times.js';
 import type { Balancer, NodeState } from './balancer.js';
 import { checkBalancer, checkNode, MAX_WEIGHT } from './checks.js';
@@ -72,7 +72,7 @@ export class ReportedWeights {
     balancer: Pick<Balancer, 'nodes' | 'add' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>,
     options: ReportedWeightsOptions = {},
   ) {
-    checkFewKeys('ReportedWeights', options, 'blackoutMs expirationMs errorPenalty');
+    checkOptionKeysLite('ReportedWeights', options, 'blackoutMs expirationMs errorPenalty');
     checkOptions('options', options);
     const { blackoutMs = 10_000, expirationMs = 180_000, errorPenalty = 1 } = options;
     this.#balancer = checkBalancer('balancer', balancer);

@@ -1,4 +1,4 @@
-import { checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, drawRandom } from './checks.js';
 import { indexAfter, UncountedMembers, type Member } from './members.js';
@@ -34,7 +34,7 @@ export class RoundRobin extends UncountedMembers {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: RoundRobinOptions = {}) {
     super();
-    checkFewKeys('RoundRobin', options, 'random');
+    checkOptionKeysLite('RoundRobin', options, 'random');
     const { random } = checkOptions('options', options);
     this.#random = random && checkFunction('random', random);
     this.addAll(nodes);

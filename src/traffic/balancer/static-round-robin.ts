@@ -1,6 +1,6 @@
 import { commonDivisor } from '../../base/core/arithmetic.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, checkNode, drawRandom } from './checks.js';
 import { Members, UncountedMember } from './members.js';
@@ -45,7 +45,7 @@ export class StaticRoundRobin extends Members<UncountedMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: StaticRoundRobinOptions = {}) {
     super();
-    checkFewKeys('StaticRoundRobin', options, 'random');
+    checkOptionKeysLite('StaticRoundRobin', options, 'random');
     const { random = () => 0 } = checkOptions('options', options);
     this.#next = drawRandom(checkFunction('random', random));
     this.addAll(nodes);

@@ -1,4 +1,4 @@
-import { checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, drawRandom } from './checks.js';
@@ -32,7 +32,7 @@ export class WeightedRandom extends UncountedMembers {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: WeightedRandomOptions = {}) {
     super();
-    checkFewKeys('WeightedRandom', options, 'random');
+    checkOptionKeysLite('WeightedRandom', options, 'random');
     this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);
     this.addAll(nodes);
   }

@@ -3,7 +3,7 @@ import { describeValue, InvalidOptionError, OverloadedError, TimeoutError } from
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { ignoreRejection } from '../../base/core/callback-results.js';
-import { checkSignal, Deadlines, deferred, soon, watchLimit } from '../../base/waiting/index.js';
+import { checkSignal, Deadlines, deferred, soon, watchTimeout } from '../../base/waiting/index.js';
 import { Entry, type EvictionPolicy } from './entry.js';
 import {
   resolveOptions,
@@ -324,7 +324,7 @@ class CachedTime {
 class Load<Key, Value> implements LoadContext {
   readonly key: Key;
   readonly previous: Value | undefined;
-  readonly began: number;
+  readonly startedAt: number;
   readonly result = deferred<Value | undefined>();
   /** The number of callers waiting for the result. */
   waiters = 0;
@@ -336,7 +336,7 @@ class Load<Key, Value> implements LoadContext {
   constructor(key: Key, previous: Value | undefined, startedAt: number) {
     this.key = key;
     this.previous = previous;
-    this.began = startedAt;
+    this.startedAt = startedAt;
   }
 
   /** The loader's abort signal. It is created lazily, because many loaders never use it. */
@@ -421,7 +421,7 @@ class SharedLoads<Key, Value> {
       let unwatch: Cancel = () => {};
       load.result.promise.then(resolve, reject).finally(() => unwatch());
       if (signal?.aborted === true) leave(signal.reason); // the loader itself aborted the signal
-      else unwatch = watchLimit({ clock: this.#options.clock, signal }, () => {}, leave);
+      else unwatch = watchTimeout({ clock: this.#options.clock, signal }, () => {}, leave);
     });
   }
 
@@ -442,14 +442,14 @@ class SharedLoads<Key, Value> {
     this.started++;
     this.#current.set(key, load);
     this.#inFlight.add(load);
-    this.#deadlines.add(load, load.began + timeoutMs);
+    this.#deadlines.add(load, load.startedAt + timeoutMs);
     void this.#run(load);
     return load;
   }
 
   async #run(load: Load<Key, Value>): Promise<void> {
     const { load: loader, store, clock } = this.#options;
-    const { key, began: startedAt } = load;
+    const { key, startedAt } = load;
     try {
       const value = await loader(key, load, load.previous);
       if (!this.#inFlight.has(load)) return;

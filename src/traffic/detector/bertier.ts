@@ -1,4 +1,4 @@
-import { checkNumber, checkFewKeys } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeysLite } from '../../base/core/options.js';
 import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.js';
 
 /** Options of {@link Bertier}. */
@@ -43,7 +43,7 @@ export class Bertier extends ExpectedArrival {
 
   /** @throws InvalidOptionError */
   constructor(options: BertierOptions = {}) {
-    checkFewKeys('Bertier', options, 'intervalMs gamma beta phi windowSize');
+    checkOptionKeysLite('Bertier', options, 'intervalMs gamma beta phi windowSize');
     const { intervalMs = 1000, gamma = 0.1, beta = 1, phi = 4, windowSize = 1000 } = options;
     super(options, windowSize, 2);
     this.gamma = checkNumber('gamma', gamma, { min: 1e-6, max: 1, integer: false });

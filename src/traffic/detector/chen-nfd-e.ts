@@ -1,4 +1,4 @@
-import { checkFewKeys } from '../../base/core/options.js';
+import { checkOptionKeysLite } from '../../base/core/options.js';
 import { checkDuration, type Configured } from './durations.js';
 import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.js';
 
@@ -35,7 +35,7 @@ export class ChenNfdE extends ExpectedArrival {
 
   /** @throws InvalidOptionError */
   constructor(options: ChenNfdEOptions = {}) {
-    checkFewKeys('ChenNfdE', options as Configured<ChenNfdEOptions>, 'intervalMs marginMs windowSize quality');
+    checkOptionKeysLite('ChenNfdE', options as Configured<ChenNfdEOptions>, 'intervalMs marginMs windowSize quality');
     super(options, options.windowSize ?? 32, 0);
     this.marginMs = checkDuration('marginMs', options.marginMs ?? 1500);
   }

@@ -1,4 +1,4 @@
-import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { Detector, linearSuspicion, Slot } from './detector.js';
 import { checkDuration, type Configured } from './durations.js';
 
@@ -38,7 +38,7 @@ export class ChenNfdS extends Detector {
 
   /** @throws InvalidOptionError */
   constructor(options: ChenNfdSOptions) {
-    checkFewKeys('ChenNfdS', options as Configured<ChenNfdSOptions>, 'firstSentAt intervalMs shiftMs quality');
+    checkOptionKeysLite('ChenNfdS', options as Configured<ChenNfdSOptions>, 'firstSentAt intervalMs shiftMs quality');
     super(0);
     checkOptions('options', options, 'an object with firstSentAt');
     const { firstSentAt, intervalMs = 1000, shiftMs = 1500 } = options;

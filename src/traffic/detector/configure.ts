@@ -1,6 +1,6 @@
 import { exponentialMs } from '../../base/waiting/index.js';
 import { QuorateError } from '../../base/core/errors.js';
-import { checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { checkDuration } from './durations.js';
 import {
   allMissingProbability,
@@ -92,12 +92,12 @@ export interface NfdEConfiguration {
  */
 export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration {
   const { detectionTimeMs, loss, delay } = checkOptions('requirements', requirements, 'an object of requirements');
-  checkFewKeys('configureNfdS', requirements, `${KEYS} detectionTimeMs`);
+  checkOptionKeysLite('configureNfdS', requirements, `${KEYS} detectionTimeMs`);
   const intervalMs = chooseInterval(requirements, {
     link: resolveLink(requirements),
     requirement: 'detectionTimeMs',
     detectionMs: checkDuration('detectionTimeMs', detectionTimeMs),
-    leastShiftMs: 'exceeds' in delay ? 0 : delay.meanMs,
+    minShiftMs: 'exceeds' in delay ? 0 : delay.meanMs,
   });
   const shiftMs = shiftFor(detectionTimeMs, intervalMs);
   return { intervalMs, shiftMs, quality: qualityOfNfdS({ loss, delay, intervalMs, shiftMs }) };
@@ -113,12 +113,12 @@ export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration
 export function configureNfdE(requirements: NfdERequirements): NfdEConfiguration {
   checkOptions('requirements', requirements, 'an object of requirements');
   const { detectionBeyondDelayMs, loss, delay } = requirements;
-  checkFewKeys('configureNfdE', requirements, `${KEYS} detectionBeyondDelayMs`);
+  checkOptionKeysLite('configureNfdE', requirements, `${KEYS} detectionBeyondDelayMs`);
   const intervalMs = chooseInterval(requirements, {
     link: unsynchronisedLink(requirements),
     requirement: 'detectionBeyondDelayMs',
     detectionMs: checkDuration('detectionBeyondDelayMs', detectionBeyondDelayMs),
-    leastShiftMs: 0,
+    minShiftMs: 0,
   });
   const marginMs = shiftFor(detectionBeyondDelayMs, intervalMs);
   return { intervalMs, marginMs, quality: qualityOfNfdE({ loss, delay, intervalMs, marginMs }) };
@@ -129,7 +129,7 @@ interface DetectionRequirement {
   readonly requirement: 'detectionTimeMs' | 'detectionBeyondDelayMs';
   readonly detectionMs: number;
   /** The smallest shift for which the formulas hold. */
-  readonly leastShiftMs: number;
+  readonly minShiftMs: number;
 }
 
 /**
@@ -144,7 +144,7 @@ function chooseInterval(
   const recurrenceMs = checkDuration('mistakeRecurrenceMs', requirements.mistakeRecurrenceMs);
   const durationMs = checkDuration('mistakeDurationMs', requirements.mistakeDurationMs);
   const minIntervalMs = checkDuration('minIntervalMs', requirements.minIntervalMs ?? 1);
-  const leastShiftMs = Math.max(rest.leastShiftMs, MIN_SHIFT_MS);
+  const leastShiftMs = Math.max(rest.minShiftMs, MIN_SHIFT_MS);
 
   const longest = detectionMs - leastShiftMs;
   const from = Math.max(minIntervalMs, detectionMs / MAX_INTERVALS);
@@ -156,7 +156,7 @@ function chooseInterval(
   // its duration also limits the interval. The epsilon allows for rounding.
   const to = Math.min(longest, pArrival * durationMs * (1 - 2 * Number.EPSILON));
   if (to < from) throw new UnattainableQualityError('mistakeDurationMs', durationMs, from / pArrival);
-  const search = { link, detectionMs, from, to, arrives: link.worst ? 1 : pArrival };
+  const search = { link, detectionMs, from, to, arrivalProbability: link.worst ? 1 : pArrival };
   const found = longestInterval(search, recurrenceMs);
   if (found !== undefined) return found;
   throw new UnattainableQualityError('mistakeRecurrenceMs', recurrenceMs, longestRecurrenceMs(search));
@@ -210,7 +210,7 @@ export interface IntervalSearch {
   /** The longest interval to consider. */
   readonly to: number;
   /** The probability that a heartbeat arrives in time to end a false positive, or 1 for a conservative estimate. */
-  readonly arrives: number;
+  readonly arrivalProbability: number;
 }
 
 /**
@@ -223,7 +223,7 @@ function shiftFor(detectionMs: number, intervalMs: number): number {
 }
 
 /** The mean time between false positives: the function f in the paper. */
-function recurrenceMs({ link, detectionMs, arrives }: IntervalSearch, intervalMs: number): number {
+function recurrenceMs({ link, detectionMs, arrivalProbability: arrives }: IntervalSearch, intervalMs: number): number {
   return intervalMs / (arrives * allMissingProbability(link, intervalMs, shiftFor(detectionMs, intervalMs)));
 }
 
@@ -253,7 +253,7 @@ function longestInterval(search: IntervalSearch, wantedMs: number): number | und
  * positives (see `longestInterval`) is at least `wantedMs`. Returns undefined if there is none.
  */
 function longestPossible(search: IntervalSearch, limit: number, wantedMs: number): number | undefined {
-  const { link, detectionMs, from, arrives } = search;
+  const { link, detectionMs, from, arrivalProbability: arrives } = search;
   const maxProbability = limit / (arrives * wantedMs);
   const isPossible = (intervalMs: number): boolean =>
     allMissingProbability(link, intervalMs, shiftFor(detectionMs, intervalMs), maxProbability) <= maxProbability;

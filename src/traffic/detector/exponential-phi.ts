@@ -1,4 +1,4 @@
-import { checkFewKeys } from '../../base/core/options.js';
+import { checkOptionKeysLite } from '../../base/core/options.js';
 import { Slot } from './detector.js';
 import { checkDuration } from './durations.js';
 import { PhiAccrual, type PhiAccrualOptions } from './phi-accrual.js';
@@ -38,7 +38,7 @@ export class ExponentialPhi extends PhiAccrual {
 
   /** @throws InvalidOptionError */
   constructor(options: ExponentialPhiOptions = {}) {
-    checkFewKeys('ExponentialPhi', options, 'threshold windowSize intervalMs maxIntervalMs');
+    checkOptionKeysLite('ExponentialPhi', options, 'threshold windowSize intervalMs maxIntervalMs');
     super(options, 0);
     const { intervalMs = 1000, maxIntervalMs = 2 * intervalMs } = options;
     this.maxInterval = checkDuration('maxIntervalMs', maxIntervalMs);

@@ -1,4 +1,4 @@
-import { checkFewKeys } from '../../base/core/options.js';
+import { checkOptionKeysLite } from '../../base/core/options.js';
 import { Detector, linearSuspicion, Slot } from './detector.js';
 import { checkDuration } from './durations.js';
 
@@ -27,7 +27,7 @@ export class FixedTimeout extends Detector {
 
   /** @throws InvalidOptionError */
   constructor(options: FixedTimeoutOptions = {}) {
-    checkFewKeys('FixedTimeout', options, 'timeoutMs');
+    checkOptionKeysLite('FixedTimeout', options, 'timeoutMs');
     super(0);
     this.timeoutMs = checkDuration('timeoutMs', options.timeoutMs ?? 5000);
   }

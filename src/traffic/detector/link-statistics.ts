@@ -1,5 +1,5 @@
 import { sum } from '../../base/core/arithmetic.js';
-import { checkNumber, checkFewKeys } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeysLite } from '../../base/core/options.js';
 import type { DelayMoments } from './link.js';
 
 /** Options of {@link LinkStatistics}. */
@@ -52,7 +52,7 @@ export class LinkStatistics {
 
   /** @throws InvalidOptionError */
   constructor(options: LinkStatisticsOptions = {}) {
-    checkFewKeys('LinkStatistics', options, 'windowSize synchronisedClocks');
+    checkOptionKeysLite('LinkStatistics', options, 'windowSize synchronisedClocks');
     const size = checkNumber('windowSize', options.windowSize ?? 1000, { min: 2, max: 0x10_0000 });
     this.#sequences = new Float64Array(size).fill(-1);
     this.#delays = new Float64Array(size);

@@ -1,4 +1,4 @@
-import { checkNumber, checkFewKeys } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeysLite } from '../../base/core/options.js';
 import { Slot } from './detector.js';
 import { checkDuration } from './durations.js';
 import { PhiAccrual, type PhiAccrualOptions } from './phi-accrual.js';
@@ -93,7 +93,11 @@ abstract class DeviationPhi extends PhiAccrual {
 export class LogisticPhi extends DeviationPhi {
   /** @throws InvalidOptionError */
   constructor(options: DeviationPhiOptions = {}) {
-    checkFewKeys('LogisticPhi', options, 'threshold windowSize intervalMs minStandardDeviationMs acceptablePauseMs');
+    checkOptionKeysLite(
+      'LogisticPhi',
+      options,
+      'threshold windowSize intervalMs minStandardDeviationMs acceptablePauseMs',
+    );
     super(options);
   }
 
@@ -118,7 +122,11 @@ export class LogisticPhi extends DeviationPhi {
 export class NormalPhi extends DeviationPhi {
   /** @throws InvalidOptionError */
   constructor(options: DeviationPhiOptions = {}) {
-    checkFewKeys('NormalPhi', options, 'threshold windowSize intervalMs minStandardDeviationMs acceptablePauseMs');
+    checkOptionKeysLite(
+      'NormalPhi',
+      options,
+      'threshold windowSize intervalMs minStandardDeviationMs acceptablePauseMs',
+    );
     super(options);
   }
 

@@ -1,4 +1,4 @@
-import { checkNumber, checkFewKeys } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeysLite } from '../../base/core/options.js';
 import { Detector, Slot } from './detector.js';
 import { checkDuration } from './durations.js';
 
@@ -32,7 +32,7 @@ export class MissedChecks extends Detector {
 
   /** @throws InvalidOptionError */
   constructor(options: MissedChecksOptions = {}) {
-    checkFewKeys('MissedChecks', options, 'intervalMs misses');
+    checkOptionKeysLite('MissedChecks', options, 'intervalMs misses');
     super(0);
     this.intervalMs = checkDuration('intervalMs', options.intervalMs ?? 1000);
     this.misses = checkNumber('misses', options.misses ?? 2, { min: 1 });

@@ -1,4 +1,4 @@
-import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { checkDuration, type Configured } from './durations.js';
 import {
   allMissingProbability,
@@ -100,7 +100,11 @@ const ALWAYS_MISTAKEN: MistakeQuality = {
  */
 export function qualityOfNfdS(options: NfdSQualityOptions): NfdSQuality {
   const { intervalMs, shiftMs } = checkOptions('options', options, 'an object of options');
-  checkFewKeys('qualityOfNfdS', options as Configured<NfdSQualityOptions>, 'loss delay intervalMs shiftMs quality');
+  checkOptionKeysLite(
+    'qualityOfNfdS',
+    options as Configured<NfdSQualityOptions>,
+    'loss delay intervalMs shiftMs quality',
+  );
   checkShift('shiftMs', shiftMs, intervalMs);
   const quality = mistakeQuality(resolveLink(options), intervalMs, shiftMs);
   return { detectionTimeMs: shiftMs + intervalMs, ...quality };
@@ -117,7 +121,11 @@ export function qualityOfNfdS(options: NfdSQualityOptions): NfdSQuality {
  */
 export function qualityOfNfdE(options: NfdEQualityOptions): NfdEQuality {
   const { intervalMs, marginMs } = checkOptions('options', options, 'an object of options');
-  checkFewKeys('qualityOfNfdE', options as Configured<NfdEQualityOptions>, 'loss delay intervalMs marginMs quality');
+  checkOptionKeysLite(
+    'qualityOfNfdE',
+    options as Configured<NfdEQualityOptions>,
+    'loss delay intervalMs marginMs quality',
+  );
   checkShift('marginMs', marginMs, intervalMs);
   const quality = mistakeQuality(unsynchronisedLink(options), intervalMs, marginMs);
   return { detectionBeyondDelayMs: marginMs + intervalMs, ...quality };

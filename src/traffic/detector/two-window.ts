@@ -1,4 +1,4 @@
-import { checkNumber, checkFewKeys } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeysLite } from '../../base/core/options.js';
 import { checkDuration } from './durations.js';
 import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.js';
 import { Window } from './windowed-detector.js';
@@ -35,7 +35,7 @@ export class TwoWindow extends ExpectedArrival {
 
   /** @throws InvalidOptionError */
   constructor(options: TwoWindowOptions = {}) {
-    checkFewKeys('TwoWindow', options, 'intervalMs marginMs shortWindowSize windowSize');
+    checkOptionKeysLite('TwoWindow', options, 'intervalMs marginMs shortWindowSize windowSize');
     const { marginMs = 1500, shortWindowSize = 1, windowSize = 1000 } = options;
     const short = checkNumber('shortWindowSize', shortWindowSize, { min: 1, max: 64 });
     super(options, checkNumber('windowSize', windowSize, { min: short }), 0);

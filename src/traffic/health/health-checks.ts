@@ -8,7 +8,7 @@ import {
 } from '../../base/core/errors.js';
 import { Listeners } from '../../base/core/listeners.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { isShortage } from '../../base/core/reason.js';
+import { isResourceExhausted } from '../../base/core/reason.js';
 import { reporter, createWarnOnce, type LogOptions, type Report } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import { markAsBackground } from '../../base/waiting/index.js';
@@ -361,7 +361,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     server.error = error;
     const wasHealthy = server.healthy;
     const success = error === null;
-    if (!isShortage(error)) {
+    if (!isResourceExhausted(error)) {
       countResult(server, success, this.#settings);
       if (first && this.#settings.firstDecides) server.healthy = success;
     }
@@ -378,7 +378,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
    */
   #reportIfDown(server: ServerState, wasHealthy: boolean): void {
     const { node, healthy, failures, error } = server;
-    if (isShortage(error)) return this.#report(error, node);
+    if (isResourceExhausted(error)) return this.#report(error, node);
     if (healthy) return void this.#reported.delete(server);
     if (this.#reported.has(server) || !(wasHealthy || failures >= this.#settings.unhealthyThreshold)) return;
     this.#reported.add(server);

@@ -4,7 +4,7 @@ import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } 
 import { reasonOf } from '../../base/core/reason.js';
 import { reporter, createWarnOnce, type Report, type ReportOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
-import { checkSignal, pause, pauseInBackground, holdProcessUntil } from '../../base/waiting/index.js';
+import { checkSignal, sleep, sleepInBackground, holdProcessUntil } from '../../base/waiting/index.js';
 import { failureFromResult } from './check-results.js';
 import { onFairTimeout } from './fair-timeout.js';
 
@@ -303,7 +303,7 @@ class RestartRunner {
 
   /** Waits until the server is idle, the deadline passes, or the signal aborts. */
   async #untilIdle(node: string, signal: AbortSignal | undefined): Promise<void> {
-    await pauseInBackground(this.#clock, this.#times.noticeMs, signal);
+    await sleepInBackground(this.#clock, this.#times.noticeMs, signal);
     const deadline = this.#clock.now() + this.#times.idleDeadlineMs;
     for (;;) {
       const left = deadline - this.#clock.now();
@@ -311,7 +311,7 @@ class RestartRunner {
       const what = `the call inFlight(${node})`;
       const inFlight = await this.#withTimeout(this.#times.stepDeadlineMs, what, () => this.#actions.inFlight?.(node));
       if (String(inFlight).trim() === '0') return; // the count may be a string, such as a response body
-      await pauseInBackground(this.#clock, Math.min(this.#times.pollMs, left), signal);
+      await sleepInBackground(this.#clock, Math.min(this.#times.pollMs, left), signal);
     }
   }
 
@@ -330,7 +330,7 @@ class RestartRunner {
         throw new TimeoutError(`waiting for ${node} to be healthy`, this.#times.healthyDeadlineMs, {
           cause: lastError,
         });
-      await pause(this.#clock, Math.min(this.#times.pollMs, deadline - now));
+      await sleep(this.#clock, Math.min(this.#times.pollMs, deadline - now));
     }
   }
 

@@ -1,10 +1,10 @@
-import { tell } from '../../base/core/call-listener.js';
+import { callListeners } from '../../base/core/call-listener.js';
 import { wasNotSent, wasNotSentTo } from '../../base/core/error-meaning.js';
 import { TimeoutError } from '../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { causesOf, isShortage } from '../../base/core/reason.js';
+import { causesOf, isResourceExhausted } from '../../base/core/reason.js';
 import { warn, type LogOptions } from '../../base/core/report.js';
-import { Deadlines, holdProcess, unlessAborted, withLimit } from '../../base/waiting/index.js';
+import { Deadlines, holdProcess, unlessAborted, withTimeout } from '../../base/waiting/index.js';
 import { cookieKey, headerKey, type HttpRequest } from '../balancer/keys/http-request.js';
 import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.js';
 import type { HealthCheck } from '../health/health-checks.js';
@@ -144,7 +144,7 @@ export class BalancedFetch implements AsyncDisposable {
         // Release the server now, because callers often leave error bodies unread.
         if (isFailure(response.status, errorField)) attempt.lease.done(FAILED);
         attempts ??= new HttpAttempts(pool, request, deadline, attempt.lease);
-        const mayHaveRun = response.redirected && !attempt.isOnlyMoved && !isRepeatable(request);
+        const mayHaveRun = response.redirected && !attempt.isSimpleRedirect && !isRepeatable(request);
         lease = mayHaveRun ? undefined : attempts.afterAnswer(attempt.lease, response.status, errorField);
         if (lease === undefined) return this.#responses.watch(withCombinedOutcome(response, attempts), attempt);
         discard(response);
@@ -178,7 +178,7 @@ export class BalancedFetch implements AsyncDisposable {
     const logOptions = this.#redirectWarningLog;
     if (logOptions === undefined || !mustTrackRedirect(request)) return;
     this.#redirectWarningLog = undefined;
-    tell(() => warn(logOptions, 'invalid-option', HIDDEN_REDIRECT_WARNING));
+    callListeners(() => warn(logOptions, 'invalid-option', HIDDEN_REDIRECT_WARNING));
   }
 
   /** Sends one attempt. Rejects on timeout, even if `fetch` ignores its signal. */
@@ -216,7 +216,7 @@ export class BalancedFetch implements AsyncDisposable {
    * this, an `OPTIONS` probe checks that the server itself fails the same way.
    */
   async #wasNotSent(error: unknown, server: string, request: BalancedRequest, timeoutMs: number): Promise<boolean> {
-    if (!wasNotSent(error, server)) return isShortage(error) && !hasField(error, 'syscall');
+    if (!wasNotSent(error, server)) return isResourceExhausted(error) && !hasField(error, 'syscall');
     const { init, signal } = request;
     const namesTarget = hasField(error, 'address', 'errors') || namesOtherOrigin(error, server);
     const mayBeElsewhere = isTlsError(error) || (namesTarget && !wasNotSentTo(error, server));
@@ -226,7 +226,7 @@ export class BalancedFetch implements AsyncDisposable {
     const probe = { ...init, method: 'OPTIONS', headers: {}, body: null, redirect: 'manual' } as const;
     try {
       const limit = { clock: this.#pool.clock, timeoutMs, signal, what: server };
-      discard(await withLimit(limit, (probeSignal) => this.#fetch(`${server}/`, { ...probe, signal: probeSignal })));
+      discard(await withTimeout(limit, (probeSignal) => this.#fetch(`${server}/`, { ...probe, signal: probeSignal })));
       return false;
     } catch (probeError) {
       return wasNotSent(probeError) && isTlsError(probeError) === isTlsError(error);

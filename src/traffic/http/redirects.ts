@@ -67,7 +67,7 @@ export async function fetchTrackingRedirect(
   if (becomesGet) for (const name of BODY_FIELDS) headers.delete(name);
   if (target.origin !== new URL(url).origin) for (const name of ORIGIN_FIELDS) headers.delete(name);
   const last = await send(target.href, { headers, ...(becomesGet && { method: 'GET', body: null }) });
-  attempt.isOnlyMoved = !becomesGet && !last.redirected;
+  attempt.isSimpleRedirect = !becomesGet && !last.redirected;
   return asRedirected(last);
 }
 

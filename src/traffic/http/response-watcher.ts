@@ -32,7 +32,7 @@ export class FetchAttempt {
   /** Whether the server is known to have answered with a redirect. */
   isRedirected = false;
   /** Whether there was just one redirect, and it repeated the same request at another URL, as 307 does. */
-  isOnlyMoved = false;
+  isSimpleRedirect = false;
   readonly #signal: AbortSignal | undefined;
   #unlink: Cancel | undefined;
 

@@ -4,7 +4,7 @@ import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError, QuorateE
 import { tryParseJson } from '../../base/core/json.js';
 import { reasonOf } from '../../base/core/reason.js';
 import { parseRetryAfter } from '../../base/core/system.js';
-import { checkSignal, markAsBackground, onDeadline, withAnySignal, withLimit } from '../../base/waiting/index.js';
+import { checkSignal, markAsBackground, onDeadline, withAnySignal, withTimeout } from '../../base/waiting/index.js';
 import { parseObject, readLines, readWhole, type JsonFields } from './responses.js';
 import { describeCall, METHODS, pathOf, type ApiCall } from './calls.js';
 import { errorOfResponse } from './errors.js';
@@ -64,7 +64,7 @@ export interface CallLimit {
   /** @defaultValue the client's timeout */
   readonly timeoutMs?: number | undefined;
   /** For work in the background: neither the wait nor its socket keeps the process alive. @defaultValue false */
-  readonly letsProcessEnd?: boolean | undefined;
+  readonly letsProcessExit?: boolean | undefined;
 }
 
 /** Receives a watch's events. An error thrown by the listener ends the watch. */
@@ -138,7 +138,7 @@ export class KubernetesClient implements AsyncDisposable {
         listener.event(parseObject(call, line));
       }
     };
-    const limit = { timeoutMs: seconds * 1000 + timeoutMs, letsProcessEnd: true };
+    const limit = { timeoutMs: seconds * 1000 + timeoutMs, letsProcessExit: true };
     await withAnySignal([signal, openTimeout.signal], (combined) =>
       this.#withTimeout(call, { ...limit, signal: combined }, receive),
     ).finally(cancel);
@@ -160,12 +160,12 @@ export class KubernetesClient implements AsyncDisposable {
     limit: CallLimit,
     action: (signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
-    const { timeoutMs = this.#settings.timeoutMs, letsProcessEnd = false } = limit;
+    const { timeoutMs = this.#settings.timeoutMs, letsProcessExit: letsProcessEnd = false } = limit;
     const callerSignal = checkSignal(limit.signal);
     if (this.closed.aborted) throw new ClosedError('the Kubernetes client');
     const what = this.#describe(call);
     return withAnySignal([callerSignal, this.closed], (signal) =>
-      withLimit({ clock: this.clock, timeoutMs, signal, letsProcessEnd, what }, (callSignal) =>
+      withTimeout({ clock: this.clock, timeoutMs, signal, letsProcessExit: letsProcessEnd, what }, (callSignal) =>
         action(letsProcessEnd ? markAsBackground(callSignal) : callSignal).catch((error: unknown) => {
           throw isQuorateError(error) ? error : this.#networkError(call, error);
         }),

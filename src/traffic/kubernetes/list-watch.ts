@@ -1,7 +1,7 @@
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { retryAfterOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
-import { backOffMs, pauseInBackground, type BackOff } from '../../base/waiting/index.js';
+import { backOffMs, sleepInBackground, type BackOff } from '../../base/waiting/index.js';
 import { fieldsOf, malformedAnswer, type JsonFields } from './responses.js';
 import { describeCall, type ApiCall } from './calls.js';
 import type { KubernetesClient } from './client.js';
@@ -58,7 +58,7 @@ export class ListWatch<Cache extends ObjectCache> {
   async run(): Promise<void> {
     const { client, signal } = this.#settings;
     for (let isFirst = true; !signal.aborted; isFirst = false)
-      await pauseInBackground(client.clock, await this.#round(isFirst), signal);
+      await sleepInBackground(client.clock, await this.#round(isFirst), signal);
   }
 
   /** Lists if necessary, then runs one watch. Returns the backoff before the next round. */
@@ -87,7 +87,7 @@ export class ListWatch<Cache extends ObjectCache> {
     const baseQuery = { ...selection.query, limit: String(PAGE_SIZE) };
     let call: ApiCall = { ...selection, verb: 'list', query: baseQuery };
     for (let pages = 0; pages < MAX_PAGES; pages++) {
-      const page = await client.request(call, { signal, letsProcessEnd: !isFirst });
+      const page = await client.request(call, { signal, letsProcessExit: !isFirst });
       const { items, metadata } = page;
       if (items !== null && !Array.isArray(items)) throw malformedAnswer(call, 'has no items');
       for (const item of items ?? []) cache.put(metadataOf(call, item, 'name'), fieldsOf(item));

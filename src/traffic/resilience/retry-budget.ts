@@ -1,4 +1,4 @@
-import { checkNumber, checkFewKeys, checkOptions } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { numberSource } from '../../base/core/callback-results.js';
 import { systemNow } from '../../base/core/system.js';
 import { TimeWindow } from './breaker/outcome-window.js';
@@ -35,7 +35,7 @@ export class RetryBudget {
   /** @throws InvalidOptionError */
   constructor(options: RetryBudgetOptions = {}) {
     checkOptions('options', options);
-    checkFewKeys('RetryBudget', options, 'ratio minPerSecond windowMs now');
+    checkOptionKeysLite('RetryBudget', options, 'ratio minPerSecond windowMs now');
     const { ratio = 0.2, minPerSecond = 10, windowMs = 10_000, now } = options;
     this.#ratio = checkNumber('ratio', ratio, { min: 0, max: 1000, integer: false });
     checkNumber('minPerSecond', minPerSecond, { min: 0, integer: false });

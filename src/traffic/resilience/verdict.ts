@@ -1,7 +1,7 @@
 import { isInterruption } from '../../base/core/error-meaning.js';
 import { CUSTOM_CODE, hasBrand, isQuorateError, type QuorateError } from '../../base/core/errors.js';
 import { parseKeys } from '../../base/core/options.js';
-import { causesOf, isShortage } from '../../base/core/reason.js';
+import { causesOf, isResourceExhausted } from '../../base/core/reason.js';
 import { ReturnedFailure, statusOf } from './http-answers.js';
 
 /** Whether an error counts as a failure of the service or is ignored. */
@@ -73,7 +73,7 @@ export function isOwnFault(error: unknown): boolean {
   const quorateError = quorateCauseOf(error);
   const isOwnLimit = quorateError
     ? hasBrand(quorateError, 'OverloadedError') || hasBrand(quorateError, 'RefusedError')
-    : isShortage(error);
+    : isResourceExhausted(error);
   return isOwnLimit || isSameEverywhere(error) || isQuorateError(error, 'too-large');
 }
 
@@ -92,7 +92,9 @@ export function isCallersMistake(error: unknown): boolean {
   const quorateError = quorateCauseOf(error);
   if (quorateError !== undefined)
     return isSameEverywhere(error) || (quorateError.outcome === 'failed' && CUSTOM_CODE in quorateError);
-  return BAD_INPUT_STATUSES.includes(statusOf(error)) && !isShortage(error) && !causesOf(error).some(isInterruption);
+  return (
+    BAD_INPUT_STATUSES.includes(statusOf(error)) && !isResourceExhausted(error) && !causesOf(error).some(isInterruption)
+  );
 }
 
 /**

@@ -2,7 +2,7 @@ import { LinkedMap } from '../../base/collections/linked-map.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
 import { checkNumber } from '../../base/core/options.js';
-import { checkSignal, Deadlines, watchLimit } from '../../base/waiting/index.js';
+import { checkSignal, Deadlines, watchTimeout } from '../../base/waiting/index.js';
 import type { WaitOptions } from './policy.js';
 
 /** How many priorities there are: 0 to 7. */
@@ -81,7 +81,7 @@ export class WaitingQueue<Request, T> {
     if (this.#length >= this.#limit && !this.shed(priority)) throw new OverloadedError(this.#what, this.#limit);
     return new Promise<T>((resolve, reject) => {
       const onAbort = (reason: unknown): void => this.#refuse(waiter, reason);
-      const unwatch = watchLimit({ clock: this.#clock, signal }, () => {}, onAbort);
+      const unwatch = watchTimeout({ clock: this.#clock, signal }, () => {}, onAbort);
       const since = this.#clock.now();
       const waiter: Waiter<Request, T> = { request, priority, since, timeoutMs, resolve, reject, signal, unwatch };
       this.#waiting[priority]!.set(waiter, waiter);

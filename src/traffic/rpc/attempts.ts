@@ -168,7 +168,13 @@ export class Attempts implements Waiter {
     const mayRepeatThere = (lastError: unknown): boolean => retryAfterOf(lastError) === undefined;
     for (let lease: Lease | undefined; ;) {
       try {
-        return await new Hedge(tracker, { send, delayMs, maxAttempts: 2, mayRetry, mayRepeatThere }).run(lease);
+        return await new Hedge(tracker, {
+          send,
+          delayMs,
+          maxAttempts: 2,
+          mayRetry,
+          mayRetrySameServer: mayRepeatThere,
+        }).run(lease);
       } catch (error) {
         if (!wasNotAccepted(error)) return tracker.run(this.#retryPlan(), { error });
         // No server accepted the call, so pick another server and start again, still with hedging.
@@ -184,7 +190,7 @@ export class Attempts implements Waiter {
     const send = ({ node }: Lease): Promise<unknown> => this.#attempt(node, call.signal);
     const mayRetry = (lastError: unknown): boolean => this.#mayRepeat(lastError);
     const leastPauseMs = (): number => Math.max(0, this.#notBefore - clock.now());
-    return { ...BACKOFF, send, mayRetry, random, onNoneLeft, leastPauseMs };
+    return { ...BACKOFF, send, mayRetry, random, onNoneLeft, requestedDelayMs: leastPauseMs };
   }
 
   /** Rethrows the last error, with an outcome that reflects all attempts. */
@@ -232,7 +238,7 @@ export class Attempts implements Waiter {
       signal,
       deadline,
       isAnswer: isApplicationError,
-      wasNotTaken: wasNotAccepted,
+      wasNeverStarted: wasNotAccepted,
     };
     return new AttemptTracker<unknown>(balancer, key, rules);
   }

@@ -81,7 +81,7 @@ export class Budget {
     );
   }
 
-  mayOverdraw(call: BudgetHolder): boolean {
+  mayExceed(call: BudgetHolder): boolean {
     return this.heldBy(call) > 0 || this.#isWithinShare(call, OVERDRAFT_FACTOR * this.maxBytes - this.#bytes);
   }
 

@@ -1,4 +1,4 @@
-import { tell } from '../../base/core/call-listener.js';
+import { callListeners } from '../../base/core/call-listener.js';
 import type { Cancel } from '../../base/core/clock.js';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.js';
 import { warnOnce, type Report, type WarnOnce } from '../../base/core/report.js';
@@ -64,7 +64,7 @@ export interface ArrivedCall {
   /** Set while HTTP or gRPC writes a large response, which the server's `close` does not wait for. @internal */
   readonly writing?: Promise<void> | undefined;
   /** Reserves memory for the answer. @internal */
-  roomFor?(bytes: number): Promise<void> | undefined;
+  reserveMemory?(bytes: number): Promise<void> | undefined;
 }
 
 /**
@@ -171,8 +171,8 @@ export class ServedCall implements CallContext, ObservableCall {
   }
 
   /** Reserves memory for a response of known size, before the handler builds it. See `Budget.reserve`. */
-  roomFor(bytes: number): Promise<void> | undefined {
-    return this.#call.roomFor?.(bytes);
+  reserveMemory(bytes: number): Promise<void> | undefined {
+    return this.#call.reserveMemory?.(bytes);
   }
 
   get metadata(): Metadata {
@@ -269,16 +269,16 @@ export class ServedCall implements CallContext, ObservableCall {
     if (name !== 'AbortError') return error;
     if (signal?.aborted !== true) return isQuorateError(cause, 'closed') ? cause : error;
     if (isQuorateError(signal.reason)) return signal.reason;
-    return this.givenUp();
+    return this.abandonedError();
   }
 
   /** Whether the caller has stopped waiting. Avoid it on the hot path, because it creates a signal. */
-  get isGivenUp(): boolean {
+  get isAbandoned(): boolean {
     return this.#call.caller.signal.aborted || this.hasExpired || this.#callerLeftMs <= 0;
   }
 
   /** The error that the caller saw when it stopped waiting. */
-  givenUp(): QuorateError {
+  abandonedError(): QuorateError {
     if (this.#callerLeftMs < TIMER_SLACK_MS) return this.#timeoutError();
     return this.#call.endedWith ?? cancelled();
   }
@@ -293,7 +293,8 @@ export class ServedCall implements CallContext, ObservableCall {
   /** Ends the call with the code that the caller received, and notifies observing middleware, innermost first. */
   end(code: string, error: unknown): void {
     this.#isEnded = true;
-    if (this.#observers !== null) for (const ended of this.#observers.reverse()) tell(() => ended(code, error));
+    if (this.#observers !== null)
+      for (const ended of this.#observers.reverse()) callListeners(() => ended(code, error));
     if (this.#controller === null) return;
     this.#unwatch?.();
     this.#cancelGrace?.();

@@ -121,7 +121,7 @@ export class Endpoint {
 
   #deliverLater(output: unknown, caller: RequestContext, context: ServedCall): Promise<null> {
     const send = (copy: unknown): UnsentReason =>
-      context.isGivenUp ? 'cancelled' : this.requests.tryReply(caller, copy);
+      context.isAbandoned ? 'cancelled' : this.requests.tryReply(caller, copy);
     this.#waiting ??= new WaitingReplies(this.#clock);
     return this.#waiting.add(caller.from, output, send).then((reason) => checkSent(reason, caller, context));
   }
@@ -149,7 +149,7 @@ export class Endpoint {
 
 function checkSent(reason: UnsentReason, caller: RequestContext, context: ServedCall): null {
   if (reason === null) return null;
-  if (reason === 'cancelled') throw context.givenUp();
+  if (reason === 'cancelled') throw context.abandonedError();
   const { code, message, outcome, details } = replyDroppedEnvelope(reason, caller.run, caller.id);
   throw new RequestError(code, message, { outcome, details });
 }

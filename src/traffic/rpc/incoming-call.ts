@@ -101,7 +101,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
       const reading = this.read()?.then((bytes) => void (this.#message = bytes));
       if (reading !== undefined) await reading;
       if (this.kind !== 'none') this.streams = this;
-      else if (this.#resources.memory.sending.isBacklogged(this)) await this.roomFor(0);
+      else if (this.#resources.memory.sending.isBacklogged(this)) await this.reserveMemory(0);
       this.quota.release();
       if (this.isEnded) return;
       const input =
@@ -138,7 +138,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   }
 
   /** Reserves memory for a response. Returns a promise only if the call must wait for it. */
-  roomFor(bytes: number): Promise<void> | undefined {
+  reserveMemory(bytes: number): Promise<void> | undefined {
     return this.isEnded ? undefined : this.#resources.memory.sending.reserve(this, bytes);
   }
 
@@ -259,7 +259,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   }
 
   readonly #deliver: Deliver = (output, _, context) => {
-    if (this.endedWith !== undefined) throw context.givenUp();
+    if (this.endedWith !== undefined) throw context.abandonedError();
     this.succeed(streamsOutput(this.kind) ? undefined : this.#encodeSingle(output));
     this.isEnded = true;
     return this.writing && this.sending.wait(() => this.writing); // a large response may still be aborted
@@ -271,7 +271,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
    */
   #encodeSingle(output: unknown): Uint8Array {
     const bytes = this.encode(output);
-    if (bytes.length > SMALL_BYTES && !this.#resources.memory.sending.mayOverdraw(this))
+    if (bytes.length > SMALL_BYTES && !this.#resources.memory.sending.mayExceed(this))
       throw withUnknownOutcome(buffersFullError(`an answer of ${bytes.length} bytes was dropped`));
     return bytes;
   }

@@ -11,7 +11,7 @@ export interface MessageLimits {
   /** The advice to include in the `too-large` error. */
   readonly remedy: string;
   /** The memory quota. Without one, large messages never wait. */
-  readonly room?: InputQuota | undefined;
+  readonly quota?: InputQuota | undefined;
 }
 
 /** Reads a peer's messages in any HTTP-based protocol, and applies backpressure while they are unread. */
@@ -45,7 +45,7 @@ export abstract class MessageReader {
   /** Consumes a chunk. Returns `false` if the source must pause. */
   protected push(chunk: Uint8Array): boolean {
     const hasUnread = this.#queue.length > 0;
-    const { room: quota } = this.#limits;
+    const { quota } = this.#limits;
     quota?.budget.recordProgress(quota, chunk.length);
     this.#step(() => this.#framing.push(chunk, this.#add));
     return this.#state !== 'open' || !(hasUnread || this.#needsMemory);
@@ -70,7 +70,7 @@ export abstract class MessageReader {
       if (this.#state === 'ended') return undefined;
       if (this.#state !== 'open') throw this.#state.reason;
       if (this.#needsMemory) {
-        await this.#limits.room!.growTo(this.#framing.bufferedBytes);
+        await this.#limits.quota!.growTo(this.#framing.bufferedBytes);
         continue;
       }
       this.resume();
@@ -85,13 +85,13 @@ export abstract class MessageReader {
   fail(reason: unknown): void {
     this.#queue.length = this.#readIndex = 0;
     this.#state = this.#failure ??= { reason };
-    this.#limits.room?.release();
+    this.#limits.quota?.release();
     this.discard();
     this.#wakeReader();
   }
 
   get #needsMemory(): boolean {
-    const { room: quota } = this.#limits;
+    const { quota } = this.#limits;
     const { bufferedBytes } = this.#framing;
     return bufferedBytes > SMALL_BYTES && quota !== undefined && bufferedBytes > quota.budget.heldBy(quota);
   }
@@ -114,7 +114,7 @@ export abstract class MessageReader {
   }
 
   async #decompress(flags: number, bytes: Uint8Array): Promise<Uint8Array> {
-    const { maxBytes, remedy, room: quota } = this.#limits;
+    const { maxBytes, remedy, quota } = this.#limits;
     if (flags !== COMPRESSED) throw new MalformedError(`a message has the flags ${flags}, which are invalid here`);
     if (this.#encoding !== 'gzip')
       throw new MalformedError(`a message is compressed, but its encoding is ${this.#encoding.slice(0, 40)}; use gzip`);

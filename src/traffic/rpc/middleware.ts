@@ -1,4 +1,4 @@
-import { tell } from '../../base/core/call-listener.js';
+import { callListeners } from '../../base/core/call-listener.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { reporter } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/callback-results.js';
@@ -84,9 +84,9 @@ export interface ObservableCall {
  */
 export function whenEnded(call: Call, run: () => unknown, ended: CallEndListener, isLog = false): unknown {
   if ((call as Partial<ObservableCall>).observe?.(ended, isLog) === true) return run();
-  const onSuccess = (): void => tell(() => ended('ok', undefined));
+  const onSuccess = (): void => callListeners(() => ended('ok', undefined));
   const onFailure = (error: unknown): void =>
-    tell(() => ended(isQuorateError(error) ? error.code : 'internal', error ?? null));
+    callListeners(() => ended(isQuorateError(error) ? error.code : 'internal', error ?? null));
   let result: unknown;
   try {
     result = run();

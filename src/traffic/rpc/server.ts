@@ -1,4 +1,4 @@
-import { tell } from '../../base/core/call-listener.js';
+import { callListeners } from '../../base/core/call-listener.js';
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
@@ -232,7 +232,7 @@ export class RpcServer implements AsyncDisposable {
     const call = { from, metadata, timeoutMs: Infinity, caller: new AbortController() };
     const context = new ServedCall(this.routes.get(path) ?? UNKNOWN, call, this.#signals, this.#report, this.warnOnce);
     const callerError = errorForCaller(error, false);
-    tell(() => compose(this.middleware.filter(isRecorder), () => null)(null, context));
+    callListeners(() => compose(this.middleware.filter(isRecorder), () => null)(null, context));
     context.end(callerError.code, error);
     if (WARNED_CODES.includes(callerError.code)) this.#warnOfRefusal(context, callerError);
   }
@@ -300,7 +300,7 @@ export class RpcServer implements AsyncDisposable {
     context.returned = undefined; // release the output, so that a slow reader does not retain it
     let delivered: unknown;
     try {
-      if (context.hasExpired) throw context.givenUp();
+      if (context.hasExpired) throw context.abandonedError();
       // Use `bind`, because a closure would keep `output` in memory until the response is written.
       delivered = redirectWarnings(this.warnOnce, deliver.bind(null, output, call, context));
     } catch (error) {
@@ -329,7 +329,7 @@ export class RpcServer implements AsyncDisposable {
    * @param callerError - the error to send to the caller
    */
   #fail(context: ServedCall, error: unknown, callerError: QuorateError): never {
-    this.#end(context, (context.isGivenUp ? context.givenUp() : callerError).code, error ?? null);
+    this.#end(context, (context.isAbandoned ? context.abandonedError() : callerError).code, error ?? null);
     if (callerError.code === 'internal' && !(this.#warns && context.isLogged)) this.#report(error, context);
     if (context.streams !== undefined && error instanceof MalformedError) this.#warnOfRefusal(context, error);
     throw callerError;

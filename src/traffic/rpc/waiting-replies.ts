@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { DropReason } from '../../base/core/transport.js';
-import { pauseInBackground } from '../../base/waiting/index.js';
+import { sleepInBackground } from '../../base/waiting/index.js';
 import { Budget } from './budget.js';
 import { messagePack } from './lone-surrogates.js';
 
@@ -32,14 +32,14 @@ export class WaitingReplies {
   add(peer: NodeId, output: unknown, send: (output: unknown) => UnsentReason): Promise<UnsentReason> {
     const connection = this.#queues.get(peer) ?? {};
     const holder = { connection, stalled: () => (bytes = undefined) };
-    let bytes = this.#budget.mayOverdraw(holder) ? copyOf(output) : undefined;
+    let bytes = this.#budget.mayExceed(holder) ? copyOf(output) : undefined;
     if (bytes === undefined) return Promise.resolve('queue-full');
     this.#budget.take(holder, bytes.length);
     const poll = async (): Promise<UnsentReason> => {
       for (let ms = 1; bytes !== undefined; ms = Math.min(2 * ms, MAX_BACKOFF_MS)) {
         const reason = send(messagePack.decode(bytes));
         if (reason !== 'queue-full') return reason;
-        await pauseInBackground(this.#clock, ms);
+        await sleepInBackground(this.#clock, ms);
       }
       return 'queue-full';
     };

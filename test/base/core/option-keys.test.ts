@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import {
-  checkFewKeys,
+  checkOptionKeysLite,
   checkOptionKeys,
   checkProtectedKeys,
   checkTlsKeys,
@@ -120,10 +120,10 @@ it('checkProtectedKeys rejects `encrypted` and suggests `encryption`', () => {
   );
 });
 
-it('`checkFewKeys` warns once per unknown key that has a value, and lists the valid options', () => {
+it('`checkOptionKeysLite` warns once per unknown key that has a value, and lists the valid options', () => {
   const warnings = catchWarnings();
   const options = { size: 1, sead: 'swordfish', colour: undefined, hsah: null };
-  for (let i = 0; i < 3; i++) checkFewKeys('Small', options, 'size seed hash' as never);
+  for (let i = 0; i < 3; i++) checkOptionKeysLite('Small', options, 'size seed hash' as never);
   expect(warnings).toEqual([
     { code: 'unknown-option', message: 'sead is not an option of Small; it takes size, seed, hash' },
     { code: 'unknown-option', message: 'hsah is not an option of Small; it takes size, seed, hash' },

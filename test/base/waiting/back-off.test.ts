@@ -1,5 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { backOffMs, exponentialMs, retryForever, retryTemporary, withLimit } from '../../../src/base/waiting/index.js';
+import {
+  backOffMs,
+  exponentialMs,
+  retryForever,
+  retryTemporary,
+  withTimeout,
+} from '../../../src/base/waiting/index.js';
 import { processHolds } from '../../../src/base/waiting/process-hold.js';
 import { ClosedError, InvalidOptionError, systemClock, TimeoutError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
@@ -37,9 +43,9 @@ describe('retryTemporary', () => {
     );
   });
 
-  it('reports the last error as the `cause` when an enclosing `withLimit` times out', async () => {
+  it('makes its last error the `cause` of an enclosing withTimeout timeout', async () => {
     const clock = new VirtualClock();
-    const call = withLimit({ clock, timeoutMs: 1000, what: 'the call' }, (signal) =>
+    const call = withTimeout({ clock, timeoutMs: 1000, what: 'the call' }, (signal) =>
       retryTemporary({ ...backoff, clock, signal }, () => Promise.reject(temporary)),
     ).catch((error: unknown) => error);
     await clock.run(1000);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { Batch, pause } from '../../../src/base/waiting/index.js';
+import { Batch, sleep } from '../../../src/base/waiting/index.js';
 
 it('Batch fills each batch up to the weight limit in order, and sends an oversized item alone', async () => {
   const batches: (readonly number[])[] = [];
@@ -12,7 +12,7 @@ it('Batch fills each batch up to the weight limit in order, and sends an oversiz
 
 it('Batch runs one batch at a time, and resolves each item when its batch completes', async () => {
   const clock = new VirtualClock();
-  const batch = new Batch<string>(2, () => pause(clock, 10));
+  const batch = new Batch<string>(2, () => sleep(clock, 10));
   const doneAt: number[] = [];
   for (const items of ['abcd', 'e']) {
     for (const item of items) void batch.add(item).then(() => doneAt.push(clock.now()));

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { deferred, KeyedMutex, pause } from '../../../src/base/waiting/index.js';
+import { deferred, KeyedMutex, sleep } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 
 it('`KeyedMutex` does not start later calls early when a queued call is aborted', async () => {
   const clock = new VirtualClock();
   const turns = new KeyedMutex('calls');
   const caller = new AbortController();
-  const work = () => pause(clock, 10).then(() => clock.now());
+  const work = () => sleep(clock, 10).then(() => clock.now());
   const ends = [0, 1, 2, 3].map((at) => turns.run('k', at === 1 ? caller.signal : undefined, work).catch(() => 'left'));
   caller.abort();
   await clock.run(2000);
@@ -31,7 +31,7 @@ it('`KeyedMutex` reports the outcome `failed` for a call that times out in the q
   const clock = new VirtualClock();
   const turns = new KeyedMutex('calls');
   const ends = Promise.allSettled(
-    [0, 1, 2].map(() => turns.startWithin('k', { clock, timeoutMs: 1000, what: 'k' }, () => pause(clock, 600))),
+    [0, 1, 2].map(() => turns.startWithin('k', { clock, timeoutMs: 1000, what: 'k' }, () => sleep(clock, 600))),
   );
   await clock.run(2000);
   expect((await ends)[2]).toMatchObject({ reason: { code: 'timeout', outcome: 'failed' } });
@@ -41,7 +41,7 @@ it('`KeyedMutex` stays locked after the lock passes to a queued call', async () 
   const clock = new VirtualClock();
   const turns = new KeyedMutex('calls');
   const first = turns.run('t', undefined, async () => {});
-  void turns.run('t', undefined, () => pause(clock, 10));
+  void turns.run('t', undefined, () => sleep(clock, 10));
   await first;
   await clock.run(1);
   const third = turns.run('t', undefined, async () => clock.now());

@@ -5,7 +5,7 @@ it.each([
   [UNIX_TIME_MS - 1, UNIX_TIME_MS - 1],
   [UNIX_TIME_MS, 70],
   [1000 * UNIX_TIME_MS, 70],
-])('decideRetry honours `retryAfterMs` unless it looks like a Unix timestamp: %i', (retryAfterMs, pauseMs) => {
+])('decideRetry honours `retryAfterMs` unless it looks like a Unix timestamp: %i', (retryAfterMs, backoffMs) => {
   const error = Object.assign(new Error('busy'), { retryAfterMs });
-  expect(decideRetry(error, 1, { backoffMs: 0, maxBackoffMs: 0, pausesMs: [70] })).toMatchObject({ pauseMs });
+  expect(decideRetry(error, 1, { backoffMs: 0, maxBackoffMs: 0, pausesMs: [70] })).toMatchObject({ backoffMs });
 });

@@ -29,7 +29,7 @@ it('decideRetry reuses the last delay in `pausesMs`, and gives up at `maxAttempt
   const verdicts = [1, 2, 3].map((attempt) =>
     decideRetry(null, attempt, { ...rules, pausesMs: [3, 7], maxAttempts: 3 }),
   );
-  expect(verdicts.map(({ pauseMs, isDead }) => `${pauseMs} ${isDead}`)).toEqual(['3 false', '7 false', '7 true']);
+  expect(verdicts.map(({ backoffMs, isDead }) => `${backoffMs} ${isDead}`)).toEqual(['3 false', '7 false', '7 true']);
 });
 
 it('a RetryLaterError postpones work by at least 1 ms, unless wrapped in a FinalError', () => {
@@ -39,7 +39,7 @@ it('a RetryLaterError postpones work by at least 1 ms, unless wrapped in a Final
     new FinalError('no', { cause }),
     new RetryLaterError({ delayMs: 2.5 }),
   ];
-  expect(errors.map((error) => decideRetry(error, 1, rules).putOffMs)).toEqual([1, undefined, 3]);
+  expect(errors.map((error) => decideRetry(error, 1, rules).postponeMs)).toEqual([1, undefined, 3]);
   expect(() => new RetryLaterError({ delayMs: NaN })).toThrow('delayMs');
 });
 

@@ -1,5 +1,5 @@
 import * as a from '../../../src/entries/quorum/analysis.js';
-import { deferred, pause } from '../../../src/base/waiting/index.js';
+import { deferred, sleep } from '../../../src/base/waiting/index.js';
 import { gather, Hints, majority, readRepair, sloppyQuorum, type QuorumOptions } from '../../../src/entries/quorum.js';
 import type { Row, Tables } from '../table.js';
 
@@ -39,7 +39,7 @@ export default {
           handOff: {
             prepare({ clock }) {
               const hints = new Hints({ entries: [['a', 1]] });
-              return { call: (options) => hints.handOff('a', (_, signal) => pause(clock, Infinity, signal), options) };
+              return { call: (options) => hints.handOff('a', (_, signal) => sleep(clock, Infinity, signal), options) };
             },
           },
         },

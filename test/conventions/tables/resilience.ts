@@ -1,6 +1,6 @@
 import * as r from '../../../src/entries/resilience.js';
 import { Database } from '../../../src/entries/sql.js';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import type { Row, RowFixture, Tables, WaitCheck } from '../table.js';
 
 type Runnable = Pick<r.Policy, 'run'>;
@@ -24,7 +24,7 @@ const passThroughRow = (make: (more: object) => Runnable): Row => ({
   waits: {
     run: {
       prepare: ({ clock }) => ({
-        call: (options) => make({}).run((signal) => pause(clock, Infinity, signal), options),
+        call: (options) => make({}).run((signal) => sleep(clock, Infinity, signal), options),
       }),
     },
   },

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { faultOf, isPermanent, LOCKED_BY_BRANCH } from '../../../src/io/sql/errors.js';
+import { classifySqlError, isPermanent, LOCKED_BY_BRANCH } from '../../../src/io/sql/errors.js';
 import type { DatabaseFixture } from '../../services/transaction/databases.js';
 
 export function errorCases(here: DatabaseFixture): void {
@@ -18,7 +18,7 @@ export function errorCases(here: DatabaseFixture): void {
       wrong.push([`SELECT 1 + ${first} + ${second}`, 1], ['SELECT (SELECT 1 UNION SELECT 2) AS n']);
     for (const [text, ...values] of wrong) {
       const found = await database.transaction((query) => query(text, values)).catch((thrown: unknown) => thrown);
-      expect([text, faultOf(found), isPermanent(found)]).toEqual([text, 'other', true]);
+      expect([text, classifySqlError(found), isPermanent(found)]).toEqual([text, 'other', true]);
     }
   });
 }

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
 import { BranchFence, Database } from '../../../src/entries/transaction.js';
 import {
-  faultOf,
+  classifySqlError,
   fullReasonOf,
   isForbidden,
   isLockedByBranch,
@@ -58,12 +58,12 @@ it.each([
   [{ code: '57P01' }, 'lost', false],
 ])('the SQL error %o keeps its classification when an ORM wraps it twice', (fields, fault, permanent) => {
   for (const found of [error(fields), wrapInOrmError(wrapInOrmError(error(fields)))])
-    expect([faultOf(found), isPermanent(found)]).toEqual([fault, permanent]);
+    expect([classifySqlError(found), isPermanent(found)]).toEqual([fault, permanent]);
 });
 
 it('SQL error classification ignores the `cause` of a `QuorateError`', () => {
   const timeout = new QuorateError('lock-timeout', 'it waited too long', { cause: error({ code: '55P03' }) });
-  expect([faultOf(timeout), faultOf(wrapInOrmError(timeout))]).toEqual(['other', 'other']);
+  expect([classifySqlError(timeout), classifySqlError(wrapInOrmError(timeout))]).toEqual(['other', 'other']);
 });
 
 it("`fullReasonOf` includes the database's message exactly once, even for a long statement", () => {
@@ -85,9 +85,9 @@ it.each([
   });
 });
 
-it("`faultOf` ignores parameter values quoted in an ORM's error message", () => {
+it("`classifySqlError` ignores parameter values quoted in an ORM's error message", () => {
   const quoting = new Error('Failed query: INSERT\nparams: connection lost', { cause: error({ code: '22P02' }) });
-  expect(faultOf(quoting)).toBe('other');
+  expect(classifySqlError(quoting)).toBe('other');
 });
 
 it('`statement` treats $1 as a placeholder only outside identifiers and quotes', async () => {
@@ -119,15 +119,18 @@ it.each([
   ['lost', ['25006', '25P03', '25P04', '57P02', '57P03', '57P04', '57P05'], [1053, 1927, 1792, 1836, 4031]],
   ['lost', ['08006', 'ETIMEDOUT', 'PROTOCOL_CONNECTION_LOST', 'ER_SOCKET_TIMEOUT', 'CONNECTION_CLOSED'], []],
   ['other', ['57014'], [1290]],
-])('`faultOf` returns %s for codes %j and errnos %j, even when Prisma wraps the error', (fault, codes, numbers) => {
-  for (const code of codes) expect(faultOf(error({ code }))).toBe(fault);
-  for (const errno of numbers) expect(faultOf(error({ errno }))).toBe(fault);
-  for (const code of [...codes, ...numbers]) {
-    const driverAdapterError = error({ cause: { originalCode: `${code}` } });
-    expect(faultOf(driverAdapterError)).toBe(fault);
-    expect(faultOf(error({ code: 'P2010', meta: { driverAdapterError } }))).toBe(fault);
-  }
-});
+])(
+  '`classifySqlError` returns %s for codes %j and errnos %j, even when Prisma wraps the error',
+  (fault, codes, numbers) => {
+    for (const code of codes) expect(classifySqlError(error({ code }))).toBe(fault);
+    for (const errno of numbers) expect(classifySqlError(error({ errno }))).toBe(fault);
+    for (const code of [...codes, ...numbers]) {
+      const driverAdapterError = error({ cause: { originalCode: `${code}` } });
+      expect(classifySqlError(driverAdapterError)).toBe(fault);
+      expect(classifySqlError(error({ code: 'P2010', meta: { driverAdapterError } }))).toBe(fault);
+    }
+  },
+);
 
 it.each([
   [{ code: 'ERR_SQLITE_ERROR', errcode: 517 }, 'database is locked', 'conflict', false],
@@ -147,7 +150,7 @@ it.each([
   [{}, 'Query read timeout', 'lost', false],
 ])('the SQL error %o with the message %j is classified as %s (permanent: %s)', (fields, message, fault, permanent) => {
   const found = error(fields, message);
-  expect([faultOf(found), isPermanent(found)]).toEqual([fault, permanent]);
+  expect([classifySqlError(found), isPermanent(found)]).toEqual([fault, permanent]);
 });
 
 it.each([

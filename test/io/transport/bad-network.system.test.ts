@@ -97,8 +97,8 @@ describe.each(kinds.slice(0, budget(2, kinds.length)))('%s on a bad network', (_
     expect(numbers.every((n, i) => i === 0 || n > numbers[i - 1]!)).toBe(true);
     // The listener is notified of every disconnect, even if the new connection arrives before the old one is found
     // dead.
-    expect(atA.notices.every((notice, i) => notice === (i % 2 === 0 ? 'b up' : 'b down'))).toBe(true);
-    expect(atA.notices.length).toBeGreaterThanOrEqual(15);
+    expect(atA.peerEvents.every((notice, i) => notice === (i % 2 === 0 ? 'b up' : 'b down'))).toBe(true);
+    expect(atA.peerEvents.length).toBeGreaterThanOrEqual(15);
   });
 
   it('queues up to `maxQueuedBytes` during a stall, then delivers every accepted message', async () => {

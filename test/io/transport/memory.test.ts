@@ -81,8 +81,8 @@ describe('MemoryNetwork', () => {
     expect(a.channel('c').send('b', 'arrives')).toBe(true);
     await clock.run(20);
     expect(atB.messages.map(({ message }) => message)).toEqual(['arrives']);
-    expect(atA.notices).toEqual(['b up', 'b down', 'b up']);
-    expect(atB.notices).toEqual(['a up', 'a down', 'a up']);
+    expect(atA.peerEvents).toEqual(['b up', 'b down', 'b up']);
+    expect(atB.peerEvents).toEqual(['a up', 'a down', 'a up']);
   });
 
   it('drops the rest of a batch when a listener disconnects the link', async () => {
@@ -92,7 +92,7 @@ describe('MemoryNetwork', () => {
       if (message === 2) network.disconnect('a', 'b');
     });
     for (const message of [1, 2, 3, 4]) a.channel('c').send('b', message);
-    await atB.untilNotice('a down');
+    await atB.untilPeerEvent('a down');
     network.connect('a', 'b');
     a.channel('c').send('b', 5);
     await atB.until('the message 5', () => atB.contents.at(-1) === 5);
@@ -136,10 +136,10 @@ describe('MemoryNetwork', () => {
   it('reports down and then up for a node that closes and reopens in the same tick', async () => {
     const network = new MemoryNetwork();
     const { b, atA } = pairOn(network);
-    await atA.until('one notice', () => atA.notices.length === 1);
+    await atA.until('one notice', () => atA.peerEvents.length === 1);
     void b.close();
     network.transport('b');
-    await atA.until('b up,b down,b up', () => atA.notices.join() === 'b up,b down,b up');
+    await atA.until('b up,b down,b up', () => atA.peerEvents.join() === 'b up,b down,b up');
   });
 
   it('removes closed nodes from status(), even if they opened and closed in one tick', async () => {
@@ -158,7 +158,7 @@ describe('MemoryNetwork', () => {
     network.disconnect('a', 'b');
     const { a, atA } = pairOn(network);
     await new Promise((resolve) => setImmediate(resolve));
-    expect(atA.notices).toEqual([]);
+    expect(atA.peerEvents).toEqual([]);
     expect(a.channel('c').send('b', 1)).toBe(false);
   });
 

@@ -54,7 +54,7 @@ export function renewalSuite(name: string, openTransport: OpenSecureTransport): 
       const a = await node('a', []);
       const b = await node('b', [a]);
       const [atA, atB] = [watch(a.channel('c')), watch(b.channel('c'))];
-      await Promise.all([atA.untilNotice('b up'), atB.untilNotice('a up')]);
+      await Promise.all([atA.untilPeerEvent('b up'), atB.untilPeerEvent('a up')]);
       expect(await servedFingerprint(a)).toBe(fingerprintOf(await authority.identity('a')));
       a.renewTls(renewed);
       expect(await servedFingerprint(a)).toBe(fingerprintOf(renewed));
@@ -62,7 +62,7 @@ export function renewalSuite(name: string, openTransport: OpenSecureTransport): 
       b.channel('c').send('a', 'still here');
       a.channel('c').send('b', 'so am I');
       await Promise.all([atA.count(1), atB.count(1)]);
-      expect([...atA.notices, ...atB.notices]).toEqual(['b up', 'c up', 'a up']);
+      expect([...atA.peerEvents, ...atB.peerEvents]).toEqual(['b up', 'c up', 'a up']);
     });
 
     it('presents the new certificate on later outbound connections', async () => {

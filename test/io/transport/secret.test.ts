@@ -45,7 +45,7 @@ describe('shared secret authentication', () => {
       await Promise.all([a.connected('b'), b.connected('a')]);
       expect([a.channel('c').send('b', round), b.channel('c').send('a', round)]).toEqual([true, true]);
       await Promise.all([atA.count(1), atB.count(1)]);
-      expect([atA.notices, atB.notices]).toEqual([['b up'], ['a up']]);
+      expect([atA.peerEvents, atB.peerEvents]).toEqual([['b up'], ['a up']]);
       await bench.reset();
     }
   });
@@ -111,7 +111,7 @@ describe('shared secret authentication', () => {
     const b = await bench.client('b', [a], { secret });
     const atA = watch(a.channel('c'));
     await b.connected('a');
-    await atA.untilNotice('b up');
+    await atA.untilPeerEvent('b up');
     const stranger = await bench.dial(a);
     stranger.write(helloFrame({ id: 'b', nonce: new Uint8Array(32) }));
     await spinUntil(() => controlFramesIn(stranger.received).length === 2, 'the proof of a');
@@ -119,7 +119,7 @@ describe('shared secret authentication', () => {
     await stranger.closed;
     b.channel('c').send('a', 'still here');
     await atA.count(1);
-    expect(atA.notices).toEqual(['b up']);
+    expect(atA.peerEvents).toEqual(['b up']);
   });
 
   it('reports an unauthenticated host only once, whatever ids it claims', async () => {

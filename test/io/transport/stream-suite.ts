@@ -54,7 +54,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       client.channel('c').send('a', 'question');
       await atClient.count(1);
       await client.close();
-      await atA.until('client up,client down', () => atA.notices.join() === 'client up,client down');
+      await atA.until('client up,client down', () => atA.peerEvents.join() === 'client up,client down');
       expect(a.channel('c').send('client', 'too late')).toBe(false);
       expect(a.status().peers).toEqual([]);
     });
@@ -82,12 +82,12 @@ export function streamSuite(name: string, kind: StreamKind): void {
       for (let round = 1; round <= 3; round++) {
         await client.connected('a');
         await a.close();
-        await atClient.until(`${2 * round} notices`, () => atClient.notices.length === 2 * round);
+        await atClient.until(`${2 * round} notices`, () => atClient.peerEvents.length === 2 * round);
         a = await bench.node('a', { listen: { host: '127.0.0.1', port } });
       }
       await client.connected('a');
-      await atClient.until('7 notices', () => atClient.notices.length === 7);
-      expect(atClient.notices).toEqual(Array.from({ length: 7 }, (_, i) => (i % 2 === 0 ? 'a up' : 'a down')));
+      await atClient.until('7 notices', () => atClient.peerEvents.length === 7);
+      expect(atClient.peerEvents).toEqual(Array.from({ length: 7 }, (_, i) => (i % 2 === 0 ? 'a up' : 'a down')));
     });
 
     it('dials an updated address, and stops dialing a cleared address', async () => {
@@ -104,9 +104,9 @@ export function streamSuite(name: string, kind: StreamKind): void {
       expect(client.status().peers).toMatchObject([{ id: 'a', address: null }]);
       expect(client.channel('c').send('a', 'still connected')).toBe(true);
       const atClient = watch(client.channel('c'));
-      await atClient.until('a up', () => atClient.notices.join() === 'a up');
+      await atClient.until('a up', () => atClient.peerEvents.join() === 'a up');
       await a.close();
-      await atClient.until('a up,a down', () => atClient.notices.join() === 'a up,a down');
+      await atClient.until('a up,a down', () => atClient.peerEvents.join() === 'a up,a down');
       expect(client.status().peers).toEqual([]);
     });
   });
@@ -139,7 +139,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
         expect(a.channel('c').send('b', round)).toBe(true);
         expect(b.channel('c').send('a', round)).toBe(true);
         await Promise.all([atA, atB].map((one) => one.count(1)));
-        expect([atA.notices, atB.notices]).toEqual([['b up'], ['a up']]); // neither node saw the connection flap
+        expect([atA.peerEvents, atB.peerEvents]).toEqual([['b up'], ['a up']]); // neither node saw the connection flap
         await bench.reset();
       }
     });
@@ -213,7 +213,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       expect(a.status().refused).toEqual({ 'too-many-connections': 1 });
       const atA = watch(a.channel('c'));
       first.reset();
-      await atA.untilNotice('x down');
+      await atA.untilPeerEvent('x down');
       const client = await bench.node('z', { listen: null, addresses: { a: a.address! } });
       await client.connected('a');
     });
@@ -232,7 +232,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       bad.write(helloFrame());
       await a.connected('x');
       const check = async (): Promise<void> => {
-        await Promise.all([bad.closed, atA.untilNotice('x down')]);
+        await Promise.all([bad.closed, atA.untilPeerEvent('x down')]);
         client.channel('c').send('a', 'healthy');
         await atA.until('a message of client', () => atA.messages.some(({ from }) => from === 'client'));
         expect(a.status().peers).toMatchObject([{ id: 'client', connected: true }]);
@@ -372,7 +372,7 @@ export function streamSuite(name: string, kind: StreamKind): void {
       for (let i = 0; i < 1000; i++) b.channel('c').send('a', i);
       await b.close();
       await atA.count(1004);
-      await atA.until('b up,b down', () => atA.notices.join() === 'b up,b down');
+      await atA.until('b up,b down', () => atA.peerEvents.join() === 'b up,b down');
     });
 
     it("uses a channel's own codec when it is configured", async () => {

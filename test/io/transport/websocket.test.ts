@@ -48,7 +48,7 @@ describe('portable WebSocket client', () => {
     expect(atA.messages).toHaveLength(1);
     expect((atClient.messages[0]!.message as Uint8Array).every((byte) => byte === 7)).toBe(true);
     await client.close();
-    await atA.untilNotice('page down');
+    await atA.untilPeerEvent('page down');
   });
 
   it('rejects a text message from the server', async () => {

@@ -73,10 +73,10 @@ it("a worker transport reports a peer as down when the peer's thread dies", asyn
   const { main, workers } = start(['a']);
   await main.connected('a');
   const life = watch(main.channel('life'));
-  await life.untilNotice('a up');
+  await life.untilPeerEvent('a up');
   main.channel('life').send('a', 'fail');
   const code = await new Promise<number>((resolve) => workers.a!.once('exit', resolve));
-  await life.untilNotice('a down');
+  await life.untilPeerEvent('a down');
   expect(code).not.toBe(0);
   expect(main.status().peers).toEqual([]);
 });

@@ -167,7 +167,7 @@ describe('a message port connection', () => {
     for (let i = 0; i < 1000; i++) expect(a.channel('c').send('b', i)).toBe(true);
     a.disconnect('b');
     a.disconnect('b');
-    await atB.untilNotice('a down');
+    await atB.untilPeerEvent('a down');
     expect(atB.contents).toEqual(Array.from({ length: 1000 }, (_, i) => i));
     expect([a.status().peers, b.status().peers]).toEqual([[], []]);
     expect(a.channel('c').send('b', 1)).toBe(false);
@@ -176,10 +176,10 @@ describe('a message port connection', () => {
   it('is replaced when the same peer is connected on a new port', async () => {
     const [a, b] = await openPair();
     const atA = watch(a.channel('c'));
-    await atA.untilNotice('b up');
+    await atA.untilPeerEvent('b up');
     await connect(a, b);
-    await atA.until('b to be back', () => atA.notices.length === 3);
-    expect(atA.notices).toEqual(['b up', 'b down', 'b up']);
+    await atA.until('b to be back', () => atA.peerEvents.length === 3);
+    expect(atA.peerEvents).toEqual(['b up', 'b down', 'b up']);
     b.channel('c').send('a', 'through the new one');
     await atA.count(1);
   });
@@ -191,7 +191,7 @@ describe('a message port connection', () => {
     });
     const atA = watch(a.channel('c'));
     for (const message of [1, 2, 3]) a.channel('c').send('b', message);
-    await atA.untilNotice('b down');
+    await atA.untilPeerEvent('b down');
     expect(atB.contents).toEqual([1, 2]);
     expect(b.status().refused).toEqual({});
   });
@@ -204,9 +204,9 @@ describe('a message port connection', () => {
     const atA = watch(a.channel('c'));
     const again = new RawPeer(a);
     again.post(hello());
-    await atA.untilNotice('x up');
+    await atA.untilPeerEvent('x up');
     again.port.close();
-    await atA.untilNotice('x down');
+    await atA.untilPeerEvent('x down');
     expect(a.status().peers).toEqual([]);
   });
 
@@ -232,10 +232,10 @@ describe("a worker's global scope used as a port", () => {
     };
     const [a, b] = [openNode('a', { ports: { b: scope } }), openNode('b', { ports: { a: port2 } })];
     const atA = watch(a.channel('c'));
-    await atA.untilNotice('b up');
+    await atA.untilPeerEvent('b up');
     expect(listeners).toBe(3);
     await b.close();
-    await atA.untilNotice('b down');
+    await atA.untilPeerEvent('b down');
     expect([listeners, ended]).toEqual([0, 0]);
     port1.close();
   });

@@ -53,5 +53,5 @@ it.each([
   [{ conflictTerm: 2, prevLogIndex: 4 }, false],
 ])('given an append rejection with %j, `lacks` reports whether the follower lost an entry: %s', (fields, lacks) => {
   const reply = { type: 'appendEntriesReply', term: 5, round: 2, conflictTerm: 0, prevLogIndex: 9, ...fields };
-  expect(checks.lacks(reply as never, { reign: 5, index: 6, round: 1 })).toBe(lacks);
+  expect(checks.lacks(reply as never, { leaderTerm: 5, index: 6, round: 1 })).toBe(lacks);
 });

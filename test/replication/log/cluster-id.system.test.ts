@@ -150,7 +150,7 @@ describe('a client', () => {
 
   it('adopts the first cluster id that a member reports, and ignores non-members', () => {
     const called = new ClientCluster(new Set(IDS), new VirtualClock());
-    ['stranger', 'a', 'b'].forEach((id, i) => called.told(id, i + 1));
+    ['stranger', 'a', 'b'].forEach((id, i) => called.onClusterId(id, i + 1));
     expect(['stranger', 'a', 'b'].map((id) => called.expected(id))).toEqual([undefined, 2, 2]);
   });
 
@@ -162,7 +162,7 @@ describe('a client', () => {
     ['a1 a2 b2 c2 a1', 2],
   ])('adopts a new cluster id only when all members report it (replies %s, expected id %i)', (answers, expected) => {
     const called = new ClientCluster(new Set(IDS), new VirtualClock());
-    for (const answer of answers.split(' ')) called.told(answer[0]!, Number(answer[1]));
+    for (const answer of answers.split(' ')) called.onClusterId(answer[0]!, Number(answer[1]));
     expect(called.expected('a')).toBe(expected);
   });
 });
@@ -170,7 +170,11 @@ describe('a client', () => {
 describe('ClusterGate', () => {
   function open(stored: number, reign = 0) {
     const clock = new VirtualClock();
-    const state = { reign, leader: null as string | null, acquaintances: { [CLUSTER_ID_KEY]: String(stored) } };
+    const state = {
+      leaderTerm: reign,
+      leader: null as string | null,
+      acquaintances: { [CLUSTER_ID_KEY]: String(stored) },
+    };
     const report = vi.fn();
     const gate = new ClusterGate<{ type: string; entries?: unknown[] }>(
       {
@@ -180,7 +184,7 @@ describe('ClusterGate', () => {
         identity: '000000000007ff',
         electionTimeoutMs: 100,
         machine: { state: () => state },
-        evidence: { reign: () => state.reign },
+        divergenceChecks: { leaderTerm: () => state.leaderTerm },
         senders: {
           isLeader: ({ type }) => type === 'append',
           isFollower: ({ type }) => type === 'reply',
@@ -199,7 +203,7 @@ describe('ClusterGate', () => {
     const { hear, noted, state } = open(-5, 1);
     hear('b', 'reply', -5);
     hear('c', 'reply', -6);
-    state.reign = 2;
+    state.leaderTerm = 2;
     hear('c', 'reply', -5);
     expect(noted()).toBe(-5);
     hear('b', 'reply', -5);

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.js';
 import { MultiPaxosNode } from '../../../src/entries/paxos.js';
 import { RaftNode } from '../../../src/entries/raft.js';
@@ -103,7 +103,7 @@ describe.each<[string, Open]>([
     it('reports no error if the lagging member is merely slow', async () => {
       const { cluster, errors, fallBehind } = await start(open, { maxMessageBytes: LIMIT - 1000 });
       const { notebook, journal } = await fallBehind(lacks);
-      const after = (ms: number) => pause(cluster.clock, ms);
+      const after = (ms: number) => sleep(cluster.clock, ms);
       const restore = notebook.restore.bind(notebook);
       notebook.restore = (chunks) => after(10_000).then(() => restore(chunks));
       journal.beforeAppend = () => after(2000);
@@ -128,7 +128,7 @@ describe.each<[string, Open]>([
     carrier.limit = Infinity;
     const { notebook } = await fallBehind('a snapshot');
     const restore = notebook.restore.bind(notebook);
-    notebook.restore = (chunks) => pause(cluster.clock, 10_000).then(() => restore(chunks));
+    notebook.restore = (chunks) => sleep(cluster.clock, 10_000).then(() => restore(chunks));
     await cluster.run(12_000);
     expect([notebook.lines.length, errors]).toEqual([20, []]);
   });

@@ -12,7 +12,13 @@ it('a leader ignores stale replies when deciding whether to report `journal-reve
   Object.assign(state, { role: 'leader', round: 5 });
   const ignore = (): void => {};
   const evidence = divergenceChecksOf(state);
-  const witness = new DivergenceDetector({ evidence, state, isMember: () => true, reverted: ignore, diverged: ignore });
+  const witness = new DivergenceDetector({
+    divergenceChecks: evidence,
+    state,
+    isMember: () => true,
+    reverted: ignore,
+    diverged: ignore,
+  });
   const reply = { type: 'appendEntriesReply', term: 2 } as const;
   const refusal = { ...reply, success: false, prevLogIndex: 9, conflictTerm: 0, conflictIndex: 9 } as const;
   witness.received('c', { ...reply, success: true, matchIndex: 8, round: 0 }); // may come from a former member
@@ -31,8 +37,8 @@ it("a follower reports divergence if the leader's read index is below the follow
   let committed = 0;
   const diverged: unknown[] = [];
   const witness = new DivergenceDetector<object>({
-    evidence: {
-      reign: () => 0,
+    divergenceChecks: {
+      leaderTerm: () => 0,
       committed: () => committed,
       confirms: () => 0,
       lacks: () => false,
@@ -77,8 +83,8 @@ function leaderDetector() {
   const reverted = vi.fn();
   const diverged = vi.fn();
   const witness = new DivergenceDetector<{ confirms?: number; lacks?: boolean; contradicts?: number }>({
-    evidence: {
-      reign: () => 1,
+    divergenceChecks: {
+      leaderTerm: () => 1,
       committed: () => 0,
       confirms: ({ confirms = 0 }) => confirms,
       lacks: ({ lacks = false }) => lacks,
@@ -89,17 +95,17 @@ function leaderDetector() {
     reverted,
     diverged,
   });
-  return { witness, reverted, diverged };
+  return { divergenceDetector: witness, reverted, diverged };
 }
 
 it('`DivergenceDetector` reports a message that contradicts a committed entry', () => {
-  const { witness, diverged } = leaderDetector();
+  const { divergenceDetector: witness, diverged } = leaderDetector();
   witness.received('b', { contradicts: 1 });
   expect(diverged.mock.calls).toEqual([['b', 1]]);
 });
 
 it('`DivergenceDetector` reports a member that lost entries once, and forgets removed members', () => {
-  const { witness, reverted } = leaderDetector();
+  const { divergenceDetector: witness, reverted } = leaderDetector();
   for (const message of [{ confirms: 3 }, { lacks: true }, { lacks: true }])
     for (const id of 'bcx') witness.received(id, message);
   witness.keep(['c']);

@@ -1,6 +1,6 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, it, vi } from 'vitest';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { LocalSnapshot } from '../../../src/replication/log/local-snapshot.js';
 
@@ -8,7 +8,7 @@ import { LocalSnapshot } from '../../../src/replication/log/local-snapshot.js';
 function snapshotWith(pausesMs: readonly number[]) {
   const clock = new VirtualClock();
   async function* chunks() {
-    for (const ms of pausesMs) yield await pause(clock, ms).then(() => Uint8Array.of(1));
+    for (const ms of pausesMs) yield await sleep(clock, ms).then(() => Uint8Array.of(1));
   }
   const warn = vi.fn();
   const snapshot = new LocalSnapshot(1, chunks(), { clock, stalledMs: 2000, hasBacklog: () => true, warn });

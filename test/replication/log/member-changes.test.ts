@@ -25,9 +25,9 @@ function leader() {
     problems: () => [],
     membership: () => ({ voters: members('abc'), learners: members('d') }),
     canReach: ({ voters }, alive) => 2 * voters.filter(({ id }) => alive.includes(id)).length > voters.length,
-    standing: () => ({ voters: [...'abc'], silent: view.silent }) as never,
+    diagnostics: () => ({ voters: [...'abc'], silent: view.silent }) as never,
   });
-  return { clock, view, submit, rollCall, changes };
+  return { clock, view, submit, probeLiveness: rollCall, changes };
 }
 
 describe('a membership change while a voter is down', () => {
@@ -59,8 +59,8 @@ describe('a membership change while a voter is down', () => {
     await expect(changes.change(add('b', 'd:1'))).rejects.toMatchObject({ code: 'no-live-majority' });
   });
 
-  it('rejects with `no-live-majority` if a second liveness probe finds too few members', async () => {
-    const { changes, rollCall } = leader();
+  it('probes liveness again if it depends on a learner that has just stopped responding', async () => {
+    const { changes, probeLiveness: rollCall } = leader();
     rollCall.mockResolvedValueOnce(['a', 'b']).mockResolvedValueOnce(['a']);
     await expect(changes.change(add('d'))).rejects.toMatchObject({ code: 'no-live-majority' });
   });

@@ -11,7 +11,7 @@ function limitsWith(advisedBytes: number | undefined) {
     clock,
     channel: { supports: { maxBytes: 1000 + ENVELOPE }, advisedBytesTo: () => advisedBytes },
     currentMembers: () => [...'abc'].map((id) => ({ id })),
-    standing: () => ({ isQuorum: (ids: string[]) => ids.length >= 2 }),
+    diagnostics: () => ({ isQuorum: (ids: string[]) => ids.length >= 2 }),
   };
   const submit = vi.fn();
   return { clock, submit, limits: new MessageLimits(node as never, submit) };
@@ -29,7 +29,7 @@ it.each([
   (_, advisedBytes, refused, expected) => {
     const { limits, submit } = limitsWith(advisedBytes);
     limits.refused('b', refused);
-    limits.tell('b');
+    limits.submitLimits('b');
     expect(submit.mock.calls).toEqual([[{ type: 'limit', peer: 'b', ...expected }]]);
   },
 );

@@ -16,8 +16,8 @@ it.each<[string, number, (now: number) => unknown, number[]]>([
   (_, electionTimeoutMs, changeAt, expected) => {
     let now = 0;
     const reportedAt: number[] = [];
-    const standing = () => ({ ...behind(1, 0), silent: [], ...(changeAt(now) as object) });
-    const node = { clock: { now: () => now }, electionTimeoutMs, standing };
+    const diagnostics = () => ({ ...behind(1, 0), silent: [], ...(changeAt(now) as object) });
+    const node = { clock: { now: () => now }, electionTimeoutMs, diagnostics };
     const watch = new ProblemWatch(node as never, () => void reportedAt.push(now));
     for (; now < 20_000; now += 100) watch.heartbeatAnswered();
     expect(reportedAt).toEqual(expected);

@@ -67,7 +67,7 @@ it.each<[string, { state?: object; c?: object; b?: object; rest?: object }, stri
     state: { leader: 'a', admitted: true, introduced: true, introductions: {}, acquaintances: {}, ...state },
     members: [up('a'), up('b'), { id: 'c', address: null }],
     isMember: true,
-    foundersNeeded: 3,
+    initialMembersNeeded: 3,
     isQuorum: ({ length }) => length >= 2,
     voters: [...'abc'],
     silent: [],

@@ -9,7 +9,7 @@ import { withSessions } from '../../../src/entries/host/sessions.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { checkpoint, checkpointUnderWay } from '../../../src/io/driver/checkpoint.js';
+import { checkpoint, pendingCheckpoint } from '../../../src/io/driver/checkpoint.js';
 import { encodeHeader } from '../../../src/replication/log/snapshot-header.js';
 import { SerialQueue } from '../../../src/replication/log/serial-queue.js';
 import { SnapshotTaking, type SnapshotTakingOptions } from '../../../src/replication/log/snapshot-taking.js';
@@ -390,11 +390,11 @@ it('a checkpoint stays in progress until it finishes, even if a concurrent one i
   const first = checkpoint(journal, 'g', slow(), options);
   await expect(checkpoint(journal, 'g', slow(), options)).rejects.toMatchObject({ code: 'checkpoint-under-way' });
   await new Promise(setImmediate);
-  expect(checkpointUnderWay(journal, 'g')).toBeDefined();
+  expect(pendingCheckpoint(journal, 'g')).toBeDefined();
   end();
   await first;
-  await checkpointUnderWay(journal, 'g');
-  expect(checkpointUnderWay(journal, 'g')).toBeUndefined();
+  await pendingCheckpoint(journal, 'g');
+  expect(pendingCheckpoint(journal, 'g')).toBeUndefined();
 });
 
 describe('a journal that requests a checkpoint', () => {

@@ -4,7 +4,7 @@ import { hashKey32 } from '../../../src/entries/hashing.js';
 import { create, type Member } from '../../../src/entries/membership.js';
 import { differenceOf, Digest, isDigest, bucketCountFor } from '../../../src/replication/membership/digest.js';
 import { MemberTable } from '../../../src/replication/membership/member-table.js';
-import { isLiving } from '../../../src/replication/membership/member.js';
+import { isLive } from '../../../src/replication/membership/member.js';
 import { memberOf, runOf, MembershipHarness } from './machine-harness.js';
 
 const many = Array.from({ length: 1000 }, (_, i) => memberOf(`m${i}`));
@@ -47,7 +47,7 @@ describe('a digest', () => {
       const member = memberOf(`m${below(8)}`, { state, run: runOf(100 + below(2)), incarnation: below(2) });
       if (below(10) === 0) table.delete(member.name);
       else table.set({ member, accuser: null }, null, i);
-      expect(table.digest(self, 16)).toEqual(naiveDigest([self, ...table.members()].filter(isLiving), 16));
+      expect(table.digest(self, 16)).toEqual(naiveDigest([self, ...table.members()].filter(isLive), 16));
     }
   });
 

@@ -5,7 +5,7 @@ import { defineState, orderedMap } from '../../../src/entries/state.js';
 import { splitBatch, encodeBatch, stampedBatch } from '../../../src/replication/state/batch.js';
 import type { CallResult } from '../../../src/replication/state/call-result.js';
 import { BATCHES } from '../../../src/replication/state/programs.js';
-import { stamped } from '../../../src/replication/state/calls/stamp.js';
+import { withTimestamp } from '../../../src/replication/state/calls/stamp.js';
 import { StateLog } from './state-log.js';
 
 const state = defineState(
@@ -155,7 +155,7 @@ describe('stampedBatch', () => {
     'prefixes each command with a timestamp, for lengths %j',
     (lengths) => {
       const commands = lengths.map((length, i) => new Uint8Array(length).fill(i + 1));
-      const expected = encodeBatch(commands.map((command) => stamped(command, time)));
+      const expected = encodeBatch(commands.map((command) => withTimestamp(command, time)));
       expect(Buffer.compare(stampedBatch(encodeBatch(commands), time), expected)).toBe(0);
     },
   );

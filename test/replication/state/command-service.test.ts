@@ -14,16 +14,16 @@ describe('the switch from replicating calls to updates', () => {
   it('is proposed only once, after every member has responded', async () => {
     const { service, ask, log } = setup();
     ask.mockResolvedValueOnce().mockRejectedValueOnce(new Error('away'));
-    await service.changeOver();
+    await service.switchToUpdates();
     expect(log.propose).not.toHaveBeenCalled();
-    await Promise.all([service.changeOver(), service.changeOver()]);
+    await Promise.all([service.switchToUpdates(), service.switchToUpdates()]);
     expect(log.propose).toHaveBeenCalledOnce();
   });
 
   it('is not proposed if the latest log shows that the switch is no longer needed', async () => {
     const { service, kind, log } = setup();
     log.read.mockImplementation(() => (kind.isChangeoverDue = false));
-    await service.changeOver();
+    await service.switchToUpdates();
     expect(log.propose).not.toHaveBeenCalled();
   });
 

@@ -5,7 +5,7 @@ import { counter, defineState, map, orderedMap, queue } from '../../../src/entri
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
 import { encodeBatch, stampedBatch } from '../../../src/replication/state/batch.js';
-import { stamped } from '../../../src/replication/state/calls/stamp.js';
+import { withTimestamp } from '../../../src/replication/state/calls/stamp.js';
 import { encodeCall } from '../../../src/replication/state/command.js';
 import type { StateMachineOptions } from '../../../src/replication/state/machine.js';
 import { UPDATES } from '../../../src/replication/state/programs.js';
@@ -316,7 +316,7 @@ describe('a retried session command', () => {
   function afterFirstCommand(): StateLog {
     const log = stateWith(() => 'ran');
     const open = encodeSessionCommand({ type: 'open', stampMs: 0, id: 'ann' });
-    log.apply([open, command(1)].map((data) => ({ index: ++log.index, data: stamped(data, 0) })));
+    log.apply([open, command(1)].map((data) => ({ index: ++log.index, data: withTimestamp(data, 0) })));
     return log;
   }
 

@@ -21,7 +21,7 @@ function planFor(programs: readonly Partial<ProgramFacts>[], voters = programs.l
     const facts = { version, wanted: version, reverts: true, failure: null, origin: null, ...more };
     machine.programs.announce(announcement(id, [], facts));
   }
-  const peers = { id: 'observer', all, voters: all.slice(0, voters), anyLacks: () => false } as unknown as Peers;
+  const peers = { id: 'observer', all, voters: all.slice(0, voters), anyLacksFeature: () => false } as unknown as Peers;
   const kind = new LogKind(machine, peers, false);
   const versions = new Versions({ id: peers.id, definition, machine, kind, peers, revertTo: undefined });
   return {

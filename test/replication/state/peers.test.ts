@@ -27,5 +27,5 @@ it.each([
     { id: 'b', connected: true, features: ['new'] },
     { id: 'd', connected: true, features: ['old'], ...fields },
   );
-  expect(peers.anyLacks('new')).toBe(lacks);
+  expect(peers.anyLacksFeature('new')).toBe(lacks);
 });

@@ -8,7 +8,7 @@ import { toError, valueOf, type CallResult } from '../../../src/replication/stat
 import { encodeCall } from '../../../src/replication/state/command.js';
 import { CollectionMachine, type StateMachineOptions } from '../../../src/replication/state/machine.js';
 import { announcement } from '../../../src/replication/state/programs.js';
-import { stamped } from '../../../src/replication/state/calls/stamp.js';
+import { withTimestamp } from '../../../src/replication/state/calls/stamp.js';
 
 /** A single-member in-memory log that applies commands immediately. */
 export class StateLog {
@@ -59,7 +59,7 @@ export class StateLog {
   }
 
   command(payload: Uint8Array): CommittedCommand {
-    return { index: ++this.index, data: stamped(plainCommand(payload), this.wallMs) };
+    return { index: ++this.index, data: withTimestamp(plainCommand(payload), this.wallMs) };
   }
 
   /** Returns a new member restored from a snapshot. */

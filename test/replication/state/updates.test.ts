@@ -6,7 +6,7 @@ import { openTestCluster, openTestState } from '../../../src/entries/state/testi
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { stamped } from '../../../src/replication/state/calls/stamp.js';
+import { withTimestamp } from '../../../src/replication/state/calls/stamp.js';
 import { encodeCall } from '../../../src/replication/state/command.js';
 import { EPOCH_START, encodePart } from '../../../src/replication/state/updates/update.js';
 import { budget } from '../../support/budget.js';
@@ -153,7 +153,7 @@ describe('a log of updates', () => {
 
   it("refuses a leftover `replicate: 'calls'` entry with `overloaded`", async () => {
     const { one, propose } = await captureEntry();
-    const answer = await propose(stamped(plainCommand(encodeCall({ name: 'add', args: [] })), 1));
+    const answer = await propose(withTimestamp(plainCommand(encodeCall({ name: 'add', args: [] })), 1));
     expect([answer, one.local.sum()]).toEqual([{ type: 'refused', code: 'overloaded' }, 3]);
   });
 });

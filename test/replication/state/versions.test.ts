@@ -93,7 +93,7 @@ describe('a failing migration', () => {
   });
 
   it('is attempted by only one member if a peer runs quorate 0.2', async () => {
-    using lack = vi.spyOn(Peers.prototype, 'anyLacks');
+    using lack = vi.spyOn(Peers.prototype, 'anyLacksFeature');
     lack.mockImplementation((feature) => feature === 'migration-turns');
     const migrate = vi.fn(broken.migrate);
     await using cluster = await booked({ onError() {} });

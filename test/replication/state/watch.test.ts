@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
 import { ids, StateCluster } from './cluster.js';
 import { querySpy, state, collectResults } from './watch-setup.js';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { READ } from '../../../src/replication/state/watches/protocol.js';
 import { Watches } from '../../../src/replication/state/watches/watches.js';
@@ -195,7 +195,7 @@ it("a client's watches share one probe of the member per interval, until the las
     callTimeoutMs: 1000,
     maxWatches: 3,
     reporting: {},
-    ask: async (request, { signal }) => (request === READ ? probes++ : pauseInBackground(clock, 60_000, signal)),
+    ask: async (request, { signal }) => (request === READ ? probes++ : sleepInBackground(clock, 60_000, signal)),
     currentMember: () => 'a',
     routeChanged: () => new AbortController().signal,
     withRetries: (_, ask) => ask(),

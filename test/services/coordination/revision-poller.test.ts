@@ -11,12 +11,12 @@ describe('RevisionPoller', () => {
       const record = (how: string) => () => void events.push(`${prefix} ${how}`);
       poller.changed(prefix, since, signal).then(record('changed'), record('failed'));
     };
-    return { clock, lookout: poller, told: events, wait };
+    return { clock, poller, events, wait };
   };
 
   it('shares one poll among all waiters, and stops polling when there are none', async () => {
     let polls = 0;
-    const { clock, told: events, wait } = start(async () => BigInt(++polls));
+    const { clock, events, wait } = start(async () => BigInt(++polls));
     wait('a');
     wait('b');
     await clock.run(100);
@@ -28,7 +28,7 @@ describe('RevisionPoller', () => {
   });
 
   it('immediately wakes only the waiters that a hint affects', async () => {
-    const { clock, lookout: poller, told: events, wait } = start(async () => 1n);
+    const { clock, poller, events, wait } = start(async () => 1n);
     wait('a');
     wait('b');
     wait('a', 2n);
@@ -38,7 +38,7 @@ describe('RevisionPoller', () => {
   });
 
   it('remembers a hint for waiters that arrive later', async () => {
-    const { clock, lookout: poller, told: events, wait } = start(async () => 2n);
+    const { clock, poller, events, wait } = start(async () => 2n);
     poller.hint('2 a/1');
     wait('a');
     await clock.run(0);
@@ -46,7 +46,7 @@ describe('RevisionPoller', () => {
   });
 
   it('discards hints for revisions that the engine has not reached, e.g. from another database', async () => {
-    const { clock, lookout: poller, told: events, wait } = start(async () => 1n);
+    const { clock, poller, events, wait } = start(async () => 1n);
     poller.hint('7 a/1');
     wait('a');
     await clock.run(1000);
@@ -54,7 +54,7 @@ describe('RevisionPoller', () => {
   });
 
   it('does not wake an exact-key waiter for a longer key', async () => {
-    const { clock, lookout: poller } = start(async () => 2n);
+    const { clock, poller } = start(async () => 2n);
     let isNotified = false;
     poller.hint('2 ab');
     void poller.changed('a', 1n, new AbortController().signal, true).then(() => (isNotified = true));
@@ -64,11 +64,7 @@ describe('RevisionPoller', () => {
 
   it('rejects the waiter when a poll fails, and recovers on the next poll', async () => {
     let polls = 0;
-    const {
-      clock,
-      told: events,
-      wait,
-    } = start(async () => {
+    const { clock, events, wait } = start(async () => {
       if (polls++ === 0) throw new Error('no answer');
       return 2n;
     });
@@ -80,7 +76,7 @@ describe('RevisionPoller', () => {
   });
 
   it('ignores messages that are not hints', async () => {
-    const { clock, lookout: poller, told: events, wait } = start(async () => 1n);
+    const { clock, poller, events, wait } = start(async () => 1n);
     wait('');
     for (const message of ['', '2', 'x2 a']) poller.hint(message);
     await clock.run(0);
@@ -88,7 +84,7 @@ describe('RevisionPoller', () => {
   });
 
   it('wakes a waiter for a hint that arrives while earlier hints are being verified', async () => {
-    const { clock, lookout: poller, told: events, wait } = start(async () => 1n);
+    const { clock, poller, events, wait } = start(async () => 1n);
     poller.hint('7 a');
     wait('a');
     poller.hint('2 a');
@@ -97,14 +93,14 @@ describe('RevisionPoller', () => {
   });
 
   it('rejects all waiters when a poll fails', async () => {
-    const { clock, told: events, wait } = start(() => Promise.reject(new Error('no answer')));
+    const { clock, events, wait } = start(() => Promise.reject(new Error('no answer')));
     for (const prefix of 'abc') wait(prefix);
     await clock.run(100);
     expect(events).toEqual(['a failed', 'b failed', 'c failed']);
   });
 
   it('resolves a waiter when its signal aborts', async () => {
-    const { clock, told: events, wait } = start(async () => 1n);
+    const { clock, events, wait } = start(async () => 1n);
     const controller = new AbortController();
     wait('a', 1n, controller.signal);
     controller.abort();

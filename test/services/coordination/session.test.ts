@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { unavailableError } from '../../../src/entries/coordination.js';
 import { busyClock } from '../../support/busy-clock.js';
 import { EngineCalls } from '../../../src/io/client/engine-calls.js';
@@ -13,7 +13,7 @@ describe('a session', () => {
     const { openSession } = owners.client();
     const slowly = async <Result>(request: () => Promise<Result>): Promise<Result> => {
       const answer = await request();
-      await pauseInBackground(owners.clock, 100);
+      await sleepInBackground(owners.clock, 100);
       return answer;
     };
     const store = owners.open({
@@ -34,7 +34,7 @@ describe('a session', () => {
     const store = owners.open({
       openSession: async (ttlMs) => {
         const session = await openSession(ttlMs);
-        await pauseInBackground(owners.clock, 2500);
+        await sleepInBackground(owners.clock, 2500);
         return session;
       },
     });
@@ -47,7 +47,7 @@ describe('a session', () => {
     const owners = new Owners();
     const { openSession } = owners.client();
     const store = owners.open({
-      openSession: (ttlMs) => pauseInBackground(owners.clock, 4000).then(() => openSession(ttlMs)),
+      openSession: (ttlMs) => sleepInBackground(owners.clock, 4000).then(() => openSession(ttlMs)),
     });
     const session = await owners.settled(store.openSession({ ttlMs: 3000 }));
     await owners.clock.run(5000);

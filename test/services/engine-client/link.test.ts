@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { UnconfirmedError } from '../../../src/io/client/errors.js';
@@ -56,9 +56,9 @@ it('a client runs its shutdown steps once and in order, even if `close` is calle
   const { clock, engine, link } = open();
   const steps: string[] = [];
   const slowly = (name: string, ms: number) => () =>
-    link.call(undefined, () => pause(clock, ms).then(() => void steps.push(name)));
-  for (const ms of [20, 30, 10]) link.own({ close: slowly(`part ${ms}`, ms) });
-  link.own({ close: slowly('a part that has left', 1) })();
+    link.call(undefined, () => sleep(clock, ms).then(() => void steps.push(name)));
+  for (const ms of [20, 30, 10]) link.adopt({ close: slowly(`part ${ms}`, ms) });
+  link.adopt({ close: slowly('a part that has left', 1) })();
   engine.close.mockImplementation(async () => void steps.push('engine'));
   await drive(clock, Promise.all([link.close(slowly('flush', 5)), link.close(slowly('again', 5))]));
   expect(steps).toEqual(['part 10', 'part 20', 'part 30', 'flush', 'engine']);
@@ -97,7 +97,7 @@ it('slow background requests temporarily raise the per-attempt timeout, up to `t
   const taking = (seconds: number) =>
     drive(
       clock,
-      link.attempt(link.closed, () => pause(clock, seconds * 1000)),
+      link.attempt(link.closed, () => sleep(clock, seconds * 1000)),
       1000,
     ).then(
       () => 'ok',

@@ -1,5 +1,5 @@
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import {
   Jobs,
@@ -118,7 +118,7 @@ it('`cancel`, `runNow` and `ifWaiting` reject with `not-supported` if the engine
 it("`retry` waits for a cancelled job's handler to stop, and then undoes the cancellation", async () => {
   const { queue, clock, add } = open();
   await add('a', 'k');
-  queue.work(({ signal }) => pauseInBackground(clock, 3000).then(() => signal.throwIfAborted()));
+  queue.work(({ signal }) => sleepInBackground(clock, 3000).then(() => signal.throwIfAborted()));
   await clock.run(100);
   await queue.cancel('a');
   expect(await drive(clock, queue.retry('a'))).toBe(1);
@@ -135,8 +135,8 @@ describe('cancel and remove', () => {
         async ({ id, signal }) => {
           starts.push(clock.now());
           if (id === 'b') return;
-          await pauseInBackground(clock, 60_000, signal);
-          await pauseInBackground(clock, 3000);
+          await sleepInBackground(clock, 60_000, signal);
+          await sleepInBackground(clock, 3000);
           signal.throwIfAborted();
         },
         { concurrency: 3 },
@@ -162,7 +162,7 @@ describe('cancel and remove', () => {
   it('`remove` waits for the handler when called from elsewhere in the same process', async () => {
     const { queue, clock, add } = open();
     await add('a', 'k');
-    queue.work(() => pauseInBackground(clock, 5000));
+    queue.work(() => sleepInBackground(clock, 5000));
     await clock.run(100);
     const removedAt = queue.remove('a').then(() => clock.now());
     await clock.run(25_000);

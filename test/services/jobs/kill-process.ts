@@ -3,7 +3,7 @@
  * their events to one history file.
  */
 import { appendFileSync } from 'node:fs';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 import type { KillSetup } from '../../e2e/process/replicas.js';
 import { openReplica, QUEUE, SLOT_MS } from './kill-setup.js';
@@ -17,7 +17,7 @@ for (const queue of [orders, ticks]) {
   queue.work(
     async (job) => {
       record('started', job.id, job.token);
-      await pause(systemClock, 40 * Math.random());
+      await sleep(systemClock, 40 * Math.random());
       if (Math.random() < 0.05) throw new Error('by chance');
       record('returned', job.id, job.token);
       return job.token;
@@ -33,5 +33,5 @@ for (let n = 0; n < 60; n++) {
   const added = await orders.add(null, { id: `${key}/${n}`, key });
   record('added', added.id);
   if (n === 0) console.log('ready');
-  await pause(systemClock, 20);
+  await sleep(systemClock, 20);
 }

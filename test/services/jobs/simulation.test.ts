@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/core/random.js';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { Jobs, type Job, type JobEngine, type JobState, type QueueOptions } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
@@ -163,9 +163,9 @@ class Simulation {
     const roll = this.#random();
     try {
       job.progress(job.token);
-      if (roll < 0.06) await (job.key === null ? never() : pauseInBackground(process.clock, 5000));
+      if (roll < 0.06) await (job.key === null ? never() : sleepInBackground(process.clock, 5000));
       await job.children();
-      await pauseInBackground(process.clock, this.#randomInt(roll < 0.1 ? 2000 : 100));
+      await sleepInBackground(process.clock, this.#randomInt(roll < 0.1 ? 2000 : 100));
       if (roll > 0.8) await job.checkpoint(job.token);
       if (roll > 0.85) throw new Error('bad luck');
       return job.token;

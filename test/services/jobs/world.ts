@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { Jobs, type FailedJob, type JobEngine, type JobsOptions } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
@@ -32,7 +32,7 @@ export class World {
   }
 
   sleep(ms: number, signal?: AbortSignal): Promise<void> {
-    return pauseInBackground(this.clock, ms, signal);
+    return sleepInBackground(this.clock, ms, signal);
   }
 
   /** Advances the clock by `ms`. With 0, only runs work that is already pending. */

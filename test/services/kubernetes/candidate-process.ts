@@ -2,7 +2,7 @@
  * A candidate process that prints the start and end of each of its terms. It counts as leader at time t if
  * `requireHeld` succeeds after t.
  */
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 import { connectKubernetes, LeaseElection, type KubernetesOptions } from '../../../src/entries/kubernetes.js';
 
@@ -17,7 +17,7 @@ await election.run(async (grant) => {
   console.log(JSON.stringify({ from: ledAt, token: `${grant.token}` }));
   try {
     for (;;) {
-      await pause(systemClock, 10, grant.signal);
+      await sleep(systemClock, 10, grant.signal);
       const now = Date.now();
       grant.requireHeld();
       ledAt = now;

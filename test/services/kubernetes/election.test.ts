@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pause, pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleep, sleepInBackground } from '../../../src/base/waiting/index.js';
 import type { Grant } from '../../../src/entries/coordination.js';
 import { errorResponse } from './api-server.js';
 import { forbidden, watch, World, type Pod } from './world.js';
@@ -9,8 +9,8 @@ function startCandidate(pod: Pod, stopMs = 0, signal?: AbortSignal) {
   const [election, grants, stopped] = [pod.election(), [] as Grant[], [] as Grant[]];
   const work = async (grant: Grant): Promise<void> => {
     grants.push(grant);
-    await pauseInBackground(pod, Infinity, grant.signal);
-    await pause(pod, stopMs);
+    await sleepInBackground(pod, Infinity, grant.signal);
+    await sleep(pod, stopMs);
     stopped.push(grant);
   };
   const ended = election.run(work, { signal });
@@ -101,7 +101,7 @@ describe('LeaseElection.run', () => {
   it('reports work that throws, and lets another candidate lead first', async () => {
     const world = new World();
     const [a, bug] = [world.pod('a'), new Error('a bug')];
-    watch(a.election().run(() => pause(a, 1000).then(() => Promise.reject(bug))));
+    watch(a.election().run(() => sleep(a, 1000).then(() => Promise.reject(bug))));
     await world.run(500);
     const b = startCandidate(world.pod('b'));
     await world.run(20_000);
@@ -116,7 +116,7 @@ describe('LeaseElection.run', () => {
     const a = world.pod('a');
     const election = a.election();
     const ended = election.run(async ({ signal }) => {
-      await pauseInBackground(a, Infinity, signal);
+      await sleepInBackground(a, Infinity, signal);
       throw errorOf(signal.reason);
     });
     await world.run(1000);
@@ -231,7 +231,7 @@ it('`run` reports an unrelated error that the work function throws while stoppin
   const a = world.pod('a');
   const election = a.election();
   const error = new Error('the last write failed');
-  const ended = election.run(({ signal }) => pauseInBackground(a, Infinity, signal).then(() => Promise.reject(error)));
+  const ended = election.run(({ signal }) => sleepInBackground(a, Infinity, signal).then(() => Promise.reject(error)));
   await world.run(500);
   await world.settled(Promise.all([election.close(), ended]));
   expect(a.errors).toEqual([error]);

@@ -1,4 +1,4 @@
-import { pauseInBackground, waitAtMost } from '../../../src/base/waiting/index.js';
+import { sleepInBackground, waitAtMost } from '../../../src/base/waiting/index.js';
 import type { LeaseObject, Method } from './api-server.js';
 import type { Pod } from './world.js';
 
@@ -36,7 +36,7 @@ export class GoCandidate {
         leadsUntil = pod.now() + PERIOD_MS + DEADLINE_MS;
         onWrite();
       }
-      await pauseInBackground(pod, PERIOD_MS * (pod.now() < leadsUntil ? 1 : 1 + 1.2 * random()));
+      await sleepInBackground(pod, PERIOD_MS * (pod.now() < leadsUntil ? 1 : 1 + 1.2 * random()));
     }
   }
 

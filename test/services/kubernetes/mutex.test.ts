@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { describe, expect, it } from 'vitest';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.js';
 import { errorResponse } from './api-server.js';
 import { forbidden, watch, World } from './world.js';
@@ -13,7 +13,7 @@ describe('a LeaseMutex', () => {
     const work = (name: string) =>
       mutex.run(async () => {
         events.push(`${name} begins`);
-        await pause(a, 100);
+        await sleep(a, 100);
         events.push(`${name} ends`);
       });
     await world.settled(Promise.all(['1', '2', '3'].map(work)));

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { seededRandom } from '../../../src/base/core/random.js';
-import { pause, pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleep, sleepInBackground } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 import { connectKubernetes, LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.js';
 import { budget, isThorough } from '../../support/budget.js';
@@ -82,14 +82,14 @@ class Contest {
 
   async play(round: number): Promise<void> {
     // The other side must respect renewals for longer than the Lease lasts.
-    if (round % 8 < 2) await pause(systemClock, TTL_MS + 1500);
+    if (round % 8 < 2) await sleep(systemClock, TTL_MS + 1500);
     if (round >= 4) await this.#injectShortFault();
     await this.untilRenewed();
     const { leader } = this;
     const [term, at] = [leader.terms.at(-1)!, Date.now()];
     const fault = round % 4 < 2 ? 'frozen' : 'cut off';
     const heal = await leader.injectFault(fault);
-    for (let renewedAt = 0; this.leader === leader; await pauseInBackground(systemClock, 100)) {
+    for (let renewedAt = 0; this.leader === leader; await sleepInBackground(systemClock, 100)) {
       const { spec } = await read('contest');
       if (!spec.holderIdentity!.startsWith('ours_')) renewedAt = Date.parse(spec.renewTime!);
       if (fault === 'frozen' && leader === this.#go) this.freezes.set(term, { at, renewedAt });
@@ -111,7 +111,7 @@ class Contest {
     await this.untilRenewed();
     const side = this.#random() < 0.5 ? this.#ours : this.#go;
     const heal = await side.injectFault(this.#random() < 0.5 ? 'frozen' : 'cut off');
-    await pause(systemClock, this.#random() * 2000);
+    await sleep(systemClock, this.#random() * 2000);
     if (this.#random() < 0.5) side.relay.cut();
     await heal();
     this.faults.short++;

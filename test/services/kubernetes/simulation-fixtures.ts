@@ -1,4 +1,4 @@
-import { pause, pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleep, sleepInBackground } from '../../../src/base/waiting/index.js';
 import type { Grant } from '../../../src/entries/coordination.js';
 import { errorResponse } from './api-server.js';
 import { GoCandidate } from './go-candidate.js';
@@ -108,8 +108,8 @@ export class Simulation extends World {
     this.#token = grant.token;
     this.terms.push(`${name} ${this.clock.now()}`);
     this.#recordHolder(name, () => pod.now() < grant.validUntil + ttlMs / 3 - ttlMs / 100);
-    await pauseInBackground(pod, workMs, grant.signal);
-    await pause(pod, this.random() * ttlMs);
+    await sleepInBackground(pod, workMs, grant.signal);
+    await sleep(pod, this.random() * ttlMs);
     this.#holders.delete(name);
   }
 
@@ -135,7 +135,7 @@ export class Simulation extends World {
           if (code !== 'timeout' && code !== 'unavailable') this.problems.push(`${caller} got ${code}`);
         });
         if (grant) await this.#work(caller, pod, ttlMs, grant, this.random() * 5000).then(() => grant.release());
-        await pause(pod, this.random() * 5000);
+        await sleep(pod, this.random() * 5000);
       }
     };
     for (const caller of [`${name}1`, `${name}2`]) void call(caller);

@@ -81,7 +81,12 @@ describe('a MariaDB cluster', () => {
     topology.fail('b', new Error('it is out of reach'));
     await see('a', 'writable', '0-1-5');
     await see('c', 'read-only', '0-1-5');
-    const routing = new Routing(topology, { balancer: new RoundRobin([]), maxFallbacks: 1, maxLagMs: 1, nearMs: 1 });
+    const routing = new Routing(topology, {
+      balancer: new RoundRobin([]),
+      maxFallbacks: 1,
+      maxLagMs: 1,
+      maxAwaitedLagMs: 1,
+    });
     const seen = { ...EMPTY_HISTORY, marks: [{ log: '0', writer: '2', index: 6 }] };
     expect(() => routing.choose({ startedAt: 0, seen, maxAgeMs: Infinity }, false)).toThrow(
       expect.objectContaining({ code }),
@@ -167,7 +172,12 @@ it('the router throws `session-lost` only after polling every reachable server',
   await see('a', 'writable', '0-1-5');
   await see('c', 'read-only', '0-1-5');
   topology.fail('c', new Error('it is down'));
-  const routing = new Routing(topology, { balancer: new RoundRobin([]), maxFallbacks: 1, maxLagMs: 1, nearMs: 1 });
+  const routing = new Routing(topology, {
+    balancer: new RoundRobin([]),
+    maxFallbacks: 1,
+    maxLagMs: 1,
+    maxAwaitedLagMs: 1,
+  });
   const need = {
     startedAt: 0,
     seen: { ...EMPTY_HISTORY, marks: [{ log: '0', writer: '2', index: 6 }] },

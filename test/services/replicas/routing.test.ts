@@ -36,7 +36,12 @@ function serverFor(seen: Partial<SessionHistory>, maxAgeMs = Infinity, maxLagMs 
   topology.observe('primary', sampleOf('1', 100, marksAt(10, 20, 30)));
   topology.observe('primary', sampleOf('1', 200, marksAt(15, 25, 35)));
   topology.observe('replica', sampleOf('2', 210, marksAt(15, 24, 35)));
-  const routing = new Routing(topology, { balancer: new PowerOfTwoChoices([]), maxFallbacks: 1, maxLagMs, nearMs: 0 });
+  const routing = new Routing(topology, {
+    balancer: new PowerOfTwoChoices([]),
+    maxFallbacks: 1,
+    maxLagMs,
+    maxAwaitedLagMs: 0,
+  });
   return routing.choose({ startedAt: 300, seen: { ...EMPTY_HISTORY, ...seen }, maxAgeMs }, false)?.node;
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import type { OwnedShard } from '../../../src/entries/shards.js';
 import { storeGroups, type GroupMember } from '../../../src/entries/stream.js';
@@ -103,7 +103,7 @@ describe('shards', () => {
 
 describe('consumer group partitions', () => {
   function memberOf({ clock }: World, id: string): GroupMember {
-    return { id, ttlMs: 3000, drainMs: 0, report() {}, run: ({ releasing }) => pause(clock, Infinity, releasing) };
+    return { id, ttlMs: 3000, drainMs: 0, report() {}, run: ({ releasing }) => sleep(clock, Infinity, releasing) };
   }
 
   it.each([

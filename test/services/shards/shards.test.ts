@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred, pause } from '../../../src/base/waiting/index.js';
+import { deferred, sleep } from '../../../src/base/waiting/index.js';
 import { createStore, memoryStore, unavailableError } from '../../../src/entries/coordination.js';
 import { openShards, type OwnedShard, type ShardsOptions } from '../../../src/entries/shards.js';
 import { shardOf } from '../../../src/services/shards/layout.js';
@@ -66,7 +66,7 @@ describe('openShards', () => {
     const world = new World();
     const wrapped = (cause: unknown) => Promise.reject(new Error('aborted', { cause }));
     const run = ({ shard, releasing }: OwnedShard) =>
-      pause(world.clock, Infinity, releasing).catch(shard === 0 ? wrapped : undefined);
+      sleep(world.clock, Infinity, releasing).catch(shard === 0 ? wrapped : undefined);
     const a = await world.join('a', { run });
     await world.untilOwns(a, 4);
     await a.close();
@@ -259,7 +259,7 @@ it('a shard is released only after all running calls finish, and accepts no new 
   await world.untilOwns(a, 1);
   const b = await world.join('b', { count: 1 });
   await a.runOwned('key', () => {});
-  const calls = [100, 500, 300].map((ms) => a.runOwned('key', () => pause(world.clock, ms).then(() => ms)));
+  const calls = [100, 500, 300].map((ms) => a.runOwned('key', () => sleep(world.clock, ms).then(() => ms)));
   const closing = a.close();
   await expect(a.runOwned('key', () => {})).rejects.toMatchObject({ code: 'not-owner' });
   await world.run(490);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/core/random.js';
-import { pause, pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleep, sleepInBackground } from '../../../src/base/waiting/index.js';
 import { createStore, unavailableError, type StoreEngine } from '../../../src/entries/coordination.js';
 import { openShards, type OwnedShard, type Shards } from '../../../src/entries/shards.js';
 import type { Session } from '../../../src/services/coordination/session.js';
@@ -67,8 +67,8 @@ class Simulation extends Owners {
     this.#runs.set(shard, { token, isValid: () => !signal.aborted && process.now() < session.validUntil });
     this.starts++;
     if (this.#happens(0.03)) throw new Error('a bug');
-    await pauseInBackground(process, Infinity, releasing);
-    await pause(process, this.#happens(0.1) ? Infinity : 100 * this.random());
+    await sleepInBackground(process, Infinity, releasing);
+    await sleep(process, this.#happens(0.1) ? Infinity : 100 * this.random());
   }
 
   #happens(chance: number): boolean {

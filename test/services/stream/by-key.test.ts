@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { handleByKey } from '../../../src/services/stream/groups/by-key.js';
 import { range } from '../jobs/world.js';
@@ -12,7 +12,7 @@ async function lostDuringHandler(count: number, size: number, end = () => {}) {
   const clock = new VirtualClock();
   const lost = new AbortController();
   const { signal } = lost;
-  const untilLost = () => pauseInBackground(clock, Infinity, signal);
+  const untilLost = () => sleepInBackground(clock, Infinity, signal);
   const read = vi.fn(async (from: number) => {
     if (from === count * size) await untilLost();
     return { records: range(size).map((at) => ({ offset: from + at, ...recordOf('r') })), next: from + size };

@@ -3,7 +3,7 @@
  * one shared history file.
  */
 import { appendFileSync } from 'node:fs';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 import type { KillSetup } from '../../e2e/process/replicas.js';
 import { GROUPS, LAYOUT, openReplica } from './kill-setup.js';
@@ -17,7 +17,7 @@ for (const group of GROUPS) {
     group,
     async (record) => {
       logEvent('started', record.id, group);
-      await pause(systemClock, 40 * Math.random());
+      await sleep(systemClock, 40 * Math.random());
       if (Math.random() < 0.05) throw new Error('by chance');
       logEvent('finished', record.id, group);
     },
@@ -30,5 +30,5 @@ for (let n = 0; n < 60; n++) {
   const key = `${name}-${n % 3}`;
   logEvent('appended', `${key}/${n}`, (await stream.append({ id: `${key}/${n}`, key, data: n })).position);
   if (n === 0) console.log('ready');
-  await pause(systemClock, 20);
+  await sleep(systemClock, 20);
 }

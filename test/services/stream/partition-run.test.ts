@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { PartitionRun } from '../../../src/services/stream/groups/partition-run.js';
@@ -13,7 +13,7 @@ function open(until = Infinity) {
     next: from + 3,
     end: 99,
   });
-  const commit = vi.fn((_offset: number) => pause(clock, 10));
+  const commit = vi.fn((_offset: number) => sleep(clock, 10));
   const release = vi.fn();
   const handling = { parts: { link: { clock }, rules: { drainMs: 1000 } }, readLimiter: { hold: () => release } };
   const assignment = { partition: 0, offset: 0, signal, releasing: signal, read, commit };
@@ -48,7 +48,7 @@ it('a consumer commits progress made during an earlier commit, even if processin
   const { clock, commit, run, work } = open();
   const working = work(async () => {
     run.advance(1);
-    await pause(clock, 5);
+    await sleep(clock, 5);
     run.advance(2);
     throw new Error('failed');
   });

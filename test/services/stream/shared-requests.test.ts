@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { SharedRequests } from '../../../src/services/stream/shared-requests.js';
 import { unavailable, range } from '../jobs/world.js';
@@ -9,7 +9,7 @@ function open() {
   const clock = new VirtualClock();
   const shared = new SharedRequests();
   let count = 0;
-  const request = vi.fn((signal: AbortSignal) => pause(clock, 10, signal).then(() => ++count));
+  const request = vi.fn((signal: AbortSignal) => sleep(clock, 10, signal).then(() => ++count));
   const ask = (caller = new AbortController()) => shared.ask('q', caller.signal, request).catch(() => 'failed');
   return { clock, request, ask };
 }
@@ -64,7 +64,7 @@ it("concurrent `waitFor` calls share requests, and query only the position's par
 
 it('a failed request does not fail the callers of the next request', async () => {
   const { clock, request, ask } = open();
-  request.mockImplementationOnce(() => pause(clock, 10).then(() => Promise.reject(unavailable())));
+  request.mockImplementationOnce(() => sleep(clock, 10).then(() => Promise.reject(unavailable())));
   const first = ask();
   await clock.run(1);
   const second = ask();

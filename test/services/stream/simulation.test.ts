@@ -1,7 +1,7 @@
 import Sqlite from 'libsql';
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/core/random.js';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import type { StoreEngine } from '../../../src/entries/coordination.js';
 import { sqliteDatabase } from '../../../src/entries/sql.js';
 import { storeGroups, Streams, type StreamEngine, type StreamRecord } from '../../../src/entries/stream.js';
@@ -78,7 +78,7 @@ class Simulation {
       'plain',
       async ({ id, data: before }) => {
         if (before !== null && !this.finished.has(before)) this.faults.push(`${id} began before ${before} had ended`);
-        await pauseInBackground(clock, 150 * this.#random());
+        await sleepInBackground(clock, 150 * this.#random());
         await mayFail();
         this.finished.add(id);
       },
@@ -99,7 +99,7 @@ class Simulation {
           const id = `${key}/${n}`;
           const { position } = await stream.append({ id, key, data: n === 0 ? null : `${key}/${n - 1}` });
           this.acknowledged.set(id, position);
-          await pauseInBackground(clock, 400 * this.#random());
+          await sleepInBackground(clock, 400 * this.#random());
         }
       })().catch(() => {}); // a failed append stops this key's writer
   }

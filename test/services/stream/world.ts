@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { memoryStore } from '../../../src/entries/coordination.js';
 import type { QuorateError } from '../../../src/entries/core.js';
 import { Streams, type FailedRecord, type StreamEngine, type StreamsOptions } from '../../../src/entries/stream.js';
@@ -42,7 +42,7 @@ export class World {
   }
 
   sleep(ms: number, signal?: AbortSignal): Promise<void> {
-    return pauseInBackground(this.clock, ms, signal);
+    return sleepInBackground(this.clock, ms, signal);
   }
 
   /** Advances virtual time by `ms`. */

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { isQuorateError, systemClock } from '../../../src/entries/core.js';
 import { MemoryTransactionStore, type Branch, type BranchContext } from '../../../src/entries/transaction.js';
 
@@ -71,7 +71,7 @@ export class TestCoordinator {
       } catch (error) {
         if (PROBLEMS.some((code) => isQuorateError(error, code))) return void this.problems.push(error);
         if (attempt === 100) throw error;
-        await pauseInBackground(systemClock, 100);
+        await sleepInBackground(systemClock, 100);
       }
     }
   }

@@ -1,5 +1,5 @@
 import { seededRandom } from '../../../src/base/core/random.js';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 import { pause as freeze } from '../../e2e/process/pause.js';
 import { finalStateAnomalies } from './check.js';
@@ -84,13 +84,13 @@ export async function soak(
     const other = pick(members.filter((id) => id !== victim));
     const who = processes.status(victim).leads === true ? `the leader ${victim}` : victim;
     const heal = await fault(processes, victim, other);
-    await pause(systemClock, ms);
+    await sleep(systemClock, ms);
     await heal();
     const healedAt = now();
     stuck.push(...(await waitForProgress(processes)));
     const what = `${name.replace('VICTIM', who).replace('OTHER', other)} (${Math.round(ms)} ms)`;
     log(`${Math.round((now() - start) / 1000)} s: ${what}; all had answers ${Math.round(now() - healedAt)} ms later`);
-    await pause(systemClock, random() * 1000);
+    await sleep(systemClock, random() * 1000);
   }
   processes.sendToAll('rest');
   stuck.push(...(await untilAll(processes, 'does not end its calls', (id) => processes.status(id).isResting === true)));
@@ -118,7 +118,7 @@ function waitForProgress(processes: Processes): Promise<string[]> {
  */
 async function untilAll(processes: Processes, what: string, condition: (id: string) => boolean): Promise<string[]> {
   for (const end = now() + TIMEOUT_MS; ;) {
-    await pause(systemClock, 50);
+    await sleep(systemClock, 50);
     const late = processes.ids.filter((id) => !condition(id));
     if (late.length === 0 || processes.crashes.length > 0) return [];
     if (now() > end) return late.map((id) => `stuck: ${id} ${what} within ${TIMEOUT_MS / 1000} s`);

@@ -1,7 +1,7 @@
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shopState, startShop } from '../../../examples/shop/shop.js';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 import { createApp } from '../../../src/services/app/create-app.js';
 import { openAppReplica } from '../../../src/services/app/embedded/member.js';
@@ -45,7 +45,7 @@ export async function openShop(context: WorkloadContext): Promise<Workload> {
     async charge(key, user, order) {
       if (user.startsWith('broke')) return false;
       charges.add({ key, order });
-      await pause(systemClock, random() * 50);
+      await sleep(systemClock, random() * 50);
       return true;
     },
     mail: async (order) => mails.add(order),
@@ -56,11 +56,11 @@ export async function openShop(context: WorkloadContext): Promise<Workload> {
   const order = async (): Promise<void> => {
     const user = `${random() < 0.1 ? 'broke' : 'user'}-${unique()}`;
     await diary.record({ op: 'add', key: user }, () => handlers.order({ user }));
-    await pause(systemClock, random() * 300);
+    await sleep(systemClock, random() * 300);
   };
   const { member } = app;
   return {
-    steps: [order, order, () => restock().then(() => pause(systemClock, random() * 2000))],
+    steps: [order, order, () => restock().then(() => sleep(systemClock, random() * 2000))],
     add: (user) => restock().then(() => handlers.order({ user })),
     async contents() {
       const sales = await readSales(app.streams.stream<Sale>('sales').read());

@@ -1,4 +1,4 @@
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { Mutex, Tasks, type CoordinationStore } from '../../../src/entries/coordination.js';
 import { openStoreReplicaOn } from '../../../src/entries/coordination/embedded.js';
 import { connectStore } from '../../../src/entries/coordination/node.js';
@@ -106,7 +106,7 @@ async function openStore(context: WorkloadContext): Promise<Workload> {
   const addTask = async (): Promise<void> => {
     const key = `task-${unique()}`;
     await diary.record({ op: 'add', key }, () => tasks.add(key, null));
-    await pause(systemClock, random() * 500);
+    await sleep(systemClock, random() * 500);
   };
   return {
     steps: [
@@ -140,7 +140,7 @@ async function holdLock(store: CoordinationStore, { diary, random }: WorkloadCon
     });
   if (grant === undefined) return;
   const from = now();
-  await pause(systemClock, random() * 200);
+  await sleep(systemClock, random() * 200);
   const until = now() + Math.min(grant.validUntil - store.clock.now(), 0);
   diary.recordHold({ token: Number(grant.token), from, until });
   await grant.release();

@@ -1,7 +1,7 @@
 /* A member or client process of a soak test. It exits with its parent, or on any unexpected error. */
 import { dirname } from 'node:path';
 import { seededRandom, streamOf } from '../../../src/base/core/random.js';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
@@ -40,14 +40,14 @@ const workload = await WORKLOADS[setup.workload]({
 
 let isWorking = true;
 const loops = workload.steps.map(async (step) => {
-  for (; isWorking; await pause(systemClock, random() * 40)) await step();
+  for (; isWorking; await sleep(systemClock, random() * 40)) await step();
 });
 
 /** Stops the workload, then adds a marker key. A process that sees the marker has all of this process's writes. */
 async function stopWork(): Promise<void> {
   isWorking = false;
   await Promise.all(loops);
-  for (let isAdded = false; !isAdded; await pause(systemClock, 50)) {
+  for (let isAdded = false; !isAdded; await sleep(systemClock, 50)) {
     const key = `last-${unique()}`;
     isAdded = await diary.record({ op: 'add', key }, () => workload.add(key));
   }
@@ -55,7 +55,7 @@ async function stopWork(): Promise<void> {
 }
 
 async function sendContents(): Promise<void> {
-  for (; ; await pause(systemClock, 100)) {
+  for (; ; await sleep(systemClock, 100)) {
     // Can fail in a client, which queries the members.
     const contents = await Promise.resolve(workload.contents()).catch(() => undefined);
     if (contents !== undefined) return sendStatus({ contents });
@@ -63,7 +63,7 @@ async function sendContents(): Promise<void> {
 }
 
 process.on('message', (command: SoakCommand) => void (command === 'rest' ? stopWork() : sendContents()));
-for (; ; await pause(systemClock, 100)) {
+for (; ; await sleep(systemClock, 100)) {
   const status = workload.status?.();
   if (status?.failed) throw status.failed;
   const difference = status?.problems?.find(({ reason }) => reason === 'state-differs');

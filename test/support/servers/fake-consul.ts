@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { systemClock, type Cancel } from '../../../src/entries/core.js';
 
 interface Pair {
@@ -86,7 +86,7 @@ export class FakeConsul {
     const waitMs = Number.parseInt(options.get('wait') ?? '0');
     const deadline = systemClock.now() + waitMs;
     while (this.#index <= after && systemClock.now() < deadline) {
-      await pauseInBackground(systemClock, deadline - systemClock.now(), this.#change.signal);
+      await sleepInBackground(systemClock, deadline - systemClock.now(), this.#change.signal);
     }
     const matches = (name: string): boolean =>
       options.has('recurse') || options.has('keys') ? name.startsWith(key) : name === key;

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { systemClock } from '../../../src/entries/core.js';
 
 /** A private server instance started by a test. */
@@ -93,7 +93,7 @@ function waitForOutput(child: ChildProcess, withinMs: number, hasPrinted: () => 
 
 /** Resolves with whether the readiness check passed before the program exited or timed out. */
 async function pollUntilReady(child: ChildProcess, withinMs: number, check: () => Promise<boolean>): Promise<boolean> {
-  for (const deadline = systemClock.now() + withinMs; ; await pauseInBackground(systemClock, 20)) {
+  for (const deadline = systemClock.now() + withinMs; ; await sleepInBackground(systemClock, 20)) {
     if (await check().catch(() => false)) return true;
     if (child.exitCode !== null || systemClock.now() >= deadline) return false;
   }

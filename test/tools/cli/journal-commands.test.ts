@@ -222,8 +222,8 @@ describe('quorate journal backup --every', () => {
 });
 
 it.each([
-  ['backup a b --every 90', { regularly: { everyMs: 90_000, keep: 7 } }],
-  ['backup a b --every 1 --keep 3 --key-file k', { regularly: { keep: 3, keys: { file: 'k' } } }],
+  ['backup a b --every 90', { schedule: { everyMs: 90_000, keep: 7 } }],
+  ['backup a b --every 1 --keep 3 --key-file k', { schedule: { keep: 3, keys: { file: 'k' } } }],
   ['restore a b --as-new-cluster c --member x --key-file k', { keys: { file: 'k', acceptPlain: false } }],
 ])('parses quorate journal %s as %j', (line, meaning) => {
   expect(parseCommand(['journal', ...line.split(' ')])).toMatchObject(meaning);

@@ -95,7 +95,10 @@ describe('jobs move', () => {
     await (await fresh.schedule('c', { everyMs: 7_200_000 })).close();
     await old.pause();
     const expected = [...(await old.schedules({ limit: 2 })), ...(await fresh.schedules())];
-    expect(summarize((await move()).notes)).toEqual(['mail was paused', 'c the new engine has this schedule already']);
+    expect(summarize((await move()).warnings)).toEqual([
+      'mail was paused',
+      'c the new engine has this schedule already',
+    ]);
     expect([await old.schedules(), await fresh.schedules()]).toEqual([[], expected]);
     expect((await to.engine.dueSchedules!('mail', 0)).nextAt).toBe(expected[0]!.next);
     expect([await old.counts(), await fresh.counts()]).toMatchObject([{ isPaused: true }, { isPaused: true }]);
@@ -127,7 +130,7 @@ describe('kv copy', () => {
   it('copies keys in write order, and keeps existing target values except lower id counters', async () => {
     const from = await storeWith({ z: '1', a: '2', m: '3', n: '4', 'ids/a': '10', 'ids/b': '10', 'ids/c': '10' });
     const to = await storeWith({ m: '3', n: '1', 'ids/a': '9', 'ids/b': '10', 'ids/c': '11' });
-    const { counts, left, notes } = await copyKeys(from, to, true);
+    const { counts, left, warnings: notes } = await copyKeys(from, to, true);
     expect(await contents(to)).toBe('m=3 n=1 ids/b=10 ids/c=11 z=1 a=2 ids/a=10');
     expect(counts).toEqual({ copied: 3, keys: 7 });
     expect([summarize(left), summarize(notes)]).toEqual([
@@ -194,7 +197,7 @@ describe('kv copy', () => {
 });
 
 it('a move report lists the first 20 items left behind and counts the rest', () => {
-  const report = { counts: {}, summary: 'moved', left: new ItemsByReason(), notes: new ItemsByReason() };
+  const report = { counts: {}, summary: 'moved', left: new ItemsByReason(), warnings: new ItemsByReason() };
   for (let n = 1; n <= 23; n++) report.left.add('is dead', String(n));
   const out = vi.fn();
   expect(printMoveReport(report, false, { out, error: out })).toBe(1);

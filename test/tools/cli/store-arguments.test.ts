@@ -26,9 +26,9 @@ it.each<[string, object]>([
   ],
   ['cluster add d=d:4', { operation: { id: 'd', address: 'd:4', learner: false, force: false } }],
   [`${START} --rejoin --listen x:9 --max-bytes 77`, { join: false, rejoin: true, listen: 'x:9', maxBytes: 77 }],
-  [`${START} --group streams --max-keys 77`, { keeps: 'streams', maxKeys: 77 }],
-  [`${START} --group jobs --key-file k`, { keeps: 'jobs', keys: { file: 'k', acceptPlain: false } }],
-  [`${START} --key-file k --accept-plain`, { keeps: 'store', keys: { acceptPlain: true } }],
+  [`${START} --group streams --max-keys 77`, { service: 'streams', maxKeys: 77 }],
+  [`${START} --group jobs --key-file k`, { service: 'jobs', keys: { file: 'k', acceptPlain: false } }],
+  [`${START} --key-file k --accept-plain`, { service: 'store', keys: { acceptPlain: true } }],
   [`${START} --http-port 80 --http-host x --token-file t`, { http: { host: 'x' }, tokenFile: 't' }],
   [
     `${START} --etcd-port 9 --etcd-cert-file c --etcd-key-file k --etcd-ca-file a`,

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import {
   inspect,
@@ -97,7 +97,7 @@ describe('jobs status', () => {
 
   it('reports the age of the counts and polls less often when the engine is slow', async () => {
     const scene = new InspectedQueues();
-    scene.before = () => pause(scene.clock, 1000);
+    scene.before = () => sleep(scene.clock, 1000);
     const [first] = await Promise.all([scene.readStatus(), ask(scene.inspection, '/status')]);
     expect(first.status.problem).toBe('it has not answered yet');
     await scene.clock.run(1550);

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { deferred, pause } from '../../../src/base/waiting/index.js';
+import { deferred, sleep } from '../../../src/base/waiting/index.js';
 import { inspect, type ClusterView, type Part } from '../../../src/entries/inspect.js';
 import { MemoryNetwork } from '../../../src/io/transport/memory.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
@@ -61,7 +61,7 @@ it.each([
   const began = deferred<void>();
   b.run.mockImplementation(() => {
     began.resolve();
-    return pause(clock, ms);
+    return sleep(clock, ms);
   });
   const answer = ask(a, '/members/b/commands/log/act', POST);
   await began.promise;

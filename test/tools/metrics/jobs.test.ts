@@ -1,6 +1,6 @@
 import * as api from '@opentelemetry/api';
 import { describe, expect, it } from 'vitest';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { jobMetrics, Metrics, workerMetrics, type CountingOptions } from '../../../src/entries/metrics.js';
@@ -110,7 +110,7 @@ it('workerMetrics counts attempts, and how long they waited and ran', async () =
   const mail = scene.jobs.queue<boolean>('mail', { maxAttempts: 2, backoffMs: 0 });
   await scene.within(5000, mail.add(true));
   const metrics = new Metrics();
-  const worker = mail.work(({ input }) => (input ? pause(scene.clock, 2000) : Promise.reject(new Error('no'))));
+  const worker = mail.work(({ input }) => (input ? sleep(scene.clock, 2000) : Promise.reject(new Error('no'))));
   metrics.add(workerMetrics(worker));
   await scene.clock.run(1000);
   expect(linesOf(metrics)).toContain('quorate_worker_running 1');

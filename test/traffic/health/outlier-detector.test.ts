@@ -27,14 +27,14 @@ function setUp(nodes: number, options: OutlierDetectorOptions = {}) {
     detector.update();
   };
   const ejected = (): string[] => names(nodes).filter((node) => detector.isEjected(node));
-  return { time, told: events, detector, send, passTo, ejected };
+  return { time, events, detector, send, passTo, ejected };
 }
 
 const off = { consecutiveFailures: false, successRate: false, failurePercentage: false } as const;
 
 describe('OutlierDetector: consecutive failures', () => {
   it('ejects a node for 30 s after five consecutive failures', () => {
-    const { send, told: events, passTo, ejected } = setUp(3);
+    const { send, events, passTo, ejected } = setUp(3);
     passTo(1);
     send('n1', 4, 4);
     expect(ejected()).toEqual([]);
@@ -199,7 +199,7 @@ describe('OutlierDetector: ejections', () => {
   });
 
   it('lengthens each repeated ejection by 30 s, up to 300 s', () => {
-    const { send, told: events, time, passTo } = setUp(3);
+    const { send, events, time, passTo } = setUp(3);
     const lengths = [30, 60, 90, 120, 150, 180, 210, 240, 270, 300, 300, 300].map((seconds) => seconds * 1000);
     for (const ms of lengths) {
       send('n0', 5, 5);
@@ -236,7 +236,7 @@ describe('OutlierDetector: ejections', () => {
   });
 
   it('ejects for `baseEjectionMs` even if `maxEjectionMs` is smaller', () => {
-    const { send, told: events } = setUp(3, { baseEjectionMs: 5000, maxEjectionMs: 1000 });
+    const { send, events } = setUp(3, { baseEjectionMs: 5000, maxEjectionMs: 1000 });
     send('n0', 5, 5);
     expect(events).toEqual(['n0 consecutive-failures 5000']);
   });
@@ -253,7 +253,7 @@ describe('OutlierDetector: ejections', () => {
   });
 
   it('resets a removed and re-added node, and ignores late results from before', () => {
-    const { detector, send, ejected, told: events, passTo } = setUp(3);
+    const { detector, send, ejected, events, passTo } = setUp(3);
     const late = Array.from({ length: 10 }, () => detector.begin('n0'));
     send('n0', 5, 5);
     expect([detector.remove('n0'), detector.remove('n0')]).toEqual([true, false]);
@@ -269,7 +269,7 @@ describe('OutlierDetector: ejections', () => {
   });
 
   it('ignores late failures of a removed node', () => {
-    const { detector, told: events, send, ejected } = setUp(4);
+    const { detector, events, send, ejected } = setUp(4);
     const late = Array.from({ length: 10 }, () => detector.begin('n0'));
     detector.remove('n0');
     for (const ended of late) ended(true);
@@ -293,7 +293,7 @@ describe('OutlierDetector: ejections', () => {
   });
 
   it('times an ejection from the end of the interval, even if update() runs later', () => {
-    const { send, told: events, passTo, ejected } = setUp(5, { ...off, successRate: {} });
+    const { send, events, passTo, ejected } = setUp(5, { ...off, successRate: {} });
     for (const node of names(5)) send(node, 100, node === 'n0' ? 50 : 0);
     passTo(39_999);
     expect(ejected()).toEqual(['n0']);
@@ -319,7 +319,7 @@ describe('OutlierDetector: ejections', () => {
 
 describe('OutlierDetector', () => {
   it('does not update its state in isEjected() or status()', () => {
-    const { detector, send, time, told: events } = setUp(3);
+    const { detector, send, time, events } = setUp(3);
     send('n0', 5, 5);
     time.now = 100_000;
     expect(detector.isEjected('n0')).toBe(true);
@@ -359,7 +359,7 @@ describe('OutlierDetector', () => {
         const counted = { minNodes, minRequests };
         const successRate = { ...counted, stdevFactor };
         const failurePercentage = { ...counted, threshold };
-        const { detector, time, told: notifications } = setUp(0, { ...others, successRate, failurePercentage });
+        const { detector, time, events: notifications } = setUp(0, { ...others, successRate, failurePercentage });
         const naive = new NaiveOutliers(options);
         const open: [(failed: boolean) => void, (failed: boolean) => void][] = [];
         for (const name of ['a', 'b', 'c', 'd', 'e', 'f']) {
@@ -421,7 +421,7 @@ describe('OutlierDetector', () => {
 });
 
 it('endEjection restores only an ejected server, and keeps its ejection multiplier', () => {
-  const { detector, send, told: events } = setUp(3);
+  const { detector, send, events } = setUp(3);
   expect([detector.endEjection('n0'), detector.endEjection('unknown')]).toEqual([false, false]);
   send('n0', 5, 5);
   expect([detector.endEjection('n0'), detector.endEjection('n0')]).toEqual([true, false]);

@@ -19,8 +19,8 @@ describe('a proxied response head', () => {
   });
 
   it('is invalid if another Transfer-Encoding precedes chunked', () => {
-    expect(head(['Transfer-Encoding', 'gzip', 'Transfer-Encoding', 'chunked']).flaw).toBeDefined();
-    expect(head(['Transfer-Encoding', 'Chunked']).flaw).toBeUndefined();
+    expect(head(['Transfer-Encoding', 'gzip', 'Transfer-Encoding', 'chunked']).invalidReason).toBeDefined();
+    expect(head(['Transfer-Encoding', 'Chunked']).invalidReason).toBeUndefined();
   });
 
   it('announces all trailers, but only with chunked encoding', () => {

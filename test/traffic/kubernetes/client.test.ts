@@ -165,7 +165,7 @@ describe('a request without an answer', () => {
     [true, 0],
   ])('with `letsProcessEnd: %s`, adds %i references that keep the process alive', async (letsProcessEnd, holds) => {
     const [client, before] = [answering('silence').client({ clock: systemClock }), processHolds()];
-    const ended = errorOf(client.request(update, { letsProcessEnd }));
+    const ended = errorOf(client.request(update, { letsProcessExit: letsProcessEnd }));
     expect(processHolds() - before).toBe(holds);
     await client.close();
     await ended;

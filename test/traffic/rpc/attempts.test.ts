@@ -10,7 +10,7 @@ import {
   type CallContext,
   type RpcClientOptions,
 } from 'quorate/rpc';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { Scene } from './scene.js';
 
 const service = defineService('s', { get: method({ input: type<number>(), idempotent: true }) });
@@ -26,7 +26,7 @@ async function startFailingServers(options: Partial<RpcClientOptions> = {}, doub
   for (const id of IDS) {
     const get = async (input: number, { metadata, timeLeftMs, signal }: CallContext): Promise<void> => {
       seen.push({ id, input, metadata, timeLeftMs, signal });
-      await pause(scene.clock, 100);
+      await sleep(scene.clock, 100);
       throw new RequestError('overloaded', 'no', { outcome: id === doubtful ? 'unknown' : 'failed' });
     };
     await scene.server(id, implement(service, { get }));
@@ -85,7 +85,7 @@ describe('a client that hedges', () => {
     for (const id of IDS) {
       const list = async (): Promise<string[]> => {
         asked.push(id);
-        await pause(scene.clock, 50);
+        await sleep(scene.clock, 50);
         return [];
       };
       await scene.server(id, implement(feed, { list }));

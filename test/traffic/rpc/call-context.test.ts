@@ -2,7 +2,7 @@ import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { defineService, implement, method, type } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { ServedCall } from '../../../src/traffic/rpc/call-context.js';
 import { OpenCalls } from '../../../src/traffic/rpc/open-calls.js';
 import { mathScene } from './math-service.js';
@@ -69,9 +69,9 @@ describe('the context of a handler', () => {
 it('a call expires at its deadline even if its signal was never read', () => {
   const { clock, call } = setUp();
   clock.advance(69);
-  expect(call.isGivenUp).toBe(false);
+  expect(call.isAbandoned).toBe(false);
   clock.advance(1);
-  expect(call.isGivenUp).toBe(true);
+  expect(call.isAbandoned).toBe(true);
 });
 
 it('observers are notified innermost first when a call ends, and none can be added afterwards', () => {
@@ -106,7 +106,7 @@ describe('the signal of a handler', () => {
     let aborted: boolean | undefined;
     const { time, echo } = await mathScene({
       async echo(_, context) {
-        await pauseInBackground(time.clock, 50);
+        await sleepInBackground(time.clock, 50);
         aborted = context.signal.aborted;
       },
     });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { authentication, callMetrics, defineService, implement, method, type } from 'quorate/rpc';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { Scene } from './scene.js';
 
 const service = defineService('s', {
@@ -13,7 +13,7 @@ async function start() {
   const users = authentication(({ metadata }) => metadata['user'] ?? 'guest');
   const metrics = callMetrics({ clock: scene.clock });
   const handlers = implement(service, {
-    wait: (ms, context) => pause(scene.clock, ms, context.signal).then(() => users.of(context)),
+    wait: (ms, context) => sleep(scene.clock, ms, context.signal).then(() => users.of(context)),
     echo: (items) => items,
   });
   const server = await scene.server('a', handlers, { middleware: [users, metrics] });

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { RequestError } from '../../../src/entries/host.js';
 import { fetchListener } from '../../../src/entries/http/node.js';
 import {
@@ -251,7 +251,7 @@ describe('streaming over HTTP', () => {
 
   it('an idle stream sends an empty line every 15 seconds, which readers skip', async () => {
     const count = async function* (): AsyncGenerator<number> {
-      await pauseInBackground(time.clock, 40_000);
+      await sleepInBackground(time.clock, 40_000);
       yield 1;
     };
     const { time, post, client } = scene({ count });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { RequestError } from '../../../src/entries/host.js';
 import {
   defineService,
@@ -18,7 +18,7 @@ async function scene(options = {}) {
   const time = new Scene();
   let payments = 0;
   const pay = async (amount: number): Promise<number> => {
-    await pauseInBackground(time.clock, 100);
+    await sleepInBackground(time.clock, 100);
     if (amount === 0) throw new RequestError('refused', `attempt ${++payments}`);
     if (amount < 0) throw new RequestError('lost', `attempt ${++payments}`, { outcome: 'unknown' });
     return ++payments;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { QuorateError, seededRandom } from '../../../src/entries/core.js';
 import type { Policy } from '../../../src/entries/resilience.js';
 import {
@@ -103,7 +103,7 @@ describe('logging', () => {
     const error = new QuorateError('sold-out', 'none is left');
     const time = new Scene();
     const say = async (text: string): Promise<string> => {
-      await pauseInBackground(time.clock, 5);
+      await sleepInBackground(time.clock, 5);
       if (text === 'bad') throw error;
       return text;
     };
@@ -140,7 +140,7 @@ describe('callMetrics', () => {
     const time = new Scene();
     const metrics = callMetrics({ clock: time.clock });
     const say = async (text: string): Promise<string> => {
-      await pauseInBackground(time.clock, Number(text));
+      await sleepInBackground(time.clock, Number(text));
       if (text === '20') throw new QuorateError('late', 'too late');
       return text;
     };

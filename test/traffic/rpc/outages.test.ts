@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { RoundRobin } from '../../../src/entries/balancer.js';
 import { balancedFetch } from '../../../src/entries/http.js';
 import {
@@ -80,7 +80,7 @@ it('closing an RPC server aborts `server.signal`, so that a long-running handler
   const scene = new Scene();
   const server = await scene.server(
     'a',
-    serving((): Promise<string> => pause(scene.clock, 60_000, server.signal).then(String, () => 'stopped')),
+    serving((): Promise<string> => sleep(scene.clock, 60_000, server.signal).then(String, () => 'stopped')),
   );
   const output = (await scene.client(['a'])).service(shop).get();
   await scene.clock.run(10);
@@ -93,7 +93,7 @@ it.each([
 ])('a 32 s RPC call through balancedFetch(%o) ends with %s', async (options, expected) => {
   const scene = new Scene();
   const { clock } = scene;
-  const handler = httpHandler(rpcServer({ clock, services: [serving(() => pause(clock, 32_000).then(() => 'done'))] }));
+  const handler = httpHandler(rpcServer({ clock, services: [serving(() => sleep(clock, 32_000).then(() => 'done'))] }));
   const { fetch } = balancedFetch({
     servers: ['http://a'],
     clock,

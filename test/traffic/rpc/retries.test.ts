@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { RoundRobin, type Lease } from '../../../src/entries/balancer.js';
 import { ConnectionLimits, Layer, OutlierEjection, RetryBudget } from '../../../src/entries/balancer/layers.js';
 import {
@@ -55,7 +55,7 @@ async function scene(
 }
 
 const never = (): Promise<never> => new Promise(() => {});
-const slow = async (id: string, { clock }: Scene): Promise<string> => (await pauseInBackground(clock, 100), id);
+const slow = async (id: string, { clock }: Scene): Promise<string> => (await sleepInBackground(clock, 100), id);
 const throwing = (code: string, outcome: 'failed' | 'unknown') => (): never => {
   throw new RequestError(code, 'no', { outcome });
 };

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { answerMetadata, implement, jsonCodec, rpcServer } from 'quorate/rpc';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { Endpoint } from '../../../src/traffic/rpc/endpoint.js';
 import { parseCall } from '../../../src/traffic/rpc/wire.js';
 import { handlers, math, services } from './math-service.js';
@@ -57,7 +57,7 @@ describe('a server that closes', () => {
     const scene = new Scene();
     const { clock } = scene;
     const own = scene.transport('a');
-    const server = rpcServer({ services: [implement(math, { ...handlers, echo: () => pause(clock, 50) })], clock });
+    const server = rpcServer({ services: [implement(math, { ...handlers, echo: () => sleep(clock, 50) })], clock });
     server.listen(own);
     const transport = scene.transport('client');
     const client = await scene.client(['a'], { transport });

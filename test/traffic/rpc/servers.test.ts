@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { RoundRobin } from '../../../src/entries/balancer.js';
 import { ConnectionLimits, RetryBudget } from '../../../src/entries/balancer/layers.js';
 import type { Clock } from '../../../src/entries/core.js';
@@ -20,7 +20,7 @@ async function serve(time: Scene, ids: readonly string[], ms = 0, called: string
   const servers = ids.map((id) => {
     const who = async (): Promise<string> => {
       called.push(id);
-      if (ms > 0) await pauseInBackground(time.clock, ms);
+      if (ms > 0) await sleepInBackground(time.clock, ms);
       return id;
     };
     return time.server(id, implement(names, { who, look: who }));
@@ -258,7 +258,7 @@ describe('a server that stops', () => {
   it('does not fail the calls of a client that connects just as the shutdown finishes', async () => {
     const time = new Scene();
     const transport = time.transport('a');
-    const slow = (): Promise<string> => pauseInBackground(time.clock, 500).then(() => 'a');
+    const slow = (): Promise<string> => sleepInBackground(time.clock, 500).then(() => 'a');
     const a = rpcServer({ services: [implement(names, { who: slow, look: slow })], clock: time.clock });
     a.listen(transport);
     await serve(time, ['b']);
@@ -274,7 +274,7 @@ describe('a server that stops', () => {
   it('lets its last answer arrive before the transport closes', async () => {
     const time = new Scene();
     const transport = time.transport('a');
-    const slow = (): Promise<string> => pauseInBackground(time.clock, 500).then(() => 'a');
+    const slow = (): Promise<string> => sleepInBackground(time.clock, 500).then(() => 'a');
     const a = rpcServer({ services: [implement(names, { who: slow, look: slow })], clock: time.clock });
     a.listen(transport);
     const last = (await time.client(['a'])).service(names).who();

@@ -1,6 +1,6 @@
 import protobuf from 'protobufjs';
 import { describe, expect, it, vi } from 'vitest';
-import { pause } from '../../../src/base/waiting/index.js';
+import { sleep } from '../../../src/base/waiting/index.js';
 import { memoryStore } from '../../../src/entries/coordination.js';
 import { seededRandom } from '../../../src/entries/core.js';
 import { RequestError } from '../../../src/entries/host.js';
@@ -30,7 +30,7 @@ async function scene(hasStore = true, inMemory: object = { owner }) {
   const store = memoryStore({ clock: time.clock });
   const charge = vi.fn((_key?: string): unknown => charge.mock.calls.length);
   const handler = (ms: number, { signal, metadata }: CallContext) =>
-    pause(time.clock, ms, signal).then(() => charge(metadata['idempotency-key']));
+    sleep(time.clock, ms, signal).then(() => charge(metadata['idempotency-key']));
   const serve = (id: string) => {
     const keys = idempotencyKeys({ clock: time.clock, ttlMs: 600_000, ...(hasStore ? { store } : inMemory) });
     return time.server(id, implement(bank, { pay: handler }), { middleware: [users, keys], onError() {} });
@@ -96,7 +96,7 @@ it('without `owner`, in-memory idempotency keys are not shared between different
 describe('a call with an in-memory idempotency key', () => {
   async function start() {
     const [time, caller] = [new Scene(), new AbortController()];
-    const pay = vi.fn((ms: number, _: CallContext) => pause(time.clock, ms));
+    const pay = vi.fn((ms: number, _: CallContext) => sleep(time.clock, ms));
     const middleware = [idempotencyKeys({ clock: time.clock, owner: () => 'ann' })];
     const server = await time.server('a', implement(bank, { pay }), { middleware });
     const options = { timeoutMs: 5000, signal: caller.signal, metadata: { 'idempotency-key': 'k' } };

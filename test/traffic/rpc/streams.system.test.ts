@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { RequestError } from '../../../src/entries/host.js';
 import {
@@ -118,7 +118,7 @@ describe('a stream', () => {
     const slow = defineService('slow', { tick: method({ output: type<number>(), stream: 'server' }) });
     const tick = async function* (): AsyncGenerator<number> {
       for (const i of upTo(3)) {
-        await pauseInBackground(time.clock, 10_000);
+        await sleepInBackground(time.clock, 10_000);
         yield i;
       }
     };
@@ -207,7 +207,7 @@ describe('a peer that violates the stream protocol', () => {
   /** Opens a stream by hand, and sends these messages for it. */
   async function send(messages: readonly object[]): Promise<unknown> {
     const sum: All['sum'] = async (items, context) => {
-      await pauseInBackground(time.clock, 100);
+      await sleepInBackground(time.clock, 100);
       return handlers.sum(items, context);
     };
     const { time } = await scene({ sum });

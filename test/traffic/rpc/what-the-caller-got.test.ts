@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { callSpans } from '../../../src/entries/metrics.js';
 import {
   callMetrics,
@@ -95,7 +95,7 @@ describe.each<Protocol>(['a transport', 'a transport with a codec', 'HTTP'])(
     );
 
     it('record `timeout` when the deadline passes before the handler returns', async () => {
-      const { codes } = await scene(protocol, ({ clock }) => pauseInBackground(clock, 100));
+      const { codes } = await scene(protocol, ({ clock }) => sleepInBackground(clock, 100));
       expect(await codes('get', { timeoutMs: 20 })).toEqual(all('timeout'));
     });
 
@@ -103,7 +103,7 @@ describe.each<Protocol>(['a transport', 'a transport with a codec', 'HTTP'])(
       const controller = new AbortController();
       const { codes } = await scene(protocol, ({ clock }) => {
         controller.abort(new RequestError('cancelled', 'enough'));
-        return pauseInBackground(clock, 100);
+        return sleepInBackground(clock, 100);
       });
       expect(await codes('get', { signal: controller.signal })).toEqual(all('cancelled'));
     });

@@ -79,7 +79,7 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
         if (text.trim() === '') throw fileError(name, 'the file is empty; if that is intended, add a comment to it');
         const {
           lineOf,
-          doubts: lineWarnings,
+          warnings: lineWarnings,
           ...layer
         } = await parseText(text, format, variables).catch((error: unknown) => {
           throw error instanceof LineError ? withLikelyCause(error, text) : error;
@@ -126,7 +126,7 @@ function fileError(place: string, message: string): ConfigError {
 
 interface ParsedLayer extends ParsedFile, Pick<ConfigLayer, 'variables' | 'definitions' | 'variableOf'> {
   /** Warnings by line. Entries without a message are ignored. */
-  readonly doubts: readonly { readonly line: number; readonly message: string | undefined }[];
+  readonly warnings: readonly { readonly line: number; readonly message: string | undefined }[];
 }
 
 const PARSERS = { json: parseJson, yaml: parseYaml, toml: parseToml };
@@ -141,7 +141,7 @@ async function parseText(text: string, format: ConfigFormat, options: VariablesO
     const lineWarnings = text
       .split('\n')
       .flatMap((line, i) => (BARE_DOLLAR.test(line) ? { line: i + 1, message: BARE_DOLLAR_WARNING } : []));
-    return { ...(await PARSERS[format](text)), doubts: lineWarnings };
+    return { ...(await PARSERS[format](text)), warnings: lineWarnings };
   }
   const parsed = parseDotenv(text);
   const definitions = groupByName(
@@ -156,7 +156,7 @@ async function parseText(text: string, format: ConfigFormat, options: VariablesO
     variables: Object.fromEntries(parsed.map(({ name, text }) => [name, text])),
     definitions,
     variableOf,
-    doubts: parsed.map((variable) => ({ line: variable.line, message: ambiguityWarning(variable) })),
+    warnings: parsed.map((variable) => ({ line: variable.line, message: ambiguityWarning(variable) })),
     lineOf: (path) => definitions.get(variableOf(path) ?? '')?.at(-1)?.line,
   };
 }

@@ -1,7 +1,7 @@
 import { groupBy } from '../../collections/grouped.js';
 import { commonDivisor, sum } from '../../core/arithmetic.js';
 import { InvalidOptionError } from '../../core/errors.js';
-import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../../core/options.js';
+import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../../core/options.js';
 import { checkNodes, type NodesLike } from '../consistent-hash.js';
 import { FlowNetwork } from './flow.js';
 import { movesBetween, type Move } from './move.js';
@@ -55,7 +55,7 @@ export function planMoves(from: ShardMap, to: ShardMap): Move[] {
  */
 export function rebalance(map: ShardMap, nodes: NodesLike, options: RebalanceOptions = {}): Move[] {
   checkOptions('options', options);
-  checkFewKeys('rebalance', options, 'replicas zoneOf');
+  checkOptionKeysLite('rebalance', options, 'replicas zoneOf');
   const currentReplicas = checkMap('map', map).shards.reduce((most, shard) => Math.max(most, shard.nodes.length), 1);
   const replicas = checkNumber('replicas', options.replicas ?? currentReplicas, { min: 1, max: MAX_REPLICAS });
   const targetNodes = targetNodesOf(nodes, options.zoneOf);
@@ -91,7 +91,7 @@ function checkZone(node: string, zone: string): string {
 /** A shard's candidate nodes, and the network edge that leads to each. */
 interface ShardEdges {
   /** The indexes of the candidate nodes. */
-  readonly places: number[];
+  readonly nodeIndexes: number[];
   readonly edges: number[];
 }
 
@@ -140,7 +140,9 @@ class PlacementSolver {
     const needed = sum(this.#shares.map(Math.floor)) + candidates.length * sum(this.#zones.map(({ min }) => min));
     if (network.run(0, 1) < total || sum(optional.map((edge) => network.flow(edge))) > 2 * total - needed) return null;
     return links.map((shardEdges, shard) => {
-      const chosen = shardEdges.places.filter((_, i) => network.flow(shardEdges.edges[i]!) > 0).sort((a, b) => a - b);
+      const chosen = shardEdges.nodeIndexes
+        .filter((_, i) => network.flow(shardEdges.edges[i]!) > 0)
+        .sort((a, b) => a - b);
       const nodes = chosen.map((nodeIndex) => this.#nodes[nodeIndex]!.node);
       const first = shard % this.#replicas; // rotate the list to spread the primaries, which come first
       return [...nodes.slice(first), ...nodes.slice(0, first)];
@@ -182,7 +184,7 @@ class PlacementSolver {
       optional.push(network.addEdge(firstNode + nodeIndex, 1, Math.ceil(share) - least, cost));
     });
     const links = shards.map(({ nodes }, shard) => {
-      const shardEdges: ShardEdges = { places: [], edges: [] };
+      const shardEdges: ShardEdges = { nodeIndexes: [], edges: [] };
       network.addEdge(0, 2 + shard, this.#replicas, 0);
       for (const [zone, nodeIndexes] of candidates[shard]!) {
         const { min, max } = this.#zones[zone]!;
@@ -190,7 +192,7 @@ class PlacementSolver {
         if (max > min) optional.push(network.addEdge(2 + shard, zoneVertex, max - min, cost));
         for (const nodeIndex of nodeIndexes) {
           const copyCost = nodes.includes(this.#nodes[nodeIndex]!.node) ? 0 : 1;
-          shardEdges.places.push(nodeIndex);
+          shardEdges.nodeIndexes.push(nodeIndex);
           shardEdges.edges.push(network.addEdge(zoneVertex, firstNode + nodeIndex, 1, copyCost));
         }
         zoneVertex++;
@@ -207,10 +209,14 @@ class PlacementSolver {
       sum(places.map((nodeIndex) => this.#nodes[nodeIndex]!.weight));
     const zoneShares = fairShares(
       shards * this.#replicas,
-      this.#zones.map(({ places, min, max }) => ({ weight: weightOf(places), min: min * shards, max: max * shards })),
+      this.#zones.map(({ nodeIndexes: places, min, max }) => ({
+        weight: weightOf(places),
+        min: min * shards,
+        max: max * shards,
+      })),
     );
     const shares: number[] = [];
-    this.#zones.forEach(({ places }, zone) => {
+    this.#zones.forEach(({ nodeIndexes: places }, zone) => {
       const constraints = places.map((nodeIndex) => ({ weight: this.#nodes[nodeIndex]!.weight, min: 0, max: shards }));
       fairShares(zoneShares[zone]!, constraints).forEach((share, i) => (shares[places[i]!] = share));
     });
@@ -222,7 +228,7 @@ function zonesOf(nodes: readonly TargetNode[], replicas: number): Zone[] {
   const members = [...groupBy(nodes.keys(), (nodeIndex) => nodes[nodeIndex]!.zone).values()];
   const sizes = members.map((inZone) => inZone.length);
   const limits = zoneLimits(replicas, sizes);
-  return members.map((inZone, i) => ({ places: inZone, ...limits[i]! }));
+  return members.map((inZone, i) => ({ nodeIndexes: inZone, ...limits[i]! }));
 }
 
 /** The constraints on one share of a total: its relative weight, its minimum and its maximum. */
@@ -287,7 +293,7 @@ export function zoneLimits(
 /** A zone's nodes, and the minimum and maximum number of replicas of one shard that it may hold. */
 export interface Zone {
   /** The indexes of the nodes in this zone. */
-  readonly places: readonly number[];
+  readonly nodeIndexes: readonly number[];
   readonly min: number;
   readonly max: number;
 }
@@ -298,7 +304,7 @@ export type Candidates = ReadonlyMap<number, readonly number[]>;
 /** Makes every node a candidate, in a different order for each shard. */
 function allCandidates(shards: number, zones: readonly Zone[]): Candidates[] {
   const candidatesOf = (shard: number): Candidates =>
-    new Map(zones.map(({ places }, i) => [i, orderForShard(places, shard)]));
+    new Map(zones.map(({ nodeIndexes: places }, i) => [i, orderForShard(places, shard)]));
   return Array.from({ length: shards }, (_, shard) => candidatesOf(shard));
 }
 
@@ -326,7 +332,7 @@ const EXTRA_CANDIDATES = 2 ** 20;
 function sampleCandidates({ holders, zones, shares, replicas }: PlacementInput, breadth: number): Candidates[] {
   const shards = holders.length;
   const zoneOf = new Uint32Array(shares.length);
-  zones.forEach(({ places }, zone) => places.forEach((nodeIndex) => (zoneOf[nodeIndex] = zone)));
+  zones.forEach(({ nodeIndexes: places }, zone) => places.forEach((nodeIndex) => (zoneOf[nodeIndex] = zone)));
   const zoneIndexes = [...zones.keys()];
   const all = [...shares.keys()];
   const extraPerShard = Math.floor(EXTRA_CANDIDATES / holders.filter((current) => current.length < replicas).length);
@@ -335,7 +341,7 @@ function sampleCandidates({ holders, zones, shares, replicas }: PlacementInput, 
     for (const nodeIndex of current) deficits[nodeIndex]!--;
     const missing = Math.max(0, replicas - current.length);
     const sample = orderForShard(zoneIndexes, shard, replicas + breadth).flatMap((zone) =>
-      orderForShard(zones[zone]!.places, shard, Math.min(missing, zones[zone]!.max) + breadth),
+      orderForShard(zones[zone]!.nodeIndexes, shard, Math.min(missing, zones[zone]!.max) + breadth),
     );
     return new Set([...current, ...sample, ...(missing > 0 ? orderForShard(all, shard, extraPerShard) : [])]);
   });

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../core/errors.js';
-import { checkList, checkNumber, checkFewKeys } from '../../core/options.js';
+import { checkList, checkNumber, checkOptionKeysLite } from '../../core/options.js';
 import type { Move } from './move.js';
 import { checkMap, type ShardMap } from './shard-map.js';
 
@@ -60,7 +60,7 @@ export class Rebalancer {
   #map: ShardMap;
 
   constructor(map: ShardMap, moves: readonly Move[], options: RebalancerOptions = {}) {
-    checkFewKeys('Rebalancer', options, 'maxConcurrentMoves maxMovesPerNode maxAttempts');
+    checkOptionKeysLite('Rebalancer', options, 'maxConcurrentMoves maxMovesPerNode maxAttempts');
     const { maxMovesPerNode = 2, maxConcurrentMoves = Math.max(8, maxMovesPerNode), maxAttempts = 3 } = options;
     checkNumber('maxMovesPerNode', maxMovesPerNode, { min: 1 });
     checkNumber('maxConcurrentMoves', maxConcurrentMoves, { min: 1 });

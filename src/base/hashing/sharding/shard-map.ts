@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../core/errors.js';
-import { checkFunction, checkList, checkNumber, checkFewKeys } from '../../core/options.js';
+import { checkFunction, checkList, checkNumber, checkOptionKeysLite } from '../../core/options.js';
 import type { KeyLike } from '../key.js';
 import { applyMove, type Move } from './move.js';
 import {
@@ -77,7 +77,7 @@ export class ShardMap {
    * @throws InvalidOptionError
    */
   static byHash(count: number, options: HashShardMapOptions = {}): ShardMap {
-    const { seed = 1 } = checkFewKeys('ShardMap.byHash', options, 'seed');
+    const { seed = 1 } = checkOptionKeysLite('ShardMap.byHash', options, 'seed');
     checkNumber('count', count, { min: 1, max: MAX_SHARDS });
     checkNumber('seed', seed, { min: 0, max: 2 ** 32 - 1 });
     const partition = new HashPartition(count, seed);

@@ -20,21 +20,21 @@ const MAX_SUMS_AT_ONCE = 1_000_000;
 
 /**
  * Defines a quantity to aggregate over all combinations of members being up or down, as a semiring. For a probability,
- * `both` is multiplication and `either` is addition. For the fewest failures, they are addition and minimum.
+ * `and` is multiplication and `or` is addition. For the fewest failures, they are addition and minimum.
  *
- * `either` of a member's up value and its down value must equal `empty`, so that the remaining members can be skipped
+ * `or` of a member's up value and its down value must equal `empty`, so that the remaining members can be skipped
  * once the outcome is decided.
  */
 export interface SetMeasure {
   /** Returns the number for one member that is up or down. */
   of(member: NodeId, up: boolean): number;
   /** Combines the numbers of two groups that share no member ("and"). */
-  both(one: number, other: number): number;
+  and(one: number, other: number): number;
   /** Combines the numbers of two alternatives ("or"). */
-  either(one: number, other: number): number;
-  /** The number for the set without members: the identity of `both`. */
+  or(one: number, other: number): number;
+  /** The number for the set without members: the identity of `and`. */
   readonly empty: number;
-  /** The number for no set at all: the identity of `either`. */
+  /** The number for no set at all: the identity of `or`. */
   readonly none: number;
 }
 
@@ -75,9 +75,9 @@ function measureParts(part: Part, measure: SetMeasure, budget: Budget): MeasureT
   // order), and its aggregated value.
   let states: Sums = { sums: [], values: [] };
   const add = (into: Sums, sum: number, value: number): void => {
-    if (sum >= threshold) quorum = measure.either(quorum, value);
-    else if (sum + remainingWeight < threshold) none = measure.either(none, value);
-    else if (into.sums.at(-1) === sum) into.values.push(measure.either(into.values.pop()!, value));
+    if (sum >= threshold) quorum = measure.or(quorum, value);
+    else if (sum + remainingWeight < threshold) none = measure.or(none, value);
+    else if (into.sums.at(-1) === sum) into.values.push(measure.or(into.values.pop()!, value));
     else {
       into.sums.push(sum);
       into.values.push(value);
@@ -90,7 +90,7 @@ function measureParts(part: Part, measure: SetMeasure, budget: Budget): MeasureT
     remainingWeight -= weights[i]!;
     const next: Sums = { sums: [], values: [] };
     forEachSum(states, weights[i]!, (sum, value, isSatisfied) =>
-      add(next, sum, measure.both(value, isSatisfied ? innerTotals.quorum : innerTotals.none)),
+      add(next, sum, measure.and(value, isSatisfied ? innerTotals.quorum : innerTotals.none)),
     );
     states = next;
     budget.left -= states.sums.length;
@@ -132,7 +132,7 @@ function measureAssignments(system: QuorumSystem, measure: SetMeasure): MeasureT
   const add = (into: typeof states, remainder: PartialState, value: number): void => {
     const { key } = remainder;
     const previous = decided.get(key) ?? into.get(key)?.value ?? measure.none;
-    const combined = measure.either(previous, value);
+    const combined = measure.or(previous, value);
     if (decided.has(key)) decided.set(key, combined);
     else into.set(key, { remainder, value: combined });
     if (into.size > MAX_STATES || (work += STEP_COST + remainder.weights.length) > MAX_WORK) throw tooComplex();
@@ -142,7 +142,7 @@ function measureAssignments(system: QuorumSystem, measure: SetMeasure): MeasureT
     const next: typeof states = new Map();
     for (const { remainder, value } of states.values())
       for (const up of [true, false])
-        add(next, evaluator.assign(remainder, member, up), measure.both(value, measure.of(member, up)));
+        add(next, evaluator.assign(remainder, member, up), measure.and(value, measure.of(member, up)));
     states = next;
   }
   return { quorum: decided.get('+')!, none: decided.get('-')! };

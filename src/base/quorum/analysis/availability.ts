@@ -33,8 +33,8 @@ export function resilience(system: QuorumSystem | ReadWriteSystem): number {
   }
   const { none } = measureSets(system, {
     of: (_member, up) => (up ? 0 : 1),
-    both: (a, b) => a + b,
-    either: Math.min,
+    and: (a, b) => a + b,
+    or: Math.min,
     empty: 0,
     none: Infinity,
   });
@@ -67,8 +67,8 @@ export function failureProbability(
   }
   const { none } = measureSets(system, {
     of: (member, up) => (up ? 1 - probabilities.get(member)! : probabilities.get(member)!),
-    both: (a, b) => a * b,
-    either: (a, b) => a + b,
+    and: (a, b) => a * b,
+    or: (a, b) => a + b,
     empty: 1,
     none: 0,
   });

@@ -4,7 +4,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
-import { holdProcess, pauseInBackground } from '../../../base/waiting/index.js';
+import { holdProcess, sleepInBackground } from '../../../base/waiting/index.js';
 import { manifestsIn } from '../../driver/record-files.js';
 import { backupFileJournal, openJournalBackup, type JournalBackup } from './backup.js';
 import type { JournalReport } from './inspect.js';
@@ -77,7 +77,7 @@ export async function backUpRegularly(options: RegularBackupsOptions): Promise<v
   const release = holdProcess(clock);
   try {
     for (;;) {
-      if (waitMs > 0) await pauseInBackground(clock, waitMs, signal);
+      if (waitMs > 0) await sleepInBackground(clock, waitMs, signal);
       if (signal.aborted) return;
       const began = clock.now();
       const report = await backUpOnce(settings, clock.wall()).catch((error: unknown) => void onFailure(error));

@@ -1,6 +1,6 @@
 import pRetry, { type Options } from 'p-retry';
 import { systemClock } from '../../../base/core/system.js';
-import { backOffMs, holdProcess, pauseInBackground } from '../../../base/waiting/index.js';
+import { backOffMs, holdProcess, sleepInBackground } from '../../../base/waiting/index.js';
 import type { CheckedStreamOptions } from './options.js';
 
 /**
@@ -20,7 +20,7 @@ export async function keepDialing(
     retries: Number.POSITIVE_INFINITY,
     factor: 1,
     minTimeout: 0, // back off in `onFailedAttempt`: p-retry's own backoff has no jitter at its cap
-    onFailedAttempt: ({ attemptNumber }) => pauseInBackground(systemClock, backOffMs(backOff, attemptNumber), signal),
+    onFailedAttempt: ({ attemptNumber }) => sleepInBackground(systemClock, backOffMs(backOff, attemptNumber), signal),
     signal,
   };
   const release = holdProcess(systemClock);

@@ -7,16 +7,16 @@ import { systemClock, systemRandom } from '../../../base/core/system.js';
 import {
   backOffMs,
   deferred,
-  pauseInBackground,
+  sleepInBackground,
   waitAtMost,
   WakeablePause,
   withAnySignal,
-  withLimit,
+  withTimeout,
   type Deferred,
 } from '../../../base/waiting/index.js';
 import type { GossipTransport } from '../../../io/transport/gossip/transport.js';
 import type { Membership } from '../membership.js';
-import { isLiving } from '../member.js';
+import { isLive } from '../member.js';
 
 /**
  * After a seed fails or leaves, its address is probed for a replacement process. This is the initial backoff between
@@ -101,7 +101,7 @@ export class Seeds {
    */
   async #reportIfAlone(): Promise<void> {
     const membership = this.#membership;
-    await pauseInBackground(this.#platform.clock, READY_MS, membership.ended);
+    await sleepInBackground(this.#platform.clock, READY_MS, membership.ended);
     if (this.#wasReadyCalled || membership.ended.aborted || membership.hasLeft || membership.living > 1) return;
     const statuses = [...this.#statuses.values()];
     if (statuses.includes('nothing') && !statuses.includes('a member'))
@@ -197,7 +197,7 @@ export class Seeds {
   /** Whether this is another member, and alive or suspected. */
   #isLivePeer(name: NodeId): boolean {
     const member = this.#membership.member(name);
-    return name !== this.#transport.id && member !== undefined && isLiving(member);
+    return name !== this.#transport.id && member !== undefined && isLive(member);
   }
 
   /**
@@ -226,10 +226,10 @@ export class Seeds {
 
   async #identify(address: string, timeoutMs: number): Promise<SeedProcess> {
     const signal = this.#membership.ended;
-    const limit = { clock: this.#platform.clock, timeoutMs, signal, what: address, letsProcessEnd: true };
+    const limit = { clock: this.#platform.clock, timeoutMs, signal, what: address, letsProcessExit: true };
     return {
       address,
-      name: await withLimit(limit, (limited) => this.#transport.identify(address, { signal: limited })),
+      name: await withTimeout(limit, (limited) => this.#transport.identify(address, { signal: limited })),
     };
   }
 
@@ -238,7 +238,7 @@ export class Seeds {
    * set, skips known live members.
    */
   async #search(records: readonly string[], hasJoined: boolean): Promise<SeedProcess | undefined> {
-    const living = hasJoined ? this.#membership.members().filter(isLiving) : [];
+    const living = hasJoined ? this.#membership.members().filter(isLive) : [];
     const known = new Set(living.map(({ address }) => address));
     const addresses = records.filter((address) => !known.has(address));
     while (addresses.length > MAX_RECORDS) addresses.splice(Math.floor(this.#platform.random() * addresses.length), 1);

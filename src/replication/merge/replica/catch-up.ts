@@ -55,7 +55,7 @@ export class DeltaCatchUp {
   }
 
   /** Schedules a fetch from a peer that has events that this replica lacks. */
-  fetchLacking(from: NodeId, lacking: CausalContext, now: number): void {
+  fetchMissing(from: NodeId, lacking: CausalContext, now: number): void {
     this.#early.add(from, lacking, null);
     this.#fetchDependencies(now);
   }

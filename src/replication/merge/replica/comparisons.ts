@@ -26,7 +26,7 @@ export class Comparisons {
   /** Whether any peer has reported receiving a change that this replica made since it started. */
   hasShared = false;
   /** The replica incarnations that started too recently for a peer to have garbage-collected their events. */
-  readonly young: YoungRuns;
+  readonly youngRuns: YoungRuns;
   readonly #node: MergeNode;
   readonly #catchUp: DeltaCatchUp;
   readonly #deltas: OutgoingDeltas;
@@ -34,7 +34,7 @@ export class Comparisons {
   readonly #ranges = new RangeSet();
 
   constructor(node: MergeNode, catchUp: DeltaCatchUp, deltas: OutgoingDeltas) {
-    this.young = new YoungRuns(node.state.run);
+    this.youngRuns = new YoungRuns(node.state.run);
     this.#node = node;
     this.#catchUp = catchUp;
     this.#deltas = deltas;
@@ -68,7 +68,7 @@ export class Comparisons {
       ...(answers && { answers }),
       ...(wantsReply && { wantsReply }),
     };
-    const age = this.young.has(run) && { isYoung: true as const };
+    const age = this.youngRuns.has(run) && { isYoung: true as const };
     const { members } = this;
     this.#node.send(peer, { type: 'compare', context, ranges, run, members, fetches: true, ...age, ...questionFields });
   }
@@ -82,7 +82,7 @@ export class Comparisons {
     const { context, ranges, run, members, fetches, question, answers } = message;
     const theirs = decodeContext(context);
     this.hasShared ||= state.run in theirs.vector;
-    if (run !== undefined && message.isYoung) this.young.add(from, run);
+    if (run !== undefined && message.isYoung) this.youngRuns.add(from, run);
     const lacking = store.lackingOf(theirs);
     if (run !== undefined && members === this.members && isEmpty(lacking)) {
       const answered = answers?.[0] === state.run ? answers[1] : 0;
@@ -93,7 +93,7 @@ export class Comparisons {
     if (message.wantsReply) this.begin(from);
     const missingAtPeer = without(store.context, theirs);
     if (!fetches) this.#catchUp.askLegacyPeer(from, lacking, now, false);
-    else if (!isEmpty(lacking)) this.#catchUp.fetchLacking(from, lacking, now);
+    else if (!isEmpty(lacking)) this.#catchUp.fetchMissing(from, lacking, now);
     // A peer that supports `fetch` gets an empty delta, which prompts it to fetch the events.
     if (!isEmpty(missingAtPeer))
       send(from, this.#deltas.messageOf(fetches ? emptyContext() : missingAtPeer, store.context));

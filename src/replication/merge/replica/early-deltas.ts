@@ -21,7 +21,7 @@ interface EarlyDelta {
   readonly after: CausalContext;
   /** `null` if the entry only records that the peer has the events in `after`. */
   readonly delta: Delta | null;
-  isAskedFor: boolean;
+  isRequested: boolean;
 }
 
 /** Buffers deltas that arrived before their causal dependencies. */
@@ -36,7 +36,7 @@ export class EarlyDeltas {
   add(from: NodeId, after: CausalContext, delta: Delta | null): void {
     const fits = Array.from(eventRangesOf(after)).length <= MAX_EARLY_RANGES;
     const entry = fits ? { after, delta } : { after: this.#someLackingOf(after), delta: null };
-    if (this.#waiting.push({ from, ...entry, isAskedFor: false }) > MAX_EARLY_DELTAS) this.#waiting.shift();
+    if (this.#waiting.push({ from, ...entry, isRequested: false }) > MAX_EARLY_DELTAS) this.#waiting.shift();
   }
 
   /** A bounded subset of the missing events, which is enough to trigger a fetch. */
@@ -61,8 +61,8 @@ export class EarlyDeltas {
 
   /** Returns a peer that has missing dependencies and was not asked for them yet, and marks it as asked. */
   takePeerToAsk(): NodeId | undefined {
-    const peer = this.#waiting.findLast(({ isAskedFor }) => !isAskedFor)?.from;
-    for (const early of this.#waiting) if (early.from === peer) early.isAskedFor = true;
+    const peer = this.#waiting.findLast(({ isRequested: isAskedFor }) => !isAskedFor)?.from;
+    for (const early of this.#waiting) if (early.from === peer) early.isRequested = true;
     return peer;
   }
 

@@ -105,7 +105,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   /** Publishes local changes first, so that no message mentions them before they are persisted. */
   override step(input: Input<MergeMessage, MergeCommand>, now: number): void {
     this.#publish();
-    this.#comparisons.young.tick(now);
+    this.#comparisons.youngRuns.tick(now);
     super.step(input, now);
   }
 
@@ -201,7 +201,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   #fastForward(from: NodeId, retirements: number): boolean {
     const { vector, beyond } = this.#store.context;
     const { run, isFresh } = this.#state;
-    const { young, hasShared } = this.#comparisons;
+    const { youngRuns: young, hasShared } = this.#comparisons;
     const older = Object.keys({ ...vector, ...beyond }).filter((actor) => !isFresh && !young.has(actor));
     if (older.some((actor) => actor !== run && actor !== RETIREMENTS)) {
       this.outputAtOnce({ type: 'outdated' });

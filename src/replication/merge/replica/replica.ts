@@ -1,17 +1,17 @@
-import { tell } from '../../../base/core/call-listener.js';
+import { callListeners } from '../../../base/core/call-listener.js';
 import type { QuorateError } from '../../../base/core/errors.js';
 import type { JournalRecord } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { seedRandom } from '../../../base/core/random.js';
 import type { DropReason } from '../../../base/core/transport.js';
-import { checkSignal, deferred, holdProcessUntil, withLimit, type Deferred } from '../../../base/waiting/index.js';
+import { checkSignal, deferred, holdProcessUntil, withTimeout, type Deferred } from '../../../base/waiting/index.js';
 import { decodeBlocks } from '../../../io/driver/blocks.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
 import { reporter, createWarnOnce, type Report } from '../../../base/core/report.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { MemberAddresses } from '../../../io/driver/member-addresses.js';
-import { tellFailure } from '../../../io/driver/node-events.js';
+import { emitFailure } from '../../../io/driver/node-events.js';
 import { RecordCheckpoints, recordChunks } from '../../../io/driver/record-checkpoints.js';
 import { replayGroup } from '../../../io/driver/replay-group.js';
 import { isEmpty } from '../events.js';
@@ -179,7 +179,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
         this.#flushes = [];
         this.#joinLeave.end();
       },
-      failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
+      failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError),
     });
     this.#addresses = new MemberAddresses(transport);
     this.#setPeers(options);
@@ -201,7 +201,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     const { timeoutMs = READY_MS } = options;
     if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
     const limit = { clock: this.#options.clock, timeoutMs, signal: checkSignal(options.signal) };
-    await withLimit({ ...limit, what: "the request for another replica's values", outcome: 'failed' }, (signal) =>
+    await withTimeout({ ...limit, what: "the request for another replica's values", outcome: 'failed' }, (signal) =>
       this.#joinLeave.ready(() => this.#driver.command({ type: 'join' }), signal),
     );
     this.#driver.requireOpen();
@@ -369,7 +369,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   }
 
   #report(problem: QuorateError): void {
-    tell(() => {
+    callListeners(() => {
       if (!this.emit('problem', problem)) this.#reportError(problem);
     });
   }
@@ -396,7 +396,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       case 'changed':
         this.#checkClock?.(); // a remote write may have lost to a local write with a wrong timestamp
         this.#notifyListeners();
-        tell(() => this.emit('change'));
+        callListeners(() => this.emit('change'));
     }
   }
 

@@ -45,7 +45,7 @@ export function senderChecksOf<Result>(
  */
 export function divergenceChecksOf(state: MultiPaxosState): DivergenceChecks<MultiPaxosMessage> {
   return {
-    reign: () => (state.role === 'leader' ? state.ballot!.round : 0),
+    leaderTerm: () => (state.role === 'leader' ? state.ballot!.round : 0),
     committed: () => state.chosenIndex,
     confirms: (message) => {
       if (!isCurrentReply(state, message)) return 0;

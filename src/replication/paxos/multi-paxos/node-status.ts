@@ -115,7 +115,7 @@ export function diagnosticsOf(
   const { role, peers, promises } = state;
   return {
     isMember: idsOf(membership.voters, membership.learners).includes(options.id),
-    foundersNeeded: membership.voters.length,
+    initialMembersNeeded: membership.voters.length,
     voters: idsOf(membership.voters),
     isQuorum: (ids) => quorums !== null && isQuorum(quorums.phase1, ids) && isQuorum(quorums.phase2, ids),
     silent:

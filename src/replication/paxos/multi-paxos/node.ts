@@ -3,7 +3,7 @@ import { trySend, type DropReason } from '../../../base/core/transport.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { requireJournalOwner } from '../../../io/driver/group.js';
 import { idsOf, type Member } from '../../../io/driver/members.js';
-import { tell } from '../../../io/driver/node-events.js';
+import { callListeners } from '../../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
 import { payloadBytes } from '../../consensus/entry-size.js';
 import { commitRoleOf } from '../../log/commit-notices.js';
@@ -113,7 +113,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   }
 
   /**
-   * Creates the protocol-independent host. `evidence` has the checks for diverged logs, and `standing` returns the
+   * Creates the protocol-independent host. `divergenceChecks` has the checks for diverged logs, and `diagnostics` returns the
    * diagnostics for the status.
    */
   #openHost(): Host<Result> {
@@ -139,16 +139,16 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
         answered: (message) => (message.type === 'accepted' ? roundNumber(message.ballot.round, message.round) : 0),
       },
       commitRoleOf: (message) => (message.type === 'accept' ? commitRoleOf(message) : null),
-      takeCommitNote: () => takeCommitMarker(state),
+      takeCommitMarker: () => takeCommitMarker(state),
       applied: (entries) => recordApplied(state, entries),
-      evidence: divergenceChecksOf(state),
+      divergenceChecks: divergenceChecksOf(state),
       senders: senderChecksOf(state, options),
       received: (from, message) => sampler.received(from, message),
       peerChanged: () => sampler.sendAgain(),
       currentMembers: () => membersOf(currentMembership(state).data),
       membership: () => currentMembership(state).data,
       canReach: (target, alive) => canReach(paxos, currentMembership(state).data, target, alive),
-      standing: (silentMs) =>
+      diagnostics: (silentMs) =>
         diagnosticsOf(paxos, state, options.clock.now() - silentMs, (id) => this.#transfers.bytesFetchedBy(id)),
       isNew: () => state.hasCommands === false,
       isSending: () => this.#transfers.isSending(),
@@ -273,7 +273,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     if (message.type !== 'promised' && (message.type !== 'accept' || message.entries.length === 0)) return;
     const entries = message.type === 'accept' ? message.entries : message.votes.map(({ entry }) => entry);
     if (reason === 'too-large') this.#host.messageLimits.refused(peer, entries);
-    this.#host.messageLimits.tell(peer);
+    this.#host.messageLimits.submitLimits(peer);
   }
 
   /** Passes a new membership to the address list, the divergence detector (`witness`) and the listeners. */
@@ -281,9 +281,9 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     const members = membersOf(membership);
     this.#host.addresses.add(members);
     this.#host.addresses.keep(idsOf(members));
-    this.#host.witness.keep(idsOf(members));
+    this.#host.divergenceDetector.keep(idsOf(members));
     this.#announcer.votersChanged(membership.voters);
-    tell(() => this.emit('members', membership));
+    callListeners(() => this.emit('members', membership));
   }
 
   /** Stores a snapshot as a checkpoint. If commands are large, keeps fewer of the entries that the snapshot covers. */
@@ -318,8 +318,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   }
 
   #emitRole({ role, ballot, leader }: MultiPaxosOutput & { type: 'role' }): void {
-    tell(() => this.emit('role', { role, ballot, leader }));
-    if (this.#host.noteLeader(leader)) tell(() => this.emit('leader', leader));
+    callListeners(() => this.emit('role', { role, ballot, leader }));
+    if (this.#host.updateLeader(leader)) callListeners(() => this.emit('leader', leader));
   }
 }
 

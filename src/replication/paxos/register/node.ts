@@ -10,7 +10,7 @@ import { resolveSizeOption, maxPayloadBytes } from '../../../io/driver/group.js'
 import { setAddresses } from '../../../io/driver/member-addresses.js';
 import { MemberListCheck } from '../../../io/driver/member-list-check.js';
 import type { Member } from '../../../io/driver/members.js';
-import { tell, tellFailure } from '../../../io/driver/node-events.js';
+import { callListeners, emitFailure } from '../../../io/driver/node-events.js';
 import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../../io/driver/node-options.js';
 import { RecordCheckpoints } from '../../../io/driver/record-checkpoints.js';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
@@ -224,7 +224,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
       deliver: (output) => this.#deliver(output),
       peerChanged: () => this.#submitLimits(),
       ended: (reason) => this.#handleClosed(reason),
-      failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
+      failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError),
     });
     this.#submitLimits();
   }
@@ -341,7 +341,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   }
 
   #deliver(output: RegisterOutput): void {
-    if (output.type === 'admitted') return tell(() => this.emit('admitted'));
+    if (output.type === 'admitted') return callListeners(() => this.emit('admitted'));
     const call = this.#calls.take(output.id);
     if (output.type === 'done') call?.resolve(copyOf(output.value));
     else call?.reject(callError(call.type, output, this.#options.registers, this.#state.limits));

@@ -12,7 +12,7 @@ import { maxPayloadBytes, newIdentity, requireJournalOwner } from '../../../io/d
 import { setAddresses } from '../../../io/driver/member-addresses.js';
 import { MemberListCheck } from '../../../io/driver/member-list-check.js';
 import type { Member } from '../../../io/driver/members.js';
-import { tell, tellFailure } from '../../../io/driver/node-events.js';
+import { callListeners, emitFailure } from '../../../io/driver/node-events.js';
 import {
   checkReporting,
   resolveNodeOptions as resolveCommon,
@@ -179,7 +179,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
       store: (writes) => journal.append(writes.map((record) => encodeRecord(group, record))),
       deliver: (output) => this.#deliver(output),
       ended: (reason) => this.#handleClosed(reason),
-      failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
+      failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError),
     });
   }
 
@@ -290,7 +290,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     const value = copyBytes(output.value);
     this.#chosen = value;
     for (const call of [...this.#proposals.takeAll(), ...this.#learners]) call.resolve(value);
-    tell(() => this.emit('chosen', value));
+    callListeners(() => this.emit('chosen', value));
   }
 
   #handleDenied(by: NodeId): void {
@@ -298,7 +298,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     const neverTried = this.#state.attempts === 0;
     this.#proposals.rejectAll(this.#journalLostError(by, neverTried ? 'failed' : 'unknown'));
     const report = reporter(this.#options, 'a Paxos node does not take part');
-    tell(() => this.emit('denied', by) || report(this.#journalLostError(by, 'failed')));
+    callListeners(() => this.emit('denied', by) || report(this.#journalLostError(by, 'failed')));
   }
 
   #journalLostError(by: NodeId, outcome: Outcome): QuorateError {

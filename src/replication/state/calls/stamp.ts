@@ -10,7 +10,7 @@ const STAMP_BYTES = 7;
 const MAX_TIME_MS = 2 ** 48 - 1;
 
 /** Prefixes a command with its timestamp. */
-export function stamped(command: Uint8Array, timeMs: number): Uint8Array {
+export function withTimestamp(command: Uint8Array, timeMs: number): Uint8Array {
   const bytes = allocateBytes(STAMP_BYTES + command.length);
   const time = Math.min(Math.max(Math.floor(timeMs), 0), MAX_TIME_MS);
   const [high, low] = [Math.floor(time / 2 ** 32), time >>> 0];

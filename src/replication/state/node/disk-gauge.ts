@@ -1,5 +1,5 @@
 import { statfsSync } from 'node:fs';
-import { seePage } from '../../log/log-errors.js';
+import { seeRecoveryGuide } from '../../log/log-errors.js';
 import { internalsOf, type DiskUsage } from '../../log/node-internals.js';
 import { capacityOf, NEARLY_FULL } from '../capacity.js';
 
@@ -12,7 +12,7 @@ const AMPLE_BYTES = 5 * 1024 ** 3;
 /** Adds the disk that holds a member's directory to the resources whose capacity the member monitors. */
 export function addDiskGauge(replica: { readonly node: object }, directory: string): void {
   const internals = internalsOf(replica.node);
-  const remedy = `enlarge the volume or free space on it, for example with quorate stream trim ${seePage('full-disk')}`;
+  const remedy = `enlarge the volume or free space on it, for example with quorate stream trim ${seeRecoveryGuide('full-disk')}`;
   internals.measureDisk = () => measure(directory);
   capacityOf(replica).add(() => {
     const disk = measure(directory);

@@ -11,7 +11,7 @@ import { warn, type LogOptions, type Report } from '../../../base/core/report.js
 import type { Transport } from '../../../base/core/transport.js';
 import type { AddressRedirect } from '../../../io/driver/member-addresses.js';
 import type { Member } from '../../../io/driver/members.js';
-import { seePage } from '../../log/log-errors.js';
+import { seeRecoveryGuide } from '../../log/log-errors.js';
 import type { ClusterCalls } from '../cluster/calls.js';
 import { every } from '../every.js';
 import type { ReplicaNode } from '../replica.js';
@@ -99,7 +99,7 @@ function findOriginalMembers(options: AddressOptions, stored: readonly Member[])
   const effect = isIsolated
     ? 'if those are other servers, it dials only the addresses in members'
     : 'it dials the addresses in the log';
-  const remedy = `if the directory was moved or copied, list all members and set moved ${seePage('new-addresses')}`;
+  const remedy = `if the directory was moved or copied, list all members and set moved ${seeRecoveryGuide('new-addresses')}`;
   warn(options, 'invalid-option', `${found}; ${effect}; ${remedy}`);
   return isIsolated ? stored : [];
 }

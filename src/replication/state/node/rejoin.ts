@@ -4,7 +4,7 @@ import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/co
 import type { Journal } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { warn, type LogOptions, type Report } from '../../../base/core/report.js';
-import { pause, withLimit } from '../../../base/waiting/index.js';
+import { sleep, withTimeout } from '../../../base/waiting/index.js';
 import type { FileJournal } from '../../../io/storage/file/file-journal.js';
 import { buildReport, withFrozenJournal } from '../../../io/storage/file/inspect.js';
 import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
@@ -96,7 +96,7 @@ async function waitUntilDown({ id, cluster, clock }: RejoiningMember): Promise<b
       const found = `member ${id} is still running at ${former.address ?? 'an unknown address'}`;
       throw new QuorateError('member-running', `${found}; stop it before another process rejoins as ${id}`);
     }
-    await pause(clock, POLL_MS);
+    await sleep(clock, POLL_MS);
   }
 }
 
@@ -145,7 +145,7 @@ export function readyAsVoter(
     const limit = { clock, signal, timeoutMs: Math.max(0, begunAt + timeoutMs - clock.now()), what: 'the leader' };
     try {
       // The second `ready` waits until this member has applied the change.
-      await withLimit(limit, (end) => regained.then(() => ready({ signal: end, timeoutMs: Infinity })));
+      await withTimeout(limit, (end) => regained.then(() => ready({ signal: end, timeoutMs: Infinity })));
     } catch (error) {
       if (signal?.aborted === true || !(error instanceof TimeoutError)) throw error;
       warn(rejoining, 'not-ready', `${id} serves calls, but does not vote yet; stop no other member until it does`);

@@ -92,11 +92,16 @@ export async function findPod(options: StatefulSetOptions, host = currentEnviron
   const set: PodSet = {
     name,
     port: checkNumber('statefulSet.port', options.port ?? 4100, { min: 1, max: 65_535 }),
-    founders: checkNumber('statefulSet.founders', options.founders ?? 3, { min: 1, max: MAX_INITIAL_MEMBERS }),
+    initialMemberCount: checkNumber('statefulSet.founders', options.founders ?? 3, {
+      min: 1,
+      max: MAX_INITIAL_MEMBERS,
+    }),
     removeAfterMs: checkNumber('statefulSet.removeAfterMs', options.removeAfterMs ?? 5000, { min: 1 }),
     domain: await domainOf(options, name, host),
   };
-  const members = Object.fromEntries([...firstPods(set, set.founders), id].map((pod) => [pod, addressOf(set, pod)]));
+  const members = Object.fromEntries(
+    [...firstPods(set, set.initialMemberCount), id].map((pod) => [pod, addressOf(set, pod)]),
+  );
   return { set, id, members, listen: { host: POD_IP || '0.0.0.0', port: set.port } };
 }
 

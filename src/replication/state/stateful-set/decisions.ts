@@ -6,7 +6,7 @@ import { clusterOf, type InitialVolumes, type Volume } from './volume.js';
 
 /*
  * The decisions of a StatefulSet pod, as pure functions of its view. Design decision 26 gives the reasons.
- * `set.founders` is the number of initial members. A volume's `founding` lists the volume ids with which its cluster
+ * A volume's `founding` lists the volume ids with which its cluster
  * was bootstrapped, and is `null` while the volume is blank.
  */
 
@@ -35,7 +35,7 @@ export function planBootstrap({ set, id, volume, others }: PodView): InitialVolu
   if (ordinalOf(set, id) !== 0) return null;
   if ([volume, ...others.map((pod) => pod.volume)].some(({ founding: initialVolumes }) => initialVolumes !== null))
     return null;
-  const volumes = firstPods(set, set.founders).map((member) =>
+  const volumes = firstPods(set, set.initialMemberCount).map((member) =>
     member === id ? volume.id : others.find((pod) => pod.id === member && pod.isUp)?.volume.id,
   );
   return volumes.every((volumeId) => volumeId !== undefined) ? volumes : null;

@@ -3,7 +3,7 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { reporter, warn, type Report, type ReportOptions } from '../../../base/core/report.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
-import { pauseInBackground, WakeablePause, withLimit } from '../../../base/waiting/index.js';
+import { sleepInBackground, WakeablePause, withTimeout } from '../../../base/waiting/index.js';
 import { setRedirect } from '../../../io/driver/member-addresses.js';
 import { inOrder } from '../../../io/driver/members.js';
 import { isSameDomain } from '../../../io/transport/stream/hello.js';
@@ -23,7 +23,7 @@ import { GatedTransport } from './gated-transport.js';
 import { parsePodMessage, type Hello, type Welcome } from './messages.js';
 import { hasRole, podProblems, otherClusterProblem } from './problems.js';
 import { addressOf, firstPods, isInitialMember, ordinalOf, withinDomain, type PodSet } from './set.js';
-import { applyMembershipStep, isRoutine, type PodNode } from './steps.js';
+import { applyMembershipStep, isExpectedError, type PodNode } from './steps.js';
 import { clusterOf, reconcileVolume, type InitialVolumes, type Volume, type VolumeStore } from './volume.js';
 
 /** Options of {@link openPod}. */
@@ -201,7 +201,7 @@ class Pod implements MembershipManager {
     const { addresses, leader } = this.#node.status();
     const isFirst = view.volume.founding === null && ordinalOf(set, view.id) === 0;
     const leaders = leader === null ? view.others.flatMap((pod) => (pod.isUp ? (pod.leader ?? []) : [])) : [];
-    const wanted = [...leaders, ...(isFirst ? firstPods(set, 2 * set.founders) : [])];
+    const wanted = [...leaders, ...(isFirst ? firstPods(set, 2 * set.initialMemberCount) : [])];
     for (const id of new Set([...wanted, ...transport.status().peers.map((peer) => peer.id)])) {
       if (ordinalOf(set, id) === null || isInitialMember(set, id) || Object.hasOwn(addresses, id)) continue;
       transport.setAddress(id, wanted.includes(id) ? addressOf(set, id) : null);
@@ -242,7 +242,7 @@ class Pod implements MembershipManager {
     this.#node.found(inOrder(firstPods(set, initialVolumes.length).map((id) => ({ id, address: addressOf(set, id) }))));
     while (this.#node.status().storedIndex === 0) {
       if (signal.aborted || this.#node.status().failed !== null) return false;
-      await pauseInBackground(clock, electionTimeoutMs / 100, signal);
+      await sleepInBackground(clock, electionTimeoutMs / 100, signal);
     }
     return true;
   }
@@ -257,11 +257,11 @@ class Pod implements MembershipManager {
     const wasMember = Object.hasOwn(this.#node.status().addresses, step.id);
     const limit = { clock, timeoutMs: STEP_TIMEOUT * electionTimeoutMs, signal: this.#end.signal };
     try {
-      await withLimit({ ...limit, what: `the membership change for ${step.id}` }, (end) =>
+      await withTimeout({ ...limit, what: `the membership change for ${step.id}` }, (end) =>
         applyMembershipStep(step, this.#node, set, end),
       );
     } catch (error) {
-      if (!this.#end.signal.aborted && !isRoutine(error)) this.#report(error);
+      if (!this.#end.signal.aborted && !isExpectedError(error)) this.#report(error);
       return;
     }
     if (step.type !== 'welcome' || !this.#leadsIn(term)) return;

@@ -4,14 +4,14 @@
  */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { PeerStatus } from '../../../base/core/transport.js';
-import { seePage } from '../../log/log-errors.js';
+import { seeRecoveryGuide } from '../../log/log-errors.js';
 import type { MemberProblem } from '../../log/problems.js';
 import { isNewcomer, isFromOtherCluster, type PodView } from './decisions.js';
 import { firstPods, shouldVote } from './set.js';
 
 const GUIDE = '(see docs/guide/stateful-set.md)';
 const AUTOMATIC = 'wait: the leader does this automatically';
-const NO_LEADER = `wait for the other pods; if most volumes are lost, restore from one that is left ${seePage('lost-majority')}`;
+const NO_LEADER = `wait for the other pods; if most volumes are lost, restore from one that is left ${seeRecoveryGuide('lost-majority')}`;
 const NO_DNS_NAME = `wait until the pod runs and DNS has its name; its headless Service needs publishNotReadyAddresses: true ${GUIDE}`;
 const NOT_UP = `a new cluster begins once all founders run; that needs podManagementPolicy: Parallel, and publishNotReadyAddresses: true on the headless Service ${GUIDE}`;
 
@@ -71,7 +71,7 @@ function joiningProblem({ id, others }: PodView, { membership, leader }: NodeVie
 }
 
 function blankVolumeProblems({ set, id, others }: PodView, { peers }: NodeView): MemberProblem[] {
-  const missing = firstPods(set, set.founders).filter(
+  const missing = firstPods(set, set.initialMemberCount).filter(
     (founder) => founder !== id && !others.some((pod) => pod.id === founder && pod.isUp),
   );
   const unreachable = missing.map((member) =>

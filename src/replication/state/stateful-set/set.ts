@@ -9,7 +9,7 @@ export interface PodSet {
   readonly domain: string;
   readonly port: number;
   /** The number of initial members. */
-  readonly founders: number;
+  readonly initialMemberCount: number;
   /** How long a pod that is not an initial member may be silent before it is removed, in milliseconds. */
   readonly removeAfterMs: number;
 }
@@ -51,7 +51,7 @@ export function withinDomain(set: PodSet, stored: readonly Member[]): readonly M
 
 /** Whether a pod is an initial member. Scaling down never stops these. */
 export function isInitialMember(set: PodSet, id: NodeId): boolean {
-  return (ordinalOf(set, id) ?? Infinity) < set.founders;
+  return (ordinalOf(set, id) ?? Infinity) < set.initialMemberCount;
 }
 
 /**
@@ -59,5 +59,5 @@ export function isInitialMember(set: PodSet, id: NodeId): boolean {
  * at once.
  */
 export function shouldVote(set: PodSet, id: NodeId): boolean {
-  return (ordinalOf(set, id) ?? Infinity) < 2 * set.founders - 1;
+  return (ordinalOf(set, id) ?? Infinity) < 2 * set.initialMemberCount - 1;
 }

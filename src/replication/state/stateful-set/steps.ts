@@ -37,6 +37,6 @@ const ROUTINE_CODES =
   'not-leader proposal-lost transferring change-in-progress no-live-majority timeout closed node-failed';
 
 /** Whether a step's failure needs no report. If its cause persists, it appears among the pod's problems. */
-export function isRoutine(error: unknown): boolean {
+export function isExpectedError(error: unknown): boolean {
   return isQuorateError(error) && ROUTINE_CODES.split(' ').includes(error.code);
 }

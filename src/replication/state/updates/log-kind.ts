@@ -28,7 +28,7 @@ export class LogKind {
       chain === null &&
       !this.wantsCalls &&
       programs.refusalOf(UPDATES) === null &&
-      !this.#peers.anyLacks('state-updates')
+      !this.#peers.anyLacksFeature('state-updates')
     );
   }
 

@@ -131,7 +131,7 @@ export class Watches {
     const ask = (): Promise<WatchAnswer> => this.#ask(request, signal);
     if (request.digest === null) return withRetries(name, ask, signal);
     let failingSince: number | undefined;
-    return retryTemporary({ ...BACKOFF, clock, random, signal, news: routeChanged }, ask, (error) => {
+    return retryTemporary({ ...BACKOFF, clock, random, signal, retrySignal: routeChanged }, ask, (error) => {
       if (!isQuorateError(error) || !isWorthRepeating(error)) return false;
       const now = clock.now();
       if (now - Math.max((failingSince ??= now), this.#quietSince) < callTimeoutMs) return true;

@@ -3,7 +3,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.js';
 import { localBounds, type Database } from '../../../io/sql/database.js';
-import { faultOf } from '../../../io/sql/errors.js';
+import { classifySqlError } from '../../../io/sql/errors.js';
 import { findInPostgres, qualifierIn } from '../../../io/sql/locate.js';
 import { setsUpConnections } from '../../../io/sql/pools.js';
 import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
@@ -85,11 +85,11 @@ export async function prepareLayout(database: Database, naming: TableNaming, log
     // store concurrently.
     const choose = async (query: Query): Promise<void> => {
       await query(`SELECT ${SET_IDLE_TIMEOUT}, pg_advisory_xact_lock(hashtext('quorate app'))`);
-      const { store, home } = await scanSchemas(database, query, naming);
+      const { store, mainSchema: home } = await scanSchemas(database, query, naming);
       if (store === undefined) await createStore(query, home, naming);
     };
     await database.transaction(choose, localBounds('BEGIN ISOLATION LEVEL READ COMMITTED')).catch((error: unknown) => {
-      if (faultOf(error) !== 'duplicate') throw error; // another opener was faster
+      if (classifySqlError(error) !== 'duplicate') throw error; // another opener was faster
     });
     result = await scan();
   }
@@ -101,13 +101,13 @@ export async function prepareLayout(database: Database, naming: TableNaming, log
 /** The schema of an app, or the one that it would be created in. It changes nothing. */
 export async function findSchema(database: Database, query: Query, naming: TableNaming): Promise<string | undefined> {
   if (database.dialect === 'sqlite') return undefined;
-  if (database.dialect === 'postgres') return (await scanSchemas(database, query, naming)).home.name;
+  if (database.dialect === 'postgres') return (await scanSchemas(database, query, naming)).mainSchema.name;
   return naming.schema ?? textOrNull((await query('SELECT DATABASE() AS name'))[0]?.['name']) ?? undefined;
 }
 
 interface SchemaScan {
   /** The app's main schema, which holds its job tables. */
-  readonly home: Schema;
+  readonly mainSchema: Schema;
   readonly schemaOf: (part: AppPartName) => Schema;
   /** Whether the app's store is in plain tables or in its own schema; `undefined` if it does not exist yet. */
   readonly store: 'tables' | 'schema' | undefined;
@@ -149,7 +149,7 @@ async function scanSchemas(
   // A new app takes over a store of `connectPostgres`, unless that belongs to another app.
   const usesSchema = storeSchema !== undefined && (hasApp(home) || others.every((each) => hasPart(each, 'store')));
   const store = hasPart(schemaOf('store'), 'store') ? 'tables' : usesSchema ? 'schema' : undefined;
-  return { home, schemaOf, store, others, shadowed: others.find((each) => each === shadowed) };
+  return { mainSchema: home, schemaOf, store, others, shadowed: others.find((each) => each === shadowed) };
 }
 
 /**
@@ -172,7 +172,7 @@ async function createStore(query: Query, home: Schema, { prefix = 'quorate', isU
   await query(storeSchemaOf('postgres', qualifierIn('postgres', home.name) + tablesOf(prefix).store)[0]!);
 }
 
-function problemOf({ home, store, others, shadowed }: SchemaScan, naming: TableNaming): string | undefined {
+function problemOf({ mainSchema: home, store, others, shadowed }: SchemaScan, naming: TableNaming): string | undefined {
   const guide = 'docs/guide/engines/app-sql.md';
   if (shadowed !== undefined && hasApp(home))
     return `this app has tables in two schemas: it uses those in ${home.name}, and does not see the jobs, records and sagas in ${shadowed.name}; follow "Recover a split app" in ${guide}`;

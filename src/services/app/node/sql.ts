@@ -1,5 +1,5 @@
 import { checkNumber, pickOptions } from '../../../base/core/options.js';
-import { withLimit } from '../../../base/waiting/index.js';
+import { withTimeout } from '../../../base/waiting/index.js';
 import { borrowConnections, engineError, type Connections } from '../../../io/sql/table-access.js';
 import type { Database } from '../../../io/sql/database.js';
 import { prepareTables } from '../../../io/sql/format.js';
@@ -68,7 +68,7 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
   const engineOptions = pickOptions(options, LINK_KEYS);
   const storeOptions = pickOptions(options, `${COMMON_KEYS} callTimeoutMs pollMs`);
   const limit = { clock: database.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'the database' };
-  return withLimit(limit, async () => {
+  return withTimeout(limit, async () => {
     const { schemaOf, hasStoreSchema } = await prepareLayout(database, naming, options);
     const poolFor = (part: AppPartName): Connections => ({ ...pool, schema: schemaOf(part), log: options.log });
     const tableOf = (part: AppPartName): string => qualifierIn(database.dialect, schemaOf(part)) + tables[part];

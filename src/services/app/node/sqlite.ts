@@ -5,7 +5,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { missingPackageError } from '../../../base/core/optional-package.js';
 import { pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { pause, soon } from '../../../base/waiting/index.js';
+import { sleep, soon } from '../../../base/waiting/index.js';
 import { borrowConnections } from '../../../io/sql/table-access.js';
 import { type Database, type SqlConnection } from '../../../io/sql/database.js';
 import { sqliteDatabase, type SqliteHandle } from '../../../io/sql/drivers.js';
@@ -125,7 +125,7 @@ export function betweenUserStatements(database: Database): Database {
       const isClosed = (handle['isOpen'] ?? handle['open']) === false;
       if (isClosed || (handle['inTransaction'] ?? handle['isTransaction']) !== true) return connection;
       connection.release(false);
-      await pause(database.clock, POLL_MS);
+      await sleep(database.clock, POLL_MS);
     }
     throw new Error(
       'a transaction has been open on its handle for seconds; inside one, pass its query to calls of the app',

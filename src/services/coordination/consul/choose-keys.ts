@@ -1,6 +1,6 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { unlessRefused } from '../../../io/client/errors.js';
+import { nullOnError } from '../../../io/client/errors.js';
 import type { ConsulClient } from './client.js';
 import { isLiteral, KeyCodec } from './keys.js';
 
@@ -26,7 +26,7 @@ const [NONE, READ, WRITE] = [0, 1, 2];
 async function probePermission(client: ConsulClient, keys: KeyCodec): Promise<number> {
   // Tests write access without side effects: no key has the index 0, so this conditional delete never matches.
   const deletion = client.transact([{ KV: { Verb: 'delete-cas', Key: keys.encode('quorate'), Index: 0 } }]);
-  if ((await unlessRefused('unauthorized', deletion)) !== null) return WRITE;
+  if ((await nullOnError('unauthorized', deletion)) !== null) return WRITE;
   const read = client.ask({ path: `kv/${keys.path('quorate')}`, accept: 404, decode: () => READ });
-  return (await unlessRefused('unauthorized', read)) ?? NONE;
+  return (await nullOnError('unauthorized', read)) ?? NONE;
 }

@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemRandom } from '../../../base/core/system.js';
-import { isRefusal, unlessRefused } from '../../../io/client/errors.js';
+import { isRefusal, nullOnError } from '../../../io/client/errors.js';
 import type { EngineSession } from '../engine.js';
 import type { ConsulClient, ConsulSettings } from './client.js';
 
@@ -60,8 +60,8 @@ export class ConsulSessions {
         decode: (answer) => encodeURIComponent((answer as { readonly ID: string }).ID),
       });
     const id =
-      (await unlessRefused('unauthorized', this.#createOnNode(create, signal))) ?? (await this.#createOnAgent(create));
-    this.cluster = (await unlessRefused('unauthorized', this.#readCluster(signal))) ?? undefined;
+      (await nullOnError('unauthorized', this.#createOnNode(create, signal))) ?? (await this.#createOnAgent(create));
+    this.cluster = (await nullOnError('unauthorized', this.#readCluster(signal))) ?? undefined;
     const renew = (renewSignal: AbortSignal): Promise<boolean> => {
       const decode = (_: unknown, { status }: Response): boolean => status === 200;
       return client.ask({

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { deferred, pauseInBackground, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
+import { deferred, sleepInBackground, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
 import type { Entry } from '../entry.js';
 import type { Listing } from '../store.js';
 import { MAX_WAIT_MS } from './client.js';
@@ -93,9 +93,9 @@ export class ChangeWaiter {
   async #pollAll(): Promise<void> {
     this.#isPolling = true;
     while (this.#polled.size > 0) {
-      await pauseInBackground(this.#clock, ROUND_DELAY_MS);
+      await sleepInBackground(this.#clock, ROUND_DELAY_MS);
       for (const round = [...this.#polled]; round.length > 0;) {
-        await pauseInBackground(this.#clock, REQUEST_DELAY_MS);
+        await sleepInBackground(this.#clock, REQUEST_DELAY_MS);
         await this.#pollBatch(round.splice(0, MAX_OPERATIONS).filter((wait) => this.#polled.has(wait)));
       }
     }

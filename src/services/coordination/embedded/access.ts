@@ -3,7 +3,7 @@ import { isTemporary } from '../../../base/core/error-meaning.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { pickOptions } from '../../../base/core/options.js';
 import { systemRandom } from '../../../base/core/system.js';
-import { unlessRefused } from '../../../io/client/errors.js';
+import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CallSettings } from '../../../replication/state/caller.js';
 import type { WithRouteSignal, WithPayloadLimit } from '../../../replication/state/client.js';
@@ -56,7 +56,7 @@ export function createLeaseGranter(client: Pick<StoreAccess, 'with'>, random = s
   return async (ttlMs, signal) => {
     lastId ??= Math.floor((1 + random()) * 2 ** 48);
     for (;;) {
-      const id = await unlessRefused('lease-exists', client.with({ signal }).grant(ttlMs, String(++lastId)));
+      const id = await nullOnError('lease-exists', client.with({ signal }).grant(ttlMs, String(++lastId)));
       if (id !== null) return id;
     }
   };
@@ -68,7 +68,7 @@ const accesses = new WeakMap<CoordinationStore, StoreAccess>();
 export function createEmbeddedStore(access: StoreAccess, options: StoreOptions = {}): CoordinationStore {
   const store = createStore(new EmbeddedEngine(access), pickOptions(options, STORE_KEYS));
   accesses.set(store, access);
-  setRouteSignal(store, access.news);
+  setRouteSignal(store, access.retrySignal);
   return store;
 }
 

@@ -25,7 +25,7 @@ export class ClientUrls {
   /**
    * A URL getter for each server of this member. They are functions because a joining member learns its address later.
    */
-  readonly own = new Set<() => string | undefined>();
+  readonly localUrls = new Set<() => string | undefined>();
   readonly #peers: Pick<Peers, 'others' | 'ask'>;
   #cache: UrlsByMember = new Map();
   #inFlight: Promise<UrlsByMember> | undefined;

@@ -53,7 +53,7 @@ export function toStoreClient(
   const access: StoreAccess = {
     roomBytes,
     clock: checkClock(clock),
-    news: (client as WithRouteSignal).news,
+    retrySignal: (client as WithRouteSignal).retrySignal,
     with: (settings) => client.with(settings),
     watch: (watch, signal) => {
       const settings = { timeoutMs: WATCH_MS + GRACE_MS, signal, idempotent: true };

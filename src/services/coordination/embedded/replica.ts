@@ -1,7 +1,7 @@
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.js';
 import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
-import { withLimit } from '../../../base/waiting/index.js';
+import { withTimeout } from '../../../base/waiting/index.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { capacityOf } from '../../../replication/state/capacity.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
@@ -170,7 +170,7 @@ export async function serveStore<Node extends ReplicaNode>(
   const storeService = (service = new StoreService(replica, { clock, random, report, limit }));
   const access: StoreAccess = {
     clock,
-    news: (replica as WithRouteSignal).news,
+    retrySignal: (replica as WithRouteSignal).retrySignal,
     with: (settings) => replica.with(settings),
     watch: (request, signal) => storeService.watch(request, signal),
     rowsBefore: (after, last) => replica.local.rowsBefore(after, last),
@@ -180,7 +180,7 @@ export async function serveStore<Node extends ReplicaNode>(
     left: (left) => replica.ask({ left }, { idempotent: true }) as Promise<readonly number[]>,
     revoke: (id) => {
       const limit = { clock, timeoutMs: REVOKE_TIMEOUT_MS, what: 'the request to end a session' };
-      return withLimit(limit, (signal) => replica.with({ signal }).revoke(id));
+      return withTimeout(limit, (signal) => replica.with({ signal }).revoke(id));
     },
     status: (signal) => replica.ask('status', { signal, idempotent: true }) as Promise<StoreStatus>,
     async close() {

@@ -1,8 +1,8 @@
 import { MalformedError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Report } from '../../../base/core/report.js';
-import { unlessRefused } from '../../../io/client/errors.js';
-import { isRoutine } from '../../../io/driver/node-events.js';
+import { nullOnError } from '../../../io/client/errors.js';
+import { isExpectedError } from '../../../io/driver/node-events.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import type { Usage } from '../../../replication/state/capacity.js';
 import { clusterStatusOf, type MemberStatus } from '../../../replication/state/cluster/status.js';
@@ -121,7 +121,7 @@ export class StoreService {
 
   /** Validates and answers a {@link StoreRequest}. */
   answer(body: unknown, signal?: AbortSignal): Promise<WatchAnswer | number[]> | StoreStatus | string[] {
-    if (body === CLIENT_URLS) return [...this.clientUrls.own].flatMap((urlOf) => urlOf() ?? []);
+    if (body === CLIENT_URLS) return [...this.clientUrls.localUrls].flatMap((urlOf) => urlOf() ?? []);
     const request = parse(body);
     if (request === 'status') return this.#status();
     if ('renew' in request) return this.#leaseKeeper.renew(request.renew);
@@ -153,12 +153,12 @@ export class StoreService {
     const revision = local.excess(budgetBytes);
     if (revision === null) return;
     this.#isCompacting = true;
-    const compacting = Promise.resolve().then(() => unlessRefused('compacted', this.#maintenance.compact(revision)));
+    const compacting = Promise.resolve().then(() => nullOnError('compacted', this.#maintenance.compact(revision)));
     compacting.then(
       () => ((this.#isCompacting = false), this.#compact()),
       (error: unknown) => {
         this.#isCompacting = false; // the next write tries again
-        if (!isRoutine(error)) this.#report(error);
+        if (!isExpectedError(error)) this.#report(error);
       },
     );
   }

@@ -1,5 +1,5 @@
 import { OverloadedError, QuorateError } from '../../../base/core/errors.js';
-import { withLimit } from '../../../base/waiting/index.js';
+import { withTimeout } from '../../../base/waiting/index.js';
 import { accessOf, type StoreAccess, type StoreCalls } from '../embedded/access.js';
 import { lanesBySize, TINY_BYTES } from '../embedded/lanes.js';
 import { FIRST_REVISION } from '../embedded/rows.js';
@@ -26,7 +26,7 @@ const LANE_TIMEOUT_MS = 30_000;
 /** Lets a call reserve server memory for a large response. */
 export interface ResponseQuota {
   /** Reserves memory. Returns a promise if the caller must wait for it. */
-  roomFor(bytes: number): Promise<void> | undefined;
+  reserveMemory(bytes: number): Promise<void> | undefined;
 }
 
 /** The methods of {@link EtcdCalls} that accept one request and return one response. */
@@ -89,7 +89,9 @@ export class EtcdCalls {
       timeoutMs: LANE_TIMEOUT_MS,
       what: 'a large request',
     };
-    return withLimit({ ...limit, outcome: 'failed', awaitsAction: true }, (signal) => lane.run(bytes, answer, signal));
+    return withTimeout({ ...limit, outcome: 'failed', awaitsAction: true }, (signal) =>
+      lane.run(bytes, answer, signal),
+    );
   }
 
   async range(fields: Fields, signal?: AbortSignal, quota?: ResponseQuota): Promise<EtcdResponse> {
@@ -98,8 +100,8 @@ export class EtcdCalls {
     const result = await readThrottled(request, {
       calls,
       localCalls: this.#access.rowsBefore && this.#local,
-      turn: () => this.feed.turn().then(() => signal?.throwIfAborted()),
-      roomFor: (bytes) => quota?.roomFor(bytes),
+      yieldTurn: () => this.feed.yieldTurn().then(() => signal?.throwIfAborted()),
+      reserveMemory: (bytes) => quota?.reserveMemory(bytes),
     });
     return fromRange(result, result.revision);
   }

@@ -68,7 +68,7 @@ export function jsonGateway(parts: GatewayParts, memory = new MessageMemory(part
     if (request.method !== 'POST') return Response.json({ error: 'Method Not Allowed', code: 12 }, { status: 501 });
     if (method === undefined) return notFound('POST', path, byPath.keys());
     const call = new JsonCall(request, memory, parts.calls.feed.clock);
-    const caller = { host: hostOf(request), signal: request.signal, isAnonymous, room: call };
+    const caller = { host: hostOf(request), signal: request.signal, isAnonymous, quota: call };
     return call.serve(isAnonymous ? MAX_ANONYMOUS_BYTES : MAX_BODY_BYTES, (body) =>
       parts.calls.runInLane(body.length, request, () => answerPost(parts, method, body, caller)),
     );
@@ -81,9 +81,9 @@ async function answerPost(
   parts: GatewayParts,
   { answer }: Method,
   body: Uint8Array,
-  caller: Required<Omit<Caller, 'mayNameOther'>> & { readonly room: JsonCall },
+  caller: Required<Omit<Caller, 'mayBePeerHost'>> & { readonly quota: JsonCall },
 ): Promise<Response> {
-  const { room: call, signal } = caller;
+  const { quota: call, signal } = caller;
   const objects = parseObjects(decoder.decode(body));
   if (answer === 'keepAlive') {
     const lines = (await parts.calls.keepAlive(objects, signal)).map((result) => ({ result }));

@@ -33,7 +33,7 @@ export class JsonCall {
   async serve(maxBytes: number, answer: (body: Uint8Array) => Promise<Response>): Promise<Response> {
     const request = this.#request;
     const quota = new InputQuota(this.#memory, this, (error) => input.fail(error));
-    const limits = { maxBytes, remedy: 'send less at once', room: quota };
+    const limits = { maxBytes, remedy: 'send less at once', quota };
     const input: BodyMessages = new BodyMessages(request.body, wholeBody(request, limits), limits);
     const unwatch = onAbort(request.signal, () => {
       input.fail(request.signal.reason);
@@ -49,7 +49,7 @@ export class JsonCall {
   }
 
   /** Reserves memory for a response. Returns a promise if the caller must wait for it. */
-  roomFor(bytes: number): Promise<void> | undefined {
+  reserveMemory(bytes: number): Promise<void> | undefined {
     return this.#memory.sending.reserve(this, bytes);
   }
 
@@ -67,7 +67,7 @@ export class JsonCall {
     const bytes = sizeOf(objects);
     if (bytes <= SMALL_BYTES)
       return new Response(objects.map((object) => JSON.stringify(toJson(object)) + end).join(''), { headers: HEADERS });
-    if (!sending.mayOverdraw(this)) throw buffersFullError('the answer to a call that took effect was dropped');
+    if (!sending.mayExceed(this)) throw buffersFullError('the answer to a call that took effect was dropped');
     sending.take(this, bytes);
     return this.#stream(() => this.#chunks(objects, end));
   }
@@ -105,7 +105,7 @@ export class JsonCall {
     for await (const answer of answers) {
       const bytes = sizeOf(answer);
       signal.throwIfAborted();
-      if (bytes > SMALL_BYTES) await this.roomFor(bytes)?.then(() => feed.turn());
+      if (bytes > SMALL_BYTES) await this.reserveMemory(bytes)?.then(() => feed.yieldTurn());
       signal.throwIfAborted();
       yield lineOf(answer);
       this.#release();

@@ -12,11 +12,11 @@ export interface Caller {
    * Whether `host` may be the address of a different member. etcd's gRPC client sends the host of its first endpoint,
    * whichever member it is connected to.
    */
-  readonly mayNameOther?: boolean;
+  readonly mayBePeerHost?: boolean;
   /** Aborts a read. */
   readonly signal?: AbortSignal;
   /** Reserves server memory for a large response. */
-  readonly room?: ResponseQuota;
+  readonly quota?: ResponseQuota;
   /** Whether the caller lacks the token. */
   readonly isAnonymous?: boolean;
 }
@@ -49,7 +49,7 @@ RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission RoleRevokePermission`;
 export function etcdMethods(calls: EtcdCalls, guard: RequestGuard, member?: MemberHandlers): Methods {
   const call = (name: UnaryCall, ...paths: string[]): Method => ({
     paths,
-    answer: (fields, { signal, room: quota }) => calls[name](fields, signal, quota),
+    answer: (fields, { signal, quota }) => calls[name](fields, signal, quota),
   });
   return {
     'etcdserverpb.KV': {

@@ -10,9 +10,9 @@ interface ReadContext {
   /** Local reads on this member. `undefined` on a client, whose next read may go to a different member. */
   readonly localCalls: StoreCalls | undefined;
   /** Yields to the event loop, so that other work can run between large reads. */
-  readonly turn: () => Promise<void>;
+  readonly yieldTurn: () => Promise<void>;
   /** Reserves memory for a response. Returns a promise if the caller must wait for it. */
-  readonly roomFor: (bytes: number) => Promise<void> | undefined;
+  readonly reserveMemory: (bytes: number) => Promise<void> | undefined;
 }
 
 /**
@@ -21,7 +21,7 @@ interface ReadContext {
  */
 export async function readThrottled(
   request: RangeRequest,
-  { calls, localCalls, turn, roomFor: reserve }: ReadContext,
+  { calls, localCalls, yieldTurn: turn, reserveMemory: reserve }: ReadContext,
 ): Promise<RangeResult> {
   const probesFirst = localCalls !== undefined && request.to !== `${request.from}\0`;
   const hasTurn = probesFirst && (await isLargeRange(calls, request));

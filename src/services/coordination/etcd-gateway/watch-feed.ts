@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { unlessRefused } from '../../../io/client/errors.js';
+import { nullOnError } from '../../../io/client/errors.js';
 import { reporterOf, WATCH_FAILED } from '../background.js';
 import { accessOf, type StoreAccess } from '../embedded/access.js';
 import { RangeIndex } from '../embedded/range-index.js';
@@ -49,7 +49,7 @@ export class WatchFeed {
   /** The streams that wait for a later revision. Each is called once. */
   readonly waiting = new Set<FeedReader>();
   /** Waits for a separate event loop turn. Used before large responses and history reads. */
-  readonly turn: () => Promise<void>;
+  readonly yieldTurn: () => Promise<void>;
   readonly #store: CoordinationStore;
   readonly #access: StoreAccess;
   readonly #readers = new Set<FeedReader>();
@@ -60,7 +60,7 @@ export class WatchFeed {
 
   constructor(store: CoordinationStore) {
     this.clock = store.clock;
-    this.turn = createTurnQueue(store.clock);
+    this.yieldTurn = createTurnQueue(store.clock);
     this.#store = store;
     this.#access = accessOf(store);
   }
@@ -122,7 +122,7 @@ export class WatchFeed {
   /** Reads the row that a change replaced. Returns `null` if there was none or, as in etcd, if it was compacted. */
   async rowBefore([key, revision]: WatchEvent, signal: AbortSignal): Promise<Row | null> {
     const range = this.#access.with({ signal }).range({ from: key, to: `${key}\0`, revision: revision - 1 });
-    return (await unlessRefused('compacted', range))?.rows[0]?.[1] ?? null;
+    return (await nullOnError('compacted', range))?.rows[0]?.[1] ?? null;
   }
 
   async #follow(signal: AbortSignal): Promise<void> {

@@ -253,7 +253,7 @@ export class WatchStream implements FeedReader {
   async *#sendEvents({ id, spec }: Watch, page: EventPage): AsyncGenerator<EtcdResponse> {
     const fragments = fragmentsOf(spec, page.events);
     for (const fragment of fragments) {
-      if (page.bytes >= LARGE_BYTES) await this.#feed.turn();
+      if (page.bytes >= LARGE_BYTES) await this.#feed.yieldTurn();
       const before: (Row | null)[] = [];
       for (const event of spec.withPrevious ? fragment : [])
         before.push(event[3] === undefined ? await this.#feed.rowBefore(event, this.#aborter.signal) : event[3]);
@@ -270,7 +270,7 @@ export class WatchStream implements FeedReader {
   /** Queues a page of history for a batch of lagging watches. */
   async #catchUp(): Promise<void> {
     const { signal } = this.#aborter;
-    await this.#feed.turn();
+    await this.#feed.yieldTurn();
     const watches: Watch[] = [];
     for (const watch of this.#lagging) if (watches.push(watch) === CATCH_UP_BATCH) break;
     const after = Math.min(...watches.map((watch) => watch.after));

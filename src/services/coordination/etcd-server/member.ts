@@ -78,7 +78,7 @@ export class EtcdMember implements MemberHandlers {
 
   /** Publishes this member's client URL to the other members. Returns a function that withdraws it. */
   publish(listen: HostPort): Cancel {
-    const { own } = this.#urls.clientUrls;
+    const { localUrls: own } = this.#urls.clientUrls;
     const urlOf = (): string | undefined => this.#urls.advertised ?? this.#urlAt(listen);
     this.#listen = listen;
     own.add(urlOf);
@@ -101,7 +101,7 @@ export class EtcdMember implements MemberHandlers {
    * Lists the members. An unreachable member that has never reported its URL gets a `.invalid` URL, so that its health
    * check fails.
    */
-  async list({ host, mayNameOther = false, isAnonymous = false }: Caller): Promise<EtcdResponse> {
+  async list({ host, mayBePeerHost: mayNameOther = false, isAnonymous = false }: Caller): Promise<EtcdResponse> {
     const { scheme, advertised, clientUrls } = this.#urls;
     const others = await clientUrls.fetchPeerUrls();
     const { id, addresses, learners } = this.#store.node.status();

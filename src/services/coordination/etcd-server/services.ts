@@ -68,9 +68,9 @@ function toHandler(
     const { metadata } = context;
     const caller = {
       host: metadata['host'] ?? '',
-      mayNameOther: true,
+      mayBePeerHost: true,
       isAnonymous: needsToken && tokenOf(metadata) === undefined,
-      room: context as ServedCall,
+      quota: context as ServedCall,
     };
     try {
       if (!isRetriedInGrpc)

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import type { Report } from '../../../base/core/report.js';
-import { backOffMs, linkAbort, onDeadline, pauseInBackground, retryTemporary } from '../../../base/waiting/index.js';
+import { backOffMs, linkAbort, onDeadline, sleepInBackground, retryTemporary } from '../../../base/waiting/index.js';
 import { throttleReports } from '../../../io/client/errors.js';
 import { revisionOf, type StoreChange } from '../watches.js';
 import { refusedWatchError, type WatchAnswer } from './responses.js';
@@ -93,7 +93,7 @@ async function follow(
         cancel();
         stream.end();
       }
-      await pauseInBackground(clock, backOffMs(BACKOFF, 1, random), signal);
+      await sleepInBackground(clock, backOffMs(BACKOFF, 1, random), signal);
     }
   } catch {
     watch.gap(); // the error can be dropped: the store subscribes again, and that call reports it

@@ -85,7 +85,7 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
     replicas,
     pollMs,
     maxPayloadBytes,
-    missesRaces: hasWriteRace(connection.info),
+    hasWriteRace: hasWriteRace(connection.info),
     warn: warnUnsafe,
   });
   return startStore(engine, options, async () => {

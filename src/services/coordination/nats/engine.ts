@@ -27,7 +27,7 @@ export interface NatsEngineOptions extends ServerSettings {
   /** The server's maximum message size. */
   readonly maxPayloadBytes: number;
   /** Whether the servers may accept both of two racing writes to a replicated key. */
-  readonly missesRaces?: boolean;
+  readonly hasWriteRace?: boolean;
   /** Receives warnings about bucket settings that put data at risk. */
   readonly warn: (message: string) => void;
 }
@@ -94,7 +94,7 @@ export class NatsEngine implements StoreEngine {
     const maxValueBytes = Math.min(MAX_VALUE_BYTES, bytes - Math.min(HEADER_BYTES, Math.ceil(bytes / 2)));
     this.caps = { ...this.caps, maxValueBytes };
     const risks = [...risksOf(state.config, this.#options.replicas)];
-    if (this.#options.missesRaces && state.config.num_replicas > 1)
+    if (this.#options.hasWriteRace && state.config.num_replicas > 1)
       risks.push(
         'with replicas, NATS before 2.9.21 can let a write with ifRevision replace a simultaneous write without it; upgrade NATS',
       );

@@ -1,5 +1,5 @@
 import type { StreamConfig } from '@nats-io/jetstream';
-import { unavailableError, unlessRefused } from '../../../io/client/errors.js';
+import { unavailableError, nullOnError } from '../../../io/client/errors.js';
 import { newIdentity } from '../../../io/driver/group.js';
 import { Bucket } from './bucket.js';
 import type { NatsLink } from './connection.js';
@@ -63,7 +63,7 @@ export class NatsSessions {
   async findEnded(signal: AbortSignal, ids: ReadonlySet<string>): Promise<ReadonlySet<string>> {
     const all = [...ids];
     const ttls = all.length <= MAX_SINGLE_READS ? [] : [...new Set(all.map(secondsOf))];
-    const states = ttls.map((seconds) => unlessRefused('unauthorized', this.#bucket(seconds).state(signal, '>')));
+    const states = ttls.map((seconds) => nullOnError('unauthorized', this.#bucket(seconds).state(signal, '>')));
     const listed = new Set((await Promise.all(states)).flatMap((state) => state?.keys ?? []));
     const unconfirmed = all.filter((id) => !listed.has(id));
     const areAlive = await Promise.all(unconfirmed.map((id) => this.isAlive(signal, id)));

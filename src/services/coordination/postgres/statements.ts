@@ -2,7 +2,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import type { LogOptions } from '../../../base/core/report.js';
 import { onAbort, retryTemporary } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
-import { unlessRefused } from '../../../io/client/errors.js';
+import { nullOnError } from '../../../io/client/errors.js';
 import type { ServerSettings } from '../../../io/client/settings.js';
 import { isCollision, postgresError } from '../../../io/sql/postgres-errors.js';
 
@@ -44,7 +44,7 @@ export interface Pool {
    * Like `query`, but computes the parameters only once it has a connection. If present, it replaces `query` and
    * `urgentQuery`.
    */
-  readonly lateQuery?: LazyQuery;
+  readonly lazyQuery?: LazyQuery;
   /** Starts listening for change hints, if the pool supports that. */
   listen(): void;
   close(): Promise<void>;
@@ -127,7 +127,7 @@ export class StatementRunner {
     const query = kind === 'renewal' ? pool.urgentQuery : pool.query;
     const send: Send = (text, values = () => []) => {
       const attempt = async (): Promise<readonly PostgresRow[]> =>
-        pool.lateQuery?.(text, values, callSignal) ?? query(text, values(), callSignal);
+        pool.lazyQuery?.(text, values, callSignal) ?? query(text, values(), callSignal);
       return retryTemporary({ ...COLLISION_BACKOFF, clock, random, signal: callSignal }, attempt, isCollision);
     };
     const unwatch = onAbort(callSignal, () => void (this.#mayBeStuck = true));
@@ -170,5 +170,5 @@ export class StatementRunner {
 /** Returns a query's first row, or `undefined` if permission is denied. Operators may hide system views. */
 export async function firstRowIfAllowed(rows: Promise<readonly PostgresRow[]>): Promise<PostgresRow | undefined> {
   const classified = rows.catch((error: unknown) => Promise.reject(postgresError(error)));
-  return (await unlessRefused('unauthorized', classified))?.[0];
+  return (await nullOnError('unauthorized', classified))?.[0];
 }

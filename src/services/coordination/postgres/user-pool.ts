@@ -22,7 +22,7 @@ export function wrapUserQuery(query: PostgresQuery): Pool {
  */
 export function databasePool(database: Database): Pool {
   const lateQuery = queryOf(database);
-  return { ...wrapUserQuery(lateQuery), lateQuery };
+  return { ...wrapUserQuery(lateQuery), lazyQuery: lateQuery };
 }
 
 /**

@@ -1,5 +1,5 @@
 import { checkNumber } from '../../../base/core/options.js';
-import { unlessRefused } from '../../../io/client/errors.js';
+import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { checkName } from '../checks.js';
 import { SessionLostError } from '../errors.js';
@@ -92,7 +92,7 @@ export class Barrier {
   /** Lets all arrivals up to a revision pass, unless another process has moved the gate first. */
   async #openGate(lastArrival: bigint, ifRevision: bigint, signal: AbortSignal): Promise<void> {
     const put = (): Promise<bigint> => this.#store.put(this.#gateKey, `${lastArrival}`, { ifRevision, signal });
-    await unlessRefused('conflict', retryCall(this.#store, signal, put));
+    await nullOnError('conflict', retryCall(this.#store, signal, put));
   }
 }
 

@@ -3,7 +3,7 @@ import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import { checkFunction } from '../../../base/core/options.js';
 import { causesOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
-import { onAbort, pause, pauseInBackground, withAnySignal } from '../../../base/waiting/index.js';
+import { onAbort, sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
@@ -69,7 +69,7 @@ export class Election {
         else if (!isQuorateError(error, 'closed')) throw error;
         else if (!resigned.aborted) return;
       }
-      await pause(this.#queue.store.clock, BETWEEN_TERMS_MS, callerSignal);
+      await sleep(this.#queue.store.clock, BETWEEN_TERMS_MS, callerSignal);
     }
   }
 
@@ -83,7 +83,7 @@ export class Election {
       const unwatch = onAbort(stop, () => ticket.interrupt(stop.reason as Error));
       try {
         await work(ticket);
-        await pauseInBackground(store.clock, Infinity, signal);
+        await sleepInBackground(store.clock, Infinity, signal);
       } catch (error) {
         const isStop = signal.aborted && [error, ...causesOf(error)].includes(signal.reason);
         if (!isStop) this.#reportWork(error);

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError } from '../../../base/core/errors.js';
 import { createAsyncStorage } from '../../../base/core/system.js';
-import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/limit.js';
+import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/timeout.js';
 import { CLOSE_MS } from '../../../base/waiting/work.js';
 import type { LockTicket, LockSupervisor } from './grant.js';
 

@@ -2,7 +2,7 @@ import { describeValue, MalformedError, OverloadedError, QuorateError } from '..
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { unlessAborted, holdProcessUntil } from '../../../base/waiting/index.js';
-import { unlessRefused } from '../../../io/client/errors.js';
+import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { MIN_RESTORED_INDEX } from '../../../replication/log/restored-index.js';
 import { logOf } from '../background.js';
@@ -149,7 +149,7 @@ export class IdBlocks {
       const end = first + this.#size;
       if (end > Number.MAX_SAFE_INTEGER) throw new OverloadedError(this.#key, Number.MAX_SAFE_INTEGER);
       const put = this.#store.put(this.#key, `${end}`, { ...options, ifRevision: entry?.revision ?? 0n });
-      if ((await unlessRefused('conflict', put)) === null) continue; // another process was faster
+      if ((await nullOnError('conflict', put)) === null) continue; // another process was faster
       this.#end = Math.max(this.#end, end);
       if (!jumps && skipped >= RESTORE_GAP) this.#warnOfRestore(first);
       return { first, last: end - 1 };

@@ -62,7 +62,7 @@ export class LocalLockQueue {
   /**
    * Records the outcome of the first call's request on all waiters, so that their timeout errors can mention an outage.
    */
-  note(error?: unknown): void {
+  recordOutcome(error?: unknown): void {
     if (error === undefined && !this.#hasError) return;
     this.#hasError = error !== undefined;
     for (const { signal } of this.#waiters.values()) recordLastError(signal, error);

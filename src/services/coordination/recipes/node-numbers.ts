@@ -2,7 +2,7 @@ import { OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { type LogOptions, type Report } from '../../../base/core/report.js';
 import { holdProcessUntil, withAnySignal } from '../../../base/waiting/index.js';
-import { unlessRefused } from '../../../io/client/errors.js';
+import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { loggingOf, reporterOf, reportUnlessOutage } from '../background.js';
 import { checkName, requireFencing } from '../checks.js';
@@ -93,7 +93,7 @@ export class NodeNumbers {
     // A unique value, so that this call can recognize its own key if the response to the write is lost.
     const attempt = uniqueName(session);
     const value = `${this.#owner} ${attempt}`.trimStart();
-    const kind = { isShared: true, abortsOnRelease: false, waits: true, line: undefined };
+    const kind = { isShared: true, abortsOnRelease: false, waits: true, localQueue: undefined };
     const ticketOptions = { ...owner, ...kind, prefix, name: `${WAITER_PREFIX}${attempt}.`, owner: value };
     let ticket: QueueTicket | undefined;
     try {
@@ -140,7 +140,7 @@ export class NodeNumbers {
     const store = this.#store;
     try {
       return await retryCall(store, signal, async () => {
-        const revision = await unlessRefused('conflict', store.put(key, value, { ifRevision: 0n, session, signal }));
+        const revision = await nullOnError('conflict', store.put(key, value, { ifRevision: 0n, session, signal }));
         if (revision !== null) return revision;
         const entry = await store.get(key, { signal }); // perhaps an earlier attempt, whose answer was lost
         return entry?.text === value ? entry.revision : null;

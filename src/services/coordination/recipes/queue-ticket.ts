@@ -1,6 +1,6 @@
 import { isTemporary, meaningOf } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
-import { backOffMs, linkAbort, pauseInBackground } from '../../../base/waiting/index.js';
+import { backOffMs, linkAbort, sleepInBackground } from '../../../base/waiting/index.js';
 import { randomOf, reportUnlessOutage } from '../background.js';
 import type { Entry } from '../entry.js';
 import { SessionLostError } from '../errors.js';
@@ -23,10 +23,10 @@ export interface QueueTicketOptions extends TicketOwner {
   /** Whether to retry after the store temporarily rejects the request. A lost response is always retried. */
   readonly waits: boolean;
   /**
-   * The local queue of this process's calls that wait behind this one. Its `note` method passes store errors on to
+   * The local queue of this process's calls that wait behind this one. Its `recordOutcome` method passes store errors on to
    * them.
    */
-  readonly line: LocalLockQueue | undefined;
+  readonly localQueue: LocalLockQueue | undefined;
 }
 
 /** A ticket in a lock's queue. It becomes the grant when its turn comes. */
@@ -71,7 +71,7 @@ export async function takeTicket(
   options: QueueTicketOptions,
   signal: AbortSignal,
 ): Promise<{ readonly ticket: QueueTicket; readonly previous: Entry | null }> {
-  const { store, prefix, name, owner, session, waits, line: localQueue } = options;
+  const { store, prefix, name, owner, session, waits, localQueue } = options;
   const key = prefix + name;
   /** Whether an unanswered request may still create the key, even after it has been deleted. */
   let mayBeInFlight = false;
@@ -85,7 +85,7 @@ export async function takeTicket(
     } catch (error) {
       if (!mayBeInFlight || !isQuorateError(error, 'conflict')) {
         mayBeInFlight = true;
-        if (!signal.aborted) localQueue?.note(error);
+        if (!signal.aborted) localQueue?.recordOutcome(error);
         throw error;
       }
     }
@@ -99,7 +99,7 @@ export async function takeTicket(
       attempt,
       (error) => isTemporary(error) && (waits || meaningOf(error).outcome === 'unknown'),
     );
-    localQueue?.note();
+    localQueue?.recordOutcome();
     const TicketClass = options.abortsOnRelease ? LeadershipTicket : QueueTicket;
     return { ticket: new TicketClass(options, { key, token: revision }, cleanUp), previous };
   } catch (error) {
@@ -124,7 +124,7 @@ const CLEANUP_BACKOFF = { backoffMs: 250, maxBackoffMs: Infinity, times: 9 };
 /** Keeps deleting a key that a delayed request may still create, so that it cannot block other waiters. */
 async function deleteLater({ store, session, report }: TicketOwner, key: string): Promise<void> {
   for (let round = 1; round <= CLEANUP_BACKOFF.times && !session.signal.aborted; round++) {
-    await pauseInBackground(store.clock, backOffMs(CLEANUP_BACKOFF, round, randomOf(store)), session.signal);
+    await sleepInBackground(store.clock, backOffMs(CLEANUP_BACKOFF, round, randomOf(store)), session.signal);
     await store.delete(key).catch(reportUnlessOutage(report));
   }
 }

@@ -78,7 +78,7 @@ interface JoinOptions extends TicketKind {
   /** Whether to wait while the store is unavailable. @defaultValue `false`: only a lost response is retried */
   readonly waits?: boolean;
   /** Whether to queue behind this process's earlier calls before creating a ticket. @defaultValue `false` */
-  readonly linesUp?: boolean;
+  readonly queuesLocally?: boolean;
   /** Called with the ticket's key before the key is written. @defaultValue none */
   readonly onKey?: (key: string) => void;
 }
@@ -121,9 +121,9 @@ export class Queue {
     try {
       const session = await this.#openSession(options.waits ?? false, given);
       return await withAnySignal([given, session.signal], (signal) => {
-        if (options.linesUp !== true) return this.#runWithTicket(action, { session, signal }, options);
+        if (options.queuesLocally !== true) return this.#runWithTicket(action, { session, signal }, options);
         const localQueue = LocalLockQueue.of(this.store, this.prefix);
-        const run = (): Promise<Result> => this.#runWithTicket(action, { session, signal, line: localQueue }, options);
+        const run = (): Promise<Result> => this.#runWithTicket(action, { session, signal, localQueue }, options);
         return localQueue.enter(options.isShared ?? false, signal, run);
       });
     } finally {
@@ -136,8 +136,8 @@ export class Queue {
     {
       session,
       signal,
-      line: localQueue,
-    }: { readonly session: Session; readonly signal: AbortSignal; readonly line?: LocalLockQueue },
+      localQueue,
+    }: { readonly session: Session; readonly signal: AbortSignal; readonly localQueue?: LocalLockQueue },
     { group = '', isShared = false, abortsOnRelease = false, waits = false, onKey }: JoinOptions,
   ): Promise<Result> {
     const { store, prefix, report } = this;
@@ -146,7 +146,7 @@ export class Queue {
     const name = `${group}${uniqueName(session)}.`;
     onKey?.(prefix + name);
     const owner = this.#owner;
-    const options = { store, report, prefix, name, owner, isShared, abortsOnRelease, session, waits, line: localQueue };
+    const options = { store, report, prefix, name, owner, isShared, abortsOnRelease, session, waits, localQueue };
     const { ticket, previous } = await takeTicket(options, signal);
     try {
       return await action({ place: ticket, session, previous, signal });
@@ -176,7 +176,9 @@ export class Queue {
     signal?: AbortSignal,
     kind?: TicketKind,
   ): Promise<Result> {
-    return retryWhenLost(this.store, signal, () => this.join(action, signal, { ...kind, waits: true, linesUp: true }));
+    return retryWhenLost(this.store, signal, () =>
+      this.join(action, signal, { ...kind, waits: true, queuesLocally: true }),
+    );
   }
 
   /** Returns the owner of the first ticket, or `null` if the queue is empty. */

@@ -5,7 +5,7 @@ import {
   deferred,
   linkAbort,
   onAbort,
-  pauseInBackground,
+  sleepInBackground,
   retryForever,
   unlessAborted,
   holdProcessUntil,
@@ -146,7 +146,7 @@ export class Registration implements AsyncDisposable {
   async #checkLoop(): Promise<void> {
     const { signal } = this.#shutdown;
     while (!signal.aborted) {
-      await pauseInBackground(this.#store.clock, this.#options.ttlMs, signal);
+      await sleepInBackground(this.#store.clock, this.#options.ttlMs, signal);
       try {
         const [key, written] = [this.#keyOf(this.#session!), this.#written];
         if ((await this.#store.get(key, { signal })) !== null || written === null || !this.isRegistered) continue;

@@ -6,7 +6,7 @@ import { isCount } from '../../../base/core/parsing.js';
 import { warnerOf, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { linkAbort, waitAtMost, holdProcessUntil } from '../../../base/waiting/index.js';
-import { unlessRefused } from '../../../io/client/errors.js';
+import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { logOf, reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
@@ -211,7 +211,7 @@ export class Settings<Value> {
       if (entry !== null && this.#historyLimit > 0) await store.put(this.#historyKey(version), entry.text, call);
       const next = { version: version + 1, value, changedAt: Math.max(Math.floor(store.clock.wall()), 0), note };
       const put = store.put(this.#key, JSON.stringify(next), { ...call, ifRevision: entry?.revision ?? 0n });
-      if ((await unlessRefused('conflict', put)) === null) continue; // another process was faster
+      if ((await nullOnError('conflict', put)) === null) continue; // another process was faster
       await this.#pruneHistory(next.version - this.#historyLimit).catch(this.#report); // the next change retries this
       return next;
     }

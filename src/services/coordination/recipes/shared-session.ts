@@ -1,7 +1,7 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { checkSignal, onAbort, pauseInBackground, unlessAborted } from '../../../base/waiting/index.js';
+import { checkSignal, onAbort, sleepInBackground, unlessAborted } from '../../../base/waiting/index.js';
 import { reporterOf, SESSION_FAILED } from '../background.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
@@ -103,7 +103,7 @@ async function detectDeletedKeys(
 ): Promise<void> {
   while (!signal.aborted) {
     const [oldest] = heldKeys;
-    await pauseInBackground(store.clock, ttlMs, signal);
+    await sleepInBackground(store.clock, ttlMs, signal);
     if (oldest === undefined || !heldKeys.has(oldest)) continue;
     const entry = await store.get(oldest.key, { signal }).catch(() => undefined); // the session reports outages
     if (!heldKeys.delete(oldest)) continue;

@@ -23,9 +23,9 @@ export interface RedisEngineOptions extends ServerSettings {
   readonly keyPrefix: string;
   readonly pollMs: number;
   /** Whether the process may exit while connections are open. */
-  readonly letsProcessEnd?: boolean;
+  readonly letsProcessExit?: boolean;
   /** Whether to keep writing when the server is at `maxmemory`. Use it only for a store of bounded size. */
-  readonly passesMaxmemory?: boolean;
+  readonly ignoresMaxmemory?: boolean;
 }
 
 /** A limit that includes all entries. */
@@ -54,7 +54,7 @@ export class RedisEngine implements StoreEngine {
     this.clock = clock;
     this.#connections = new RedisConnections(Redis, {
       ...options,
-      lua: options.passesMaxmemory ? SCRIPT_IGNORING_MAXMEMORY : SCRIPT,
+      lua: options.ignoresMaxmemory ? SCRIPT_IGNORING_MAXMEMORY : SCRIPT,
       keys: KEYS.map((key) => keyPrefix + key),
       hint: (message) => this.#poller.hint(message),
     });

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemRandom } from '../../../base/core/system.js';
-import { backOffMs, pauseInBackground, soon } from '../../../base/waiting/index.js';
+import { backOffMs, sleepInBackground, soon } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isSessionFailure, isTooLarge } from '../../../replication/sessions/retrying-call.js';
 import type { WithPayloadLimit } from '../../../replication/state/client.js';
@@ -309,7 +309,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
       } catch {
         // Safe to ignore: watchers also poll the engine, and their polls report the error.
       }
-      await pauseInBackground(this.#clock, backOffMs(BACK_OFF, ++failures, this.#random), signal);
+      await sleepInBackground(this.#clock, backOffMs(BACK_OFF, ++failures, this.#random), signal);
     }
   }
 

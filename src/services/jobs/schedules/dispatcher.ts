@@ -3,7 +3,7 @@ import { isTemporary } from '../../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { Report, ReportOptions } from '../../../base/core/report.js';
-import { backOffMs, expectWork, pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
+import { backOffMs, expectWork, sleepInBackground, WakeablePause } from '../../../base/waiting/index.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import { MAX_BATCH, type StoredSchedule } from '../engine.js';
 import type { JobsLink } from '../link.js';
@@ -99,7 +99,7 @@ export class ScheduleDispatcher {
     // Version 0.2.0 changes a schedule without its entry in the index. Storing it again corrects the entry.
     if (record.definition.runBy !== 'workers' || (record.next ?? Infinity) > now) return snapshot.replace(record, []);
     const open = await snapshot.stillOpen(record);
-    const startedAt = (await snapshot.missesSlots?.(record)) ? Infinity : 0;
+    const startedAt = (await snapshot.shouldSkipDueRuns?.(record)) ? Infinity : 0;
     let step: Step;
     try {
       step = advance({ ...record, open }, timingOf(record.definition), { now, startedAt, maxRuns });
@@ -134,7 +134,7 @@ export class ScheduleDispatcher {
     const { clock, engine } = this.#link;
     const page = { after: null as string | null, limit: MAX_BATCH };
     for (let waitMs = GRACE_MS; ;) {
-      await pauseInBackground(clock, waitMs, this.#signal);
+      await sleepInBackground(clock, waitMs, this.#signal);
       if (this.#signal.aborted) return;
       waitMs = GRACE_MS;
       try {

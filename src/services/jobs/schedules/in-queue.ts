@@ -42,7 +42,7 @@ interface SharedSchedules {
   /** For each schedule name, the checksum of the definition that this process last passed to `define`. */
   readonly defined: Map<string, number>;
   /** The quota for new schedules, by `runBy`. */
-  readonly rooms: Readonly<Record<'definers' | 'workers', ScheduleQuota>>;
+  readonly quotas: Readonly<Record<'definers' | 'workers', ScheduleQuota>>;
 }
 
 const sharedByLink = /* @__PURE__ */ new WeakMap<JobsLink, Map<string, SharedSchedules>>();
@@ -65,7 +65,7 @@ export class QueueSchedules {
     this.#shared = all.get(rules.name) ?? {
       loops: new Map(),
       defined: new Map(),
-      rooms: { definers: new ScheduleQuota(link.clock), workers: new ScheduleQuota(link.clock) },
+      quotas: { definers: new ScheduleQuota(link.clock), workers: new ScheduleQuota(link.clock) },
     };
     sharedByLink.set(link, all.set(rules.name, this.#shared));
   }
@@ -134,7 +134,7 @@ export class QueueSchedules {
 
   /** Stores a definition, unless the stored one takes precedence. Returns the engine's time. */
   async #store(name: string, definition: Definition, signal: AbortSignal | undefined): Promise<number> {
-    const { defined, rooms: quotas } = this.#shared;
+    const { defined, quotas } = this.#shared;
     const runBy = definition.runBy ?? 'definers';
     for (;;) {
       const { now, schedules } = await this.#get(name, signal);
@@ -186,7 +186,7 @@ export class QueueSchedules {
     const { clock, random, reporting } = this.#link;
     const { loops } = this.#shared;
     const report = reporter({ clock, ...reporting }, `the schedule ${name} of ${this.#rules.name} needs attention`);
-    const unregister = this.#link.own({ close: () => loop.close() });
+    const unregister = this.#link.adopt({ close: () => loop.close() });
     const onEnd = (): void => void (loops.delete(name), unregister());
     const read = (signal: AbortSignal): Promise<ScheduleSnapshot> => this.#read(name, signal);
     const loop = new ScheduleLoop({ name, definition, startedAt, clock, random, report, onEnd, read });

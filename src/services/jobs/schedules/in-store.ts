@@ -3,7 +3,7 @@ import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
 import { warn } from '../../../base/core/report.js';
 import { systemRandom } from '../../../base/core/system.js';
-import { checkSignal, withLimit } from '../../../base/waiting/index.js';
+import { checkSignal, withTimeout } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { logOf, randomOf, reporterOf } from '../../coordination/background.js';
 import type { CoordinationStore } from '../../coordination/store.js';
@@ -79,7 +79,7 @@ export async function openSchedule<Input = undefined>(
   };
   const startedAt = Math.floor(clock.wall());
   const limit = { clock, signal: checkSignal(options.signal), what: store.engine, timeoutMs: OPEN_TIMEOUT_MS };
-  await withLimit(limit, (signal) => retryCall(store, signal, () => define(signal)));
+  await withTimeout(limit, (signal) => retryCall(store, signal, () => define(signal)));
   const loop = new ScheduleLoop({
     name,
     definition: checked,

@@ -18,7 +18,7 @@ export interface ScheduleSnapshot {
   /** Filters the record's runs to the unfinished ones. */
   stillOpen(record: ScheduleRecord): Promise<readonly OpenRuns[]>;
   /** Whether the runs that are due now must be counted as missed instead of started, because the queue is paused. */
-  missesSlots?(record: ScheduleRecord): Promise<boolean>;
+  shouldSkipDueRuns?(record: ScheduleRecord): Promise<boolean>;
   /**
    * Atomically stores a record and creates a run for each slot. Returns false if the schedule changed since it was
    * read.
@@ -182,7 +182,7 @@ export class ScheduleLoop {
 
   /** Stores the next step. Returns `null` if another replica won the race. */
   async #advance(snapshot: ScheduleSnapshot, record: ScheduleRecord): Promise<Step | null> {
-    const startedAt = (await snapshot.missesSlots?.(record)) ? Infinity : this.#startedAt;
+    const startedAt = (await snapshot.shouldSkipDueRuns?.(record)) ? Infinity : this.#startedAt;
     const context = { now: snapshot.now, startedAt, maxRuns: this.#isFull ? 1 : Infinity };
     const step = advance({ ...record, open: await snapshot.stillOpen(record) }, timingOf(record.definition), context);
     this.#unconfirmedStep = step;

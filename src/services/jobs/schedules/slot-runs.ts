@@ -4,7 +4,7 @@ import { createWarnOnce, type Report } from '../../../base/core/report.js';
 import { retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { Attempt, checkMaxStuck, drain, Runner } from '../../../base/waiting/runner.js';
 import { addWork } from '../../../base/waiting/work.js';
-import { unlessRefused } from '../../../io/client/errors.js';
+import { nullOnError } from '../../../io/client/errors.js';
 import { logOf, reporterOf } from '../../coordination/background.js';
 import type { Grant } from '../../coordination/recipes/grant.js';
 import { Mutex } from '../../coordination/recipes/mutex.js';
@@ -72,7 +72,7 @@ export async function putRecord(
   record: ScheduleRecord,
   options: WriteOptions,
 ): Promise<boolean> {
-  return (await unlessRefused('conflict', store.put(key, JSON.stringify(record), options))) !== null;
+  return (await nullOnError('conflict', store.put(key, JSON.stringify(record), options))) !== null;
 }
 
 /**

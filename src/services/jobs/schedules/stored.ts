@@ -70,7 +70,7 @@ export function snapshotOf(
       const states = await link.attempt(closed, (signal) => engine.states(rules.name, ids, { signal }));
       return open.filter((_, at) => states[at] === 'waiting' || states[at] === 'running');
     },
-    missesSlots: async ({ definition }) => definition.missed === 'skip' && isPaused(link, rules, closed),
+    shouldSkipDueRuns: async ({ definition }) => definition.missed === 'skip' && isPaused(link, rules, closed),
     async replace(record, slots) {
       const jobs = slots.map((slot) => jobOf(record.definition, slot));
       const change = { ...changeOf(name, text, { ...record, open: groupOpenRuns(record, slots) }), jobs };

@@ -3,7 +3,7 @@
  * position within its key. `tier` (a rank) and `moment` (a timestamp) order the jobs in a stage. The table `notes`
  * holds wake-up rows, which make the next claim check a key.
  */
-import { faultOf } from '../../../io/sql/errors.js';
+import { classifySqlError } from '../../../io/sql/errors.js';
 import { dueAtOf } from '../engine-parts.js';
 import { queueFull, type NewJob } from '../engine.js';
 import { insertWithinLimit, insertInPostgres } from './postgres.js';
@@ -208,7 +208,7 @@ async function reserveIds(session: JobSession, rows: readonly Columns[]): Promis
     await session.run`${session.insertion('ids', ids)}`;
     return rows;
   } catch (error) {
-    if (faultOf(error) !== 'duplicate') throw error;
+    if (classifySqlError(error) !== 'duplicate') throw error;
     if (rows.length === 1) return [];
     const half = rows.length >> 1;
     return [...(await reserveIds(session, rows.slice(0, half))), ...(await reserveIds(session, rows.slice(half)))];

@@ -61,7 +61,7 @@ interface QueueSummary {
   readonly now: number;
   readonly isPaused: boolean;
   /** Whether wake-up rows (the table `notes`) or held jobs are waiting to be processed. */
-  readonly hasNotes: boolean;
+  readonly hasWakeups: boolean;
   readonly hasReady: boolean;
   readonly dueAt: number;
   readonly throttledUntil: number;
@@ -89,7 +89,7 @@ export async function readSummary(
   return {
     now: Number(row!['now']),
     isPaused: Number(row!['paused']) === 1,
-    hasNotes: Number(row!['notes']) > 0,
+    hasWakeups: Number(row!['notes']) > 0,
     hasReady: row!['ready'] !== null,
     dueAt: numberOrNull(row!['due']) ?? Infinity,
     throttledUntil: numberOrNull(row!['throttled']) ?? Infinity,
@@ -101,7 +101,17 @@ export async function readSummary(
 
 /** How long until a job may start, if the rates allow it. */
 export function waitOf(summary: QueueSummary, { concurrency = Infinity }: JobLimits): number {
-  const { now, isPaused, hasNotes, hasReady, hasOverThrottled, dueAt, throttledUntil, leaseEndsAt, running } = summary;
+  const {
+    now,
+    isPaused,
+    hasWakeups: hasNotes,
+    hasReady,
+    hasOverThrottled,
+    dueAt,
+    throttledUntil,
+    leaseEndsAt,
+    running,
+  } = summary;
   if (isPaused) return Infinity;
   const freeAt = hasNotes || hasReady || hasOverThrottled ? now : Math.min(dueAt, throttledUntil);
   const waitingAt = running >= concurrency ? Infinity : freeAt;
@@ -156,7 +166,7 @@ export async function start(session: JobSession, queue: string, claim: Claim): P
   const summary = await readSummary(session, queue, limits);
   const { now } = summary;
   if (summary.isPaused) return NONE;
-  if (summary.hasNotes && (isLocked || (await session.lockQueue(queue, 'skip'))))
+  if (summary.hasWakeups && (isLocked || (await session.lockQueue(queue, 'skip'))))
     await processWakeups(session, queue, limits.keyConcurrency ?? 1, now);
   const hasEnded = (tier: number): Sql => sql`AND tier = ${tier} AND moment <= ${now}`;
   const batchOf = (stage: number, columns: Sql, condition: Sql): Promise<JobEntry[]> =>

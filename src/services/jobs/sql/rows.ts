@@ -27,7 +27,7 @@ export interface JobEntry {
   readonly parent: Parent | null;
   /** The size of the job's string payloads; 0 unless the job was read with {@link bytesOf}. */
   readonly bytes: number;
-  /** How the running job was cancelled. Only if the job was read with {@link MARKED_ENTRY}. */
+  /** How the running job was cancelled. Only if the job was read with {@link ENTRY_WITH_CANCEL_MARK}. */
   readonly mark: CancelMode | undefined;
 }
 
@@ -38,7 +38,7 @@ export const ENTRY = raw('seq, path, line, stage, tier, moment, standing, priori
 
 export const IS_MARKED = raw(`(outcome IN ('${CANCEL_MARKS.dead}', '${CANCEL_MARKS.removed}')) IS TRUE`);
 
-export const MARKED_ENTRY = sql`${ENTRY}, CASE WHEN ${IS_MARKED} THEN outcome END AS mark`;
+export const ENTRY_WITH_CANCEL_MARK = sql`${ENTRY}, CASE WHEN ${IS_MARKED} THEN outcome END AS mark`;
 
 function markOf(row: Row, outcome: string | null): CancelMode | undefined {
   return Number(row['stage']) === RUNNING ? cancelMarkOf(outcome) : undefined;

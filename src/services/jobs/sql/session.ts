@@ -1,7 +1,7 @@
 import { NOTHING, SqlSession, type Columns, type Locking } from '../../../io/sql/session.js';
 import { affectedRows, type Row } from '../../../io/sql/query.js';
 import { toBatches, joinSql, raw, sql, type Sql } from '../../../io/sql/template.js';
-import { bytesOf, ENTRY, entryOf, JOB, MARKED_ENTRY, type JobEntry } from './rows.js';
+import { bytesOf, ENTRY, entryOf, JOB, ENTRY_WITH_CANCEL_MARK, type JobEntry } from './rows.js';
 import type { Table } from './tables.js';
 
 /** New values for the job with this `seq`. */
@@ -55,7 +55,7 @@ export class JobSession extends SqlSession<Table> {
 
   /** Returns the existing jobs by path. With `locking`, it also locks them and reads their cancellation marks. */
   async find(paths: readonly string[], locking?: Locking): Promise<Map<string, JobEntry>> {
-    const columns = locking === undefined ? ENTRY : MARKED_ENTRY;
+    const columns = locking === undefined ? ENTRY : ENTRY_WITH_CANCEL_MARK;
     const locksByPath = this.dialect !== 'mysql' || locking === undefined;
     const rows = await this.runBatched(paths, (batch) => {
       const found = sql`SELECT ${columns} FROM ${this.table('jobs', 'by_path')} WHERE path IN (${batch})`;

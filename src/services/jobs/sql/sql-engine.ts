@@ -250,7 +250,7 @@ export class SqlEngine implements Engine.JobEngine {
   }
 
   async counts(queue: string, { signal }: CallOptions = {}): EngineResult<'counts'> {
-    if ((await this.access.read(signal, (session) => readSummary(session, queue, {}))).hasNotes)
+    if ((await this.access.read(signal, (session) => readSummary(session, queue, {}))).hasWakeups)
       await this.#compact(queue, 'skip', signal).catch(ignore);
     return this.access.read(signal, (session) => reads.counts(session, queue));
   }

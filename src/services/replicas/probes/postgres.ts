@@ -1,5 +1,5 @@
 import { evictOldest } from '../../../base/collections/evict.js';
-import { faultOf } from '../../../io/sql/errors.js';
+import { classifySqlError } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import type { LogMark, Observation, Probe } from '../observation.js';
 import { queryStrings } from './row.js';
@@ -134,7 +134,7 @@ async function readHistoryFile(query: Query, log: string, timeline: number): Pro
     const lines = text.matchAll(/^(\d+)\t(\w+\/\w+)/gm);
     return Array.from(lines, ([, writer, lsn]) => ({ log, writer: writer!, index: parseLsn(lsn!) }));
   } catch (error) {
-    if (faultOf((error as Error).cause) === 'lost') throw error;
+    if (classifySqlError((error as Error).cause) === 'lost') throw error;
     return undefined;
   }
 }

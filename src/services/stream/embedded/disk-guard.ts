@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import { seePage } from '../../../replication/log/log-errors.js';
+import { seeRecoveryGuide } from '../../../replication/log/log-errors.js';
 import type { DiskUsage } from '../../../replication/log/node-internals.js';
 import { parseCapacity } from '../../../replication/state/capacity.js';
 import type { Peers } from '../../../replication/state/peers.js';
@@ -90,7 +90,7 @@ export class DiskGuard {
     this.#waiting = undefined;
     const member = this.#findFullMember(bytes);
     if (member !== undefined) {
-      const remedy = `enlarge it, or remove records with quorate stream trim ${seePage('full-disk')}`;
+      const remedy = `enlarge it, or remove records with quorate stream trim ${seeRecoveryGuide('full-disk')}`;
       throw streamFull(request, `the disk of the member ${member} is nearly full; ${remedy}`);
     }
     this.#admitted += bytes;

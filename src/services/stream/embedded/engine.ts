@@ -3,7 +3,7 @@ import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meanin
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { backOffUntilWoken, retryTemporary } from '../../../base/waiting/index.js';
-import { unlessRefused } from '../../../io/client/errors.js';
+import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isWorthRepeating } from '../../../replication/sessions/retrying-call.js';
 import type { AskOptions } from '../../../replication/sessions/leader-route.js';
@@ -34,7 +34,7 @@ export interface StreamsAccess extends WithPayloadLimit {
   readonly store: CoordinationStore;
   ask(request: StreamsRequest, options: AskOptions): Promise<unknown>;
   /** Returns a signal that aborts when the leader changes. */
-  readonly news: () => AbortSignal;
+  readonly retrySignal: () => AbortSignal;
   /** Subscribes to a stream's changes. Only members provide this; clients poll instead. */
   follow?(stream: StreamRef, notify: (news: StreamUpdate) => void): Cancel;
   close(): Promise<void>;
@@ -60,7 +60,7 @@ export class EmbeddedEngine implements Engine.StreamEngine {
   /** The largest payload that fits in one message, in bytes. */
   readonly roomBytes: number | undefined;
   readonly #access: StreamsAccess;
-  readonly #retries: typeof BACK_OFF & { clock: Clock; random: () => number; news: () => AbortSignal };
+  readonly #retries: typeof BACK_OFF & { clock: Clock; random: () => number; retrySignal: () => AbortSignal };
   readonly #callTimeoutMs: number;
   readonly #watches = new Set<Cancel>();
   #closing: Promise<void> | undefined;
@@ -69,7 +69,7 @@ export class EmbeddedEngine implements Engine.StreamEngine {
     const { random = systemRandom, callTimeoutMs = 30_000 } = options;
     this.#access = access;
     this.roomBytes = access.roomBytes;
-    this.#retries = { ...BACK_OFF, clock: checkClock(options.clock), random, news: access.news };
+    this.#retries = { ...BACK_OFF, clock: checkClock(options.clock), random, retrySignal: access.retrySignal };
     this.#callTimeoutMs = callTimeoutMs;
     this.groups = storeGroups(access.store);
   }
@@ -151,7 +151,7 @@ export class EmbeddedEngine implements Engine.StreamEngine {
   }
 
   async delete({ name, id }: Engine.StreamInfo, options?: CallOptions): Promise<void> {
-    await unlessRefused('stream-deleted', this.#request({ $stream: 'delete', name, id }, options));
+    await nullOnError('stream-deleted', this.#request({ $stream: 'delete', name, id }, options));
   }
 
   watch({ name, id }: Engine.StreamInfo, wake: (partition: number | null) => void): Cancel {
@@ -174,7 +174,7 @@ export class EmbeddedEngine implements Engine.StreamEngine {
     const limit = { signal, timeoutMs: WATCH_MS + ATTEMPT_MS, idempotent: true };
     const loop = async (): Promise<void> => {
       for (let after = 0, failures = 0; !signal.aborted;) {
-        const leaderChanged = this.#access.news();
+        const leaderChanged = this.#access.retrySignal();
         // Errors are ignored here: watchers also read periodically, and see the error then.
         const answer = await this.#access.ask({ $stream: 'watch', ...stream, after }, limit).catch(() => null);
         if (signal.aborted) return;

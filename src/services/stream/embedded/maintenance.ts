@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { reporter, warn } from '../../../base/core/report.js';
-import { pauseInBackground } from '../../../base/waiting/index.js';
+import { sleepInBackground } from '../../../base/waiting/index.js';
 import { isWorthRepeating } from '../../../replication/sessions/retrying-call.js';
 import type { StreamsRequest } from './protocol.js';
 import { maxPartitionBytes, type StoredStream, type StreamsState } from './state.js';
@@ -43,7 +43,7 @@ export async function runMaintenance(deps: StreamMaintenanceDeps): Promise<void>
     if (machine.state.dataKeys.cipher !== undefined) hasWarned ||= warnOfPlaintext(reporting, streams);
     for (const { info } of streams.filter((stream) => isSweepDue(stream, round)))
       if (deps.isLeader()) await sweep({ $stream: 'sweep', name: info.name, id: info.id });
-    await pauseInBackground(clock, MAINTENANCE_INTERVAL_MS, signal);
+    await sleepInBackground(clock, MAINTENANCE_INTERVAL_MS, signal);
   }
 }
 

@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import { backOffMs, deferred, pauseInBackground, WakeablePause, type Deferred } from '../../../base/waiting/index.js';
+import { backOffMs, deferred, sleepInBackground, WakeablePause, type Deferred } from '../../../base/waiting/index.js';
 import { findDamage, type FrameRange, type ReadFile, type RecordFile } from '../../../io/driver/record-files.js';
 import type { MemberProblem } from '../../../replication/log/problems.js';
 import { BACK_OFF } from '../../engine-client/link.js';
@@ -119,7 +119,7 @@ export class Repairs {
       if (!gaps.some(({ name }) => this.#damage.has(name))) return;
       if (round.hasFetched) emptyRounds = 0;
       else if (round.someAnswered) emptyRounds++;
-      await pauseInBackground(clock, backOffMs(BACK_OFF, rounds, random), signal);
+      await sleepInBackground(clock, backOffMs(BACK_OFF, rounds, random), signal);
     }
   }
 
@@ -217,7 +217,7 @@ export class Repairs {
   async scan(isReconciling: () => boolean): Promise<void> {
     const { clock, signal } = this.#sources;
     for (;;) {
-      await pauseInBackground(clock, REPAIR_INTERVAL_MS, signal);
+      await sleepInBackground(clock, REPAIR_INTERVAL_MS, signal);
       if (signal.aborted) return;
       if (!isReconciling()) await this.#scanOnce().catch(this.#reportUnreadable);
     }
@@ -235,7 +235,7 @@ export class Repairs {
     const truncated = files.filter(({ name, from, to }) => (sizes.get(name) ?? 0) < to - from);
     for (const file of new Set([...truncated, ...files.slice(first), ...files.slice(0, first)])) {
       const throttledRead: ReadFile = async (at, length) => {
-        await pauseInBackground(clock, Math.max(length / SCAN_BYTES_PER_MS, SCAN_CALL_MS), signal);
+        await sleepInBackground(clock, Math.max(length / SCAN_BYTES_PER_MS, SCAN_CALL_MS), signal);
         return this.#disk.read(file.name, at, length);
       };
       const ranges = await findDamage(file, { from: file.start, to: file.to }, throttledRead).catch(

@@ -134,7 +134,7 @@ export function createClientStreams<Cluster>(
     const access = {
       store,
       ask: client.ask.bind(client),
-      news: (client as WithRouteSignal).news!,
+      retrySignal: (client as WithRouteSignal).retrySignal!,
       roomBytes: (client as WithPayloadLimit).roomBytes,
       close: () => store.close(),
     };
@@ -310,7 +310,7 @@ export class StreamsHost {
     const access: StreamsAccess = {
       store,
       ask: replica.ask.bind(replica),
-      news: (replica as WithRouteSignal).news!,
+      retrySignal: (replica as WithRouteSignal).retrySignal!,
       roomBytes: (replica as WithPayloadLimit).roomBytes,
       follow: (stream, notify) => this.service.follow(stream, 0, notify),
       close,

@@ -3,7 +3,7 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/
 import { warnOfJsonChange } from '../../../base/core/json-loss.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
-import { backOffMs, checkSignal, KeyedMutex, pause, withLimit } from '../../../base/waiting/index.js';
+import { backOffMs, checkSignal, KeyedMutex, sleep, withTimeout } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
 import { signalOf } from '../../coordination/waits.js';
@@ -258,7 +258,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
       if (attempt === this.#maxAttempts)
         throw conflict(`during ${attempt} attempts; send its commands to one process, or raise maxAttempts`);
       conflictedVersion = current.version;
-      await pause(clock, backOffMs(BACK_OFF, attempt, random), signal);
+      await sleep(clock, backOffMs(BACK_OFF, attempt, random), signal);
     }
   }
 
@@ -269,7 +269,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
   ): Promise<CommandResult<State, Event, Position | null> | undefined> {
     const { link } = this.#log;
     const decide = (): unknown => this.#decide(call.command, this.#histories.copyOf(current));
-    const decided = await withLimit({ clock: link.clock, signal: call.signal, what: 'decide' }, decide);
+    const decided = await withTimeout({ clock: link.clock, signal: call.signal, what: 'decide' }, decide);
     if (decided === undefined || decided === null)
       throw new InvalidOptionError('the result of decide', decided, 'an event or a list of events, or [] for none');
     const list = (Array.isArray(decided) ? decided : [decided]) as readonly unknown[];

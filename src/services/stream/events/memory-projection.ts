@@ -95,7 +95,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
     this.#evolve = options.evolve;
     this.#offsets = new Map(start);
     this.#state = checkSync('initial', options.initial());
-    const unregister = log.link.own(this);
+    const unregister = log.link.adopt(this);
     this.#following = this.#follow(
       reporter(reporting, errorContext),
       log.link.reporter(reporting, errorContext),
@@ -182,7 +182,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
       while ([...offsets].some(isBehind)) await unlessAborted(this.#pageApplied.promise, signal);
       return this.state;
     };
-    return withWaitOptions(log, { call, options, usualMs: defaultTimeoutMs, whom: 'a projection' }, (waitSignal) =>
+    return withWaitOptions(log, { call, options, defaultTimeoutMs, subject: 'a projection' }, (waitSignal) =>
       withAnySignal([waitSignal, this.#stopped.signal], wait),
     );
   }

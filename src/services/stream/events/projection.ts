@@ -178,7 +178,7 @@ export class Projection<Written = unknown, Event = Written> {
       await Promise.all([consumer.close(), announcing]);
       unregister();
     };
-    const unregister = link.own({ close });
+    const unregister = link.adopt({ close });
     const check = async (signal: AbortSignal): Promise<void> =>
       onClaim(await hasRolledBack({ log: this.#log, group }, signal), signal);
     // Check for a restored database now, because a crashed process may hold the partitions until its lease expires. A
@@ -209,14 +209,17 @@ export class Projection<Written = unknown, Event = Written> {
    */
   async untilReady(version: number, options: GroupWaitOptions = {}): Promise<void> {
     const subject = `the projection ${this.#groupOf(version)}`;
-    await withWaitOptions(this.#log, { call: 'untilReady', options, usualMs: Infinity, whom: subject }, (waitSignal) =>
-      pollUntilFound(this.#log, waitSignal, async (signal) => {
-        // Check for a rollback before reading the status. A consumer marks the version as behind before it corrects the
-        // offsets, so in this order at least one check sees a restore.
-        if (await hasRolledBack(this.#groupRefOf(version), signal)) return undefined;
-        const { ready } = this.#requireUsable(await this.#marks(signal), version);
-        return ready.has(version) ? true : undefined;
-      }),
+    await withWaitOptions(
+      this.#log,
+      { call: 'untilReady', options, defaultTimeoutMs: Infinity, subject },
+      (waitSignal) =>
+        pollUntilFound(this.#log, waitSignal, async (signal) => {
+          // Check for a rollback before reading the status. A consumer marks the version as behind before it corrects the
+          // offsets, so in this order at least one check sees a restore.
+          if (await hasRolledBack(this.#groupRefOf(version), signal)) return undefined;
+          const { ready } = this.#requireUsable(await this.#marks(signal), version);
+          return ready.has(version) ? true : undefined;
+        }),
     );
   }
 
@@ -230,7 +233,12 @@ export class Projection<Written = unknown, Event = Written> {
   async waitFor(position: Position, options: GroupWaitOptions = {}): Promise<number> {
     const log = this.#log;
     checkPosition('position', position);
-    const wait = { call: 'waitFor', options, usualMs: log.link.timeoutMs, whom: `the projection ${this.name}` };
+    const wait = {
+      call: 'waitFor',
+      options,
+      defaultTimeoutMs: log.link.timeoutMs,
+      subject: `the projection ${this.name}`,
+    };
     return withWaitOptions(log, wait, async (waitSignal) => {
       const offsets = await log.call(waitSignal, (info, signal) => log.offsetsOf(info, position, signal));
       return pollUntilFound(log, waitSignal, async (signal) => {

@@ -3,7 +3,7 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, type Report } from '../../../base/core/report.js';
 import { encoder } from '../../../base/core/utf8.js';
-import { withAnySignal, withLimit } from '../../../base/waiting/index.js';
+import { withAnySignal, withTimeout } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import type { Log } from '../log.js';
@@ -245,7 +245,7 @@ export class Snapshots {
     const { store, timeoutMs } = this.#storeOptions!;
     const { name, link } = this.#log;
     return withAnySignal([callerSignal, link.closed], (signal) =>
-      withLimit({ clock: link.clock, timeoutMs, signal, what: 'the store of snapshots' }, (signal) =>
+      withTimeout({ clock: link.clock, timeoutMs, signal, what: 'the store of snapshots' }, (signal) =>
         request(store, `${name}/${key}`, { signal }),
       ),
     );

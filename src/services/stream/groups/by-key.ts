@@ -1,6 +1,6 @@
 import { countWhile } from '../../../base/collections/search.js';
 import { isQuorateError } from '../../../base/core/errors.js';
-import { pauseInBackground, WakeablePause } from '../../../base/waiting/index.js';
+import { sleepInBackground, WakeablePause } from '../../../base/waiting/index.js';
 import { MAX_PAGE_BYTES, MAX_RECORDS, type Assignment, type StoredRecord } from '../engine.js';
 import type { FailureVerdict } from './record-processor.js';
 import { lengthOf } from './read-limiter.js';
@@ -108,7 +108,7 @@ class KeyScheduler {
 
   async #checkpointSoon(): Promise<void> {
     this.#isCheckpointDue = true;
-    await pauseInBackground(this.#run.source.log.link.clock, CHECKPOINT_MS, this.#ended.signal);
+    await sleepInBackground(this.#run.source.log.link.clock, CHECKPOINT_MS, this.#ended.signal);
     this.#isCheckpointDue = false;
     if (!this.#ended.signal.aborted) this.#run.checkpoint(this.#finishedAhead());
   }
@@ -160,7 +160,7 @@ class KeyScheduler {
   async #handle(entry: WindowEntry, releaseSlot: () => void): Promise<void> {
     const run = this.#run;
     const { record } = entry;
-    const crash = run.crashes.blame(record.offset);
+    const crash = run.crashes.takeCrashFailure(record.offset);
     entry.attempts = crash?.attempts ?? entry.attempts + 1;
     const result =
       crash === undefined
@@ -172,7 +172,7 @@ class KeyScheduler {
     if ('deadLetterCause' in result)
       return run.deadLetter(record, result.deadLetterCause).then(() => this.#finish(entry));
     if (result.isUncounted) entry.attempts--;
-    await pauseInBackground(run.source.log.link.clock, result.backoffMs, run.releasing);
+    await sleepInBackground(run.source.log.link.clock, result.backoffMs, run.releasing);
     if (!run.releasing.aborted) void this.#schedule(entry);
   }
 

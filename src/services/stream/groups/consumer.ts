@@ -1,7 +1,7 @@
 import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, createWarnOnce, redirectWarnings, type Report } from '../../../base/core/report.js';
-import { holdProcess, linkAbort, pauseInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
+import { holdProcess, linkAbort, sleepInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { GRACE_MS, Runner } from '../../../base/waiting/runner.js';
 import { addWork } from '../../../base/waiting/work.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -119,7 +119,7 @@ export class Consumer implements AsyncDisposable {
     });
     this.#restores = rules.table && new RestoreWatch(rules.table, this.#processor.parts, this.#runs);
     this.#cleanups = [
-      link.own(this),
+      link.adopt(this),
       addWork({
         kind: 'handlers',
         owner: link.engine,
@@ -205,14 +205,14 @@ export class Consumer implements AsyncDisposable {
     const serve = async (): Promise<void> => {
       const opened = await link.attempt(signal, (signal) => log.open(signal));
       const ends = (signal: AbortSignal): Promise<Offsets> => startsAtEnd(log, opened.info, group, signal);
-      const starts = rules.from === 'end' ? await log.noticing(opened, link.attempt(signal, ends)) : undefined;
+      const starts = rules.from === 'end' ? await log.evictIfDeleted(opened, link.attempt(signal, ends)) : undefined;
       const source = {
         ...sourceOf(log, opened, rules.from, starts),
         ...{ origin: opened.info, skipsTrimmed: rules.whenTrimmed === 'skip', until: Infinity },
       };
       await this.#serve(source, signal, async (signal) => {
         this.#problems.clear();
-        await (this.#restores?.poll(opened.info, signal) ?? pauseInBackground(link.clock, Infinity, signal));
+        await (this.#restores?.poll(opened.info, signal) ?? sleepInBackground(link.clock, Infinity, signal));
         signal.throwIfAborted();
       });
     };
@@ -258,7 +258,7 @@ export class Consumer implements AsyncDisposable {
       this.#work(assignment, source).catch((error: unknown) => {
         if (!isQuorateError(error, 'stream-deleted')) throw error;
         stop.abort(error);
-        return pauseInBackground(link.clock, Infinity, assignment.releasing);
+        return sleepInBackground(link.clock, Infinity, assignment.releasing);
       });
     const { id, ttlMs } = rules;
     const drainMs = rules.drainMs + GRACE_MS; // aborted handlers keep their partition while they clean up
@@ -313,7 +313,7 @@ function sourceOf(
   const first = async (partition: number, signal: AbortSignal): Promise<number> => {
     if (starts !== undefined) return starts.get(partition)!;
     const offsets = log.link.call(signal, (signal) => log.startsOf(opened.info, from, signal, [partition]));
-    return (await log.noticing(opened, offsets)).get(partition)!;
+    return (await log.evictIfDeleted(opened, offsets)).get(partition)!;
   };
   const truncationCheck = new TruncationCheck(log.link.engine, opened.info);
   return { log, opened, truncationCheck, starts, first, originalOf: (record, partition) => ({ record, partition }) };

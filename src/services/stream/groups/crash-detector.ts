@@ -91,7 +91,7 @@ export class CrashDetector {
   }
 
   /** Returns the failure to report for a record that crashed earlier owners, at most once per record and run. */
-  blame(offset: number): { readonly attempts: number; readonly error: Error } | undefined {
+  takeCrashFailure(offset: number): { readonly attempts: number; readonly error: Error } | undefined {
     if (this.#strikesOf(offset) < MIN_CRASHES || this.#blamed.has(offset)) return undefined;
     this.#blamed.add(offset);
     const attempts = MIN_CRASHES + this.#strikesOf(offset);

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
-import { checkSignal, exponentialMs, pause, withAnySignal, withLimit } from '../../../base/waiting/index.js';
+import { checkSignal, exponentialMs, sleep, withAnySignal, withTimeout } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
 import { countBetween } from '../count.js';
@@ -222,7 +222,7 @@ export class Group<Data = unknown> {
     const log = this.#log;
     return withWaitOptions(
       log,
-      { call, options, usualMs: defaultTimeoutMs, whom: `the group ${this.name}` },
+      { call, options, defaultTimeoutMs, subject: `the group ${this.name}` },
       async (callerSignal) => {
         if (target === 'end')
           await pollUntilFound(log, callerSignal, async (signal) => ((await log.isMissing(signal)) ? undefined : true));
@@ -263,10 +263,15 @@ export function groupStatus(
  */
 export function withWaitOptions<Result>(
   log: Log,
-  wait: { readonly call: string; readonly options: GroupWaitOptions; readonly usualMs: number; readonly whom: string },
+  wait: {
+    readonly call: string;
+    readonly options: GroupWaitOptions;
+    readonly defaultTimeoutMs: number;
+    readonly subject: string;
+  },
   action: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  const { call, options, usualMs: defaultTimeoutMs, whom: subject } = wait;
+  const { call, options, defaultTimeoutMs, subject } = wait;
   const { timeoutMs = defaultTimeoutMs } = checkOptionKeys(
     call,
     checkOptions('options', options),
@@ -276,7 +281,7 @@ export function withWaitOptions<Result>(
   checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity, integer: false });
   const what = `the wait for ${subject} of the stream ${log.name}`;
   const signal = checkSignal(options.signal);
-  return withLimit({ clock: log.link.clock, timeoutMs, signal, what, outcome: 'failed' }, action);
+  return withTimeout({ clock: log.link.clock, timeoutMs, signal, what, outcome: 'failed' }, action);
 }
 
 /**
@@ -294,7 +299,7 @@ export function pollUntilFound<Found>(
       const found = await check(signal);
       if (found !== undefined) return found;
       const everyMs = exponentialMs(MIN_POLL_MS, polls, MAX_POLL_MS);
-      await pause(clock, everyMs - (clock.now() % everyMs), signal);
+      await sleep(clock, everyMs - (clock.now() % everyMs), signal);
     }
   });
 }

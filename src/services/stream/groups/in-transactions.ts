@@ -1,7 +1,7 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
-import { pauseInBackground } from '../../../base/waiting/index.js';
-import { faultOf } from '../../../io/sql/errors.js';
+import { sleepInBackground } from '../../../base/waiting/index.js';
+import { classifySqlError } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statementsOf } from '../../../io/sql/statements.js';
 import type { RecordPage, StoredRecord } from '../engine.js';
@@ -66,7 +66,7 @@ class TransactionRunner {
     for (let at = 0; at < records.length;) {
       const record = records[at]!;
       const offsetAfter = (count: number): number => records[at + count]?.offset ?? next;
-      const crash = run.crashes.blame(record.offset);
+      const crash = run.crashes.takeCrashFailure(record.offset);
       if (crash !== undefined) this.#fail(record, crash.error, crash.attempts);
       const verdict = this.failure?.offset === record.offset ? this.failure.verdict : undefined;
       if (verdict !== undefined && 'deadLetterCause' in verdict) {
@@ -76,7 +76,7 @@ class TransactionRunner {
         at++;
         continue;
       }
-      if (verdict !== undefined) await pauseInBackground(run.source.log.link.clock, verdict.backoffMs, run.releasing);
+      if (verdict !== undefined) await sleepInBackground(run.source.log.link.clock, verdict.backoffMs, run.releasing);
       at += await run.processor.withSlot(() =>
         run.watch(record, () => this.#runBatch(this.#batchOf(records, at), offsetAfter)),
       );
@@ -128,7 +128,7 @@ class TransactionRunner {
       signal.throwIfAborted();
       if (isDatabaseError(error, current !== undefined)) throw error;
       const failed = current ?? (done === 1 ? batch[0] : undefined);
-      if (limit > 0 && faultOf(error) === 'conflict') batchLimiter.lower(limit);
+      if (limit > 0 && classifySqlError(error) === 'conflict') batchLimiter.lower(limit);
       else if (failed !== undefined) this.#fail(failed, error);
       else if (done > 1) this.#isolateUntil = offsetAfter(done);
       else throw error; // no transaction was begun

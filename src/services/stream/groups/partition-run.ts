@@ -2,7 +2,7 @@ import { countWhile } from '../../../base/collections/search.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { linkAbort, pauseInBackground, WakeablePause, withAnySignal } from '../../../base/waiting/index.js';
+import { linkAbort, sleepInBackground, WakeablePause, withAnySignal } from '../../../base/waiting/index.js';
 import type { Query } from '../../../io/sql/query.js';
 import { Cursor } from '../cursor.js';
 import type { Assignment, GroupMember, RecordPage, StoredRecord, StreamInfo } from '../engine.js';
@@ -185,7 +185,7 @@ export class PartitionRun {
     const { log, opened, until, skipsTrimmed } = this.source;
     const { partition } = this.assignment;
     try {
-      if (from >= until) await pauseInBackground(log.link.clock, Infinity, this.releasing);
+      if (from >= until) await sleepInBackground(log.link.clock, Infinity, this.releasing);
       this.releasing.throwIfAborted();
       const page = await (this.assignment.read?.(from, this.releasing) ?? this.#follow(from));
       if (this.offset === from) this.progressAt = log.link.clock.now();
@@ -302,10 +302,10 @@ export class PartitionRun {
    */
   async #limitDrain(finished: AbortSignal): Promise<void> {
     const { link, group, rules } = this.processor.parts;
-    await withAnySignal([this.releasing, finished], (either) => pauseInBackground(link.clock, Infinity, either));
-    await pauseInBackground(link.clock, rules.drainMs / 2, finished);
+    await withAnySignal([this.releasing, finished], (either) => sleepInBackground(link.clock, Infinity, either));
+    await sleepInBackground(link.clock, rules.drainMs / 2, finished);
     this.#closesGaps = false;
-    await pauseInBackground(link.clock, rules.drainMs / 2, finished);
+    await sleepInBackground(link.clock, rules.drainMs / 2, finished);
     if (finished.aborted || this.#abandoned.signal.aborted) return;
     const timeout = new TimeoutError(`the request to stop the handler of the group ${group}`, rules.drainMs);
     const { releasing } = this.assignment;
@@ -320,7 +320,7 @@ export class PartitionRun {
       if (this.offset !== null && (this.offset !== committed || this.passed !== finishedAhead)) {
         [committed, finishedAhead] = [this.offset, this.passed];
         await this.committer.commit(committed, finishedAhead);
-        await pauseInBackground(clock, COMMIT_MS - (clock.now() % COMMIT_MS), finished);
+        await sleepInBackground(clock, COMMIT_MS - (clock.now() % COMMIT_MS), finished);
       } else if (finished.aborted) return;
       else await this.#commitWakeUp.wait(Infinity, finished);
     }

@@ -4,7 +4,7 @@
  */
 import { QuorateError } from '../../../base/core/errors.js';
 import { warn } from '../../../base/core/report.js';
-import { pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
+import { sleepInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import type { StreamInfo } from '../engine.js';
 import type { Log } from '../log.js';
 import type { Offsets } from '../position.js';
@@ -84,7 +84,7 @@ export class RestoreWatch {
     const { link, rules } = this.#parts;
     for (;;) {
       await link.attempt(signal, (signal) => this.#skipLostReplays(signal)).catch(() => null);
-      await pauseInBackground(link.clock, rules.ttlMs, signal);
+      await sleepInBackground(link.clock, rules.ttlMs, signal);
       if (signal.aborted) return;
       await link.attempt(signal, () => this.#read(info)).catch(() => null);
     }

@@ -122,13 +122,13 @@ export class RecordProcessor {
     const verdict = decideRetry(error, attempt, { ...rules, maxAttempts: isNewer ? Infinity : limit }, link.random);
     // `putOffMs` is the delay from a `RetryLaterError`. A projection counts that attempt too: it has no attempt limit,
     // and counts only to let other keys overtake.
-    if (rules.mayGiveUp && !rules.countsDelays && verdict.putOffMs !== undefined)
-      return { backoffMs: verdict.putOffMs, isUncounted: true };
+    if (rules.mayGiveUp && !rules.countsDelays && verdict.postponeMs !== undefined)
+      return { backoffMs: verdict.postponeMs, isUncounted: true };
     const isDead = rules.mayGiveUp && verdict.isDead;
     report(error, { stream, group, id: record.id, partition, offset: record.offset, attempt, isDead });
     if (isDead) return { deadLetterCause: deadLetterCauseOf(attempt, error) };
     this.counts.retried++;
-    return { backoffMs: verdict.pauseMs };
+    return { backoffMs: verdict.backoffMs };
   }
 
   /** Appends a dead letter. If this throws, the position must not advance past the record. */

@@ -1,6 +1,6 @@
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import { deferred, linkAbort, onAbort, retryForever, withLimit } from '../../../base/waiting/index.js';
-import { unlessRefused } from '../../../io/client/errors.js';
+import { deferred, linkAbort, onAbort, retryForever, withTimeout } from '../../../base/waiting/index.js';
+import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { notHeldError } from '../../coordination/errors.js';
 import type { Entry } from '../../coordination/entry.js';
@@ -168,7 +168,7 @@ async function updateControl(
     const entry = await store.get(key, options);
     const text = JSON.stringify(update(parse<GroupControl>(entry) ?? DEFAULT_CONTROL));
     const conditions = { ...options, ifRevision: entry?.revision ?? 0n };
-    isDone = text === entry?.text || (await unlessRefused('conflict', store.put(key, text, conditions))) !== null;
+    isDone = text === entry?.text || (await nullOnError('conflict', store.put(key, text, conditions))) !== null;
   }
 }
 
@@ -181,8 +181,8 @@ function callStore<Result>(
   signal: AbortSignal,
   request: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  const limit = { clock: store.clock, signal, what: store.engine, timeoutMs: ATTEMPT_MS, letsProcessEnd: true };
-  return retryCall(store, signal, () => withLimit(limit, request));
+  const limit = { clock: store.clock, signal, what: store.engine, timeoutMs: ATTEMPT_MS, letsProcessExit: true };
+  return retryCall(store, signal, () => withTimeout(limit, request));
 }
 
 type GroupLayout = ReturnType<typeof keysOf> & { readonly count: number; readonly spreads: boolean };
@@ -340,7 +340,7 @@ class StoredPosition {
         store.put(this.#key, JSON.stringify(next), { ...conditions, signal })
       );
       this.#cached = undefined;
-      const written = await unlessRefused('conflict', callStore(store, shard.signal, put));
+      const written = await nullOnError('conflict', callStore(store, shard.signal, put));
       // A conflict with the previous owner, or with our own attempt whose response was lost.
       if (written === null) continue;
       this.#cached = { progress: next, revision: written };

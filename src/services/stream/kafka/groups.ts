@@ -1,7 +1,7 @@
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { systemRandomId } from '../../../base/core/system.js';
-import { pause, pauseInBackground, withAnySignal, type RetryOptions } from '../../../base/waiting/index.js';
-import { unavailableError, unlessRefused } from '../../../io/client/errors.js';
+import { sleep, sleepInBackground, withAnySignal, type RetryOptions } from '../../../base/waiting/index.js';
+import { unavailableError, nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { MAX_STREAMS } from '../engine.js';
 import { groupInUse } from '../errors.js';
@@ -116,13 +116,13 @@ export class KafkaGroups implements GroupEngine {
     const failed = new AbortController();
     const move = (members: () => readonly KafkaMembership[]): Promise<void> =>
       withAnySignal([options?.signal, this.#closed.signal, failed.signal], async (signal) => {
-        while (!members().every(({ isSettled }) => isSettled)) await pause(this.#retryOptions.clock, POLL_MS, signal);
+        while (!members().every(({ isSettled }) => isSettled)) await sleep(this.#retryOptions.clock, POLL_MS, signal);
         if (!(await seekWith(members(), offsets, options?.id))) throw seekConflictError(stream, group);
       });
     if (this.#localMembers(stream, group).length > 0) return move(() => this.#localMembers(stream, group));
     if (others.length > 0) throw seekConflictError(stream, group);
     const report = (error: unknown): void => failed.abort(error);
-    const run: GroupMember['run'] = ({ releasing }) => pauseInBackground(this.#retryOptions.clock, Infinity, releasing);
+    const run: GroupMember['run'] = ({ releasing }) => sleepInBackground(this.#retryOptions.clock, Infinity, releasing);
     const tempMember = this.#createMembership(
       stream,
       group,
@@ -205,7 +205,7 @@ async function seekWith(
   const owned = new Map(members.flatMap((member) => [...member.ownedPartitions]));
   if (![...offsets.keys()].every((partition) => owned.has(partition))) return false;
   const seeks = Array.from(offsets, ([partition, offset]) => owned.get(partition)!.seek({ id, offset }));
-  if ((await unlessRefused('not-held', Promise.all(seeks))) !== null) return true;
+  if ((await nullOnError('not-held', Promise.all(seeks))) !== null) return true;
   throw unavailableError('Kafka', 'the group was rebalanced during the seek');
 }
 

@@ -1,5 +1,5 @@
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import { linkAbort, pauseInBackground, retryForever, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
+import { linkAbort, sleepInBackground, retryForever, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import type { RetryOptions } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import { ShardFailures } from '../../shards/failures.js';
@@ -141,7 +141,7 @@ export class KafkaMembership implements PartitionOwner {
     const { topics, stream, group } = this.#context;
     const { clock } = this.retryOptions;
     while (this.joins > 0 && (await this.#shouldStayOut()))
-      await pauseInBackground(clock, this.member.ttlMs, this.#closed.signal);
+      await sleepInBackground(clock, this.member.ttlMs, this.#closed.signal);
     this.#closed.signal.throwIfAborted();
     const session = (this.#session = new ConsumerSession(
       topics,

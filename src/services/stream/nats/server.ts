@@ -1,7 +1,7 @@
 import type { MsgHdrs } from '@nats-io/transport-node';
 import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError, type Outcome } from '../../../base/core/errors.js';
-import { deferred, unlessAborted, withLimit } from '../../../base/waiting/index.js';
+import { deferred, unlessAborted, withTimeout } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
 import type { ServerSettings } from '../../../io/client/settings.js';
 import type { OpenLink } from '../../coordination/nats/connect.js';
@@ -67,7 +67,7 @@ export class Server {
     const limit = { clock, signal, what: 'a consumer', timeoutMs: PULL_MS };
     try {
       return await this.run(signal, 'failed', (jetStream) =>
-        withLimit(limit, (pullSignal) => this.#pull(jetStream, stream, range, pullSignal)),
+        withTimeout(limit, (pullSignal) => this.#pull(jetStream, stream, range, pullSignal)),
       );
     } catch {
       signal?.throwIfAborted();

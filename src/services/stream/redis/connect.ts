@@ -48,8 +48,8 @@ export async function connectRedisStreams(options: RedisStreamsOptions): Promise
     ...settings,
     keyPrefix: settings.prefix,
     pollMs: GROUPS_POLL_MS,
-    letsProcessEnd: true,
-    passesMaxmemory: true,
+    letsProcessExit: true,
+    ignoresMaxmemory: true,
   };
   const store = createStore(new RedisEngine(Redis, storeSettings), pickOptions(options, STORE_KEYS));
   const engine = new RedisStreamEngine(Redis, settings, store);

@@ -1,4 +1,4 @@
-import { Batch, deferred, pause, unlessAborted } from '../../../base/waiting/index.js';
+import { Batch, deferred, sleep, unlessAborted } from '../../../base/waiting/index.js';
 import type { TableAccess } from '../../../io/sql/table-access.js';
 import type { Append, StreamInfo } from '../engine.js';
 import { pathsOf } from './append.js';
@@ -35,7 +35,7 @@ export class LockedKeys {
       .flatMap((append) => pathsOf(stream, append));
     const until = clock.now() + ORDERED_WAIT_MS;
     while (ordered.length > 0 && clock.now() < until && !(await this.#areFree(ordered, signal)))
-      await pause(clock, POLL_MS, signal);
+      await sleep(clock, POLL_MS, signal);
     const blocked = new Set<Append>();
     const search = async (batch: readonly Append[]): Promise<void> => {
       const paths = batch.flatMap((append) => pathsOf(stream, append));
@@ -56,7 +56,7 @@ export class LockedKeys {
    */
   async untilFree(stream: StreamInfo, append: Append, signal: AbortSignal): Promise<void> {
     for (;;) {
-      await pause(this.#access.database.clock, POLL_MS, signal);
+      await sleep(this.#access.database.clock, POLL_MS, signal);
       const { promise, resolve, reject } = deferred<boolean>();
       void this.#checks.add(() => this.#areFree(pathsOf(stream, append), signal).then(resolve, reject));
       if (await unlessAborted(promise, signal)) return;

@@ -77,7 +77,7 @@ export interface TouchedTable {
   /** Whether the branch is known to have written to the table. */
   readonly isWritten: boolean;
   /** A warning that explains why this connection could not undo the writes, and how to fix that. */
-  readonly doubt?: string | undefined;
+  readonly undoWarning?: string | undefined;
 }
 
 /**

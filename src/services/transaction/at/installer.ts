@@ -1,7 +1,7 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import type { Database } from '../../../io/sql/database.js';
-import { faultOf, fullReasonOf, hasCode, isForbidden } from '../../../io/sql/errors.js';
+import { classifySqlError, fullReasonOf, hasCode, isForbidden } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
 import { isOurs, runAll, type Dialect, type LockTable, type TrackedTable, type Trigger } from './dialect.js';
@@ -59,7 +59,7 @@ export class Installer {
       await describeTable(dialect, query, name);
       const requirement = await dialect.unmetRequirement(query, name);
       if (requirement !== undefined) throw new InvalidOptionError('table', name.text, requirement);
-      const { family: cascadeTables, doubts: warnings } = await this.#collectCascade(query, name);
+      const { family: cascadeTables, warnings } = await this.#collectCascade(query, name);
       for (const table of cascadeTables) warnings.push(...(await triggerWarnings(dialect, query, table)));
       this.refuseOrWarn(name, warnings);
       return cascadeTables;
@@ -115,7 +115,7 @@ export class Installer {
   /**
    * Collects a table and all installable tables that its changes cascade to (`family`), with their warnings (`doubts`).
    */
-  async #collectCascade(query: Query, name: TableName): Promise<{ family: TableName[]; doubts: string[] }> {
+  async #collectCascade(query: Query, name: TableName): Promise<{ family: TableName[]; warnings: string[] }> {
     const dialect = this.#dialect;
     const [cascadeTables, warnings]: [TableName[], string[]] = [[name], []];
     for (const table of cascadeTables) {
@@ -131,19 +131,19 @@ export class Installer {
         }
       }
     }
-    return { family: cascadeTables, doubts: warnings };
+    return { family: cascadeTables, warnings };
   }
 
   /**
    * Lists the tables that must be reinstalled for all changes to an installed table to be recorded, and the warnings
    * (`doubts`) that reinstalling would not fix.
    */
-  async review(query: Query, name: TableName): Promise<{ outdated: TableName[]; doubts: string[] }> {
+  async review(query: Query, name: TableName): Promise<{ outdated: TableName[]; warnings: string[] }> {
     const dialect = this.#dialect;
-    if ((await dialect.columns(query, name, 'undo')).length === 0) return { outdated: [], doubts: [] };
+    if ((await dialect.columns(query, name, 'undo')).length === 0) return { outdated: [], warnings: [] };
     if ((await dialect.columns(query, name, 'table')).length === 0)
-      return { outdated: [], doubts: ['it is not found; if it was renamed, call install with its new name'] };
-    const { family: cascadeTables, doubts: warnings } = await this.#collectCascade(query, name);
+      return { outdated: [], warnings: ['it is not found; if it was renamed, call install with its new name'] };
+    const { family: cascadeTables, warnings } = await this.#collectCascade(query, name);
     const requirement = await dialect.unmetRequirement(query, name);
     if (requirement !== undefined) warnings.push(`it must be ${requirement}`);
     const outdated: TableName[] = [];
@@ -153,7 +153,7 @@ export class Installer {
       if (!(error instanceof InvalidOptionError)) throw error;
       warnings.push(`it must be ${error.allowed}`);
     }
-    return { outdated, doubts: warnings };
+    return { outdated, warnings };
   }
 
   async #isOutdated(query: Query, name: TableName): Promise<boolean> {
@@ -211,7 +211,7 @@ export class Installer {
       for (const column of await alterImages(dialect, query, await describeTable(dialect, query, name)))
         this.warnInexact(name, `its column ${column} is gone, and open branches have values of it`);
       const { table } = await describeTable(dialect, query, name);
-      const { texts: statements } = await this.#triggersOf(query, table);
+      const { definitions: statements } = await this.#triggersOf(query, table);
       const recorders = (await this.#dropTriggers(query, name)).filter(({ isBefore }) => !isBefore);
       await runAll(query, statements);
       // Warn now, because a later undo can no longer detect that triggers were missing.
@@ -247,10 +247,10 @@ export class Installer {
     });
   }
 
-  async #triggersOf(query: Query, table: TrackedTable): Promise<{ texts: string[]; stamp: string }> {
+  async #triggersOf(query: Query, table: TrackedTable): Promise<{ definitions: string[]; stamp: string }> {
     const statements = await this.#dialect.createTriggers(query, table, STAMP_PLACEHOLDER);
     const stamp = `quorate ${digestOf(statements.join())}`;
-    return { texts: statements.map((text) => text.replace(STAMP_PLACEHOLDER, stamp)), stamp };
+    return { definitions: statements.map((text) => text.replace(STAMP_PLACEHOLDER, stamp)), stamp };
   }
 
   async #isCurrent(query: Query, description: TableDescription): Promise<boolean> {
@@ -283,7 +283,7 @@ function toInstallError({ text }: TableName, cause: unknown): unknown {
   const reason = fullReasonOf(cause);
   const failure = (code: 'no-permission' | 'table-in-use', remedy: string): QuorateError =>
     new QuorateError(code, `the triggers of ${text} cannot be changed: ${reason}; ${remedy}`, { cause });
-  if (faultOf(cause) === 'conflict')
+  if (classifySqlError(cause) === 'conflict')
     return failure('table-in-use', 'try again when long transactions on it have ended');
   if (errno === 1419) {
     const remedy =

@@ -1,7 +1,7 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import type { Database } from '../../../io/sql/database.js';
-import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
+import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { nameOf, type BranchNames } from '../finish.js';
 import type { Change } from './changes.js';
@@ -29,7 +29,7 @@ const [MAX_CACHED_VERSIONS, MAX_REINSTALLS] = [10_000, 100];
 /** The interval between checks of all tables, in databases where a branch cannot detect every migration. */
 const SWEEP_MS = 60_000;
 
-const keyOf = ({ table, isWritten, doubt: warning }: TouchedTable): string =>
+const keyOf = ({ table, isWritten, undoWarning: warning }: TouchedTable): string =>
   JSON.stringify([table, isWritten, warning]);
 
 /**
@@ -41,7 +41,9 @@ function mayBeOutdated(error: unknown): boolean {
     const { message, where } = Object(cause) as { readonly message?: unknown; readonly where?: unknown };
     return /quorate_undo_\w*"?\(|['`](old|new)_/.test(`${String(message)} ${String(where)}`);
   };
-  return !isTransientUndoError(error) && (faultOf(error) === 'missing' || causesOf(error).some(mentionsImages));
+  return (
+    !isTransientUndoError(error) && (classifySqlError(error) === 'missing' || causesOf(error).some(mentionsImages))
+  );
 }
 
 /** Notices when a migration has changed a table that a branch writes to, and installs that table again. */
@@ -74,8 +76,8 @@ export class SchemaWatch {
       if (this.#versions.get(keyOf(touchedTable)) === touchedTable.version) continue;
       const name = parseName(this.#dialect.name, touchedTable.table);
       this.include(name);
-      if (touchedTable.doubt !== undefined) this.#installer.refuseOrWarn(name, [touchedTable.doubt]);
-      const { outdated, doubts: warnings } = await this.#installer.review(query, name);
+      if (touchedTable.undoWarning !== undefined) this.#installer.refuseOrWarn(name, [touchedTable.undoWarning]);
+      const { outdated, warnings } = await this.#installer.review(query, name);
       if (touchedTable.isWritten) this.#installer.refuseOrWarn(name, warnings);
       if (outdated.length > 0) throw new OutdatedTablesError(outdated, touchedTable);
       this.#cacheVersion(touchedTable);

@@ -1,5 +1,5 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
+import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { nameOf, type BranchNames } from '../finish.js';
 import { changedByOthers, inverseOf, joinReplacements, readChanges, repairsOf, type Change } from './changes.js';
@@ -34,7 +34,9 @@ const MAX_LISTED = 20;
 
 /** Whether an error is transient and unrelated to the rows, so that the same undo may succeed later. */
 export const isTransientUndoError = (error: unknown): boolean =>
-  faultOf(error) === 'conflict' || faultOf(error) === 'lost' || isQuorateError(error, 'database-unavailable');
+  classifySqlError(error) === 'conflict' ||
+  classifySqlError(error) === 'lost' ||
+  isQuorateError(error, 'database-unavailable');
 
 /**
  * Restores all rows that a branch has changed, within one transaction.

@@ -7,7 +7,7 @@ import { holdProcessUntil } from '../../../base/waiting/index.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { MemberListCheck } from '../../../io/driver/member-list-check.js';
-import { tell, tellFailure } from '../../../io/driver/node-events.js';
+import { callListeners, emitFailure } from '../../../io/driver/node-events.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
 import type { Requests } from '../../../io/requests/request.js';
@@ -103,7 +103,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     this.#report = reporter(options, 'a commit node has a problem');
     this.#calls = new OpenCalls(clock, 'the commit', callTimeoutMs);
     const report: ReportProblem = (transaction, error) =>
-      tell(() => {
+      callListeners(() => {
         if (!this.emit('problem', { transaction, message: error.message })) this.#report(error);
       });
     const submit = (command: CommitCommand): void => this.#driver.command(command);
@@ -124,7 +124,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       store: (writes) => journal.append(writes),
       deliver: (output) => this.#deliver(output),
       ended: (reason) => this.#onEnded(reason),
-      failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
+      failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError),
     });
     try {
       this.#operators = serveOperators(this, options);
@@ -246,7 +246,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       case 'logMissing':
         return this.#report(logMissingError(output));
       case 'heuristic':
-        return tell(() => {
+        return callListeners(() => {
           if (!this.emit('heuristic', output.report)) this.#report(heuristicError(output.report));
         });
     }

@@ -1,6 +1,6 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
-import { deferred, onDeadline, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
+import { deferred, onDeadline, sleepInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import { kindOf } from '../branch.js';
 import { StepRunner } from './step-runner.js';
@@ -132,7 +132,7 @@ export class Execution {
     void this.run(input);
     for (let pauseMs = 0; ; pauseMs = 20) {
       await this.untilIdle();
-      await pauseInBackground(clock, pauseMs); // lets the function reach its next step
+      await sleepInBackground(clock, pauseMs); // lets the function reach its next step
       const isComplete = this.#isIdle && this.unseen.length === 0;
       if (isComplete || this.#interruption !== null || clock.now() >= deadline) break;
     }
@@ -488,7 +488,7 @@ export class Execution {
     if (call === undefined) return; // a later wait has replaced this one
     this.#awaited.delete(step);
     const wait = this.#waitSteps.get(step);
-    if (wait) wait.given = { readers: wait.promise.readers, isOvertaken: this.#lastCalled?.cause !== step.cause };
+    if (wait) wait.delivery = { readers: wait.promise.readers, isOvertaken: this.#lastCalled?.cause !== step.cause };
     this.#lastDelivered = step;
     this.#mayBeComputing = call.promise.isUsed || this.#mayBeComputing;
     if ('value' in delivery) return call.resolve(delivery.value);

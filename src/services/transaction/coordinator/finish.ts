@@ -1,4 +1,4 @@
-import { runObserved, pauseInBackground } from '../../../base/waiting/index.js';
+import { runObserved, sleepInBackground } from '../../../base/waiting/index.js';
 import { FinalError } from '../../../base/waiting/retry-decision.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import { callsAfterRun, jointWorks, preparedBranches, type BranchContext } from '../branch.js';
@@ -76,7 +76,7 @@ export async function finishSteps(
         const isLast =
           isFinal(error) || requestedDelayMs(error) > 0 || ledger.attempts > 0 || attempt === FIRST_ATTEMPTS;
         if (!isLast) {
-          await pauseInBackground(clock, stepBackoffMs(attempt, options, random), signal);
+          await sleepInBackground(clock, stepBackoffMs(attempt, options, random), signal);
           continue;
         }
         retryAfterMs = Math.max(retryAfterMs, requestedDelayMs(error));

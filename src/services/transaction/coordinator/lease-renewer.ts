@@ -34,7 +34,7 @@ export class SagaLeaseRenewer {
     const ended = poll()
       .finally(() => this.#checkEventsIfDue())
       .then(() => true);
-    while (!(await waitAtMost({ clock, timeoutMs: pollMs, letsProcessEnd: true }, ended)))
+    while (!(await waitAtMost({ clock, timeoutMs: pollMs, letsProcessExit: true }, ended)))
       await this.#renewIfDue().catch(onError);
   }
 

@@ -1,4 +1,4 @@
-import { tell } from '../../../base/core/call-listener.js';
+import { callListeners } from '../../../base/core/call-listener.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
@@ -128,5 +128,5 @@ function problemReporter(options: CoordinatorOptions, event: string): ReportProb
   const report = reporter<[string | null]>(options, event, (id) => (id === null ? {} : { transaction: id }));
   if (!onProblem) return (id, _, error) => report(error, id);
   checkFunction('onProblem', onProblem);
-  return (id, message) => tell(() => onProblem({ id, message }));
+  return (id, message) => callListeners(() => onProblem({ id, message }));
 }

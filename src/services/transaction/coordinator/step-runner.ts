@@ -1,5 +1,5 @@
 import { isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
-import { runObserved, pauseInBackground, withAnySignal, withLimit } from '../../../base/waiting/index.js';
+import { runObserved, sleepInBackground, withAnySignal, withTimeout } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { firstCalls, type JointWork } from '../branch.js';
@@ -172,7 +172,7 @@ export class StepRunner {
   #runWithDeadline(step: ExecutedStep, context: StepContext): unknown {
     if (!hasTimeout(step)) return step.branch.run(context);
     const limit = { clock: this.#settings.clock, timeoutMs: this.#remainingMs(step), what: `the step ${step.label}` };
-    return withLimit({ ...limit, letsProcessEnd: true }, (timeout) =>
+    return withTimeout({ ...limit, letsProcessExit: true }, (timeout) =>
       withAnySignal([context.signal, timeout], async (signal) => {
         const timedContext = { ...context, signal };
         if (firstCalls.has(context)) firstCalls.add(timedContext);
@@ -213,7 +213,7 @@ export class StepRunner {
   }
 
   async #backOff(delayMs: number): Promise<void> {
-    await pauseInBackground(this.#settings.clock, delayMs, this.#host.signal);
+    await sleepInBackground(this.#settings.clock, delayMs, this.#host.signal);
     if (!this.#host.mayAttempt()) return;
     this.#ledger.requireState(); // the transaction may have been aborted during the backoff
     await this.#ledger.flush();
@@ -296,7 +296,7 @@ export class StepRunner {
         step.retryAtAgeMs = this.#ledger.ageMs + retryAfterMs;
         if (attempt === 3 || retryAfterMs > 0 || isFinal(error))
           return this.#host.pause(this.#ledger.attempts + 1, problem, isFinal(error));
-        await pauseInBackground(this.#settings.clock, this.#backoffMs(attempt));
+        await sleepInBackground(this.#settings.clock, this.#backoffMs(attempt));
       }
     }
   }

@@ -123,7 +123,7 @@ export const MAX_IN_MEMORY_WAIT_MS = 1000;
 
 /** The delay that an error requests with `retryAfterMs`, or 0. */
 export function requestedDelayMs(error: unknown): number {
-  return decideRetry(error, 1, { backoffMs: 0, maxBackoffMs: 0, pausesMs: [0] }).pauseMs;
+  return decideRetry(error, 1, { backoffMs: 0, maxBackoffMs: 0, pausesMs: [0] }).backoffMs;
 }
 
 /** The backoff after `attempts` failed attempts. */

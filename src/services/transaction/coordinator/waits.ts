@@ -46,7 +46,7 @@ export interface WaitCall extends Wait {
    * Set when the outcome is delivered. `readers` counts how often the promise had been awaited by then. `isOvertaken`
    * means that the saga function had already moved on to later calls.
    */
-  given?: { readonly readers: number; readonly isOvertaken: boolean };
+  delivery?: { readonly readers: number; readonly isOvertaken: boolean };
 }
 
 interface OpenWait extends WaitCall {
@@ -121,8 +121,7 @@ export class Waits {
     const read = [...this.#calls.values()]
       .flat()
       .filter(
-        ({ step, promise, given: delivery }) =>
-          step.effect === 'done' && delivery && (promise.isUsed || step.hasFollower),
+        ({ step, promise, delivery }) => step.effect === 'done' && delivery && (promise.isUsed || step.hasFollower),
       );
     return new Set(read.map(({ name, step }) => slotName(name, step.slot ?? 1)));
   }
@@ -137,7 +136,7 @@ export class Waits {
     const isReplaced = previous !== undefined && isAbandoned(previous);
     if (isReplaced) {
       calls.pop();
-      if (previous.given === undefined) this.#replaced.set(previous, previous.promise.readers);
+      if (previous.delivery === undefined) this.#replaced.set(previous, previous.promise.readers);
       this.#open = this.#open.filter(({ step }) => step !== previous.step);
     } else if (previous && this.#ledger.history.beginRecordOf(call.step.label) === undefined)
       this.#warnIfUnread(previous);
@@ -150,7 +149,7 @@ export class Waits {
    * Warns if an event may have been consumed without being handled. If user code wraps a wait in its own promise, we
    * cannot detect that the wait lost a `Promise.race`, so its event counts as read.
    */
-  #warnIfUnread({ name, step, promise, given: delivery }: WaitCall): void {
+  #warnIfUnread({ name, step, promise, delivery }: WaitCall): void {
     if (delivery === undefined || step.effect !== 'done' || step.hasFollower || !promise.isUsed) return;
     if (promise.readers > delivery.readers || (delivery.readers > 0 && !delivery.isOvertaken)) return;
     const problem = `transaction ${this.#ledger.id} got an event ${name} during other work, and no step followed from it`;

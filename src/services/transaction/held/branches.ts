@@ -2,7 +2,7 @@ import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/co
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { pauseInBackground, withLimit } from '../../../base/waiting/index.js';
+import { sleepInBackground, withTimeout } from '../../../base/waiting/index.js';
 import type { Database } from '../../../io/sql/database.js';
 import { branchKinds, voters, type Branch, type BranchContext, type BranchWork, type Voter } from '../branch.js';
 import { checkStore, decisionOf, type Decision, type DecisionStore } from '../decision.js';
@@ -147,7 +147,7 @@ export class HeldBranches {
     const limit = { clock: this.#fence.database.clock, timeoutMs: this.#options.maxHoldMs, what: 'the database' };
     const messageOf = (reason: string): string =>
       `${nameOf(names)} cannot commit: ${reason}; begin another transaction`;
-    const isOpen = await withLimit(limit, () => this.#open.get(keyOf(names))?.vote()).catch((cause: unknown) => {
+    const isOpen = await withTimeout(limit, () => this.#open.get(keyOf(names))?.vote()).catch((cause: unknown) => {
       throw new QuorateError('branch-lost', messageOf(reasonOf(cause)), { cause });
     });
     if (isOpen !== true)
@@ -203,12 +203,12 @@ export class HeldBranches {
     const { signal } = controller;
     const end = (): void => controller.abort();
     held.ended.then(end, end);
-    const limit = { clock, signal, timeoutMs: askAfterMs, letsProcessEnd: true, what: 'the store of decisions' };
+    const limit = { clock, signal, timeoutMs: askAfterMs, letsProcessExit: true, what: 'the store of decisions' };
     let decision: Decision = 'open';
     while (decision === 'open') {
       try {
-        await pauseInBackground(clock, askAfterMs, signal);
-        decision = await withLimit(limit, () => decisionOf(store, names.transaction, names.branch));
+        await sleepInBackground(clock, askAfterMs, signal);
+        decision = await withTimeout(limit, () => decisionOf(store, names.transaction, names.branch));
         if (decision === 'open' && !held.hasVoted && clock.now() >= giveUpAt)
           throw new TimeoutError('the coordinator', maxHoldMs);
       } catch (error) {

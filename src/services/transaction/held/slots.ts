@@ -14,7 +14,7 @@ interface SlotRequest {
   readonly pool: SlotPool;
   readonly transaction: string;
   /** Resolves when the slot is granted. */
-  readonly turn: Deferred;
+  readonly granted: Deferred;
 }
 
 const instances = new WeakMap<Clock, HeldSlots>();
@@ -45,7 +45,7 @@ export class HeldSlots {
    * @throws OverloadedError; QuorateError with code `lock-timeout` in a deadlock; the reason of the signal
    */
   take(pool: SlotPool, context: BranchContext): (() => void) | Promise<() => void> {
-    const request = { pool, transaction: context.transaction, turn: deferred() };
+    const request = { pool, transaction: context.transaction, granted: deferred() };
     const free = (): void => {
       this.#waiting.delete(request);
       this.#granted.delete(request);
@@ -61,7 +61,7 @@ export class HeldSlots {
   }
 
   async #wait(request: SlotRequest, signal: AbortSignal, free: () => void): Promise<() => void> {
-    const { pool, turn: grant } = request;
+    const { pool, granted: grant } = request;
     const timeoutMs = this.#hasSlot(request) ? pool.maxHoldMs : pool.lockTimeoutMs;
     try {
       await waitAtMost({ clock: this.#clock, timeoutMs, signal }, grant.promise);
@@ -79,7 +79,7 @@ export class HeldSlots {
    */
   #admit(): void {
     for (const request of [...this.#waitingHolders, ...this.#waiting]) {
-      const { pool, turn: grant } = request;
+      const { pool, granted: grant } = request;
       const limit = this.#hasSlot(request) ? pool.maxOpen : Math.max(pool.maxOpen - 1, 1);
       if (this.#holdersOf(pool).length >= limit || !this.#waiting.delete(request)) continue;
       this.#granted.add(request);
@@ -89,7 +89,7 @@ export class HeldSlots {
     if (victim === undefined) return;
     this.#waiting.delete(victim);
     const message = `transaction ${victim.transaction} is in a deadlock over the ${victim.pool.maxOpen} slots of HeldBranches; begin another transaction, or raise maxOpen`;
-    victim.turn.reject(new QuorateError('lock-timeout', message));
+    victim.granted.reject(new QuorateError('lock-timeout', message));
   }
 
   /** The requests that wait only for each other's slots. */

@@ -1,5 +1,5 @@
 import type { SqlDialect } from '../../../io/sql/database.js';
-import { faultOf } from '../../../io/sql/errors.js';
+import { classifySqlError } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statement, type Statement } from '../../../io/sql/statement.js';
 import type { BranchFence, FencedOperation } from '../fence.js';
@@ -54,7 +54,7 @@ export class CommitOrder {
   async stamp(query: Query, id: string): Promise<void> {
     const isNew = await this.#insert(query, id).then(
       (rows) => this.#fence.database.dialect === 'mysql' || rows.length > 0,
-      (error: unknown) => (faultOf(error) === 'duplicate' ? false : Promise.reject(error)),
+      (error: unknown) => (classifySqlError(error) === 'duplicate' ? false : Promise.reject(error)),
     );
     // If the id is reused, a stamp row from its earlier use may remain, so overwrite it. An upsert is avoided because
     // it would require the UPDATE privilege for every call.

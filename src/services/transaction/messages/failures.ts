@@ -1,4 +1,4 @@
-import { tell } from '../../../base/core/call-listener.js';
+import { callListeners } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber } from '../../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
@@ -45,10 +45,10 @@ export function createFailureHandler(
   if (onAlarm !== undefined) checkFunction('onAlarm', onAlarm);
   const report = failureReporter(table, options, 'is sent again later');
   return async (message, error) => {
-    const { pauseMs } = decideRetry(error, message.attempts + 1, { ...BACK_OFF, pausesMs });
+    const { backoffMs: pauseMs } = decideRetry(error, message.attempts + 1, { ...BACK_OFF, pausesMs });
     const failed = await table.postpone(message, pauseMs, error);
     if (onAlarm === undefined) report(error, failed);
-    else if (failed.attempts >= alarmAfter) tell(() => onAlarm(failed));
+    else if (failed.attempts >= alarmAfter) callListeners(() => onAlarm(failed));
   };
 }
 

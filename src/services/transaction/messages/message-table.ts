@@ -4,7 +4,7 @@ import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
 import type { LogOptions } from '../../../base/core/report.js';
 import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import type { Database } from '../../../io/sql/database.js';
-import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
+import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.js';
 import type { DriverQuery, Row } from '../../../io/sql/query.js';
 import { afterCommit } from '../../../io/sql/statements.js';
 import { scopeToCall } from '../../../io/sql/pool-share.js';
@@ -158,7 +158,7 @@ export class MessageTable {
       const rows = await this.run(query, this.#insert, ...names, text, now, Math.ceil(due), ...trace);
       if (rows.length === 0 && this.database.dialect !== 'mysql') return false;
     } catch (error) {
-      if (faultOf(error) !== 'duplicate') throw error;
+      if (classifySqlError(error) !== 'duplicate') throw error;
       return false;
     }
     afterCommit(query, this.#notifyListeners);

@@ -1,4 +1,4 @@
-import { tell } from '../../../base/core/call-listener.js';
+import { callListeners } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { createWarnOnce } from '../../../base/core/report.js';
@@ -172,10 +172,10 @@ export class Notifications {
       receiverOf: (message) => originOf(toStatus(message).to),
       finish: (messages) => this.#table.keep(messages),
       fail: async (message, error) => {
-        const { isDead, pauseMs } = decideRetry(error, message.attempts + 1, retries);
+        const { isDead, backoffMs: pauseMs } = decideRetry(error, message.attempts + 1, retries);
         const failed = await this.#table.postpone(message, isDead ? null : pauseMs, error);
         if (onAlarm === undefined) (isDead ? reportGivenUp : reportPostponed)(error, failed);
-        else if (isDead) tell(() => onAlarm(failed));
+        else if (isDead) callListeners(() => onAlarm(failed));
       },
     };
     return new Relay(this.#table, work, options);

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../../base/core/options.js';
 import { reporter, warn, createWarnOnce, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { backOffMs, holdProcess, pauseInBackground, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
+import { backOffMs, holdProcess, sleepInBackground, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import { Batch } from '../../../base/waiting/batch.js';
 import { Attempt, checkMaxStuck, Runner } from '../../../base/waiting/runner.js';
 import { addWork, drainBackground } from '../../../base/waiting/work.js';
@@ -338,7 +338,7 @@ export class Relay implements AsyncDisposable {
       try {
         return await this.#awaitDatabase(write());
       } catch (error) {
-        await pauseInBackground(this.#clock, this.#reportFailure(error), signal);
+        await sleepInBackground(this.#clock, this.#reportFailure(error), signal);
       }
     } while (!signal.aborted);
   }

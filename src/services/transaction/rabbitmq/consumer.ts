@@ -12,7 +12,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, createWarnOnce, type LogOptions, type Report, type WarnOnce } from '../../../base/core/report.js';
 import { systemClock } from '../../../base/core/system.js';
 import { createDecoder } from '../../../base/core/utf8.js';
-import { backOffMs, holdProcess, linkAbort, pauseInBackground, withLimit } from '../../../base/waiting/index.js';
+import { backOffMs, holdProcess, linkAbort, sleepInBackground, withTimeout } from '../../../base/waiting/index.js';
 import { KeyedMutex } from '../../../base/waiting/keyed-mutex.js';
 import { drain, Runner } from '../../../base/waiting/runner.js';
 import { decideRetry } from '../../../base/waiting/retry-decision.js';
@@ -194,7 +194,7 @@ async function consume(
       if (!closing.aborted) settings.report(error);
     }
     await subscription?.end();
-    await pauseInBackground(settings.clock, backOffMs(RECONNECT_BACKOFF, failures), closing);
+    await sleepInBackground(settings.clock, backOffMs(RECONNECT_BACKOFF, failures), closing);
   }
 }
 
@@ -237,7 +237,7 @@ class Subscription {
     const { clock, queue, prefetch } = this.#settings;
     const { channel } = this.#session;
     const what = `the subscription to the RabbitMQ queue ${queue}`;
-    await withLimit({ clock, timeoutMs: CONNECT_MS, signal: this.#stopping.signal, what }, async () => {
+    await withTimeout({ clock, timeoutMs: CONNECT_MS, signal: this.#stopping.signal, what }, async () => {
       await channel.prefetch(prefetch);
       await channel.consume(queue, (delivery) => this.#receive(delivery));
     });
@@ -245,7 +245,7 @@ class Subscription {
 
   /** @throws the reason why the subscription stopped */
   async untilStopped(): Promise<void> {
-    await pauseInBackground(this.#settings.clock, Infinity, this.#stopping.signal);
+    await sleepInBackground(this.#settings.clock, Infinity, this.#stopping.signal);
     this.#stopping.signal.throwIfAborted();
   }
 
@@ -311,7 +311,7 @@ class Subscription {
         this.#fail(delivery, error, attempt, isDead);
         if (isDead) return;
         if (hasReachedHandler) attempt++;
-        await pauseInBackground(clock, verdict.pauseMs, this.#stopping.signal);
+        await sleepInBackground(clock, verdict.backoffMs, this.#stopping.signal);
       }
     }
   }

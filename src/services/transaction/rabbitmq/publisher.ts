@@ -7,10 +7,10 @@ import {
   backOffMs,
   deferred,
   recordLastError,
-  pauseInBackground,
+  sleepInBackground,
   unlessAborted,
   withAnySignal,
-  withLimit,
+  withTimeout,
   type Deferred,
 } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -128,7 +128,7 @@ class Publisher {
       signal: callerSignal,
       what: 'a message to RabbitMQ',
     };
-    await withLimit(limit, async (signal) => {
+    await withTimeout(limit, async (signal) => {
       const channel = await this.#healthyChannel(signal);
       await channel.publish(routed, signal);
     });
@@ -171,7 +171,7 @@ class Publisher {
         ...RECONNECT_BACKOFF,
         maxBackoffMs: Math.min(RECONNECT_BACKOFF.maxBackoffMs, this.#timeoutMs / 2),
       };
-      if (failures > 0) await pauseInBackground(this.#clock, backOffMs(backOff, failures), controller.signal);
+      if (failures > 0) await sleepInBackground(this.#clock, backOffMs(backOff, failures), controller.signal);
       return new ConfirmChannel(await AmqpSession.open(this.#connect, this.#clock, this.#timeoutMs, controller.signal));
     };
     const current = { opened: open(), giveUp: controller };

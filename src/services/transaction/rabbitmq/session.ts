@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { encoder } from '../../../base/core/utf8.js';
-import { onAbort, waitAtMost, withLimit } from '../../../base/waiting/index.js';
+import { onAbort, waitAtMost, withTimeout } from '../../../base/waiting/index.js';
 import type { AmqpChannel, AmqpConnection, ConnectAmqp } from './amqp.js';
 
 /** The header with the key of a message. */
@@ -43,7 +43,7 @@ export class AmqpSession {
    */
   static open(connect: ConnectAmqp, clock: Clock, timeoutMs: number, signal: AbortSignal): Promise<AmqpSession> {
     const limit = { clock, timeoutMs, signal, what: 'the attempt to connect to RabbitMQ', outcome: 'failed' as const };
-    return withLimit(limit, async (limitSignal) => {
+    return withTimeout(limit, async (limitSignal) => {
       const connection = await connect();
       if (typeof (connection as Partial<AmqpConnection> | undefined)?.createConfirmChannel !== 'function')
         throw new InvalidOptionError('the result of connect', typeof connection, 'a connection of amqplib');

@@ -1,5 +1,5 @@
 import type { SqlDialect } from '../../../io/sql/database.js';
-import { faultOf } from '../../../io/sql/errors.js';
+import { classifySqlError } from '../../../io/sql/errors.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
 import { MICROS } from '../../../io/sql/time.js';
@@ -112,7 +112,7 @@ export class BulkWrites {
       await this.#run(query, insert, parameters);
       return new Set(transactions.map(({ id }) => id));
     } catch (error) {
-      if (faultOf(error) === 'duplicate') return new Set();
+      if (classifySqlError(error) === 'duplicate') return new Set();
       throw error;
     }
   }

@@ -1,4 +1,4 @@
-import { withLimit } from '../../../base/waiting/index.js';
+import { withTimeout } from '../../../base/waiting/index.js';
 import { markAsMaintenance } from '../../../io/client/engine-calls.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { knownPoolOf } from '../../../io/sql/pools.js';
@@ -32,7 +32,7 @@ export function renewLeases(database: Database, renewal: Renewal): Promise<void>
     timeoutMs: Math.max(Math.ceil(renewal.leaseMs / 3), MIN_TIMEOUT_MS),
     what: 'the renewal of leases',
   };
-  return withLimit(limit, (signal) => write(scopeToCall(database, markAsMaintenance(signal))));
+  return withTimeout(limit, (signal) => write(scopeToCall(database, markAsMaintenance(signal))));
 }
 
 async function extend(dialect: SqlDialect, query: Query, renewal: Renewal): Promise<void> {

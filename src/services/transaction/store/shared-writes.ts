@@ -1,6 +1,6 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import { localBounds, toCommitError, type Database } from '../../../io/sql/database.js';
-import { faultOf } from '../../../io/sql/errors.js';
+import { classifySqlError } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { Batch } from '../../../base/waiting/batch.js';
 
@@ -106,7 +106,7 @@ async function writeAutocommit<Result>(database: Database, work: (query: Query) 
       }),
     );
   } catch (error) {
-    if (faultOf(error) === 'conflict') return database.transaction(work);
+    if (classifySqlError(error) === 'conflict') return database.transaction(work);
     throw error;
   }
 }

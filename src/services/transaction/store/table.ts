@@ -1,6 +1,6 @@
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import type { Database } from '../../../io/sql/database.js';
-import { faultOf } from '../../../io/sql/errors.js';
+import { classifySqlError } from '../../../io/sql/errors.js';
 import { changedRows, type Query, type Row } from '../../../io/sql/query.js';
 import { scopeToCall } from '../../../io/sql/pool-share.js';
 import { statement } from '../../../io/sql/statement.js';
@@ -433,7 +433,7 @@ export class TransactionTable implements TransactionStore {
       const insert = `INSERT ${text}${dialect === 'sqlite' ? ' ON CONFLICT DO NOTHING' : ''}`;
       return (await changedRows(dialect, query, await this.#run(query, insert, values))) > 0;
     } catch (error) {
-      if (faultOf(error) === 'duplicate') return false;
+      if (classifySqlError(error) === 'duplicate') return false;
       throw error;
     }
   }

@@ -2,8 +2,8 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import {
   backOffMs,
   deferred,
-  pause,
-  pauseInBackground,
+  sleep,
+  sleepInBackground,
   waitAtMost,
   type Deferred,
 } from '../../../base/waiting/index.js';
@@ -35,7 +35,7 @@ interface AdmissionRequest {
   /** How many branches its transaction has prepared in this pool. */
   readonly rank: number;
   /** Resolves on admission, with whether the branch may use its full lock timeout. */
-  readonly turn: Deferred<boolean>;
+  readonly admitted: Deferred<boolean>;
 }
 
 const instances = new WeakMap<object, Admission>();
@@ -83,7 +83,7 @@ export class Admission {
   ): Promise<Result> {
     const { clock } = this.#database;
     for (let failures = 1, waitedMs = 0; ; failures++) {
-      const ticket = { rank: this.#ranks.get(transaction) ?? 0, turn: deferred<boolean>() };
+      const ticket = { rank: this.#ranks.get(transaction) ?? 0, admitted: deferred<boolean>() };
       let [mayWait, began] = [true, 0];
       try {
         mayWait = await this.#enter(ticket, signal);
@@ -101,7 +101,7 @@ export class Admission {
       }
       const pauseMs = backOffMs(RETRY_BACKOFF, failures);
       waitedMs += pauseMs;
-      await pause(clock, pauseMs, signal);
+      await sleep(clock, pauseMs, signal);
     }
   }
 
@@ -119,8 +119,8 @@ export class Admission {
     const position = ticket.rank === 0 ? -1 : this.#queue.findIndex(({ rank }) => rank < ticket.rank);
     this.#queue.splice(position < 0 ? this.#queue.length : position, 0, ticket);
     this.#admit();
-    if (this.#active.has(ticket)) return ticket.turn.promise;
-    return (await waitAtMost({ clock: this.#database.clock, signal }, ticket.turn.promise))!;
+    if (this.#active.has(ticket)) return ticket.admitted.promise;
+    return (await waitAtMost({ clock: this.#database.clock, signal }, ticket.admitted.promise))!;
   }
 
   #leave(ticket: AdmissionRequest): void {
@@ -136,7 +136,7 @@ export class Admission {
    */
   #admit(): void {
     for (let [first] = this.#queue; first !== undefined; [first] = this.#queue) {
-      const { rank, turn: admitted } = first;
+      const { rank, admitted } = first;
       const leavesSpare = this.#active.size + 2 <= this.#size;
       const mayGrow = this.#size < (knownPoolOf(this.#database)?.size ?? Infinity);
       if (!leavesSpare && mayGrow && this.#probe === 'due') void this.#probeWithBackoff();
@@ -151,13 +151,13 @@ export class Admission {
     this.#probe = 'running';
     await this.#probePool().catch((error: unknown) => {
       // Every queued branch would fail the same way.
-      for (const { turn: admitted } of this.#queue.splice(0)) admitted.reject(error);
+      for (const { admitted } of this.#queue.splice(0)) admitted.reject(error);
     });
     this.#failedProbes = this.#size > before ? 0 : this.#failedProbes + 1;
     if (this.#failedProbes > 0 && this.#queue.length > 0) {
       this.#probe = 'resting';
       this.#admit();
-      await pauseInBackground(this.#database.clock, backOffMs(PROBE_BACKOFF, this.#failedProbes));
+      await sleepInBackground(this.#database.clock, backOffMs(PROBE_BACKOFF, this.#failedProbes));
     }
     this.#probe = 'due';
     this.#admit();

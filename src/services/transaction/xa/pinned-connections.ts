@@ -1,4 +1,4 @@
-import { onDeadline, pauseInBackground, holdProcessUntil } from '../../../base/waiting/index.js';
+import { onDeadline, sleepInBackground, holdProcessUntil } from '../../../base/waiting/index.js';
 import type { Database, TransactionBounds } from '../../../io/sql/database.js';
 import type { Query } from '../../../io/sql/query.js';
 
@@ -114,7 +114,7 @@ export class PinnedConnections {
   }
 
   #markClosing(key: string): void {
-    const closed = pauseInBackground(this.#database.clock, CLOSING_MS).then(() => void this.#closing.delete(key));
+    const closed = sleepInBackground(this.#database.clock, CLOSING_MS).then(() => void this.#closing.delete(key));
     this.#closing.set(key, closed);
   }
 

@@ -91,7 +91,7 @@ class QueueMove {
   readonly #queue: string;
   readonly #signal: AbortSignal;
   readonly #leftBehind = new ItemsByReason();
-  readonly #notes = new ItemsByReason();
+  readonly #warnings = new ItemsByReason();
   readonly #stayingIds = new Set<string>();
   /** The keys of jobs that cannot move. All other jobs with these keys stay too, to preserve per-key order. */
   readonly #stayingKeys = new Set<string | null>();
@@ -115,7 +115,7 @@ class QueueMove {
   async run(): Promise<MoveReport> {
     const queue = this.#queue;
     const { isPaused } = await this.#source((engine, options) => engine.counts(queue, options));
-    if (isPaused) this.#notes.add(PAUSED, queue);
+    if (isPaused) this.#warnings.add(PAUSED, queue);
     const expired = isPaused || !this.#canImportHistory ? null : await this.#claimExpired();
     await (isPaused ? this.#target : this.#source)((engine, options) => engine.setPaused(queue, true, options));
     try {
@@ -125,7 +125,7 @@ class QueueMove {
       const moved = await this.#moveAll(movable);
       await this.#recordLeftovers();
       const summary = `${queue}: moved ${moved} jobs and ${schedules} schedules`;
-      return { counts: { queue, moved, schedules }, summary, left: this.#leftBehind, notes: this.#notes };
+      return { counts: { queue, moved, schedules }, summary, left: this.#leftBehind, warnings: this.#warnings };
     } finally {
       if (!this.#mayHaveDuplicates) await this.#source((engine, options) => engine.setPaused(queue, isPaused, options));
     }
@@ -299,7 +299,7 @@ class QueueMove {
         const copy = { ...changeOf(name, copies.get(name) ?? null, record), text };
         if (await this.#target((engine, options) => engine.changeSchedule(queue, copy, options)))
           copies.set(name, text);
-        else this.#notes.add(SCHEDULE_EXISTS, name);
+        else this.#warnings.add(SCHEDULE_EXISTS, name);
         await this.#source((engine, options) => engine.changeSchedule(queue, changeOf(name, text, null), options));
       }
     }

@@ -22,10 +22,10 @@ const IDS_SKIPPED = 'the counter jumps over the ids that a restore may have lost
  */
 export async function copyKeys(from: Store, to: Store, unsafe: boolean): Promise<MoveReport> {
   const unresolved = new ItemsByReason();
-  const notes = new ItemsByReason();
+  const warnings = new ItemsByReason();
   const firstListing = revisionsOf((await from.list('')).entries);
   const { entries, revision, owned } = await listUnowned(from);
-  for (const key of owned) notes.add(OWNED_BY_SESSION, key);
+  for (const key of owned) warnings.add(OWNED_BY_SESSION, key);
   await prepareTarget(from, to, revision, unsafe);
   // Copy only keys that are unchanged since the first listing. A newer key may belong to a session and yet be missing
   // from `owned`.
@@ -39,7 +39,7 @@ export async function copyKeys(from: Store, to: Store, unsafe: boolean): Promise
     const targetEntry = existing.get(entry.key);
     const value = valueToWrite(entry, targetEntry, skipAfterRestore(from, revision, entry), {
       left: unresolved,
-      notes,
+      warnings,
     });
     if (value === null) continue;
     await to.put(entry.key, value, { ifRevision: targetEntry?.revision ?? 0n });
@@ -50,7 +50,7 @@ export async function copyKeys(from: Store, to: Store, unsafe: boolean): Promise
   for (const key of new Set([...before.keys(), ...after.keys()]))
     if (before.get(key) !== after.get(key)) unresolved.add(CHANGED_DURING_COPY, key);
   const keys = stable.length;
-  return { counts: { copied, keys }, summary: `copied ${copied} of ${keys} keys`, left: unresolved, notes };
+  return { counts: { copied, keys }, summary: `copied ${copied} of ${keys} keys`, left: unresolved, warnings };
 }
 
 function revisionsOf(entries: readonly Entry[]): Map<string, bigint> {
@@ -84,7 +84,7 @@ function valueToWrite(
   entry: Entry,
   targetEntry: Entry | undefined,
   skip: number,
-  { left: unresolved, notes }: Pick<MoveReport, 'left' | 'notes'>,
+  { left: unresolved, warnings }: Pick<MoveReport, 'left' | 'warnings'>,
 ): string | Uint8Array | null {
   const counter = parseCounter(entry);
   const targetCounter = targetEntry === undefined ? -1 : parseCounter(targetEntry);
@@ -94,7 +94,7 @@ function valueToWrite(
     return null;
   }
   if (targetCounter >= counter + skip) return null;
-  if (targetEntry !== undefined) notes.add(COUNTER_RAISED, entry.key);
-  if (skip > 0) notes.add(IDS_SKIPPED, entry.key);
+  if (targetEntry !== undefined) warnings.add(COUNTER_RAISED, entry.key);
+  if (skip > 0) warnings.add(IDS_SKIPPED, entry.key);
   return String(counter + skip);
 }

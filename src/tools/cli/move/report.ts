@@ -28,12 +28,12 @@ export interface MoveReport {
   /** The items that could not be transferred. */
   readonly left: ItemsByReason;
   /** Warnings that do not make the move fail. */
-  readonly notes: ItemsByReason;
+  readonly warnings: ItemsByReason;
 }
 
 /** Prints a report. Returns the exit code: 1 if any item could not be transferred. */
 export function printMoveReport(
-  { counts, summary, left: leftBehind, notes }: MoveReport,
+  { counts, summary, left: leftBehind, warnings: notes }: MoveReport,
   json: boolean,
   streams: Streams,
 ): number {

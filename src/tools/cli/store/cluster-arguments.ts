@@ -45,7 +45,7 @@ export interface StartCommand {
   readonly json: boolean;
   readonly store: StoreChoice;
   /** The service that this member hosts: a store, an app, jobs or streams. */
-  readonly keeps: 'store' | typeof APP | (typeof HOSTABLE_GROUPS)[number];
+  readonly service: 'store' | typeof APP | (typeof HOSTABLE_GROUPS)[number];
   /** The member's id. In a pod, the id and `store.members` are empty until `resolvePod` fills them in. */
   readonly id: string;
   readonly statefulSet?: StatefulSetOptions;
@@ -187,11 +187,20 @@ function startCommand(values: Values, environment: NodeJS.ProcessEnv): StartComm
   const http = httpOf(values);
   if (http === null && limits.etcdPort === null && (accessOptions.hosts.length > 0 || accessOptions.tokenFile !== null))
     throw usageError('--token-file and --allow-host need --http-port or --etcd-port');
-  const member = { keeps: hostedPart, directory, keys, listen, join, rejoin, moved, failback: values.failback ?? null };
+  const member = {
+    service: hostedPart,
+    directory,
+    keys,
+    listen,
+    join,
+    rejoin,
+    moved,
+    failback: values.failback ?? null,
+  };
   return { type: 'start', json, ...identity, ...member, http, etcd: etcdAccessOf(values), ...limits, ...accessOptions };
 }
 
-function hostedPartOf(values: Values): StartCommand['keeps'] {
+function hostedPartOf(values: Values): StartCommand['service'] {
   if (values.group !== STREAMS && values['max-keys'] !== undefined)
     throw usageError(`--max-keys needs --group ${STREAMS}`);
   if (values.group === undefined) return 'store';

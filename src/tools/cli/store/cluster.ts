@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemClock } from '../../../base/core/system.js';
-import { seePage } from '../../../replication/log/log-errors.js';
+import { seeRecoveryGuide } from '../../../replication/log/log-errors.js';
 import { describeCapacity, percentOf, type Capacity } from '../../../replication/state/capacity.js';
 import type { ClusterStatus, MemberStatus } from '../../../replication/state/cluster/status.js';
 import { every } from '../../../replication/state/every.js';
@@ -133,9 +133,10 @@ function capacityText(status: Status): string {
 function differences(configured: Readonly<Record<string, string>>, members: readonly MemberStatus[]): string {
   const notes = Object.entries(configured).flatMap(([id, address]) => {
     const storedAddress = members.find((member) => member.id === id)?.address;
-    if (storedAddress === undefined) return `${id} is in your list, but it is not a member ${seePage('lost-disk')}`;
+    if (storedAddress === undefined)
+      return `${id} is in your list, but it is not a member ${seeRecoveryGuide('lost-disk')}`;
     if (storedAddress === null || storedAddress === address) return [];
-    return `${id} is at ${address} in your list, but the other members connect to it at ${storedAddress} ${seePage('new-addresses')}`;
+    return `${id} is at ${address} in your list, but the other members connect to it at ${storedAddress} ${seeRecoveryGuide('new-addresses')}`;
   });
   return notes.map((note) => `NOTE ${escapeControls(note)}\n`).join('');
 }

@@ -17,7 +17,7 @@ import type { StoreChoice } from './choice.js';
 
 interface StoreConnector {
   /** The engine's URL parameters, in addition to `prefix` and the TLS and password parameters. */
-  readonly takes?: readonly string[];
+  readonly urlParameters?: readonly string[];
   /** Whether unknown parameters are passed on to the driver. @defaultValue `false` */
   readonly hasOthers?: boolean;
   readonly connect: (url: StoreUrl) => Promise<CoordinationStore>;
@@ -42,7 +42,7 @@ const engines: Readonly<Record<string, StoreConnector>> = {
       connectEtcd({ endpoints: endpointsOf(url, tls), ...definedOnly({ username, password, tls, prefix }) }),
   },
   consul: {
-    takes: ['token', 'encode-prefix'],
+    urlParameters: ['token', 'encode-prefix'],
     connect({ username, password, tls, parameters: { prefix, token, 'encode-prefix': encodes }, ...url }) {
       if ((username ?? password) !== undefined)
         throw usageError('Consul has no users: add ?token-file=FILE to --store');
@@ -59,7 +59,7 @@ const engines: Readonly<Record<string, StoreConnector>> = {
     },
   },
   nats: {
-    takes: ['token', 'credentials', 'nkey', 'replicas'],
+    urlParameters: ['token', 'credentials', 'nkey', 'replicas'],
     connect: (url) => connectNats({ ...natsOptions(url), ...definedOnly({ bucket: url.parameters['prefix'] }) }),
   },
   postgres,
@@ -86,7 +86,7 @@ export async function connectTo(choice: StoreChoice): Promise<CoordinationStore>
 
 /** Parses a store URL, and checks that the engine supports its parameters. @throws UsageError */
 export async function urlOf(scheme: string, address: string): Promise<StoreUrl> {
-  const { takes: extraParameters = [], hasOthers: forwardsUnknownParameters = false } = engines[scheme]!;
+  const { urlParameters: extraParameters = [], hasOthers: forwardsUnknownParameters = false } = engines[scheme]!;
   const url = await readStoreUrl(address, ['prefix', ...extraParameters], { name: '--store', error: usageError });
   const [unknown] = url.others;
   if (forwardsUnknownParameters || unknown === undefined) return url;

@@ -1,7 +1,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { systemClock } from '../../../base/core/system.js';
 import type { Transport } from '../../../base/core/transport.js';
-import { pause } from '../../../base/waiting/index.js';
+import { sleep } from '../../../base/waiting/index.js';
 import { ChannelRequests } from '../../../io/requests/request.js';
 import { describeGroup, GROUPS_CHANNEL, isPartGroup } from '../../../replication/state/cluster/groups.js';
 import type { Part, PartGroup } from '../../../replication/state/cluster/groups.js';
@@ -67,6 +67,6 @@ async function groupsInsteadOf(expected: string, transport: Transport, members: 
     answered.has(id) || transport.status().peers.some((peer) => peer.id === id && peer.problem !== undefined);
   const deadline = systemClock.now() + DISCOVERY_TIMEOUT_MS;
   while (!parts.has(expected) && !members.every(isSettled) && systemClock.now() < deadline)
-    await pause(systemClock, POLL_MS);
+    await sleep(systemClock, POLL_MS);
   return parts.has(expected) ? [] : Array.from(parts, ([group, part]) => ({ group, part }));
 }

@@ -5,7 +5,7 @@ import { meaningOf } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { systemClock } from '../../../base/core/system.js';
-import { onAbort, waitAtMost, withAnySignal, withLimit } from '../../../base/waiting/index.js';
+import { onAbort, waitAtMost, withAnySignal, withTimeout } from '../../../base/waiting/index.js';
 import type { Grant } from '../../../services/coordination/recipes/grant.js';
 import { Mutex } from '../../../services/coordination/recipes/mutex.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
@@ -67,7 +67,7 @@ export async function runLocked(
 async function describeBusy(mutex: Mutex, name: string, stopped: AbortSignal): Promise<string> {
   const limit = { clock: systemClock, timeoutMs: HOLDER_TIMEOUT_MS, signal: stopped, what: 'holder' };
   try {
-    const holder = await withLimit(limit, (signal) => mutex.holder({ signal }));
+    const holder = await withTimeout(limit, (signal) => mutex.holder({ signal }));
     return `another process holds ${name}${holder?.owner ? `: ${holder.owner}` : ''}`;
   } catch (error) {
     if (!stopped.aborted && !isQuorateError(error, 'timeout')) throw error;
@@ -102,7 +102,7 @@ async function runChild(
     });
     return grant.signal.aborted ? null : code;
   } finally {
-    watchdog.dismiss();
+    watchdog.disarm();
   }
 }
 
@@ -140,7 +140,7 @@ interface Watchdog {
   /** @param target - a process id, or a negated process group id, as for `kill` */
   watch(target: number): void;
   /** Makes the watchdog exit without killing the command. */
-  dismiss(): void;
+  disarm(): void;
 }
 
 /**
@@ -161,6 +161,6 @@ function startWatchdog(graceMs: number, onError: (error: Error) => void): Watchd
   shell.stdin.on('error', () => {}); // the shell failed to start, or was killed
   return {
     watch: (target) => void shell.stdin.write(`${target}\n`),
-    dismiss: () => void shell.stdin.end('\n'),
+    disarm: () => void shell.stdin.end('\n'),
   };
 }

@@ -3,7 +3,7 @@ import { parseAddress } from '../../../base/core/address.js';
 import { systemClock } from '../../../base/core/system.js';
 import { deferred, unlessAborted } from '../../../base/waiting/index.js';
 import type { FileJournal } from '../../../io/storage/file/file-journal.js';
-import { seePage } from '../../../replication/log/log-errors.js';
+import { seeRecoveryGuide } from '../../../replication/log/log-errors.js';
 import type { MemberProblem } from '../../../replication/log/problems.js';
 import { every } from '../../../replication/state/every.js';
 import type { App } from '../../../services/app/app.js';
@@ -70,9 +70,9 @@ export async function runMember(args: StartCommand, { out, error }: Streams): Pr
   const opened: { close(): unknown }[] = [service];
   try {
     for (const group of (member.journal as FileJournal).groupsWithData())
-      if (group !== args.keeps)
+      if (group !== args.service)
         error(
-          `quorate: PROBLEM ${id} runs the group ${args.keeps}, but its directory also has ${group}; check --group\n`,
+          `quorate: PROBLEM ${id} runs the group ${args.service}, but its directory also has ${group}; check --group\n`,
         );
     const keyValueStore = 'store' in service ? service.store : service;
     if (args.etcdPort !== null && !('member' in keyValueStore))
@@ -93,7 +93,7 @@ export async function runMember(args: StartCommand, { out, error }: Streams): Pr
 
 async function open(args: StartCommand): Promise<HostedService> {
   const {
-    keeps: hostedPart,
+    service: hostedPart,
     id,
     directory,
     keys,
@@ -163,7 +163,7 @@ function addressProblems({ node }: Member, configured: string | undefined): Memb
   const storedAddress = addresses[id];
   if (typeof storedAddress !== 'string' || storedAddress === configured) return [];
   const message = `${id} was started at ${configured}, but the other members connect to it at ${storedAddress}`;
-  const remedy = `if it has moved, start it with --moved; otherwise correct its --member ${seePage('new-addresses')}`;
+  const remedy = `if it has moved, start it with --moved; otherwise correct its --member ${seeRecoveryGuide('new-addresses')}`;
   return [{ member: id, reason: 'invalid-address', message, remedy }];
 }
 

@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemClock } from '../../../base/core/system.js';
-import { retryTemporary, withLimit } from '../../../base/waiting/index.js';
+import { retryTemporary, withTimeout } from '../../../base/waiting/index.js';
 import type { ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { ClusterRequest } from '../../../replication/state/cluster/service.js';
 import type { MemberStatus } from '../../../replication/state/cluster/status.js';
@@ -31,7 +31,7 @@ export async function promote(
   { id, force }: { readonly id: string; readonly force: boolean },
 ): Promise<void> {
   const limit = { clock: systemClock, timeoutMs: PRIMARY_TIMEOUT_MS, what: 'the leader' };
-  const status = await withLimit(limit, (signal) => cluster.clusterStatus({ signal })).catch(() => null);
+  const status = await withTimeout(limit, (signal) => cluster.clusterStatus({ signal })).catch(() => null);
   // Request a takeover if no leader answers, or if `--force` targets the current primary, which lets it continue
   // without enough backups.
   const needsTakeOver = status === null || (force && status.leader === id);
@@ -52,7 +52,7 @@ async function takeOver(connection: GroupConnection, id: string, force: boolean)
   const request: ClusterRequest = { $cluster: 'promote', force };
   const timeoutMs = PROMOTION_TIMEOUT_MS;
   try {
-    await withLimit({ clock: systemClock, timeoutMs, what: `the promotion of ${id}` }, (signal) =>
+    await withTimeout({ clock: systemClock, timeoutMs, what: `the promotion of ${id}` }, (signal) =>
       retryTemporary(
         { clock: systemClock, signal, backoffMs: 20, maxBackoffMs: 500 },
         () => requests.request(id, request, { signal, timeoutMs }),

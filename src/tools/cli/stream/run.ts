@@ -1,6 +1,6 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { systemClock } from '../../../base/core/system.js';
-import { retryTemporary, withLimit } from '../../../base/waiting/index.js';
+import { retryTemporary, withTimeout } from '../../../base/waiting/index.js';
 import { BACK_OFF } from '../../../services/engine-client/link.js';
 import { countBetween } from '../../../services/stream/count.js';
 import type { From } from '../../../services/stream/log.js';
@@ -45,7 +45,7 @@ async function printOverview(
   // Make a cheap call first, so that an unavailable engine fails fast instead of after `COUNT_TIMEOUT_MS`.
   await (only === undefined ? streams.streams() : requireStream(streams, only));
   const { engine } = streams;
-  const all = await withLimit({ clock: systemClock, what: engine.name, timeoutMs: COUNT_TIMEOUT_MS }, (signal) =>
+  const all = await withTimeout({ clock: systemClock, what: engine.name, timeoutMs: COUNT_TIMEOUT_MS }, (signal) =>
     retryTemporary({ ...BACK_OFF, clock: systemClock, signal }, () => countStreams(engine, signal, only), isTemporary),
   );
   const groups = all.flatMap((stream) => stream.groups);

@@ -4,7 +4,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { warn as warnOnce } from '../../../base/core/report.js';
 import { systemClock } from '../../../base/core/system.js';
-import { pause, pauseInBackground } from '../../../base/waiting/index.js';
+import { sleep, sleepInBackground } from '../../../base/waiting/index.js';
 import { AgentClient, type FoundStatus } from '../../supervisor/agent/agent-client.js';
 import { openAgent, type Agent } from '../../supervisor/agent/agent.js';
 import { changeText } from '../../supervisor/agent/events.js';
@@ -178,7 +178,7 @@ function notifySystemd(assignment: string): void {
 async function pingWatchdog(signal: AbortSignal): Promise<void> {
   const everyMs = Number(process.env.WATCHDOG_USEC) / 1000 / 2;
   while (everyMs >= 1) {
-    await pauseInBackground(systemClock, everyMs, signal);
+    await sleepInBackground(systemClock, everyMs, signal);
     if (signal.aborted) return;
     notifySystemd('WATCHDOG=1');
   }
@@ -214,7 +214,7 @@ async function follow(
     if (text !== last) print({ running, ...rollout }, text);
     last = text;
     if (rollout.phase === 'done' || rollout.phase === 'reverted') return rollout.phase === goalPhase ? 0 : 1;
-    await pause(systemClock, POLL_MS);
+    await sleep(systemClock, POLL_MS);
   }
 }
 

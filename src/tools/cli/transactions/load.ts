@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { withLimit } from '../../../base/waiting/index.js';
+import { withTimeout } from '../../../base/waiting/index.js';
 import { hasTable } from '../../../io/sql/create.js';
 import type { Database } from '../../../io/sql/database.js';
 import { locate } from '../../../io/sql/locate.js';
@@ -36,7 +36,7 @@ export async function requireTable(
   const limit = { clock: database.clock, what: 'the database', ...COMMAND_TIMEOUT };
   const exists = async (query: Query): Promise<boolean> =>
     hasTable(database.dialect, query, (await findQualifier(query)) + table);
-  if (await withLimit(limit, () => database.connection(exists))) return;
+  if (await withTimeout(limit, () => database.connection(exists))) return;
   throw new QuorateError('missing-table', `the database has no table ${table}; ${remedy}`);
 }
 
@@ -48,5 +48,5 @@ export async function schemaWith({ database, schema }: OpenedDatabase, table: st
   if (schema === undefined || table.includes('.')) return undefined;
   const limit = { clock: database.clock, what: 'the database', ...COMMAND_TIMEOUT };
   const exists = (query: Query): Promise<boolean> => hasTable(database.dialect, query, `"${schema}".${table}`);
-  return (await withLimit(limit, () => database.connection(exists))) ? schema : undefined;
+  return (await withTimeout(limit, () => database.connection(exists))) ? schema : undefined;
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { waitAtMost, withLimit } from '../../../base/waiting/index.js';
+import { waitAtMost, withTimeout } from '../../../base/waiting/index.js';
 import type { Verdict } from '../part.js';
 
 /**
@@ -93,9 +93,9 @@ export class EngineReader<Data> {
   async #read(): Promise<void> {
     const [{ engine, read, empty }, clock] = [this.#options, this.#clock];
     const at = clock.now();
-    const limit = { clock, what: engine, timeoutMs: READ_TIMEOUT_MS, letsProcessEnd: true };
+    const limit = { clock, what: engine, timeoutMs: READ_TIMEOUT_MS, letsProcessExit: true };
     try {
-      this.#lastRead = { problem: null, found: await withLimit(limit, read), at };
+      this.#lastRead = { problem: null, found: await withTimeout(limit, read), at };
       const tookMs = clock.now() - at;
       if (tookMs > WAIT_MS) this.#cooldownUntil = clock.now() + COOLDOWN_FACTOR * tookMs;
     } catch (error) {

@@ -3,7 +3,7 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
-import { checkSignal, pauseInBackground, withLimit } from '../../../base/waiting/index.js';
+import { checkSignal, sleepInBackground, withTimeout } from '../../../base/waiting/index.js';
 import { gauge, type Metric } from '../metric.js';
 
 /** Options of `appMetrics`, `jobMetrics` and `streamMetrics`. `onError` and `log` get the reason when a count fails. */
@@ -47,20 +47,20 @@ export function countInBackground<Counts>(
   const everyMs = checkNumber('everyMs', options.everyMs ?? 10_000, { min: 1, integer: false });
   const [clock, signal] = [checkClock(options.clock), checkSignal(options.signal)];
   const report = reporter(options, `the ${label} on ${engine} cannot be counted, and their metrics are missing`);
-  const limit = { clock, signal, what: engine, timeoutMs: COUNT_TIMEOUT_MS, letsProcessEnd: true };
+  const limit = { clock, signal, what: engine, timeoutMs: COUNT_TIMEOUT_MS, letsProcessExit: true };
   let lastCount: { readonly counts: Counts; readonly at: number } | null = null;
   let intervalMs = everyMs;
   const run = async (): Promise<void> => {
     for (;;) {
       try {
-        lastCount = { at: clock.now(), counts: await withLimit(limit, count) };
+        lastCount = { at: clock.now(), counts: await withTimeout(limit, count) };
         intervalMs = Math.max(everyMs, minPauseMs?.(lastCount.counts) ?? 0);
       } catch (error) {
         if (signal?.aborted === true || isQuorateError(error, 'closed')) throw error;
         lastCount = null;
         report(error);
       }
-      await pauseInBackground(clock, intervalMs, signal);
+      await sleepInBackground(clock, intervalMs, signal);
     }
   };
   run().catch(() => (lastCount = null));

@@ -40,7 +40,7 @@ interface SpanPlan {
   /** Receives the span's `traceparent`, for propagation to another process. */
   readonly carrier?: { traceparent?: string | undefined };
   /** Whether the span also records an error's message and stack. */
-  readonly tellsError?: boolean;
+  readonly recordsError?: boolean;
 }
 
 /** The channel of `quorate/rpc`. It is skipped here because `callSpans` traces it. */
@@ -175,7 +175,7 @@ class SpanFactory {
       attributes,
       parent,
       carrier: added,
-      tellsError: true,
+      recordsError: true,
     });
   }
 
@@ -196,7 +196,7 @@ class SpanFactory {
   #process(destination: string, traceparent: string | undefined, extraAttributes: Attributes): SpanWrapper {
     const attributes = { ...messaging('process'), 'messaging.destination.name': destination, ...extraAttributes };
     const parent = this.#extractContext(traceparent);
-    return this.#span({ name: `process ${destination}`, kind: 'consumer', attributes, parent, tellsError: true });
+    return this.#span({ name: `process ${destination}`, kind: 'consumer', attributes, parent, recordsError: true });
   }
 
   /**
@@ -214,7 +214,7 @@ class SpanFactory {
     return typeof traceparent === 'string' ? propagation.extract(ROOT_CONTEXT, { traceparent }) : ROOT_CONTEXT;
   }
 
-  #span({ name, kind, attributes, parent, carrier, tellsError: recordsError = false }: SpanPlan): SpanWrapper {
+  #span({ name, kind, attributes, parent, carrier, recordsError: recordsError = false }: SpanPlan): SpanWrapper {
     const { context, propagation, trace } = this.#api;
     return async (run) => {
       const span = this.#tracer.startSpan(name, { kind: SPAN_KINDS[kind], attributes }, parent);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { systemClock } from '../../../base/core/system.js';
-import { checkSignal, pause } from '../../../base/waiting/index.js';
+import { checkSignal, sleep } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isAlive } from '../run/processes.js';
 import { checkDirectory } from './options.js';
@@ -66,7 +66,7 @@ export class AgentClient {
     const { call, source } = checkDeploy(options);
     if (source !== null) {
       const request = { type: 'fetch', id: randomUUID(), version, source } as const;
-      while ((await this.#ask(request, call)).pending) await pause(systemClock, FETCH_POLL_MS, call.signal);
+      while ((await this.#ask(request, call)).pending) await sleep(systemClock, FETCH_POLL_MS, call.signal);
     }
     await this.#ask({ type: 'deploy', version }, call);
   }
@@ -89,7 +89,7 @@ export class AgentClient {
     const id = randomBytes(8).toString('hex');
     const readAnswer = mailbox.ask(id, request);
     try {
-      for (const deadline = systemClock.now() + DEADLINE_MS; ; await pause(systemClock, POLL_MS, signal)) {
+      for (const deadline = systemClock.now() + DEADLINE_MS; ; await sleep(systemClock, POLL_MS, signal)) {
         const answer = readAnswer() as AgentAnswer | null;
         if (answer?.ok === true) return answer;
         if (answer !== null) throw new QuorateError(answer.code, answer.message);

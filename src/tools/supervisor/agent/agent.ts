@@ -1,13 +1,13 @@
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { tell } from '../../../base/core/call-listener.js';
+import { callListeners } from '../../../base/core/call-listener.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter } from '../../../base/core/report.js';
 import { systemClock } from '../../../base/core/system.js';
-import { checkSignal, holdProcess, pause } from '../../../base/waiting/index.js';
+import { checkSignal, holdProcess, sleep } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { lockDirectory } from '../../../io/storage/file/lock.js';
 import type { PartCommand } from '../../inspect/part.js';
@@ -320,7 +320,7 @@ export class Agent implements AsyncDisposable {
   }
 
   #emit(name: string, message: string): void {
-    for (const listener of this.#listeners) tell(() => listener({ name, message }));
+    for (const listener of this.#listeners) callListeners(() => listener({ name, message }));
   }
 
   /** Calls the listener for each event from now on. Returns a function that removes the listener. */
@@ -366,7 +366,7 @@ export class Agent implements AsyncDisposable {
           `${failed.name} exited too often; its output is in ${this.#directory}`,
         );
       if (programs.every((program) => program.state === 'ready' || this.#isFinished(program))) return;
-      await pause(this.#clock, TICK_MS / 4, signal);
+      await sleep(this.#clock, TICK_MS / 4, signal);
     }
   }
 
@@ -452,7 +452,7 @@ export class Agent implements AsyncDisposable {
     this.#setWanted([]);
     this.#tick();
     while (this.#supervision.names.length > 0) {
-      await pause(this.#clock, TICK_MS / 4);
+      await sleep(this.#clock, TICK_MS / 4);
       if (this.#isLeaving) return; // the programs are no longer tracked, and the folder belongs to the next agent
     }
     rmSync(join(this.#directory, SESSION_FILE), { force: true });

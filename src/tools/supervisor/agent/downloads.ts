@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { systemClock } from '../../../base/core/system.js';
-import { linkAbort, retryTemporary, unlessAborted, withLimit } from '../../../base/waiting/index.js';
+import { linkAbort, retryTemporary, unlessAborted, withTimeout } from '../../../base/waiting/index.js';
 import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.js';
 import { download, flush, isWorthRetrying, unpack } from './archive.js';
 import { checkVersion } from './options.js';
@@ -78,7 +78,7 @@ async function install(source: VersionSource, folder: string, scratch: string, s
     await mkdir(files, { recursive: true });
     const limit = { clock: systemClock, timeoutMs: FETCH_TIMEOUT_MS, signal, what: 'the download' };
     const mayRetry = (error: unknown, failures: number): boolean => failures < ATTEMPTS && isWorthRetrying(error);
-    await withLimit(limit, (end) =>
+    await withTimeout(limit, (end) =>
       retryTemporary({ ...BACK_OFF, signal: end }, () => download(source, archive, end), mayRetry),
     );
     await unpack(archive, files, signal);

@@ -5,7 +5,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import { withLimit } from '../../../base/waiting/index.js';
+import { withTimeout } from '../../../base/waiting/index.js';
 import { NOTIFY_VARIABLE, parseNotice, type Notice } from '../notify.js';
 import type { Exit } from '../restarts/supervision.js';
 import { limitOutput, RunFolders } from '../run/run-folders.js';
@@ -223,9 +223,9 @@ export class SupervisedProgram {
  * password.
  */
 async function probeUrl(url: string, clock: Clock): Promise<string | null> {
-  const limit = { clock, timeoutMs: PROBE_TIMEOUT_MS, what: 'the program', letsProcessEnd: true };
+  const limit = { clock, timeoutMs: PROBE_TIMEOUT_MS, what: 'the program', letsProcessExit: true };
   try {
-    const response = await withLimit(limit, (signal) => fetch(url, { signal, redirect: 'manual' }));
+    const response = await withTimeout(limit, (signal) => fetch(url, { signal, redirect: 'manual' }));
     await response.body?.cancel();
     return response.ok ? null : `answers with ${response.status}, not with 200 to 299`;
   } catch (error) {

@@ -1,7 +1,7 @@
 import { ClosedError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type Report } from '../../../base/core/report.js';
-import { backOffMs, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
+import { backOffMs, sleepInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import type { Entry } from '../../../services/coordination/entry.js';
 import { Election } from '../../../services/coordination/recipes/election.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
@@ -117,7 +117,7 @@ export class FleetMember implements AsyncDisposable {
         this.#options.report(error);
       }
       if (clock.now() - startedAt > BACK_OFF.maxBackoffMs) attempts = 1;
-      await pauseInBackground(clock, backOffMs(BACK_OFF, attempts), signal);
+      await sleepInBackground(clock, backOffMs(BACK_OFF, attempts), signal);
     }
   }
 
@@ -184,7 +184,7 @@ export class FleetMember implements AsyncDisposable {
       for (
         let lastPublished = '';
         !session.signal.aborted && !signal.aborted;
-        await pauseInBackground(store.clock, POLL_MS, signal)
+        await sleepInBackground(store.clock, POLL_MS, signal)
       ) {
         const text = JSON.stringify(this.#record());
         if (text !== lastPublished) await store.put(`${prefix}hosts/${host}`, text, { session, signal });
@@ -236,7 +236,7 @@ export class FleetMember implements AsyncDisposable {
     const { signal } = this.#closed;
     const controller = new Controller(this.#options, upgrades);
     try {
-      for (; shouldControl() && !signal.aborted; await pauseInBackground(this.#options.store.clock, POLL_MS, signal)) {
+      for (; shouldControl() && !signal.aborted; await sleepInBackground(this.#options.store.clock, POLL_MS, signal)) {
         if (this.#view === null) continue;
         const progress = await controller.next(this.#view, signal);
         this.#changeProgress = progress.change;

@@ -1,8 +1,8 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, createWarnOnce, type Report, type ReportOptions, type WarnOnce } from '../../../base/core/report.js';
-import { checkSignal, pause, retryTemporary } from '../../../base/waiting/index.js';
-import { unlessRefused } from '../../../io/client/errors.js';
+import { checkSignal, sleep, retryTemporary } from '../../../base/waiting/index.js';
+import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import type { Agent } from '../agent/agent.js';
@@ -120,7 +120,7 @@ export class Fleet {
         return view.record; // an invalid hand-written plan, which the new plan replaces
       }
     };
-    await unlessRefused('state-damaged', this.#updateRecord(withCurrentPlan, options));
+    await nullOnError('state-damaged', this.#updateRecord(withCurrentPlan, options));
   }
 
   /**
@@ -150,7 +150,7 @@ export class Fleet {
     const id = String(await store.put(key, JSON.stringify(download), { ...call, session }));
     while (!isFetched(await this.#view(call), id)) {
       session.requireValid();
-      await pause(store.clock, POLL_MS, call.signal);
+      await sleep(store.clock, POLL_MS, call.signal);
     }
   }
 

@@ -143,7 +143,7 @@ export class Rollout {
   }
 
   /** Whether the rollout is in a final phase. */
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return this.#record.phase === 'done' || this.#record.phase === 'reverted';
   }
 
@@ -154,7 +154,7 @@ export class Rollout {
 
   /** Whether an operator should step in: a step is ten minutes late, or the rollback cannot continue. */
   isStuckAt(now: number): boolean {
-    return !this.isOver && (this.#isBlocked || now - this.#progressAt >= STUCK_MS + this.#observeMs);
+    return !this.isFinished && (this.#isBlocked || now - this.#progressAt >= STUCK_MS + this.#observeMs);
   }
 
   /**
@@ -170,7 +170,7 @@ export class Rollout {
 
   /** Starts rolling back, unless the rollout is over or already rolling back. */
   rollBack(reason: string, now: number): void {
-    if (this.isOver || this.#record.phase === 'back') return;
+    if (this.isFinished || this.#record.phase === 'back') return;
     this.#record = { ...this.#record, phase: 'back', reason };
     this.#progressAt = now;
     this.#observeMs = 0;
@@ -183,12 +183,12 @@ export class Rollout {
       const reason = this.#rollbackReason(upgraded, now);
       if (reason !== null) this.rollBack(reason, now);
     }
-    const actions = this.isOver
+    const actions = this.isFinished
       ? []
       : this.#record.phase === 'back'
         ? this.#back(members, now)
         : this.#forward(members, upgraded, now);
-    if (this.isOver) this.#waitsFor = null;
+    if (this.isFinished) this.#waitsFor = null;
     this.#isBlocked = this.#record.phase === 'back' && actions.length === 0 && this.#isLate(now);
     if (actions.length === 0) return actions;
     this.#progressAt = now;

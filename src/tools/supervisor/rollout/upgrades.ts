@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { describeValue, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
-import { withLimit } from '../../../base/waiting/index.js';
+import { withTimeout } from '../../../base/waiting/index.js';
 import {
   GATE_WAIT_PREFIX,
   Rollout,
@@ -140,7 +140,7 @@ export class Upgrades {
    */
   next(members: readonly RolloutMember[]): VersionRecord {
     const rollout = this.#rollout;
-    if (rollout === null || rollout.isOver) return this.#record;
+    if (rollout === null || rollout.isFinished) return this.#record;
     this.#pollGate(rollout, members);
     const actions = rollout.next(members, this.#clock.now());
     if (actions.length === 0 && this.#record.rollout === rollout.record) return this.#record;
@@ -191,9 +191,9 @@ export class Upgrades {
   async #callGate(gate: Gate, version: string): Promise<[Measure, failure?: string]> {
     const { signal } = this.#closed;
     const controller = new AbortController();
-    const limit = { clock: this.#clock, timeoutMs: GATE_DEADLINE_MS, signal, what: 'it', letsProcessEnd: true };
+    const limit = { clock: this.#clock, timeoutMs: GATE_DEADLINE_MS, signal, what: 'it', letsProcessExit: true };
     try {
-      const verdict = await withLimit(limit, () => gate(version, controller.signal));
+      const verdict = await withTimeout(limit, () => gate(version, controller.signal));
       if (['good', 'bad', 'unknown'].includes(verdict)) return [verdict];
       throw new Error(`it answered ${describeValue(verdict)}`);
     } catch (cause) {

@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Clock } from '../../../base/core/clock.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { exponentialMs, pause, pauseInBackground } from '../../../base/waiting/index.js';
+import { exponentialMs, sleep, sleepInBackground } from '../../../base/waiting/index.js';
 import type { Exit } from '../restarts/supervision.js';
 import { whileSuspended } from './suspend.js';
 import { resolveClaim, launch, NOT_CLAIMED, readClaim, type Launch } from './launch.js';
@@ -51,7 +51,7 @@ export class Run {
    */
   static async adopt(directory: string, clock: Clock, stopMs: number): Promise<Run | 'ended' | 'none'> {
     let id = resolveClaim(directory);
-    for (; id === 'undecided'; id = resolveClaim(directory)) await pause(clock, FIRST_POLL_MS);
+    for (; id === 'undecided'; id = resolveClaim(directory)) await sleep(clock, FIRST_POLL_MS);
     if (id === null) return 'none';
     const run = new Run(directory, clock, stopMs);
     run.#id = id;
@@ -89,7 +89,7 @@ export class Run {
   }
 
   async #untilGone(): Promise<Exit> {
-    while (isAlive(this.#id!)) await pauseInBackground(this.#clock, POLL_MS);
+    while (isAlive(this.#id!)) await sleepInBackground(this.#clock, POLL_MS);
     return UNKNOWN;
   }
 
@@ -114,7 +114,7 @@ export class Run {
       if (processes.length === 0 && !isWaiting && !wasStarting) return;
       if (mustKill || !sentTerm) signalAll(processes, mustKill ? 'SIGKILL' : 'SIGTERM');
       sentTerm ||= processes.length > 0;
-      await pauseInBackground(this.#clock, exponentialMs(FIRST_POLL_MS, polls, POLL_MS));
+      await sleepInBackground(this.#clock, exponentialMs(FIRST_POLL_MS, polls, POLL_MS));
     }
   }
 

@@ -1,5 +1,5 @@
 import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
-import { pauseInBackground } from '../../../base/waiting/index.js';
+import { sleepInBackground } from '../../../base/waiting/index.js';
 import { RandomFaults, type Fault } from '../state/faults.js';
 import type { Members } from '../state/members.js';
 import { callersIn, type FaultPoint } from './fault-points.js';
@@ -72,12 +72,12 @@ export class EventFaults {
     };
     const run = (): Promise<Value> => {
       const plan = this.#plan ?? this.#randomPlan();
-      world.points.inject = (point) => this.#inject(point, plan);
+      world.faultPoints.inject = (point) => this.#inject(point, plan);
       return world.driver.run(async () => workload(), { timeoutMs });
     };
     const beforeRepair = async (hasFailed: boolean): Promise<void> => {
       if (!hasFailed) await this.#untilIdle();
-      world.points.inject = undefined;
+      world.faultPoints.inject = undefined;
       await this.#activeFault;
     };
     const faultOptions = { ...pickOptions(options, 'definitionFor'), disturbances, onFault };
@@ -126,7 +126,7 @@ export class EventFaults {
     this.#recoveredAt = clock.now() + LONGEST_FAULT_MS + (fault === 'freeze' ? QUIET_MS : 0);
     if (fault === 'freeze') return member.freeze(LONGEST_FAULT_MS);
     await member.crash();
-    await pauseInBackground(clock, RESTART_DELAY_MS);
+    await sleepInBackground(clock, RESTART_DELAY_MS);
     await this.#timedFaults.restart(member);
   }
 
@@ -138,11 +138,11 @@ export class EventFaults {
     const world = this.#world;
     const { clock } = world.timeline;
     const giveUpAt = clock.now() + MAX_IDLE_WAIT_MS;
-    const isBusy = (): boolean => world.points.isBusy || clock.now() < world.workExpectedAt;
+    const isBusy = (): boolean => world.faultPoints.isBusy || clock.now() < world.workExpectedAt;
     world.expectWork(QUIET_MS);
     while (clock.now() < this.#recoveredAt || (clock.now() < giveUpAt && isBusy())) {
-      if (clock.now() >= giveUpAt) world.points.inject = undefined;
-      await pauseInBackground(clock, 1000);
+      if (clock.now() >= giveUpAt) world.faultPoints.inject = undefined;
+      await sleepInBackground(clock, 1000);
     }
   }
 }

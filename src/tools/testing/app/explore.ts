@@ -87,7 +87,7 @@ export async function exploreFaults(
   signal?.throwIfAborted();
   const timeout = new AbortController();
   onTestTimeout(() => timeout.abort());
-  const { visits, hasStruck: wasInjected } = await runWith(scenario, replay, timeout.signal);
+  const { visits, hasFired: wasInjected } = await runWith(scenario, replay, timeout.signal);
   const points = visits.filter(({ pass }) => pass === 1);
   if (replay !== undefined) {
     if (wasInjected) return { points: points.length, covered: 0, runs: 1 };
@@ -105,7 +105,7 @@ export async function exploreFaults(
   const tried = new Set<string>();
   for (const fault of faults) {
     signal?.throwIfAborted();
-    if ((await runWith(scenario, fault, timeout.signal)).hasStruck) tried.add(fault);
+    if ((await runWith(scenario, fault, timeout.signal)).hasFired) tried.add(fault);
   }
   const covered = points.filter((point) => FAULTS.every((fault) => tried.has(nameOf(fault, point))));
   return { points: points.length, covered: covered.length, runs: faults.length };
@@ -126,15 +126,15 @@ async function runWith(
   scenario: () => unknown,
   name: string | undefined,
   timedOut: AbortSignal,
-): Promise<{ visits: Visit[]; hasStruck: boolean }> {
-  const result = { visits: [] as Visit[], hasStruck: false };
+): Promise<{ visits: Visit[]; hasFired: boolean }> {
+  const result = { visits: [] as Visit[], hasFired: false };
   const passes = new Map<string, number>();
   const plan: FaultPlan = ({ label, phase }) => {
     const visit = { label, phase, pass: (passes.get(label) ?? 0) + 1 };
     passes.set(label, visit.pass);
     result.visits.push(visit);
     const fault = FAULTS.find((candidate) => nameOf(candidate, visit) === name);
-    result.hasStruck ||= fault !== undefined;
+    result.hasFired ||= fault !== undefined;
     return fault;
   };
   const replay =

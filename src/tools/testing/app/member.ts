@@ -4,7 +4,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { checkFunction, checkNumber, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { Transport } from '../../../base/core/transport.js';
-import { deferred, pauseInBackground, unlessAborted, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
+import { deferred, sleepInBackground, unlessAborted, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
 import { MemoryStore } from '../../../io/storage/memory.js';
 import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
 import type { AnyState } from '../../../replication/state/define.js';
@@ -67,7 +67,7 @@ export class SimulatedMember implements Member {
     this.#program = program;
     this.#random = world.random(`member ${id}`);
     this.#files = tearingFiles(this.#random, () =>
-      pauseInBackground(this.#incarnation!.owner.clock, this.#beginWrite()),
+      sleepInBackground(this.#incarnation!.owner.clock, this.#beginWrite()),
     );
   }
 
@@ -120,8 +120,8 @@ export class SimulatedMember implements Member {
     const { owner: simProcess, app, started, ended } = this.#running;
     const inProcess = async (): Promise<Value> => {
       const result = await started.promise;
-      await pauseInBackground(simProcess.clock, 1); // blocks while the process is frozen or dead
-      return this.#world.points.run(simProcess, { code: 'a request' }, () => work(app!, result));
+      await sleepInBackground(simProcess.clock, 1); // blocks while the process is frozen or dead
+      return this.#world.faultPoints.run(simProcess, { code: 'a request' }, () => work(app!, result));
     };
     return unlessAborted(simProcess.enter(inProcess), ended.signal);
   }
@@ -147,7 +147,7 @@ export class SimulatedMember implements Member {
     checkNumber('ms', ms, { min: 0, integer: false });
     const thaw = this.#running.owner.freeze();
     this.#world.record(`${this.id} freezes for ${ms} ms`);
-    await pauseInBackground(this.#world.timeline.clock, ms);
+    await sleepInBackground(this.#world.timeline.clock, ms);
     this.#world.timeline.recordWork();
     thaw();
   }
@@ -201,7 +201,7 @@ export class SimulatedMember implements Member {
       incarnation.started.resolve(await start());
     } catch (error) {
       if (incarnation.app !== null && !isTemporary(error)) throw error;
-      await pauseInBackground(incarnation.owner.clock, RESTART_MS);
+      await sleepInBackground(incarnation.owner.clock, RESTART_MS);
       if (incarnation.app === null) return; // the member was stopped during startup
       await this.#end(incarnation, `exits: ${reasonOf(error)}`);
       await this.start(this.definition, incarnation.started);

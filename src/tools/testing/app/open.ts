@@ -84,7 +84,7 @@ function testAppOf(world: AppWorld, members: Members<SimulatedMember>, state: An
   const abandon = (): void => {
     closing = Promise.resolve();
     driver.halt();
-    world.points.close();
+    world.faultPoints.close();
     restore();
   };
   const timedOut = exploration.getStore()?.timedOut;

@@ -48,7 +48,7 @@ export class SimulatedProcess {
       after: (ms, callback) => this.#after(appClock, ms, callback),
       withLeaps: this.clock,
       hold: () => world.hold(),
-      observe: (activity, work) => world.points.run(this, activity, work),
+      observe: (activity, work) => world.faultPoints.run(this, activity, work),
       expectWork(dueInMs, pollMs) {
         appClock.expectWork!(dueInMs, pollMs);
         if (dueInMs <= SOON_MS) world.expectWork(dueInMs + 1000);

@@ -42,7 +42,7 @@ export class VirtualTimer {
     this.#ms = ms;
     // Bind the callback to the current async context, so that the user's `AsyncLocalStorage` values reach it as with a
     // real timer.
-    this.#fire = simProcess.world.points.timer(simProcess, AsyncResource.bind(fire));
+    this.#fire = simProcess.world.faultPoints.timer(simProcess, AsyncResource.bind(fire));
     this.refresh();
   }
 

@@ -18,7 +18,7 @@ export class AppWorld extends World {
   readonly history: History;
   /** The process of the test itself and of its clients. It never crashes. */
   readonly test: SimulatedProcess;
-  readonly points = new FaultPoints();
+  readonly faultPoints = new FaultPoints();
   /** The app is not idle before this time. */
   workExpectedAt = 0;
   /**
@@ -37,7 +37,7 @@ export class AppWorld extends World {
   /** @param replay - instructions for repeating the run, shown in error messages */
   constructor(settings: Settings, replay?: string) {
     super(settings, true);
-    this.history = new History(settings.seed, this.timeline.clock, this.points, replay);
+    this.history = new History(settings.seed, this.timeline.clock, this.faultPoints, replay);
     this.test = new SimulatedProcess('the test', this, this.random('test'));
   }
 
@@ -122,7 +122,7 @@ export class AppWorld extends World {
   /** @throws a failure that no call of the test has thrown */
   close(): void {
     this.test.kill();
-    this.points.close();
+    this.faultPoints.close();
     this.driver.close();
     if (this.#failure?.wasThrown === false) this.#throwFailure();
   }

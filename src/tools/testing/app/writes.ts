@@ -17,7 +17,7 @@ export function observeWrites(app: App, simProcess: SimulatedProcess, state: Any
       const real = (Reflect.get(part, method) as Method).bind(part);
       const write: Method = (...args) =>
         processes.getStore() === simProcess
-          ? simProcess.world.points.write(simProcess, `${name}.${method === 'write' ? 'append' : method}`, () =>
+          ? simProcess.world.faultPoints.write(simProcess, `${name}.${method === 'write' ? 'append' : method}`, () =>
               real(...args),
             )
           : real(...args);

@@ -70,7 +70,7 @@ export function assert(condition: boolean, expected: string, actual?: unknown): 
 }
 
 /** Asserts deep equality. @param label - describes the compared value */
-export function same(label: string, actual: unknown, expected: unknown): void {
+export function assertEqual(label: string, actual: unknown, expected: unknown): void {
   const difference = findDifference(expected, actual);
   if (difference !== null) throw new ConformanceError(`${label}: ${difference}`);
 }

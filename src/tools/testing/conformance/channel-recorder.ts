@@ -16,7 +16,7 @@ export class ChannelRecorder {
   /** The messages, with their senders. */
   readonly messages: { readonly from: NodeId; readonly message: unknown }[] = [];
   /** Peer events, such as `b up` and `b down`. */
-  readonly notices: string[] = [];
+  readonly peerEvents: string[] = [];
   /** Stops listening. */
   readonly stop: () => void;
   readonly #waitLimit: CaseWaitLimit;
@@ -36,7 +36,7 @@ export class ChannelRecorder {
         this.#notifyWaiters();
       },
       peer: (id, up) => {
-        this.notices.push(`${id} ${up ? 'up' : 'down'}`);
+        this.peerEvents.push(`${id} ${up ? 'up' : 'down'}`);
         this.#notifyWaiters();
       },
     });
@@ -53,8 +53,8 @@ export class ChannelRecorder {
   }
 
   /** Resolves once this peer event has been received. */
-  async untilNotice(notice: string): Promise<void> {
-    await this.until(`the notice "${notice}"`, () => this.notices.includes(notice));
+  async untilPeerEvent(notice: string): Promise<void> {
+    await this.until(`the notice "${notice}"`, () => this.peerEvents.includes(notice));
   }
 
   /** Resolves when the condition holds. It is checked after each event. */
@@ -78,7 +78,7 @@ export class ChannelRecorder {
 
   #summary(): string {
     const last = this.messages.length === 0 ? '' : `, the last ${show(this.contents.at(-1))}`;
-    return `${this.messages.length} messages${last}, and the notices ${show(this.notices)}`;
+    return `${this.messages.length} messages${last}, and the notices ${show(this.peerEvents)}`;
   }
 
   #notifyWaiters(): void {

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { checkNumber } from '../../../base/core/options.js';
-import { runWithTimeout, assert, same, type ConformanceCase } from './case.js';
+import { runWithTimeout, assert, assertEqual, type ConformanceCase } from './case.js';
 
 /** How {@link clockCases} makes clocks. */
 export interface ClockSetup {
@@ -95,9 +95,9 @@ function soonCases(test: ClockTest): ConformanceCase[] {
     test('calls soon once, in order, and not within the call', async (clock, advance) => {
       const called: number[] = [];
       for (const i of [0, 1, 2]) clock.soon!(() => called.push(i));
-      same('called within soon()', called, []);
+      assertEqual('called within soon()', called, []);
       await advance(20);
-      same('called by soon()', called, [0, 1, 2]);
+      assertEqual('called by soon()', called, [0, 1, 2]);
     }),
   ];
 }
@@ -112,17 +112,17 @@ function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCas
           assert(!inside, `a timer of ${ms} ms not to fire within the call`);
           fired++;
         });
-        same(`timers that fired within after(${ms})`, fired, 0);
+        assertEqual(`timers that fired within after(${ms})`, fired, 0);
         inside = false;
       }
       await advance(10);
-      same('how many timers fired later', fired, 4);
+      assertEqual('how many timers fired later', fired, 4);
     }),
     test('fires once, and not too early', async (clock, advance) => {
       const [start, times] = [clock.now(), [] as number[]];
       clock.after(15, () => times.push(clock.now() - start));
       await advance(40);
-      same('how often the timer fired', times.length, 1);
+      assertEqual('how often the timer fired', times.length, 1);
       assert(times[0]! >= 15 - earlyMs, `a timer of 15 ms to fire at most ${earlyMs} ms early`, times[0]);
     }),
     test('takes delays beyond what platforms know, Infinity among them, for long', async (clock, advance) => {
@@ -130,7 +130,7 @@ function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCas
       const cancels = [2 ** 31, 2 ** 32 + 5, Infinity].map((ms) => clock.after(ms, () => fired++));
       await advance(20);
       for (const cancel of cancels) cancel();
-      same('how many timers fired at once', fired, 0);
+      assertEqual('how many timers fired at once', fired, 0);
     }),
     test('arms timers from within timers, to fire later', async (clock, advance) => {
       const seen: string[] = [];
@@ -142,7 +142,7 @@ function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCas
       // If the event loop stalled, the outer timer fired just as the first wait ended, and the inner timer is still
       // pending. So wait again.
       await advance(20);
-      same('the order', seen, ['outer', 'inner']);
+      assertEqual('the order', seen, ['outer', 'inner']);
     }),
   ];
 }
@@ -156,13 +156,13 @@ function orderCases(test: ClockTest, { orderedTies }: ClockSupports): Conformanc
   };
   return [
     test('fires timers in the order of their times', async (clock, advance) => {
-      same('the order', await fire(clock, advance, [30, 10, 20, 0, 40]), [3, 1, 2, 0, 4]);
+      assertEqual('the order', await fire(clock, advance, [30, 10, 20, 0, 40]), [3, 1, 2, 0, 4]);
     }),
     ...(orderedTies
       ? [
           test('fires timers of equal times in the order in which they were armed', async (clock, advance) => {
             const many = Array.from({ length: 100 }, (_, i) => i);
-            same(
+            assertEqual(
               'the order',
               await fire(
                 clock,
@@ -171,7 +171,11 @@ function orderCases(test: ClockTest, { orderedTies }: ClockSupports): Conformanc
               ),
               many,
             );
-            same('the order with no delay or less', await fire(clock, advance, [0, -1, 0, -100, 0]), [0, 1, 2, 3, 4]);
+            assertEqual(
+              'the order with no delay or less',
+              await fire(clock, advance, [0, -1, 0, -100, 0]),
+              [0, 1, 2, 3, 4],
+            );
           }),
         ]
       : []),
@@ -185,7 +189,7 @@ function cancelCases(test: ClockTest): ConformanceCase[] {
       const cancels = [0, 5, 10].map((ms) => clock.after(ms, () => fired++));
       for (const cancel of [...cancels, ...cancels]) cancel();
       await advance(30);
-      same('how many timers fired', fired, 0);
+      assertEqual('how many timers fired', fired, 0);
     }),
     test('cancels one timer only', async (clock, advance) => {
       const seen: string[] = [];
@@ -194,7 +198,7 @@ function cancelCases(test: ClockTest): ConformanceCase[] {
       clock.after(5, () => seen.push('third'));
       cancel();
       await advance(30);
-      same('what fired', seen.sort(), ['first', 'third']);
+      assertEqual('what fired', seen.sort(), ['first', 'third']);
     }),
     test('takes a cancel after the timer fired, and within it, for nothing', async (clock, advance) => {
       let fired = 0;
@@ -206,7 +210,7 @@ function cancelCases(test: ClockTest): ConformanceCase[] {
       clock.after(1, () => fired++);
       cancel();
       await advance(20);
-      same('how many timers fired', fired, 2);
+      assertEqual('how many timers fired', fired, 2);
     }),
     test('cancels a timer that is due, from within another', async (clock, advance) => {
       let fired = 0;
@@ -217,7 +221,7 @@ function cancelCases(test: ClockTest): ConformanceCase[] {
       };
       for (let i = 0; i < 3; i++) cancels.push(clock.after(5, first));
       await advance(30);
-      same('how many timers fired', fired, 1);
+      assertEqual('how many timers fired', fired, 1);
     }),
   ];
 }

@@ -1,4 +1,4 @@
-import { assert, same, type ConformanceCase } from './case.js';
+import { assert, assertEqual, type ConformanceCase } from './case.js';
 import { assertFields, HOUR, idsOf, numbers, SHORT_MS, type JobTest } from './job-fixture.js';
 
 /** Cases for claiming and settling jobs: order, keys, limits and leases. */
@@ -43,7 +43,7 @@ function orderCases(test: JobTest): ConformanceCase[] {
     }),
     test('says when to come back for jobs that a full claim left', async (f) => {
       await f.add('a', 'b');
-      same('nextInMs', (await f.claim({ maxJobs: 1 })).nextInMs, 0);
+      assertEqual('nextInMs', (await f.claim({ maxJobs: 1 })).nextInMs, 0);
     }),
     test('lets a job that became due go before older ones of a lower priority', async (f) => {
       await f.add('old', { id: 'urgent', priority: 1, delayMs: SHORT_MS });
@@ -187,7 +187,7 @@ function leaseCases(test: JobTest): ConformanceCase[] {
         { type: 'dead' },
         { type: 'done' },
       ] as const)
-        same(
+        assertEqual(
           `${settlement.type} of the former worker`,
           await f.settle(former, { ...settlement, progress: 'old' }),
           false,
@@ -196,14 +196,14 @@ function leaseCases(test: JobTest): ConformanceCase[] {
       await f.claimOnly(['urgent']);
       await f.assertNone({}, HOUR);
       await f.finish([job]);
-      same('done of the former worker, at last', await f.settle(former, { type: 'done' }), false);
+      assertEqual('done of the former worker, at last', await f.settle(former, { type: 'done' }), false);
       await f.claimOnly(['k1']);
     }),
     test('applies settlements after the lease ran out, while nobody else has the job', async (f) => {
       await f.add('a');
       const job = await f.claimNext('a', { ttlMs: 1 });
       await f.pass(2);
-      same('a late renewal', await f.settle(job, { type: 'renew', ttlMs: HOUR }), true);
+      assertEqual('a late renewal', await f.settle(job, { type: 'renew', ttlMs: HOUR }), true);
       await f.assertNone({}, HOUR);
       await f.add('b');
       const late = await f.claimNext('b', { ttlMs: 1 });
@@ -218,7 +218,7 @@ function leaseCases(test: JobTest): ConformanceCase[] {
       await f.add('b');
       await f.pass(2);
       const { jobs } = await f.claim({ id: claim, isRepeat: true, limits }, f.other);
-      same('its jobs', idsOf(jobs), ['a']);
+      assertEqual('its jobs', idsOf(jobs), ['a']);
       assertFields('its job', jobs[0]!, { attempts: 1, token, state: 'running' });
       await f.claimNext('b', { id: `${f.queue}-unheard`, isRepeat: true, limits });
       await f.assertNone();
@@ -256,9 +256,9 @@ function settleCases(test: JobTest): ConformanceCase[] {
         { id: 'c', claim: 'wrong', type: 'done' },
         { id: 'a', claim: first!.claim, type: 'retry', delayMs: HOUR },
       ]);
-      same('answers', answers, [false, true, false, false, true]);
+      assertEqual('answers', answers, [false, true, false, false, true]);
       const states = await f.engine.states(f.queue, ['a', 'b', 'c', 'later']);
-      same('states', states, ['waiting', 'dead', 'running', 'waiting']);
+      assertEqual('states', states, ['waiting', 'dead', 'running', 'waiting']);
     }),
     test('lets a repeated settlement hold and change nothing, until the job is claimed, retried or removed', async (f) => {
       await f.add('a');
@@ -273,15 +273,15 @@ function settleCases(test: JobTest): ConformanceCase[] {
         const stored = await f.assertJob('a', { attempts, token: job.token });
         assert(job.token > index, `a token above ${index}`, job.token);
         await f.pass();
-        same(`${settlement.type} again`, await f.settle(job, { ...settlement, outcome: 'second' }), true);
-        same(
+        assertEqual(`${settlement.type} again`, await f.settle(job, { ...settlement, outcome: 'second' }), true);
+        assertEqual(
           `a renewal after ${settlement.type}`,
           await f.settle(job, { type: 'renew', ttlMs: 1, progress: 'p' }),
           false,
         );
         await f.assertJob('a', stored);
         const moved = await moveOn();
-        same(`${settlement.type} when the job has moved on`, await f.settle(job, settlement), false);
+        assertEqual(`${settlement.type} when the job has moved on`, await f.settle(job, settlement), false);
         if (settlement.type !== 'done') job = 'claim' in moved ? moved : await f.claimNext('a');
       }
     }),

@@ -1,5 +1,5 @@
 import { MAX_BATCH, MAX_TEXT_BYTES, type ChildOutcome, type NewJob } from '../../../services/jobs/engine.js';
-import { assert, rejects, same, type ConformanceCase } from './case.js';
+import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
 import { assertFields, HOUR, idsOf, numbers, type Drafts, type JobFixture, type JobTest } from './job-fixture.js';
 
 /** Cases for adding jobs and reading them back. */
@@ -12,7 +12,7 @@ function addCases(test: JobTest): ConformanceCase[] {
     test('keeps a job as it was added, with the time of the engine', async (f) => {
       const fields = { id: 'a', key: 'k', priority: -1000, input: '{"n": 1.0}', meta: 'm' };
       const before = await f.now();
-      same('whether they are new', await f.add(fields, 'b'), [true, true]);
+      assertEqual('whether they are new', await f.add(fields, 'b'), [true, true]);
       const after = await f.now();
       const { addedAt, runAt } = await f.assertJob('a', { ...fields, queue: f.queue, state: 'waiting', children: 0 });
       await f.assertJob('a', {
@@ -30,21 +30,26 @@ function addCases(test: JobTest): ConformanceCase[] {
           `a whole time from ${before} to ${after}`,
           time,
         );
-      same('a job that is not there', await f.engine.get(f.queue, 'c'), null);
-      same('states', await f.engine.states(f.queue, ['c', 'a']), [null, 'waiting']);
+      assertEqual('a job that is not there', await f.engine.get(f.queue, 'c'), null);
+      assertEqual('states', await f.engine.states(f.queue, ['c', 'a']), [null, 'waiting']);
     }),
     test('drops a job whose id its queue has, in any state', async (f) => {
-      same('an id twice in a call', await f.add('a', 'b', { id: 'a', input: '2' }, 'c'), [true, true, false, true]);
+      assertEqual('an id twice in a call', await f.add('a', 'b', { id: 'a', input: '2' }, 'c'), [
+        true,
+        true,
+        false,
+        true,
+      ]);
       const [first, second] = await f.claimOnly(['a', 'b', 'c']);
       await f.finish([first!]);
       await f.finish([second!], 'dead');
       await f.add('d');
       const again = ['a', 'b', 'c', 'd'].map((id) => ({ id, input: '3', key: 'k' }));
-      same('again', await f.add(...again, { id: 'e', key: 'k' }), [false, false, false, false, true]);
+      assertEqual('again', await f.add(...again, { id: 'e', key: 'k' }), [false, false, false, false, true]);
       await f.assertJob('a', { input: '', state: 'done' });
       await f.claimOnly(['d', 'e']);
       const [lower, upper] = [f.withQueue('x'), f.withQueue('X')];
-      same('in other queues', await f.add(...lower.jobs('a'), ...upper.jobs('a')), [true, true]);
+      assertEqual('in other queues', await f.add(...lower.jobs('a'), ...upper.jobs('a')), [true, true]);
       await lower.claimOnly(['a']);
       await upper.claimOnly(['a']);
     }),
@@ -57,27 +62,31 @@ function limitCases(test: JobTest): ConformanceCase[] {
       const otherQueue = f.withQueue('x');
       const add = (...ids: string[]) => f.add(...otherQueue.jobs('s'), ...ids.map((id) => ({ id, maxJobs: 2 })));
       await rejects('adding three jobs with maxJobs 2', 'queue-full', () => add('a', 'b', 'c'));
-      same('the jobs after the refused add', await f.engine.states(f.queue, ['a', 'b', 'c']), [null, null, null]);
-      same('adding two jobs with maxJobs 2', await add('a', 'b', 'a'), [true, true, true, false]);
-      same('a repeat in a full queue', await add('a', 'b'), [false, false, false]);
+      assertEqual('the jobs after the refused add', await f.engine.states(f.queue, ['a', 'b', 'c']), [
+        null,
+        null,
+        null,
+      ]);
+      assertEqual('adding two jobs with maxJobs 2', await add('a', 'b', 'a'), [true, true, true, false]);
+      assertEqual('a repeat in a full queue', await add('a', 'b'), [false, false, false]);
       const [first, second] = await f.claimOnly(['a', 'b']);
       await rejects('adding to a queue full of running jobs', 'queue-full', () => add('c'));
       await f.finish([first!]);
       await f.finish([second!], 'dead');
-      same('adding to a queue of finished jobs', await add('c', 'd'), [false, true, true]);
+      assertEqual('adding to a queue of finished jobs', await add('c', 'd'), [false, true, true]);
       await f.engine.remove(f.queue, ['c']);
       const children = { group: `${f.queue}g`, jobs: f.jobs({ id: 'child', maxJobs: 2 }) };
       await rejects('with a child', 'queue-full', () => f.add({ id: 'parent', maxJobs: 2, children }));
-      same('after a removal', await add('child'), [false, true]);
+      assertEqual('after a removal', await add('child'), [false, true]);
     }),
     test('takes 1,000 jobs in a call, and sweeps no more at once', async (f) => {
       const ids = numbers(MAX_BATCH);
       await f.add(...ids);
       await f.add('more');
-      same('states', await f.engine.states(f.queue, ids), new Array(MAX_BATCH).fill('waiting'));
+      assertEqual('states', await f.engine.states(f.queue, ids), new Array(MAX_BATCH).fill('waiting'));
       await f.finish(await f.take(MAX_BATCH));
       await f.finish(await f.take(1));
-      same('listed', new Set(idsOf((await f.pages('done', MAX_BATCH)).flat())).size, MAX_BATCH + 1);
+      assertEqual('listed', new Set(idsOf((await f.pages('done', MAX_BATCH)).flat())).size, MAX_BATCH + 1);
       let swept = 0;
       await f.until('sweeps to remove all', async () => {
         const count = await f.engine.sweep(f.queue, { state: 'done', maxAgeMs: HOUR, maxCount: 0 });
@@ -133,14 +142,14 @@ function stringCases(test: JobTest): ConformanceCase[] {
   return [
     test('keeps odd texts, and tells odd ids and keys apart', async (f) => {
       const drafts = ODD_STRINGS.map((id) => ({ id, key: id, input: id, meta: id }));
-      same('whether they are new', await f.add(...drafts), new Array(ODD_STRINGS.length).fill(true));
+      assertEqual('whether they are new', await f.add(...drafts), new Array(ODD_STRINGS.length).fill(true));
       const claimed = await f.claimOnly(ODD_STRINGS, { keyRate: { limit: 1, windowMs: HOUR } });
       claimed.forEach((job, index) => assertFields('a claimed job', job, drafts[index]!));
       const reportsOf = (id: string) => ({ progress: id, checkpoint: id, outcome: id });
       const settlements = claimed.map(({ id, claim }) => ({ id, claim, type: 'dead' as const, ...reportsOf(id) }));
       await f.engine.settle(f.queue, settlements);
       const listed = (await f.pages('dead', 5)).flat();
-      same('the list', idsOf(listed).sort(), [...ODD_STRINGS].sort());
+      assertEqual('the list', idsOf(listed).sort(), [...ODD_STRINGS].sort());
       for (const job of listed) assertFields('a listed job', job, { key: job.id, ...reportsOf(job.id) });
       await Promise.all(drafts.map((draft) => f.assertJob(draft.id, draft)));
       const isEven = ODD_STRINGS.map((_, index) => index % 2 === 0);
@@ -148,7 +157,7 @@ function stringCases(test: JobTest): ConformanceCase[] {
         f.queue,
         ODD_STRINGS.filter((_, index) => !isEven[index]),
       );
-      same('which were still dead', await f.engine.retry(f.queue, ODD_STRINGS), isEven);
+      assertEqual('which were still dead', await f.engine.retry(f.queue, ODD_STRINGS), isEven);
     }),
     test('keeps texts of 1 MiB, and ends an answer with the item that passes 2 MiB', async (f) => {
       const large = '😀"\\\n\''.repeat(MAX_TEXT_BYTES / 8);
@@ -157,7 +166,7 @@ function stringCases(test: JobTest): ConformanceCase[] {
       const ids = numbers(4);
       for (const id of ids) await f.add({ id, input: large });
       for (const page of await f.pages('waiting', 10)) assertShort('a page', page);
-      same('listed', idsOf((await f.pages('waiting', 10)).flat()).sort(), ids);
+      assertEqual('listed', idsOf((await f.pages('waiting', 10)).flat()).sort(), ids);
       const claimed = await f.take(4);
       for (const job of claimed)
         assertShort(
@@ -202,7 +211,7 @@ export function parent(f: JobFixture, id: string, ...drafts: Drafts): Pick<NewJo
 
 async function assertOutcomes(f: JobFixture, id: string, expected: readonly ChildOutcome[], from = 0): Promise<void> {
   const outcomes = await f.other.childOutcomes(f.queue, id, from);
-  same(
+  assertEqual(
     'how the children ended',
     outcomes.map(({ state, outcome }) => ({ state, outcome })),
     expected,
@@ -213,7 +222,7 @@ function childCases(test: JobTest): ConformanceCase[] {
   return [
     test('starts a parent when each child has finished or was removed, and keeps how', async (f) => {
       const otherQueue = f.withQueue('x');
-      same('the answer', await f.add(parent(f, 'p', ...otherQueue.jobs('z', 'y', 'x'))), [true]);
+      assertEqual('the answer', await f.add(parent(f, 'p', ...otherQueue.jobs('z', 'y', 'x'))), [true]);
       await f.assertJob('p', { state: 'waiting', runAt: null, children: 3 });
       assertFields('counts', await f.engine.counts(f.queue), { waiting: 1, delayed: 0, oldestMs: 0 });
       const [z, y] = await otherQueue.claimOnly(['z', 'y', 'x']);
@@ -238,8 +247,8 @@ function childCases(test: JobTest): ConformanceCase[] {
         { ...parent(f, 'top', { ...parent(f, 'middle', { id: 'low', key }), key }), key },
         { id: 'last', key },
       );
-      same('a parent again', await f.add(parent(f, 'top', 'stray')), [false]);
-      same('its child', await f.engine.get(f.queue, 'stray'), null);
+      assertEqual('a parent again', await f.add(parent(f, 'top', 'stray')), [false]);
+      assertEqual('its child', await f.engine.get(f.queue, 'stray'), null);
       for (const id of ['low', 'middle', 'top', 'last']) await f.finish(await f.claimOnly([id]));
       await assertOutcomes(f, 'top', [{ state: 'done', outcome: null }]);
     }),

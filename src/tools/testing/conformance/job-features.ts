@@ -1,6 +1,6 @@
 /** Creates a case for an optional engine method. The case is skipped if the engine lacks the method. */
 import { CANCELLED_OUTCOME, type JobEngine, type UpsertedJob } from '../../../services/jobs/engine.js';
-import { assert, rejects, same, skipUnless, type ConformanceCase } from './case.js';
+import { assert, rejects, assertEqual, skipUnless, type ConformanceCase } from './case.js';
 import {
   assertFields,
   HOUR,
@@ -41,15 +41,15 @@ function upsertCases(test: FeatureTest): ConformanceCase[] {
   return [
     test('upsert', 'replaces or keeps the last unstarted job of a key', async (f, engine) => {
       const replace = (...drafts: Drafts) => engine.upsert(f.queue, jobsToUpsert(f, 'replace', ...drafts));
-      same('ids', await replace('a', 'b', { id: 'c', delayMs: HOUR, priority: 3, meta: 'm' }), ['a', 'a', 'a']);
-      same('a kept job', await engine.upsert(f.queue, jobsToUpsert(f, 'keep', 'd')), ['a']);
-      same('a repeat', await replace('a'), ['a']);
+      assertEqual('ids', await replace('a', 'b', { id: 'c', delayMs: HOUR, priority: 3, meta: 'm' }), ['a', 'a', 'a']);
+      assertEqual('a kept job', await engine.upsert(f.queue, jobsToUpsert(f, 'keep', 'd')), ['a']);
+      assertEqual('a repeat', await replace('a'), ['a']);
       await f.assertJob('a', { input: 'c', priority: 3, meta: 'm' });
       await f.assertNone();
-      same('in a full queue', await replace({ id: 'e', maxJobs: 1 }), ['a']);
+      assertEqual('in a full queue', await replace({ id: 'e', maxJobs: 1 }), ['a']);
       await rejects('a new job in a full queue', 'queue-full', () => replace('f', { id: 'g', key: 'g', maxJobs: 1 }));
       assertFields('the job that starts', await f.claimNext('a'), { input: 'e', priority: 0, meta: '' });
-      same('behind a running job', await replace('h', 'i'), ['h', 'h']);
+      assertEqual('behind a running job', await replace('h', 'i'), ['h', 'h']);
       await f.assertNone();
     }),
     test('upsert', 'drops the checkpoint of a job whose input it replaces', async (f, engine) => {
@@ -66,7 +66,7 @@ function upsertCases(test: FeatureTest): ConformanceCase[] {
       for (const input of ['a', 'b', 'c']) {
         await replace(input);
         const { addedAt, runAt } = await f.assertJob('a', { input });
-        same('the delay', runAt! - addedAt, SHORT_MS);
+        assertEqual('the delay', runAt! - addedAt, SHORT_MS);
         await f.pass(SHORT_MS);
         await f.add(`after ${input}`);
         await engine.counts(f.queue);
@@ -77,7 +77,7 @@ function upsertCases(test: FeatureTest): ConformanceCase[] {
       const calls = numbers(6).map((id, index) =>
         (index % 2 ? engine : f.other).upsert!(f.queue, jobsToUpsert(f, 'keep', id)),
       );
-      same('the number of ids', new Set((await Promise.all(calls)).flat()).size, 1);
+      assertEqual('the number of ids', new Set((await Promise.all(calls)).flat()).size, 1);
       assertFields('counts', await engine.counts(f.queue), { waiting: 1 });
     }),
   ];
@@ -90,16 +90,16 @@ function cancelCases(test: FeatureTest): ConformanceCase[] {
         (await engine.exchange(f.queue, [{ id, claim, type: 'renew', ttlMs: 1 }], null)).answers;
       await f.add(...withSameKey('a', 'b'));
       const first = await f.claimNext('a');
-      same('answers', await engine.cancel(f.queue, ['a', 'nobody'], mode), ['marked', false]);
+      assertEqual('answers', await engine.cancel(f.queue, ['a', 'nobody'], mode), ['marked', false]);
       await f.assertNone();
-      same('a renewal', await renew(first), [mode]);
+      assertEqual('a renewal', await renew(first), [mode]);
       const second = await f.claimNext('a');
       assertFields('the job after its lease', second, { cancelled: mode });
-      same('a renewal by the former worker', await renew(first), [false]);
+      assertEqual('a renewal by the former worker', await renew(first), [false]);
       await f.settle(second, { type: 'retry', delayMs: HOUR, outcome: '{}' });
       await f.claimOnly(['b']);
       if (mode === 'dead') await f.assertJob('a', { state: 'dead', outcome: CANCELLED_OUTCOME });
-      else same('the job', await engine.get(f.queue, 'a'), null);
+      else assertEqual('the job', await engine.get(f.queue, 'a'), null);
     }),
   );
   return [
@@ -110,13 +110,13 @@ function cancelCases(test: FeatureTest): ConformanceCase[] {
       await engine.cancel(f.queue, ['a'], 'dead');
       await f.settle(child, { type: 'done' });
       await f.claimNext('parent');
-      same('outcomes', await engine.childOutcomes(f.queue, 'parent', 0), [{ state: 'done', outcome: null }]);
+      assertEqual('outcomes', await engine.childOutcomes(f.queue, 'parent', 0), [{ state: 'done', outcome: null }]);
     }),
     test('cancel', 'lets a cancelled parent that is retried wait for its children', async (f, engine) => {
       await f.add({ id: 'parent', children: { group: f.queue, jobs: f.jobs('a', 'b') } });
       const children = await f.claimOnly(['a', 'b']);
       for (const child of children) {
-        same('answers', await engine.cancel(f.queue, ['parent'], 'dead'), [true]);
+        assertEqual('answers', await engine.cancel(f.queue, ['parent'], 'dead'), [true]);
         await f.finish([child]);
         await f.assertNone();
         await f.assertJob('parent', { state: 'dead', outcome: CANCELLED_OUTCOME });
@@ -150,8 +150,8 @@ function exchangeAndRunNowCases(test: FeatureTest): ConformanceCase[] {
       for (const isRepeat of [false, true]) {
         const next = { id: `${f.queue}-next`, isRepeat, maxJobs: 3, ttlMs: HOUR, limits: {} };
         const { answers, claimed } = await engine.exchange(f.queue, ends, next);
-        same('answers', answers, [true, false]);
-        same('the claimed jobs', idsOf(claimed!.jobs), ['b']);
+        assertEqual('answers', answers, [true, false]);
+        assertEqual('the claimed jobs', idsOf(claimed!.jobs), ['b']);
       }
       await f.assertJob('b', { attempts: 1 });
     }),
@@ -159,7 +159,12 @@ function exchangeAndRunNowCases(test: FeatureTest): ConformanceCase[] {
       await f.add('retried', 'running', ...['a', 'b'].map((id) => ({ id, key: 'k', delayMs: HOUR })));
       const [retried] = await f.claimOnly(['retried', 'running']);
       await f.settle(retried!, { type: 'retry', delayMs: HOUR });
-      same('answers', await engine.runNow(f.queue, ['retried', 'running', 'b', 'x']), [true, false, true, false]);
+      assertEqual('answers', await engine.runNow(f.queue, ['retried', 'running', 'b', 'x']), [
+        true,
+        false,
+        true,
+        false,
+      ]);
       await f.claimOnly(['retried']);
       await engine.runNow(f.queue, ['a']);
       await f.finish(await f.claimOnly(['a']));
@@ -175,10 +180,10 @@ function diagnosticCases(test: FeatureTest): ConformanceCase[] {
       await f.settle(await f.claimNext('z'), { type: 'retry', delayMs: HOUR });
       const first = await engine.listKey(f.queue, { key: 'k', after: null, limit: 2 });
       const second = await engine.listKey(f.queue, { key: 'k', after: first.next, limit: 2 });
-      same('pages', [idsOf(first.jobs), idsOf(second.jobs), second.next], [['9', '10'], ['a'], null]);
-      same('started', first.started, 1);
+      assertEqual('pages', [idsOf(first.jobs), idsOf(second.jobs), second.next], [['9', '10'], ['a'], null]);
+      assertEqual('started', first.started, 1);
       const waiting = (await f.pages('waiting', 2)).flat().filter(({ key }) => key === 'k');
-      same('the order of list', idsOf(waiting), ['z', '9', '10', 'a']);
+      assertEqual('the order of list', idsOf(waiting), ['z', '9', '10', 'a']);
     }),
     test('stalls', 'reports the first lease and the key that is blocked longest', async (f, engine) => {
       assertFields('an empty queue', await engine.stalls(f.queue), {
@@ -199,7 +204,7 @@ function diagnosticCases(test: FeatureTest): ConformanceCase[] {
         'a lease to end within an hour',
         firstLeaseEndsAt,
       );
-      same('blocked', blocked, { key: 'm', dueAt: (await f.assertJob('behind m', {})).runAt });
+      assertEqual('blocked', blocked, { key: 'm', dueAt: (await f.assertJob('behind m', {})).runAt });
     }),
   ];
 }
@@ -217,10 +222,10 @@ function scheduleCases(test: FeatureTest): ConformanceCase[] {
       for (const [name, dueAt] of Object.entries({ a: now - 1, B: now - 2, c: now - 3, d: now + HOUR, e: undefined }))
         await set(name, null, 't', dueAt);
       await set('e', 'outdated', 't', now - 9);
-      same('the first two', await due(2), ['c', 'B', now - 1]);
-      same('all that are due', await due(9), ['c', 'B', 'a', now + HOUR]);
+      assertEqual('the first two', await due(2), ['c', 'B', now - 1]);
+      assertEqual('all that are due', await due(9), ['c', 'B', 'a', now + HOUR]);
       const { schedules } = await engine.listSchedules(f.queue, { after: 'B', limit: 2 });
-      same(
+      assertEqual(
         'a page',
         schedules,
         ['a', 'c'].map((name) => ({ name, text: 't' })),
@@ -228,7 +233,7 @@ function scheduleCases(test: FeatureTest): ConformanceCase[] {
       await set('a', 't', null);
       await set('B', 't', 't');
       await set('d', 't', 't', now - 4);
-      same('after changes', await due(9), ['d', 'c', null]);
+      assertEqual('after changes', await due(9), ['d', 'c', null]);
       assertFields('all', await engine.listSchedules(f.queue, { after: null, limit: 0 }), { count: 4 });
     }),
   ];

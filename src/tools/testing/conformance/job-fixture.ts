@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { pause } from '../../../base/waiting/index.js';
+import { sleep } from '../../../base/waiting/index.js';
 import type {
   Claim,
   Claimed,
@@ -10,7 +10,7 @@ import type {
   Settlement,
   StoredJob,
 } from '../../../services/jobs/engine.js';
-import { assert, same, type ConformanceCase } from './case.js';
+import { assert, assertEqual, type ConformanceCase } from './case.js';
 
 /** The storage that all engines of one case share. It may hold other queues. */
 export interface JobEnginePlace {
@@ -92,14 +92,14 @@ export class JobFixture {
   /** Claims one job, and asserts its id. */
   async claimNext(id: string, overrides: Partial<Claim> = {}): Promise<ClaimedTestJob> {
     const [job] = await this.take(1, overrides);
-    same('the job that starts next', job!.id, id);
+    assertEqual('the job that starts next', job!.id, id);
     return job!;
   }
 
   /** Claims these jobs, and asserts that no others can be claimed. */
   async claimOnly(ids: readonly string[], limits: JobLimits = {}): Promise<ClaimedTestJob[]> {
     const claimed = await this.take(ids.length, { limits });
-    same('the jobs that start', idsOf(claimed).sort(), [...ids].sort());
+    assertEqual('the jobs that start', idsOf(claimed).sort(), [...ids].sort());
     await this.assertNone(limits);
     return ids.map((id) => claimed.find((job) => job.id === id)!);
   }
@@ -107,7 +107,7 @@ export class JobFixture {
   /** Asserts that no job can be claimed. @param withinMs - the expected upper bound of `nextInMs` */
   async assertNone(limits: JobLimits = {}, withinMs?: number): Promise<void> {
     const { jobs, nextInMs } = await this.claim({ limits }, this.other);
-    same('the jobs of a claim when none may start', idsOf(jobs), []);
+    assertEqual('the jobs of a claim when none may start', idsOf(jobs), []);
     if (withinMs === undefined) return;
     assert(nextInMs !== null && nextInMs >= 0 && nextInMs <= withinMs, `nextInMs of at most ${withinMs}`, nextInMs);
   }
@@ -126,7 +126,7 @@ export class JobFixture {
   ): Promise<void> {
     const settlements = claimed.map(({ id, claim }) => ({ id, claim, type }));
     const answers = await engine.settle(this.queue, settlements);
-    same(`the answers to ${type}`, answers, new Array(claimed.length).fill(true));
+    assertEqual(`the answers to ${type}`, answers, new Array(claimed.length).fill(true));
   }
 
   /** Asserts that a stored job has these fields. */
@@ -169,14 +169,18 @@ export class JobFixture {
     const deadline = clock.now() + timeoutMs;
     for (let polls = 1; !(await condition()); polls++) {
       assert(clock.now() < deadline, expected);
-      await pause(clock, Math.min(polls, 50));
+      await sleep(clock, Math.min(polls, 50));
     }
   }
 }
 
 /** Asserts that the value has these fields. */
 export function assertFields<Value extends object>(label: string, value: Value, expected: Partial<Value>): void {
-  same(label, Object.fromEntries(Object.keys(expected).map((name) => [name, value[name as keyof Value]])), expected);
+  assertEqual(
+    label,
+    Object.fromEntries(Object.keys(expected).map((name) => [name, value[name as keyof Value]])),
+    expected,
+  );
 }
 
 export const idsOf = (jobs: readonly { readonly id: string }[]): string[] => jobs.map(({ id }) => id);

@@ -1,9 +1,9 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { systemClock } from '../../../base/core/system.js';
-import { pause } from '../../../base/waiting/index.js';
+import { sleep } from '../../../base/waiting/index.js';
 import { Jobs } from '../../../services/jobs/jobs.js';
 import type { Job } from '../../../services/jobs/run.js';
-import { same, type ConformanceCase } from './case.js';
+import { assertEqual, type ConformanceCase } from './case.js';
 import { HOUR, SHORT_MS, type JobTest } from './job-fixture.js';
 
 /**
@@ -11,9 +11,9 @@ import { HOUR, SHORT_MS, type JobTest } from './job-fixture.js';
  * run it.
  */
 const MISBEHAVIOURS: Readonly<Record<string, (clock: Clock, signal: AbortSignal) => unknown>> = {
-  hangs: (clock, signal) => pause(clock, HOUR, signal),
+  hangs: (clock, signal) => sleep(clock, HOUR, signal),
   // Runs longer than the one second that a worker waits for an aborted handler.
-  'ignores its signal': (clock) => pause(clock, 1200),
+  'ignores its signal': (clock) => sleep(clock, 1200),
   blocks() {
     const until = systemClock.now() + 2 * SHORT_MS;
     while (systemClock.now() < until);
@@ -47,7 +47,7 @@ export function handlerCases(test: JobTest, clock: Clock): ConformanceCase[] {
         await Promise.all(workers.map((worker) => worker.close()));
       }
       for (const [key, seen] of events)
-        same(`the runs after a handler that ${key}`, seen, [
+        assertEqual(`the runs after a handler that ${key}`, seen, [
           'start 1',
           'end 1',
           'start 2',

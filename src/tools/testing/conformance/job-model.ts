@@ -4,7 +4,7 @@
  */
 import { seededRandom } from '../../../base/core/random.js';
 import type { CancelMode, ChildOutcome, JobLimits, JobState, NewJob } from '../../../services/jobs/engine.js';
-import { assert, same, type ConformanceCase } from './case.js';
+import { assert, assertEqual, type ConformanceCase } from './case.js';
 import { assertFields, HOUR, idsOf, type ClaimedTestJob, type JobFixture, type JobTest } from './job-fixture.js';
 
 const STEPS = 120;
@@ -26,7 +26,7 @@ interface ModelJob {
   attempts: number;
   isDelayed: boolean;
   /** The job's latest claim, once it has started. */
-  held?: ClaimedTestJob | undefined;
+  claim?: ClaimedTestJob | undefined;
   /** Whether the job's lease has expired. */
   isLost?: boolean;
   /** The pending cancellation of a running job. */
@@ -109,7 +109,7 @@ class Model {
 
   async #add(): Promise<void> {
     const job = this.#draft(Array.from({ length: this.#pick([0, 0, 2])! }, () => this.#draft([], true)));
-    same(`adding ${job.id}`, await this.#fixture.add(this.#newJob(job)), [true]);
+    assertEqual(`adding ${job.id}`, await this.#fixture.add(this.#newJob(job)), [true]);
     this.#jobs.push(...job.children, job);
   }
 
@@ -118,11 +118,11 @@ class Model {
     const job = this.#draft();
     if (engine.upsert === undefined || job.key === null) return;
     const last = this.#jobsIn('waiting')
-      .filter(({ key, held: lastClaim }) => key === job.key && lastClaim === undefined)
+      .filter(({ key, claim: lastClaim }) => key === job.key && lastClaim === undefined)
       .at(-1);
     const isDistinct = engine.caps.roundTrips === true && this.#starts.some(({ id }) => id === last?.id);
     const target = last?.isChild === false && last.children.length === 0 && !isDistinct ? last : job;
-    same(`upserting ${job.id}`, await engine.upsert(queue, [{ ...this.#newJob(job), ifWaiting: 'replace' }]), [
+    assertEqual(`upserting ${job.id}`, await engine.upsert(queue, [{ ...this.#newJob(job), ifWaiting: 'replace' }]), [
       target.id,
     ]);
     target.isDelayed = job.isDelayed;
@@ -136,9 +136,9 @@ class Model {
     if (job.state !== 'waiting') return job.state === 'running' && job.isLost === true;
     if (job.isDelayed || job.children.some(({ endedAs }) => endedAs === undefined)) return false;
     if (this.#jobsIn('running').length >= concurrency) return false;
-    if (job.key === null || job.held !== undefined) return true;
+    if (job.key === null || job.claim !== undefined) return true;
     const open = this.#jobs.filter(isOpen).filter(sharesKey);
-    const unstarted = open.filter(({ held: lastClaim }) => lastClaim === undefined);
+    const unstarted = open.filter(({ claim: lastClaim }) => lastClaim === undefined);
     return unstarted[0] === job && open.length - unstarted.length < keyConcurrency;
   }
 
@@ -150,7 +150,7 @@ class Model {
       const job = this.#jobs.find(({ id }) => id === claimed.id);
       assert(job !== undefined && this.#mayStart(job), 'only a job that may start to be claimed', claimed.id);
       assertFields(`the job ${job.id}`, claimed, { wasLost: job.state === 'running', attempts: job.attempts + 1 });
-      same(`the mark of ${job.id}`, claimed.cancelled, job.mark);
+      assertEqual(`the mark of ${job.id}`, claimed.cancelled, job.mark);
       const scope = f.engine.caps.keyTokens === true && job.key !== null ? 'key' : 'id';
       const earlier = this.#starts.filter((start) => start[scope] === job[scope]);
       assert(
@@ -159,12 +159,13 @@ class Model {
         claimed.token,
       );
       const outcomes = job.children.length === 0 ? [] : await f.other.childOutcomes(f.queue, job.id, 0);
-      same(
+      assertEqual(
         `the children of ${job.id}`,
         outcomes.map(({ state }) => state),
         job.children.map(({ endedAs }) => endedAs),
       );
-      if (job.held) same('a late result of the former worker', await f.settle(job.held, { type: 'done' }), false);
+      if (job.claim)
+        assertEqual('a late result of the former worker', await f.settle(job.claim, { type: 'done' }), false);
       Object.assign(job, { state: 'running', attempts: claimed.attempts, held: claimed, isLost: false });
       this.#starts.push(claimed);
     }
@@ -177,7 +178,7 @@ class Model {
     if (job === undefined) return;
     const type = this.#pick(['done', 'done', 'dead', 'retry', 'renew'] as const)!;
     const settlement = { type, ttlMs: 1, delayMs: this.#pick([0, 0, HOUR])! };
-    same(`${type} of ${job.id}`, await this.#fixture.settle(job.held!, settlement), true);
+    assertEqual(`${type} of ${job.id}`, await this.#fixture.settle(job.claim!, settlement), true);
     const end = type === 'done' && job.mark === 'dead' ? type : (job.mark ?? type);
     if (type === 'renew') job.isLost = true;
     else if (end === 'retry') Object.assign(job, { state: 'waiting', isDelayed: settlement.delayMs > 0 });
@@ -198,7 +199,7 @@ class Model {
     if (engine.cancel === undefined || job === undefined) return;
     const isMarked = job.state === 'running' && (mode === 'dead' || job.key !== null);
     const ends = mode === 'removed' || isOpen(job);
-    same(`cancelling ${job.id}`, await engine.cancel(queue, [job.id], mode), [isMarked ? 'marked' : ends]);
+    assertEqual(`cancelling ${job.id}`, await engine.cancel(queue, [job.id], mode), [isMarked ? 'marked' : ends]);
     if (isMarked) job.mark = job.mark === 'removed' ? job.mark : mode;
     else if (ends) this.#end(job, mode);
   }
@@ -206,21 +207,21 @@ class Model {
   async #remove(): Promise<void> {
     const job = this.#pick(this.#jobs);
     if (job === undefined) return;
-    same(`removing ${job.id}`, await this.#fixture.engine.remove(this.#fixture.queue, [job.id]), [true]);
+    assertEqual(`removing ${job.id}`, await this.#fixture.engine.remove(this.#fixture.queue, [job.id]), [true]);
     this.#end(job, 'removed');
   }
 
   async #retry(): Promise<void> {
     const job = this.#pick(this.#jobsIn('dead'));
     if (job === undefined) return;
-    same(`retrying ${job.id}`, await this.#fixture.engine.retry(this.#fixture.queue, [job.id]), [true]);
+    assertEqual(`retrying ${job.id}`, await this.#fixture.engine.retry(this.#fixture.queue, [job.id]), [true]);
     const { roundTrips = false } = this.#fixture.engine.caps;
     job.isDelayed &&= roundTrips && job.attempts === 0;
     Object.assign(job, { state: 'waiting', attempts: 0, held: undefined });
     this.#moveLast(job);
     if (!roundTrips) return;
     const parentOf = (child: ModelJob) => this.#jobs.find(({ children }) => children.includes(child));
-    const mayWait = ({ state, key, held: lastClaim }: ModelJob) =>
+    const mayWait = ({ state, key, claim: lastClaim }: ModelJob) =>
       state === 'waiting' && (key === null || lastClaim === undefined);
     const parent = parentOf(job);
     if (parent !== undefined && (parent.state === 'dead' || mayWait(parent))) {
@@ -239,7 +240,7 @@ class Model {
     const { engine, queue } = this.#fixture;
     const job = this.#pick(this.#jobsIn('waiting').filter(({ isDelayed }) => isDelayed));
     if (engine.runNow === undefined || job === undefined) return;
-    same(`running ${job.id} now`, await engine.runNow(queue, [job.id]), [true]);
+    assertEqual(`running ${job.id} now`, await engine.runNow(queue, [job.id]), [true]);
     job.isDelayed = false;
   }
 
@@ -247,8 +248,8 @@ class Model {
     const counts = await this.#fixture.other.counts(this.#fixture.queue);
     for (const state of ['waiting', 'running', 'done', 'dead'] as const) {
       const ids = idsOf(this.#jobsIn(state)).sort();
-      same(`the ${state} jobs`, idsOf((await this.#fixture.pages(state, 7)).flat()).sort(), ids);
-      same(`the count of ${state} jobs`, counts[state], ids.length);
+      assertEqual(`the ${state} jobs`, idsOf((await this.#fixture.pages(state, 7)).flat()).sort(), ids);
+      assertEqual(`the count of ${state} jobs`, counts[state], ids.length);
     }
   }
 }

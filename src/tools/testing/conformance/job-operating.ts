@@ -1,5 +1,5 @@
 import type { JobEngine, NewJob } from '../../../services/jobs/engine.js';
-import { assert, rejects, same, type ConformanceCase } from './case.js';
+import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
 import { assertFields, HOUR, idsOf, numbers, SHORT_MS, type JobFixture, type JobTest } from './job-fixture.js';
 import { parent } from './job-data.js';
 
@@ -29,13 +29,13 @@ function queryCases(test: JobTest): ConformanceCase[] {
       await f.add({ id: 'new', priority: 1 });
       const { oldestMs, delayed } = await f.engine.counts(f.queue);
       assert(oldestMs >= SHORT_MS && oldestMs <= (await f.now()) - from, 'the age of the oldest job', oldestMs);
-      same('delayed, when one became due', delayed, 3);
+      assertEqual('delayed, when one became due', delayed, 3);
       await f.engine.remove(f.queue, ['done', 'dead', 'retry', 'k0', 'k1', 'later', 'j0', 'j1', 'old', 'new']);
       await assertCounts({});
     }),
     test('lists each state in pages, and finished jobs newest first', async (f) => {
       const listed = async (state: 'waiting' | 'running' | 'done' | 'dead') => idsOf((await f.pages(state, 2)).flat());
-      same('a queue that was never used', await listed('done'), []);
+      assertEqual('a queue that was never used', await listed('done'), []);
       await f.add(...numbers(9));
       const claimed = await f.claimOnly(numbers(9));
       for (const index of [2, 0, 4, 5, 1, 3]) {
@@ -43,14 +43,14 @@ function queryCases(test: JobTest): ConformanceCase[] {
         await f.pass();
       }
       await f.add({ id: 'a', key: 'k' }, { id: 'b', key: 'k' }, { id: 'c', delayMs: HOUR }, parent(f, 'd', 'e'));
-      same('done', await listed('done'), ['4', '0', '2']);
-      same('dead', await listed('dead'), ['3', '1', '5']);
-      same('running', (await listed('running')).sort(), ['6', '7', '8']);
-      same('waiting', (await listed('waiting')).sort(), ['a', 'b', 'c', 'd', 'e']);
+      assertEqual('done', await listed('done'), ['4', '0', '2']);
+      assertEqual('dead', await listed('dead'), ['3', '1', '5']);
+      assertEqual('running', (await listed('running')).sort(), ['6', '7', '8']);
+      assertEqual('waiting', (await listed('waiting')).sort(), ['a', 'b', 'c', 'd', 'e']);
       const { next } = await f.engine.list(f.queue, { state: 'done', after: null, limit: 2 });
       await f.engine.remove(f.queue, ['4', '0']);
       const { jobs } = await f.engine.list(f.queue, { state: 'done', after: next, limit: 2 });
-      same('the page after one whose jobs were removed', idsOf(jobs), ['2']);
+      assertEqual('the page after one whose jobs were removed', idsOf(jobs), ['2']);
     }),
     test('names the queues that have jobs or schedules, or are paused', async (f) => {
       const names = ['a', 'b', 'c'].map((suffix) => f.queue + suffix);
@@ -60,7 +60,7 @@ function queryCases(test: JobTest): ConformanceCase[] {
       const all = await f.other.queues();
       assert(all.length <= 1000, 'at most 1,000 queues', all.length);
       if (all.length < 1000)
-        same(
+        assertEqual(
           'queues',
           all.filter((name) => names.includes(name)),
           names,
@@ -89,13 +89,13 @@ function actionCases(test: JobTest): ConformanceCase[] {
       const first = await f.claimNext('0');
       await f.finish([first], 'dead');
       const dead = await f.assertJob('0', { state: 'dead' });
-      same('answers', await f.engine.retry(f.queue, ['1', '0', 'nobody']), [false, true, false]);
-      same('again', await f.engine.retry(f.queue, ['0']), [false]);
+      assertEqual('answers', await f.engine.retry(f.queue, ['1', '0', 'nobody']), [false, true, false]);
+      assertEqual('again', await f.engine.retry(f.queue, ['0']), [false]);
       await f.assertJob('0', { state: 'waiting', attempts: 0, token: dead.token, finishedAt: null });
       for (const id of ['1', '2', '0']) await f.finish(await f.claimOnly([id]));
       const { token } = await f.assertJob('0', { attempts: 1 });
       assert(token > dead.token, `a token above ${dead.token}`, token);
-      same('a job that is done', await f.engine.retry(f.queue, ['0']), [false]);
+      assertEqual('a job that is done', await f.engine.retry(f.queue, ['0']), [false]);
       assertFields('counts', await f.engine.counts(f.queue), { waiting: 0, done: 3, dead: 0 });
     }),
     test('retries the jobs of a key in the order of the given ids', async (f) => {
@@ -108,12 +108,12 @@ function actionCases(test: JobTest): ConformanceCase[] {
       await f.add('a');
       const former = await f.claimNext('a');
       await f.settle(former, { type: 'renew', ttlMs: 1, checkpoint: 'old' });
-      same('answers', await f.engine.remove(f.queue, ['nobody', 'a']), [false, true]);
-      same('again', await f.engine.remove(f.queue, ['a']), [false]);
-      same('its id', await f.add('a'), [true]);
+      assertEqual('answers', await f.engine.remove(f.queue, ['nobody', 'a']), [false, true]);
+      assertEqual('again', await f.engine.remove(f.queue, ['a']), [false]);
+      assertEqual('its id', await f.add('a'), [true]);
       const [job] = await f.claimOnly(['a']);
       assertFields('the new job', job!, { attempts: 1, checkpoint: null, wasLost: false });
-      same('the former worker', await f.settle(former, { type: 'done' }), false);
+      assertEqual('the former worker', await f.settle(former, { type: 'done' }), false);
     }),
     test('sweeps the oldest finished jobs of a state, by count and by age', async (f) => {
       const sweep = (state: 'done' | 'dead', maxAgeMs: number, maxCount: number) =>
@@ -124,12 +124,12 @@ function actionCases(test: JobTest): ConformanceCase[] {
         await f.finish([job], job.id === 'dead' ? 'dead' : 'done');
         await f.pass(2);
       }
-      same('within both limits', await sweep('done', HOUR, 3), 0);
-      same('by count', await sweep('done', HOUR, 1), 2);
-      same('states', await f.engine.states(f.queue, ids), [null, null, 'done', 'dead', 'running']);
-      same('by age', await sweep('dead', 1, 1000), 1);
+      assertEqual('within both limits', await sweep('done', HOUR, 3), 0);
+      assertEqual('by count', await sweep('done', HOUR, 1), 2);
+      assertEqual('states', await f.engine.states(f.queue, ids), [null, null, 'done', 'dead', 'running']);
+      assertEqual('by age', await sweep('dead', 1, 1000), 1);
       assertFields('counts', await f.engine.counts(f.queue), { done: 1, dead: 0, running: 1 });
-      same('the id of a swept job', await f.add('a'), [true]);
+      assertEqual('the id of a swept job', await f.add('a'), [true]);
     }),
   ];
 }
@@ -141,32 +141,33 @@ function scheduleCases(test: JobTest): ConformanceCase[] {
     test('changes a schedule and adds its jobs in one step, if it is as expected', async (f) => {
       const change = (expected: string | null, text: string | null, ...jobs: NewJob[]) =>
         f.engine.changeSchedule(f.queue, { name: 's', expected, text, jobs });
-      same('a schedule that does not exist', await change('a', 'b', ...f.jobs('no')), false);
-      same('removing a schedule that does not exist', await change(null, null), true);
-      same('a new one', await change(null, 'a', ...f.jobs('1')), true);
-      for (const wrong of [null, 'A', 'a ', '']) same('another text', await change(wrong, 'b', ...f.jobs('no')), false);
+      assertEqual('a schedule that does not exist', await change('a', 'b', ...f.jobs('no')), false);
+      assertEqual('removing a schedule that does not exist', await change(null, null), true);
+      assertEqual('a new one', await change(null, 'a', ...f.jobs('1')), true);
+      for (const wrong of [null, 'A', 'a ', ''])
+        assertEqual('another text', await change(wrong, 'b', ...f.jobs('no')), false);
       await rejects('a full queue', 'queue-full', () => change('a', 'b', ...f.jobs({ id: 'no', maxJobs: 1 })));
-      same('the same text', await change('a', 'a'), true);
-      same('with a job that is there', await change('a', 'b', ...f.jobs('1', '2')), true);
-      same('the schedule', await read(f, 's'), [['s', 'b']]);
-      same('removing it', await change('b', null), true);
-      same('what is left', await read(f, null), []);
+      assertEqual('the same text', await change('a', 'a'), true);
+      assertEqual('with a job that is there', await change('a', 'b', ...f.jobs('1', '2')), true);
+      assertEqual('the schedule', await read(f, 's'), [['s', 'b']]);
+      assertEqual('removing it', await change('b', null), true);
+      assertEqual('what is left', await read(f, null), []);
       await f.claimOnly(['1', '2']);
     }),
     test('keeps schedules by queue and name', async (f) => {
       const text = '😀"\\\n\''.repeat(256);
       for (const name of ['c', 'a', 'b'])
         await f.engine.changeSchedule(f.queue, { name, expected: null, text, jobs: [] });
-      same(
+      assertEqual(
         'all',
         await read(f, null),
         ['a', 'b', 'c'].map((name) => [name, text]),
       );
-      same('of another queue', await read(f.withQueue('x'), null), []);
+      assertEqual('of another queue', await read(f.withQueue('x'), null), []);
       for (const name of ['A', 'a ', '__proto__', '😀']) {
-        same('a schedule that does not exist', await read(f, name), []);
+        assertEqual('a schedule that does not exist', await read(f, name), []);
         await f.engine.changeSchedule(f.queue, { name, expected: null, text: name, jobs: [] });
-        same('one by its name', await read(f, name), [[name, name]]);
+        assertEqual('one by its name', await read(f, name), [[name, name]]);
       }
     }),
   ];
@@ -230,7 +231,7 @@ function watchCases(test: JobTest): ConformanceCase[] {
       await assertWakes(f, 'finished', 'done', () => f.finish([first!]));
       await assertWakes(f, 'finished', 'dead', () => f.finish([second!], 'dead'));
       await assertWakes(f, 'finished', 'remove', (engine) => engine.remove(f.queue, ['c']));
-      same('calls after cancelling', calls, 0);
+      assertEqual('calls after cancelling', calls, 0);
     }),
     test('refuses calls once it is closed', async (f) => {
       const { engine, queue } = f;

@@ -1,6 +1,6 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { JobEngine, JobLimits } from '../../../services/jobs/engine.js';
-import { assert, same, type ConformanceCase } from './case.js';
+import { assert, assertEqual, type ConformanceCase } from './case.js';
 import {
   assertFields,
   HOUR,
@@ -43,15 +43,15 @@ function atomicityCases(test: JobTest): ConformanceCase[] {
           const answers = await inParallel(f, (engine) => f.claim({ maxJobs: 3, limits }, engine));
           return ids.push(...answers.flatMap(({ jobs }) => idsOf(jobs))) >= count;
         });
-        same('how many started', [ids.length, new Set(ids).size], [count, count]);
-        if (isKeyed) same('which started', ids.sort(), numbers(count).sort());
+        assertEqual('how many started', [ids.length, new Set(ids).size], [count, count]);
+        if (isKeyed) assertEqual('which started', ids.sort(), numbers(count).sort());
         await f.assertNone(limits);
       }),
     ),
     test('lets one of several calls at the same time add an id, or change a schedule', async (f) => {
       const ids = numbers(5);
       const added = await inParallel(f, (engine, i) => engine.add(f.jobs(...(i < 3 ? ids : [...ids].reverse()))));
-      same('how many were new', added.flat().filter(Boolean).length, 5);
+      assertEqual('how many were new', added.flat().filter(Boolean).length, 5);
       for (const [expected, text] of [
         [null, 'a'],
         ['a', 'b'],
@@ -59,7 +59,7 @@ function atomicityCases(test: JobTest): ConformanceCase[] {
         const changed = await inParallel(f, (engine, i) =>
           engine.changeSchedule(f.queue, { name: 's', expected, text, jobs: f.jobs(`${text}${i}`) }),
         );
-        same('how many changed the schedule', changed.filter(Boolean).length, 1);
+        assertEqual('how many changed the schedule', changed.filter(Boolean).length, 1);
       }
       assertFields('counts', await f.engine.counts(f.queue), { waiting: 7 });
     }),
@@ -109,7 +109,7 @@ function handoverCases(test: JobTest): ConformanceCase[] {
           f.settle(former, { type: 'done' }),
           inParallel(f, (engine) => f.claim({}, engine)),
         ]);
-        same('how many won', Number(isDone) + claims.flatMap(({ jobs }) => jobs).length, 1);
+        assertEqual('how many won', Number(isDone) + claims.flatMap(({ jobs }) => jobs).length, 1);
         await f.assertJob(id, { state: isDone === true ? 'done' : 'running' });
       }
     }),
@@ -131,7 +131,7 @@ function handoverCases(test: JobTest): ConformanceCase[] {
           return started.flat().length >= 24;
         });
       await inParallel(f, (engine, i) => (i < 3 ? produce(engine, i) : work(engine)));
-      same('the order of each key', started, new Array(3).fill(numbers(8)));
+      assertEqual('the order of each key', started, new Array(3).fill(numbers(8)));
       assertFields('counts', await f.engine.counts(f.queue), { waiting: 0, running: 0, done: 24 });
     }),
   ];

@@ -1,4 +1,4 @@
-import { rejects, same, type ConformanceCase } from './case.js';
+import { rejects, assertEqual, type ConformanceCase } from './case.js';
 import { assertFields, HOUR, SHORT_MS, type JobTest } from './job-fixture.js';
 import { parent } from './job-data.js';
 
@@ -66,8 +66,8 @@ function multiQueueCases(test: JobTest): ConformanceCase[] {
       for (const fixture of queues) {
         await fixture.assertJob('a', { input: fixture.queue });
         assertFields('counts', await f.engine.counts(fixture.queue), { done: 1, isPaused: true });
-        same('listed', (await fixture.pages('done', 10)).flat().length, 1);
-        same('swept', await f.engine.sweep(fixture.queue, { state: 'done', maxAgeMs: HOUR, maxCount: 0 }), 1);
+        assertEqual('listed', (await fixture.pages('done', 10)).flat().length, 1);
+        assertEqual('swept', await f.engine.sweep(fixture.queue, { state: 'done', maxAgeMs: HOUR, maxCount: 0 }), 1);
         await f.engine.setPaused(fixture.queue, false);
       }
     }),

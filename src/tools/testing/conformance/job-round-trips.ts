@@ -3,7 +3,7 @@
  * cancel and a retry, for example, jobs keep their original order and due times.
  */
 import type { JobEngine } from '../../../services/jobs/engine.js';
-import { same, skipUnless, type ConformanceCase } from './case.js';
+import { assertEqual, skipUnless, type ConformanceCase } from './case.js';
 import { HOUR, numbers, type JobFixture, type JobTest } from './job-fixture.js';
 import { parent } from './job-data.js';
 
@@ -49,7 +49,7 @@ function singleJobCases(test: TripTest): ConformanceCase[] {
         const claims = await Promise.all([f.engine, f.other].map((engine) => f.claim({ maxJobs: 2 }, engine)));
         const claimed = claims.flatMap(({ jobs }) => jobs);
         if (claimed.length === 0) claimed.push(...(await f.take(1)));
-        same('the number of jobs that start', claimed.length, 1);
+        assertEqual('the number of jobs that start', claimed.length, 1);
         await f.add('unrelated');
         await f.claimOnly(['unrelated']);
         await f.finish(claimed);
@@ -63,7 +63,7 @@ function singleJobCases(test: TripTest): ConformanceCase[] {
       await f.add({ id: 'named', key: 'b', meta: '{"hasOwnId":true}' });
       for (const ifWaiting of ['replace', 'keep'] as const) {
         const jobs = f.jobs({ id: 'a', key: 'a' }, { id: 'b', key: 'b' }).map((job) => ({ ...job, ifWaiting }));
-        same(`the ids with ${ifWaiting}`, await engine.upsert(f.queue, jobs), ['a', 'b']);
+        assertEqual(`the ids with ${ifWaiting}`, await engine.upsert(f.queue, jobs), ['a', 'b']);
         await engine.remove(f.queue, ['a', 'b']);
       }
     }),
@@ -97,7 +97,7 @@ function jobTreeCases(test: TripTest): ConformanceCase[] {
       await f.assertNone();
       await otherQueue.settle(await otherQueue.claimNext('child'), { type: 'done', outcome: 'good' });
       await f.claimOnly(['p']);
-      same('outcomes', await engine.childOutcomes(f.queue, 'p', 0), [{ state: 'done', outcome: 'good' }]);
+      assertEqual('outcomes', await engine.childOutcomes(f.queue, 'p', 0), [{ state: 'done', outcome: 'good' }]);
     }),
   ];
 }

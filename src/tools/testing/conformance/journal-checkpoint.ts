@@ -1,5 +1,5 @@
 import type { CheckpointOptions, Journal } from '../../../base/core/journal.js';
-import { assert, rejects, same, type ConformanceCase } from './case.js';
+import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
 import {
   entries,
   entry,
@@ -38,7 +38,7 @@ function compactionCases(test: JournalTest): ConformanceCase[] {
       await journal.append([unindexed('g', 'vote'), ...entries('g', 1, 3), unindexed('g', 'later vote')]);
       await journal.checkpoint('g', source('state'), KEEP_ALL);
       const expected = ['g=state', 'g1:g1', 'g2:g2', 'g3:g3'];
-      same('the replayed records', await replayed(await fixture.reopen()), expected);
+      assertEqual('the replayed records', await replayed(await fixture.reopen()), expected);
     }),
     test('puts a newer checkpoint in the place of the older one and of what that carried', async (journal, fixture) => {
       await journal.append(entries('g', 1, 4));
@@ -48,15 +48,15 @@ function compactionCases(test: JournalTest): ConformanceCase[] {
       });
       await journal.checkpoint('g', source('second'), { keepFrom: 4, carry: [unindexed('g', 'three')] });
       const reopened = await fixture.reopen();
-      same('the replayed records', await replayed(reopened), ['g=second', 'g0:three', 'g4:g4']);
-      same('the entries read', format(await reopened.read('g', 1, 9)), ['g4:g4']);
+      assertEqual('the replayed records', await replayed(reopened), ['g=second', 'g0:three', 'g4:g4']);
+      assertEqual('the entries read', format(await reopened.read('g', 1, 9)), ['g4:g4']);
     }),
     test('leaves other groups alone', async (journal, fixture) => {
       await journal.append([entry('g', 1), entry('h', 1), unindexed('h', 'vote')]);
       await journal.checkpoint('h', source('state of h'), { keepFrom: 1, carry: [unindexed('h', 'carried')] });
       await journal.checkpoint('g', source('state of g'), { keepFrom: Infinity, carry: [] });
       const items = await replayed(await fixture.reopen());
-      same('the replayed records', items.sort(), ['g=state of g', 'h0:carried', 'h1:h1', 'h=state of h']);
+      assertEqual('the replayed records', items.sort(), ['g=state of g', 'h0:carried', 'h1:h1', 'h=state of h']);
     }),
   ];
 }
@@ -66,19 +66,19 @@ function appendAfterCheckpointCases(test: JournalTest): ConformanceCase[] {
     test('takes a checkpoint of a group that has no records', async (journal, fixture) => {
       await journal.checkpoint('g', source('state'), { keepFrom: 8, carry: [] });
       const reopened = await fixture.reopen();
-      same('the replayed records', await replayed(reopened), ['g=state']);
+      assertEqual('the replayed records', await replayed(reopened), ['g=state']);
       await rejects('an entry beyond keepFrom', 'invalid-option', () => reopened.append([entry('g', 9)]));
       await reopened.append([entry('g', 8)]);
-      same('the entries read', format(await reopened.read('g', 1, 9)), ['g8:g8']);
+      assertEqual('the entries read', format(await reopened.read('g', 1, 9)), ['g8:g8']);
     }),
     test('takes any next entry after keepFrom Infinity', async (journal, fixture) => {
       await journal.append(entries('g', 1, 2));
       await journal.checkpoint('g', source('state'), { keepFrom: Infinity, carry: [] });
-      same('the entries read', await journal.read('g', 1, 9), []);
+      assertEqual('the entries read', await journal.read('g', 1, 9), []);
       const reopened = await fixture.reopen();
       await reopened.append([entry('g', 500)]);
       await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 502)]));
-      same('the replayed records', await replayed(await fixture.reopen()), ['g=state', 'g500:g500']);
+      assertEqual('the replayed records', await replayed(await fixture.reopen()), ['g=state', 'g500:g500']);
     }),
     test('takes an entry with the index keepFrom when that is above the last one', async (journal, fixture) => {
       await journal.append(entries('g', 1, 2));
@@ -86,7 +86,7 @@ function appendAfterCheckpointCases(test: JournalTest): ConformanceCase[] {
       const reopened = await fixture.reopen();
       await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 11)]));
       await reopened.append([entry('g', 10)]);
-      same('the replayed records', await replayed(await fixture.reopen()), ['g=state', 'g10:g10']);
+      assertEqual('the replayed records', await replayed(await fixture.reopen()), ['g=state', 'g10:g10']);
     }),
     test('still knows the last entry when a checkpoint has dropped it', async (journal, fixture) => {
       await journal.append(entries('g', 1, 2));
@@ -95,15 +95,15 @@ function appendAfterCheckpointCases(test: JournalTest): ConformanceCase[] {
       await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 4)]));
       await reopened.append([entry('g', 3)]);
       await reopened.append([entry('g', 2, 'below')]);
-      same('the replayed records', await replayed(await fixture.reopen()), ['g=state', 'g2:below']);
+      assertEqual('the replayed records', await replayed(await fixture.reopen()), ['g=state', 'g2:below']);
     }),
     test('truncates among the entries that a checkpoint kept', async (journal, fixture) => {
       await journal.append(entries('g', 1, 6));
       await journal.checkpoint('g', source('state'), { keepFrom: 3, carry: [] });
       await journal.append([entry('g', 4, 'new')]);
       const reopened = await fixture.reopen();
-      same('the entries read', format(await reopened.read('g', 1, 9)), ['g3:g3', 'g4:new']);
-      same('the replayed records', await replayed(reopened), ['g=state', 'g3:g3', 'g4:new']);
+      assertEqual('the entries read', format(await reopened.read('g', 1, 9)), ['g3:g3', 'g4:new']);
+      assertEqual('the replayed records', await replayed(reopened), ['g=state', 'g3:g3', 'g4:new']);
     }),
   ];
 }
@@ -113,11 +113,11 @@ async function replacesBelow(journal: Journal, fixture: JournalFixture): Promise
   await journal.checkpoint('g', source('one ', 'state'), { keepFrom: 3, carry: [unindexed('g', 'carried')] });
   await journal.append([unindexed('g', 'new vote'), entry('g', 4)]);
   const expected = ['g=one state', 'g0:carried', 'g3:g3', 'other1:other1', 'g0:new vote', 'g4:g4'];
-  same('the replayed records', await replayed(journal), expected);
-  same('the entries read', format(await journal.read('g', 1, 9)), ['g3:g3', 'g4:g4']);
+  assertEqual('the replayed records', await replayed(journal), expected);
+  assertEqual('the entries read', format(await journal.read('g', 1, 9)), ['g3:g3', 'g4:g4']);
   const reopened = await fixture.reopen();
-  same('the records replayed after reopening', await replayed(reopened), expected);
-  same('the entries read after reopening', format(await reopened.read('g', 1, 9)), ['g3:g3', 'g4:g4']);
+  assertEqual('the records replayed after reopening', await replayed(reopened), expected);
+  assertEqual('the entries read after reopening', format(await reopened.read('g', 1, 9)), ['g3:g3', 'g4:g4']);
 }
 
 function inProgressCases(test: JournalTest): ConformanceCase[] {
@@ -127,24 +127,24 @@ function inProgressCases(test: JournalTest): ConformanceCase[] {
       await journal.checkpoint('g', source('old'), { keepFrom: 1, carry: [unindexed('g', 'carried')] });
       const gate = gated('new');
       const done = journal.checkpoint('g', gate.chunks, { keepFrom: Infinity, carry: [] });
-      same('the records replayed meanwhile', await replayed(journal), ['g=old', 'g0:carried', 'g1:g1']);
-      same('the checkpoint meanwhile', text((await journal.readCheckpoint('g', 0, 9))?.data), 'old');
+      assertEqual('the records replayed meanwhile', await replayed(journal), ['g=old', 'g0:carried', 'g1:g1']);
+      assertEqual('the checkpoint meanwhile', text((await journal.readCheckpoint('g', 0, 9))?.data), 'old');
       gate.open();
       await done;
-      same('the replayed records', await replayed(journal), ['g=new']);
+      assertEqual('the replayed records', await replayed(journal), ['g=new']);
     }),
     test('keeps what is appended while a checkpoint is written', async (journal, fixture) => {
       await journal.append([...entries('g', 1, 2), unindexed('g', 'vote')]);
       const gate = gated('state');
       const done = journal.checkpoint('g', gate.chunks, { keepFrom: Infinity, carry: [] });
       await journal.append([entry('g', 3), unindexed('g', 'vote meanwhile')]);
-      same('the number of records meanwhile', (await replayed(journal)).length, 5);
+      assertEqual('the number of records meanwhile', (await replayed(journal)).length, 5);
       gate.open();
       await done;
       const expected = ['g=state', 'g3:g3', 'g0:vote meanwhile'];
-      same('the replayed records', await replayed(journal), expected);
+      assertEqual('the replayed records', await replayed(journal), expected);
       await rejects('a gap', 'invalid-option', () => journal.append([entry('g', 5)]));
-      same('the records replayed after reopening', await replayed(await fixture.reopen()), expected);
+      assertEqual('the records replayed after reopening', await replayed(await fixture.reopen()), expected);
     }),
     test('keeps a truncation below keepFrom that comes while a checkpoint is written', async (journal, fixture) => {
       await journal.append(entries('g', 1, 5));
@@ -155,7 +155,7 @@ function inProgressCases(test: JournalTest): ConformanceCase[] {
       gate.open();
       await done;
       await journal.append([entry('g', 3, 'new')]);
-      same('the replayed records', await replayed(await fixture.reopen()), ['g=state', 'g2:new', 'g3:new']);
+      assertEqual('the replayed records', await replayed(await fixture.reopen()), ['g=state', 'g2:new', 'g3:new']);
     }),
     test('has one checkpoint of a group at a time, whatever other groups do', async (journal) => {
       const gate = gated('state');
@@ -166,7 +166,7 @@ function inProgressCases(test: JournalTest): ConformanceCase[] {
       gate.open();
       await done;
       await journal.checkpoint('g', source('y'), KEEP_ALL);
-      same('the checkpoint', text((await journal.readCheckpoint('g', 0, 9))?.data), 'y');
+      assertEqual('the checkpoint', text((await journal.readCheckpoint('g', 0, 9))?.data), 'y');
     }),
   ];
 }
@@ -184,7 +184,7 @@ function chunkCases(test: JournalTest): ConformanceCase[] {
       for (let offset = 0; offset < state.length; offset = read.length) {
         const chunk = await reopened.readCheckpoint('g', offset, 77_777);
         assert(chunk !== null && chunk.data.length > 0, `a piece at ${offset}`, chunk);
-        same('its offset and the size', [chunk.offset, chunk.size], [offset, state.length]);
+        assertEqual('its offset and the size', [chunk.offset, chunk.size], [offset, state.length]);
         assert(chunk.sequence > old!.sequence, `a sequence above ${old!.sequence}`, chunk.sequence);
         read += text(chunk.data);
       }
@@ -195,10 +195,10 @@ function chunkCases(test: JournalTest): ConformanceCase[] {
       await journal.checkpoint('g', source('state'), KEEP_ALL);
       for (const offset of [5, 99]) {
         const chunk = await journal.readCheckpoint('g', offset, 9);
-        same('the size and the bytes', [chunk?.size, chunk?.data.length], [5, 0]);
+        assertEqual('the size and the bytes', [chunk?.size, chunk?.data.length], [5, 0]);
       }
       const last = await journal.readCheckpoint('g', 3, 9);
-      same('the last piece', [last?.offset, text(last?.data)], [3, 'te']);
+      assertEqual('the last piece', [last?.offset, text(last?.data)], [3, 'te']);
     }),
     test('gives sequences that grow across openings', async (journal, fixture) => {
       let last = -1;
@@ -213,13 +213,13 @@ function chunkCases(test: JournalTest): ConformanceCase[] {
       await journal.checkpoint('g', source(), KEEP_ALL);
       const reopened = await fixture.reopen();
       const chunk = await reopened.readCheckpoint('g', 5, 5);
-      same('the piece', [chunk?.size, chunk?.offset, chunk?.data.length], [0, 0, 0]);
-      same('the replayed records', await replayed(reopened), ['g=']);
+      assertEqual('the piece', [chunk?.size, chunk?.offset, chunk?.data.length], [0, 0, 0]);
+      assertEqual('the replayed records', await replayed(reopened), ['g=']);
     }),
     test('takes a checkpoint in many small chunks, empty ones among them', async (journal, fixture) => {
       const chunks = Array.from({ length: 500 }, (_, i) => (i % 3 === 0 ? '' : `${i};`));
       await journal.checkpoint('g', source(...chunks), KEEP_ALL);
-      same('the replayed records', await replayed(await fixture.reopen()), [`g=${chunks.join('')}`]);
+      assertEqual('the replayed records', await replayed(await fixture.reopen()), [`g=${chunks.join('')}`]);
     }),
   ];
 }
@@ -236,17 +236,17 @@ function failureCases(test: JournalTest): ConformanceCase[] {
       }
       await journal.append([entry('g', 2)]);
       const expected = ['g=first', 'g0:vote', 'g1:g1', 'g2:g2'];
-      same('the replayed records', await replayed(journal), expected);
+      assertEqual('the replayed records', await replayed(journal), expected);
       const reopened = await fixture.reopen();
-      same('the records replayed after reopening', await replayed(reopened), expected);
+      assertEqual('the records replayed after reopening', await replayed(reopened), expected);
       await reopened.checkpoint('g', source('second'), { keepFrom: 2, carry: [] });
-      same('the records replayed in the end', await replayed(reopened), ['g=second', 'g2:g2']);
+      assertEqual('the records replayed in the end', await replayed(reopened), ['g=second', 'g2:g2']);
     }),
     test('has no checkpoint when the first one fails', async (journal, fixture) => {
       const error = new Error('no state');
       const checkpoint = (): Promise<void> => journal.checkpoint('g', failing(error, 'x'), KEEP_ALL);
       await rejects('the checkpoint', error, checkpoint);
-      same('the checkpoint', await (await fixture.reopen()).readCheckpoint('g', 0, 1), null);
+      assertEqual('the checkpoint', await (await fixture.reopen()).readCheckpoint('g', 0, 1), null);
     }),
     test('refuses wrong options of a checkpoint', async (journal) => {
       const wrong: CheckpointOptions[] = [
@@ -260,7 +260,7 @@ function failureCases(test: JournalTest): ConformanceCase[] {
         await rejects('wrong options', 'invalid-option', () => journal.checkpoint('g', source('x'), options));
       }
       await rejects('no group', 'invalid-option', () => journal.checkpoint('', source('x'), KEEP_ALL));
-      same('the checkpoint', await journal.readCheckpoint('g', 0, 1), null);
+      assertEqual('the checkpoint', await journal.readCheckpoint('g', 0, 1), null);
     }),
   ];
 }

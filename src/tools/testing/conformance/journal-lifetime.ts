@@ -1,6 +1,6 @@
 import type { Journal } from '../../../base/core/journal.js';
 import { findDifference, show } from '../compare.js';
-import { ConformanceError, assert, rejects, same, type ConformanceCase } from './case.js';
+import { ConformanceError, assert, rejects, assertEqual, type ConformanceCase } from './case.js';
 import {
   entries,
   entry,
@@ -30,7 +30,8 @@ function closeCases(test: JournalTest, supports: JournalSupports): ConformanceCa
       const appended = [1, 2, 3].map((index) => journal.append([entry('g', index)]));
       await journal.close();
       await Promise.all(appended);
-      if (supports.persistent) same('what is left', await replayed(await fixture.open()), format(entries('g', 1, 3)));
+      if (supports.persistent)
+        assertEqual('what is left', await replayed(await fixture.open()), format(entries('g', 1, 3)));
     }),
     test('closes more than once, and refuses everything afterwards', async (journal) => {
       await journal.append([entry('g', 1)]);
@@ -50,7 +51,7 @@ function closeCases(test: JournalTest, supports: JournalSupports): ConformanceCa
       const checkpoint = journal.checkpoint('g', gate.chunks, { keepFrom: Infinity, carry: [] });
       const refused = rejects('the checkpoint', 'closed', () => checkpoint);
       await Promise.all([refused, journal.close().then(() => gate.open())]);
-      if (supports.persistent) same('what is left', await replayed(await fixture.open()), ['g1:g1']);
+      if (supports.persistent) assertEqual('what is left', await replayed(await fixture.open()), ['g1:g1']);
     }),
   ];
 }
@@ -63,7 +64,7 @@ function reopenCases(test: JournalTest): ConformanceCase[] {
         const journal = await fixture.reopen();
         await journal.append([entry('g', index), unindexed('g', `vote ${index}`)]);
         expected.push(`g${index}:g${index}`, `g0:vote ${index}`);
-        same('the replayed records', await replayed(await fixture.reopen()), expected);
+        assertEqual('the replayed records', await replayed(await fixture.reopen()), expected);
       }
     }),
     test('knows after an opening which entry may come next', async (journal, fixture) => {
@@ -72,19 +73,19 @@ function reopenCases(test: JournalTest): ConformanceCase[] {
       await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 5)]));
       await rejects('a gap in another group', 'invalid-option', () => reopened.append([entry('h', 3)]));
       await reopened.append([entry('g', 4), entry('h', 2)]);
-      same('the entries read', format(await reopened.read('g', 3, 9)), ['g3:g3', 'g4:g4']);
+      assertEqual('the entries read', format(await reopened.read('g', 3, 9)), ['g3:g3', 'g4:g4']);
     }),
     test('replaces by a checkpoint what was stored before an opening', async (journal, fixture) => {
       await journal.append([...entries('g', 1, 3), unindexed('g', 'vote')]);
       await journal.checkpoint('g', source('old'), { keepFrom: 2, carry: [unindexed('g', 'carried')] });
       const reopened = await fixture.reopen();
       await reopened.checkpoint('g', source('new'), { keepFrom: 3, carry: [] });
-      same('the replayed records', await replayed(await fixture.reopen()), ['g=new', 'g3:g3']);
+      assertEqual('the replayed records', await replayed(await fixture.reopen()), ['g=new', 'g3:g3']);
     }),
     test('finds nothing of what it refused', async (journal, fixture) => {
       await journal.append([entry('g', 1)]);
       await rejects('a gap', 'invalid-option', () => journal.append([unindexed('g', 'vote'), entry('g', 7)]));
-      same('the replayed records', await replayed(await fixture.reopen()), ['g1:g1']);
+      assertEqual('the replayed records', await replayed(await fixture.reopen()), ['g1:g1']);
     }),
   ];
 }
@@ -98,7 +99,7 @@ async function opensOnce(journal: Journal, fixture: JournalFixture): Promise<voi
   assert(second === null, 'a second opening to reject while the journal is open');
   await journal.append([entry('g', 2)]);
   const reopened = await fixture.reopen();
-  same('the replayed records', await replayed(reopened), ['g1:g1', 'g2:g2']);
+  assertEqual('the replayed records', await replayed(reopened), ['g1:g1', 'g2:g2']);
 }
 
 function crashCases(test: JournalTest): ConformanceCase[] {
@@ -109,7 +110,7 @@ function crashCases(test: JournalTest): ConformanceCase[] {
       await journal.checkpoint('g', source('state'), { keepFrom: 3, carry: [unindexed('g', 'carried')] });
       await journal.append([entry('h', 1)]);
       const expected = ['g=state', 'g0:carried', 'g3:g3', 'g4:new', 'h1:h1'];
-      same('what has survived', await replayed(await fixture.crash()), expected);
+      assertEqual('what has survived', await replayed(await fixture.crash()), expected);
     }),
     test('keeps a prefix of what was under way when the power went', async (journal, fixture) => {
       let current = journal;
@@ -122,7 +123,7 @@ function crashCases(test: JournalTest): ConformanceCase[] {
         current = await fixture.crash();
         await settled;
         const survived = await current.read('g', 1, Infinity);
-        same('what has survived', format(survived), format(entries('g', 1, survived.length)));
+        assertEqual('what has survived', format(survived), format(entries('g', 1, survived.length)));
         assert(survived.length >= next + 1 + 2 * (round % 3), 'all that was acknowledged to survive', survived.length);
         const rest = entries('g', survived.length + 1, next + 19);
         if (rest.length > 0) await current.append(rest);

@@ -1,5 +1,5 @@
 import type { Journal, ReplayItem, ReplayOptions } from '../../../base/core/journal.js';
-import { rejects, same, type ConformanceCase } from './case.js';
+import { rejects, assertEqual, type ConformanceCase } from './case.js';
 import {
   entries,
   entry,
@@ -22,26 +22,26 @@ function rangeCases(test: JournalTest): ConformanceCase[] {
     test('reads what lies between two indexes', async (journal) => {
       await journal.append(entries('g', 1, 5));
       const read = async (from: number, to: number): Promise<string[]> => format(await journal.read('g', from, to));
-      same('2 to 4', await read(2, 4), ['g2:g2', 'g3:g3', 'g4:g4']);
-      same('0 to 1', await read(0, 1), ['g1:g1']);
-      same('4 to Infinity', await read(4, Infinity), ['g4:g4', 'g5:g5']);
-      same('6 to 9', await read(6, 9), []);
-      same('4 to 3', await read(4, 3), []);
-      same('another group', await journal.read('other', 1, 9), []);
+      assertEqual('2 to 4', await read(2, 4), ['g2:g2', 'g3:g3', 'g4:g4']);
+      assertEqual('0 to 1', await read(0, 1), ['g1:g1']);
+      assertEqual('4 to Infinity', await read(4, Infinity), ['g4:g4', 'g5:g5']);
+      assertEqual('6 to 9', await read(6, 9), []);
+      assertEqual('4 to 3', await read(4, 3), []);
+      assertEqual('another group', await journal.read('other', 1, 9), []);
     }),
     test('reads as many as fit into maxBytes, but one at least', async (journal, fixture) => {
       await journal.append(entries('g', 1, 3, 'x'.repeat(100)));
       const reopened = await fixture.reopen();
       const count = async (maxBytes: number): Promise<number> => (await reopened.read('g', 1, 3, { maxBytes })).length;
-      same('counts', await Promise.all([0, 99, 199, 200, 299, 300, Infinity].map(count)), [1, 1, 1, 2, 2, 3, 3]);
+      assertEqual('counts', await Promise.all([0, 99, 199, 200, 299, 300, Infinity].map(count)), [1, 1, 1, 2, 2, 3, 3]);
     }),
     test('reads a megabyte at a time when it is not told otherwise', async (journal) => {
       for (let index = 1; index <= 5; index++) await journal.append([entry('g', index, 'x'.repeat(300_000))]);
-      same('the number of entries of 300,000 bytes', (await journal.read('g', 1, 5)).length, 3);
+      assertEqual('the number of entries of 300,000 bytes', (await journal.read('g', 1, 5)).length, 3);
     }),
     test('reads no records with index 0', async (journal) => {
       await journal.append([unindexed('g', 'vote'), entry('g', 1), unindexed('g', 'other vote')]);
-      same('the entries read', format(await journal.read('g', 0, 9)), ['g1:g1']);
+      assertEqual('the entries read', format(await journal.read('g', 0, 9)), ['g1:g1']);
     }),
     test('reads across other groups and large records', async (journal, fixture) => {
       for (let index = 1; index <= 20; index++) {
@@ -49,14 +49,14 @@ function rangeCases(test: JournalTest): ConformanceCase[] {
         await journal.append(index % 3 === 0 ? [big, entry('small', index / 3)] : [big]);
       }
       const reopened = await fixture.reopen();
-      same('the small ones', format(await reopened.read('small', 1, 99)), format(entries('small', 1, 6)));
+      assertEqual('the small ones', format(await reopened.read('small', 1, 99)), format(entries('small', 1, 6)));
       const indexes = (await reopened.read('big', 3, 19)).map(({ index }) => index);
-      same(
+      assertEqual(
         'the big ones',
         indexes,
         Array.from({ length: 17 }, (_, i) => i + 3),
       );
-      same('the number of records', (await replayed(reopened)).length, 26);
+      assertEqual('the number of records', (await replayed(reopened)).length, 26);
     }),
   ];
 }
@@ -66,16 +66,16 @@ function edgeCases(test: JournalTest): ConformanceCase[] {
     test('reads on while appends are under way', async (journal) => {
       await journal.append(entries('g', 1, 3));
       const appended = journal.append(entries('g', 4, 200));
-      same('the first ones', format(await journal.read('g', 1, 3)), format(entries('g', 1, 3)));
+      assertEqual('the first ones', format(await journal.read('g', 1, 3)), format(entries('g', 1, 3)));
       await appended;
-      same('the last ones', format(await journal.read('g', 199, 201)), format(entries('g', 199, 200)));
+      assertEqual('the last ones', format(await journal.read('g', 199, 201)), format(entries('g', 199, 200)));
     }),
     test('leaves what it read as it was when entries are replaced', async (journal) => {
       await journal.append(entries('g', 1, 3));
       const read = await journal.read('g', 1, 3);
       await journal.append([entry('g', 1, 'new')]);
       await journal.checkpoint('g', source('state'), { keepFrom: Infinity, carry: [] });
-      same('what was read before', format(read), format(entries('g', 1, 3)));
+      assertEqual('what was read before', format(read), format(entries('g', 1, 3)));
     }),
     test('refuses to read what is no range', async (journal) => {
       await journal.append([entry('g', 1)]);
@@ -105,14 +105,14 @@ function replayCases(test: JournalTest): ConformanceCase[] {
       await journal.append(entries('g', 1, 2));
       for await (const _ of journal.replay()) break;
       await journal.append([entry('g', 3)]);
-      same('the number of records', (await replayed(await fixture.reopen())).length, 3);
+      assertEqual('the number of records', (await replayed(await fixture.reopen())).length, 3);
     }),
     test('replays what was there when the replay began', (journal) => replaysSnapshot(journal, {})),
     test('replays one group as it was when the replay began', (journal) => replaysSnapshot(journal, { group: 'g' })),
     test('replays several times at once', async (journal) => {
       await journal.append([...entries('g', 1, 50), unindexed('h', 'vote')]);
       const all = await Promise.all([replayed(journal), replayed(journal), replayed(journal)]);
-      for (const items of all) same('the replayed records', items, [...format(entries('g', 1, 50)), 'h0:vote']);
+      for (const items of all) assertEqual('the replayed records', items, [...format(entries('g', 1, 50)), 'h0:vote']);
     }),
     test('replays on when the chunks of a checkpoint are not taken', async (journal, fixture) => {
       await journal.append([entry('g', 1), entry('h', 1)]);
@@ -121,7 +121,7 @@ function replayCases(test: JournalTest): ConformanceCase[] {
       for await (const item of (await fixture.reopen()).replay()) {
         items.push(item.type === 'checkpoint' ? `${item.group}=?` : (format([item.record])[0] ?? ''));
       }
-      same('the replayed records', items, ['g=?', 'g0:carried', 'g1:g1', 'h1:h1']);
+      assertEqual('the replayed records', items, ['g=?', 'g0:carried', 'g1:g1', 'h1:h1']);
     }),
     test('replays one group as it does among all', replaysOneGroup),
     test('replays the checkpoint of each group, then what it carried, before the records of the group', replaysGroups),
@@ -144,7 +144,7 @@ async function replaysGroups(journal: Journal, fixture: JournalFixture): Promise
   for (const items of [await replayed(journal), await replayed(await fixture.reopen())]) {
     for (const [group, wanted] of Object.entries(expected)) {
       const ofGroup = items.filter((item) => item.startsWith(group));
-      same(`the replayed records of ${group}`, ofGroup, wanted);
+      assertEqual(`the replayed records of ${group}`, ofGroup, wanted);
     }
   }
 }
@@ -157,7 +157,7 @@ async function replaysSnapshot(journal: Journal, options: ReplayOptions): Promis
   await journal.append([entry('g', 2, 'new'), unindexed('g', 'later')]);
   await journal.checkpoint('g', source('new'), { keepFrom: Infinity, carry: [] });
   const items = [await formatItem(first.value as ReplayItem), ...(await drain(replay))];
-  same('the replayed records', items, ['g=old', 'g0:carried', 'g2:g2', 'g3:g3']);
+  assertEqual('the replayed records', items, ['g=old', 'g0:carried', 'g2:g2', 'g3:g3']);
 }
 
 /**
@@ -184,7 +184,7 @@ async function replaysOneGroup(journal: Journal, fixture: JournalFixture): Promi
     for (const [group, wanted] of Object.entries(expected)) {
       const items = await drain(open.replay({ group })[Symbol.asyncIterator]());
       const ofGroup = items.filter((item) => item.startsWith(group));
-      same(`the replayed records of ${group}`, ofGroup, wanted);
+      assertEqual(`the replayed records of ${group}`, ofGroup, wanted);
     }
   };
   await check(journal);

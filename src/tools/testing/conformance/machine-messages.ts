@@ -1,6 +1,6 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import { findDifference } from '../compare.js';
-import { assert, same, type ConformanceCase } from './case.js';
+import { assert, assertEqual, type ConformanceCase } from './case.js';
 import { record, type MachineSetup } from './machine-run.js';
 import { UNENCODABLE_VALUES, messageValues } from './values.js';
 
@@ -52,22 +52,22 @@ export function parsingCases<Message, Command, Output, Write, State>(
           { type: null },
           [{ type: 'x' }],
         ];
-        for (const value of garbage) same('the result of parseMessage for garbage', parse(value), undefined);
+        for (const value of garbage) assertEqual('the result of parseMessage for garbage', parse(value), undefined);
       },
     },
     perMessage('accepts each message that the machine sends, as it is', (message) => {
-      same('the result of parseMessage', parse(structuredClone(message)), message);
+      assertEqual('the result of parseMessage', parse(structuredClone(message)), message);
     }),
     perMessage('ignores unknown fields of messages', (message) => {
       if (typeof message !== 'object' || message === null) return;
-      same('the result of parseMessage for an unknown field', parse({ ...message, unheardOf: 1 }), message);
+      assertEqual('the result of parseMessage for an unknown field', parse({ ...message, unheardOf: 1 }), message);
     }),
     perMessage('never throws at a damaged message, and is idempotent on what it accepts', (message) => {
       for (const damaged of corruptions(message)) {
         const before = structuredClone(damaged);
         const parsed = parse(damaged);
         assert(findDifference(before, damaged) === null, 'parseMessage not to change its argument', damaged);
-        if (parsed !== undefined) same('a message that is parsed again', parse(parsed), parsed);
+        if (parsed !== undefined) assertEqual('a message that is parsed again', parse(parsed), parsed);
       }
     }),
   ];

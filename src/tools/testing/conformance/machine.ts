@@ -1,6 +1,6 @@
 import { checkNumber } from '../../../base/core/options.js';
 import { findDifference } from '../compare.js';
-import { ConformanceError, assert, same, type ConformanceCase } from './case.js';
+import { ConformanceError, assert, assertEqual, type ConformanceCase } from './case.js';
 import { parsingCases } from './machine-messages.js';
 import { record, takeAll, type MachineSetup, type RecordedRun, type RecordedStep } from './machine-run.js';
 import { checkPlain, freezeDeep } from './plain.js';
@@ -66,7 +66,7 @@ type AnySetup<M, C, O, W, S> = MachineSetup<M, C, O, W, S>;
 
 function firstWake<M, C, O, W, S>({ seed }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
   const machine = setup.start(seed);
-  same('wakeAt of a new machine', machine.wakeAt, -Infinity);
+  assertEqual('wakeAt of a new machine', machine.wakeAt, -Infinity);
   machine.step({ type: 'wake' }, 5000);
   takeAll(machine);
   assert(machine.wakeAt > 5000, 'wakeAt to be later than the first wake', machine.wakeAt);
@@ -77,11 +77,11 @@ function takesUntilNothing<M, C, O, W, S>(
   setup: AnySetup<M, C, O, W, S>,
 ): void {
   const machine = setup.start(seed);
-  same('what a new machine has to do', takeAll(machine), []);
+  assertEqual('what a new machine has to do', takeAll(machine), []);
   for (const { input, now } of steps) {
     machine.step(structuredClone(input), now);
     takeAll(machine);
-    same('what is left to do after take() returned NOTHING', takeAll(machine), []);
+    assertEqual('what is left to do after take() returned NOTHING', takeAll(machine), []);
   }
 }
 
@@ -101,7 +101,7 @@ function frozenInputs<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, set
       machine.step(input, step.now);
       return takeAll(machine);
     });
-    same(`seed ${seed}: the input of step ${number} afterwards`, input, step.input);
+    assertEqual(`seed ${seed}: the input of step ${number} afterwards`, input, step.input);
     expectStep(`seed ${seed}, step ${number} with a frozen input`, step, effects, machine);
   }
 }
@@ -121,7 +121,7 @@ function catchMutation<T>(call: () => T): T {
 
 function keepsEffectsIntact<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>): void {
   for (const [number, { live, effects }] of steps.entries()) {
-    same(`seed ${seed}: the effects of step ${number}, at the end of the run`, live, effects);
+    assertEqual(`seed ${seed}: the effects of step ${number}, at the end of the run`, live, effects);
   }
 }
 
@@ -187,9 +187,9 @@ function earlyWakes<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup
     const machine = setup.resume(structuredClone(state), seed);
     machine.step({ type: 'wake' }, now);
     const label = `seed ${seed}: an early wake after step ${number}`;
-    same(`${label}: effects`, takeAll(machine), []);
-    same(`${label}: the state`, machine.state(), state);
-    same(`${label}: wakeAt`, machine.wakeAt, wakeAt);
+    assertEqual(`${label}: effects`, takeAll(machine), []);
+    assertEqual(`${label}: the state`, machine.state(), state);
+    assertEqual(`${label}: wakeAt`, machine.wakeAt, wakeAt);
   }
 }
 
@@ -205,7 +205,7 @@ function expectStep<M, C, O, W, S>(
   effects: unknown,
   machine: { state(): S; readonly wakeAt: number },
 ): void {
-  if (findDifference(step.effects, effects) !== null) same(`${label}: effects`, effects, step.effects);
-  same(`${label}: the state`, machine.state(), step.state);
-  same(`${label}: wakeAt`, machine.wakeAt, step.wakeAt);
+  if (findDifference(step.effects, effects) !== null) assertEqual(`${label}: effects`, effects, step.effects);
+  assertEqual(`${label}: the state`, machine.state(), step.state);
+  assertEqual(`${label}: wakeAt`, machine.wakeAt, step.wakeAt);
 }

@@ -1,5 +1,5 @@
 import { systemClock } from '../../../base/core/system.js';
-import { pause } from '../../../base/waiting/index.js';
+import { sleep } from '../../../base/waiting/index.js';
 import type { Grant } from '../../../services/coordination/recipes/grant.js';
 import { assert } from './case.js';
 import { mutexOf, QUIET, runTasks, tasksOf } from './production-recipes.js';
@@ -28,7 +28,7 @@ export async function checkHandoverCost(fixture: StoreFixture, storage: CountedP
   let owners = 0;
   const work = async (): Promise<void> => {
     assert(++owners === 1, 'one owner at a time');
-    await pause(systemClock, 0);
+    await sleep(systemClock, 0);
     owners--;
   };
   const cost = (count: number): Promise<number> =>
@@ -54,9 +54,9 @@ export async function checkRenewalUnderLoad(fixture: StoreFixture, waiters: numb
   const all = Promise.all(grants.map((_, n) => mutexOf(waiter, LONG_TTL_MS, `job-${n}`).run(() => {})));
   all.catch(QUIET); // awaited below, unless the case fails first
   const countQueueEntries = async (): Promise<number> => (await holder.list('locks/job-')).entries.length;
-  while ((await countQueueEntries()) < 2 * waiters) await pause(systemClock, 1000);
+  while ((await countQueueEntries()) < 2 * waiters) await sleep(systemClock, 1000);
   for (const before = ownLock.validUntil; ownLock.validUntil === before; ownLock.requireHeld())
-    await pause(systemClock, 100);
+    await sleep(systemClock, 100);
   ownLock.requireHeld();
   await ownLock.release();
   await mutexOf(holder, LONG_TTL_MS).run(() => {});

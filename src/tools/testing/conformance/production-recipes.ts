@@ -3,7 +3,7 @@ import { IdBlocks } from '../../../services/coordination/recipes/id-blocks.js';
 import { Mutex } from '../../../services/coordination/recipes/mutex.js';
 import { Tasks } from '../../../services/coordination/recipes/tasks/tasks.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { assert, same } from './case.js';
+import { assert, assertEqual } from './case.js';
 import type { StoreFixture } from './store-fixture.js';
 
 /** A no-op for `onError` or `log`, because the cases cause failures on purpose. */
@@ -46,7 +46,7 @@ export async function runsRecipes(fixture: StoreFixture): Promise<void> {
   assert((await waiting) > owner.token, 'the next owner to have a higher token');
 
   const [first, second] = [store, other].map((client) => new IdBlocks(client, 'orders', { unsafe: true }));
-  same('the blocks of two processes', [(await first!.take()).first, (await second!.take()).first], [1, 1001]);
+  assertEqual('the blocks of two processes', [(await first!.take()).first, (await second!.take()).first], [1, 1001]);
   await runTasks(tasksOf(store, ttlMs), ['a', 'b']);
 
   const silent = await fixture.openSilent();

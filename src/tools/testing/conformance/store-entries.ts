@@ -1,6 +1,6 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { assert, rejects, same, skipUnless, type ConformanceCase } from './case.js';
+import { assert, rejects, assertEqual, skipUnless, type ConformanceCase } from './case.js';
 import { pairsOf, type StoreTest } from './store-fixture.js';
 
 /** Keys that an engine might mistake for paths, patterns or escapes, in sorted order. */
@@ -16,8 +16,8 @@ function valueCases(test: StoreTest): ConformanceCase[] {
     test('returns what was stored, and null for what was not', async (store) => {
       const revision = await store.put('a', 'one');
       const entry = await store.get('a');
-      same('the entry', [entry?.key, entry?.text, entry?.revision], ['a', 'one', revision]);
-      same('a key that was never stored', await store.get('b'), null);
+      assertEqual('the entry', [entry?.key, entry?.text, entry?.revision], ['a', 'one', revision]);
+      assertEqual('a key that was never stored', await store.get('b'), null);
     }),
     test('keeps texts of all characters, bytes of all values, and nothing at all', async (store) => {
       const text = 'é 日本 🐑 "\\\r\n\u0000\uFEFF';
@@ -25,29 +25,29 @@ function valueCases(test: StoreTest): ConformanceCase[] {
       await store.put('text', text);
       await store.put('bytes', bytes);
       await store.put('nothing', '');
-      same('the text', (await store.get('text'))?.text, text);
-      same('the bytes', Array.from((await store.get('bytes'))!.bytes), Array.from(bytes));
-      same('the empty text', (await store.get('nothing'))?.bytes.length, 0);
+      assertEqual('the text', (await store.get('text'))?.text, text);
+      assertEqual('the bytes', Array.from((await store.get('bytes'))!.bytes), Array.from(bytes));
+      assertEqual('the empty text', (await store.get('nothing'))?.bytes.length, 0);
     }),
     test('raises the revision with each write, also of a key that was deleted', async (store) => {
       const revisions = [await store.put('a', '1'), await store.put('b', '1'), await store.put('a', '2')];
       await store.delete('a');
       revisions.push(await store.put('a', '3'), await store.put('b', '2'));
       const sorted = [...new Set(revisions)].sort((x, y) => (x < y ? -1 : 1));
-      same('the revisions', revisions, sorted);
+      assertEqual('the revisions', revisions, sorted);
     }),
     test('deletes a key, and says whether it was there', async (store) => {
       await store.put('a', '1');
-      same('the first time', await store.delete('a'), true);
-      same('the second time', await store.delete('a'), false);
-      same('what is left', await store.get('a'), null);
+      assertEqual('the first time', await store.delete('a'), true);
+      assertEqual('the second time', await store.delete('a'), false);
+      assertEqual('what is left', await store.get('a'), null);
     }),
     test('shows a client what another one has written', async (store, fixture) => {
       skipUnless(store.caps.linearizable, 'caps.linearizable');
       const other = await fixture.open();
       for (let round = 0; round < 10; round++) {
         await store.put('a', `${round}`);
-        same('what the other one reads', (await other.get('a'))?.text, `${round}`);
+        assertEqual('what the other one reads', (await other.get('a'))?.text, `${round}`);
       }
     }),
   ];
@@ -59,15 +59,15 @@ function conditionCases(test: StoreTest): ConformanceCase[] {
       const revision = await store.put('a', 'first', { ifRevision: 0n });
       await rejects('the second creation', 'conflict', () => store.put('a', 'second', { ifRevision: 0n }));
       const entry = await store.get('a');
-      same('what is stored', [entry?.text, entry?.revision], ['first', revision]);
+      assertEqual('what is stored', [entry?.text, entry?.revision], ['first', revision]);
     }),
     test('writes only over the revision that the caller knows', async (store) => {
       const first = await store.put('a', '1');
       const second = await store.put('a', '2', { ifRevision: first });
       await rejects('a write over an old revision', 'conflict', () => store.put('a', '3', { ifRevision: first }));
       await rejects('a deletion of an old revision', 'conflict', () => store.delete('a', { ifRevision: first }));
-      same('what is stored', (await store.get('a'))?.text, '2');
-      same('a deletion of the last revision', await store.delete('a', { ifRevision: second }), true);
+      assertEqual('what is stored', (await store.get('a'))?.text, '2');
+      assertEqual('a deletion of the last revision', await store.delete('a', { ifRevision: second }), true);
       await rejects('a write over what was deleted', 'conflict', () => store.put('a', '4', { ifRevision: second }));
     }),
     test('does not take a key that was created again for the old one', async (store) => {
@@ -81,7 +81,7 @@ function conditionCases(test: StoreTest): ConformanceCase[] {
       const clients = [store, await fixture.open(), await fixture.open()];
       await store.put('sum', '0');
       await Promise.all(clients.map((client) => increment(client, 10)));
-      same('the sum', (await store.get('sum'))?.text, '30');
+      assertEqual('the sum', (await store.get('sum'))?.text, '30');
     }),
     test('makes a write depend on a lock', async (store) => {
       skipUnless(store.caps.guards, 'caps.guards');
@@ -91,7 +91,7 @@ function conditionCases(test: StoreTest): ConformanceCase[] {
       await store.put('lock', 'another owner');
       await rejects('a write without the lock', 'not-held', () => store.put('a', '3', { guard }));
       await rejects('a deletion without it', 'not-held', () => store.delete('a', { guard, ifRevision: revision }));
-      same('what is stored', (await store.get('a'))?.text, '1');
+      assertEqual('what is stored', (await store.get('a'))?.text, '1');
     }),
   ];
 }
@@ -114,46 +114,49 @@ function listCases(test: StoreTest): ConformanceCase[] {
     test('lists what begins with a prefix, in the order of the keys', async (store) => {
       for (const key of ['a/2', 'b', 'a/10', 'a', 'a/1', 'a0']) await store.put(key, key);
       const { entries, revision } = await store.list('a/');
-      same('the entries', pairsOf(entries), ['a/1=a/1', 'a/10=a/10', 'a/2=a/2']);
+      assertEqual('the entries', pairsOf(entries), ['a/1=a/1', 'a/10=a/10', 'a/2=a/2']);
       assert(revision >= entries[0]!.revision, 'the listing to be as new as its entries', revision);
-      same('a prefix of nothing', (await store.list('c')).entries, []);
+      assertEqual('a prefix of nothing', (await store.list('c')).entries, []);
     }),
     test('lists only the first entries of a prefix', async (store) => {
       for (const key of ['a/3', 'a/1', 'b', 'a/2', 'a']) await store.put(key, key);
-      same('the first two', pairsOf((await store.list('a/', { limit: 2 })).entries), ['a/1=a/1', 'a/2=a/2']);
-      same('the first ten', pairsOf((await store.list('a/', { limit: 10 })).entries).length, 3);
+      assertEqual('the first two', pairsOf((await store.list('a/', { limit: 2 })).entries), ['a/1=a/1', 'a/2=a/2']);
+      assertEqual('the first ten', pairsOf((await store.list('a/', { limit: 10 })).entries).length, 3);
     }),
     test('takes keys as they are', async (store) => {
       for (const key of [...ODD_KEYS].reverse()) await store.put(key, `value of ${key}`);
       const { entries } = await store.list('');
-      same(
+      assertEqual(
         'the entries',
         entries.map(({ key }) => key),
         ODD_KEYS,
       );
-      for (const key of ODD_KEYS) same(`the value of ${key}`, (await store.get(key))?.text, `value of ${key}`);
-      same('what begins with a/', pairsOf((await store.list('a/')).entries), ['a/=value of a/', 'a/b=value of a/b']);
-      for (const key of ODD_KEYS) same(`deleting ${key}`, await store.delete(key), true);
+      for (const key of ODD_KEYS) assertEqual(`the value of ${key}`, (await store.get(key))?.text, `value of ${key}`);
+      assertEqual('what begins with a/', pairsOf((await store.list('a/')).entries), [
+        'a/=value of a/',
+        'a/b=value of a/b',
+      ]);
+      for (const key of ODD_KEYS) assertEqual(`deleting ${key}`, await store.delete(key), true);
     }),
     test('finds who stands before in a queue', async (store) => {
       const tokens: bigint[] = [];
       for (const key of ['q/c', 'q/a', 'q/b']) tokens.push(await store.put(key, ''));
       await store.put('other', '');
-      same('before the third', (await store.previous('q/', tokens[2]!))?.key, 'q/a');
-      same('before the first', await store.previous('q/', tokens[0]!), null);
-      same('before the first revision of all', await store.previous('q/', 1n), null);
+      assertEqual('before the third', (await store.previous('q/', tokens[2]!))?.key, 'q/a');
+      assertEqual('before the first', await store.previous('q/', tokens[0]!), null);
+      assertEqual('before the first revision of all', await store.previous('q/', 1n), null);
       await store.delete('q/a');
-      same('before the third, without the second', (await store.previous('q/', tokens[2]!))?.key, 'q/c');
+      assertEqual('before the third, without the second', (await store.previous('q/', tokens[2]!))?.key, 'q/c');
     }),
     test('takes the last place in a queue, once', async (store) => {
       await store.put('other', '');
       const first = await store.enqueue('q/', 'b', 'one');
       const second = await store.enqueue('q/', 'a', 'two');
       await rejects('the same place again', 'conflict', () => store.enqueue('q/', 'b', 'three'));
-      same('before the first', first.previous, null);
-      same('before the second', pairsOf([second.previous!]), ['q/b=one']);
+      assertEqual('before the first', first.previous, null);
+      assertEqual('before the second', pairsOf([second.previous!]), ['q/b=one']);
       const entry = await store.get('q/a');
-      same('the second place', [entry?.text, entry?.revision], ['two', second.revision]);
+      assertEqual('the second place', [entry?.text, entry?.revision], ['two', second.revision]);
     }),
   ];
 }
@@ -164,11 +167,11 @@ function limitCases(test: StoreTest): ConformanceCase[] {
       const { maxKeyBytes, maxValueBytes } = store.caps;
       const key = 'k'.repeat(maxKeyBytes);
       await store.put(key, 'v');
-      same('the value of the longest key', (await store.get(key))?.text, 'v');
+      assertEqual('the value of the longest key', (await store.get(key))?.text, 'v');
       await rejects('a longer key', 'invalid-key', () => store.put(`${key}k`, 'v'));
       if (maxValueBytes > 4 * 1024 * 1024) return;
       await store.put('a', new Uint8Array(maxValueBytes));
-      same('the length of the largest value', (await store.get('a'))?.bytes.length, maxValueBytes);
+      assertEqual('the length of the largest value', (await store.get('a'))?.bytes.length, maxValueBytes);
       await rejects('a larger value', 'too-large', () => store.put('a', new Uint8Array(maxValueBytes + 1)));
     }),
     test('refuses keys that are empty or cannot be encoded', async (store) => {
@@ -180,7 +183,7 @@ function limitCases(test: StoreTest): ConformanceCase[] {
       const signal = AbortSignal.abort(reason);
       await rejects('put', reason, () => store.put('a', '1', { signal }));
       await rejects('get', reason, () => store.get('a', { signal }));
-      same('what is stored', await store.get('a'), null);
+      assertEqual('what is stored', await store.get('a'), null);
     }),
     test('refuses calls after it was closed', async (store) => {
       await Promise.all([store.close(), store.close()]);

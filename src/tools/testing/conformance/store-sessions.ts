@@ -1,5 +1,5 @@
 import { systemClock } from '../../../base/core/system.js';
-import { assert, rejects, same, type ConformanceCase } from './case.js';
+import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
 import type { StoreTest } from './store-fixture.js';
 
 /** Cases for sessions and the keys attached to them. */
@@ -16,9 +16,9 @@ function closeCases(test: StoreTest): ConformanceCase[] {
       await store.put('free', '2');
       await store.put('other', '1');
       await session.close();
-      same('its key', await store.get('mine'), null);
-      same('a key that was written again without it', (await store.get('free'))?.text, '2');
-      same('a key that never had one', (await store.get('other'))?.text, '1');
+      assertEqual('its key', await store.get('mine'), null);
+      assertEqual('a key that was written again without it', (await store.get('free'))?.text, '2');
+      assertEqual('a key that never had one', (await store.get('other'))?.text, '1');
       await rejects('a write with it', 'closed', () => store.put('a', '1', { session }));
     }),
     test('ends its sessions when it is closed', async (store, fixture) => {
@@ -67,7 +67,7 @@ function expiryCases(test: StoreTest): ConformanceCase[] {
         await watcher.until(() => watcher.state.size === 0, 'the key of a silent owner to expire');
       }
       session.requireValid();
-      same('the key of the owner that is alive', (await store.get('alive'))?.text, '1');
+      assertEqual('the key of the owner that is alive', (await store.get('alive'))?.text, '1');
     }),
   ];
 }

@@ -1,6 +1,6 @@
 import { seededRandom } from '../../../base/core/random.js';
 import type { WatchEvent } from '../../../services/coordination/store.js';
-import { assert, rejects, same, type ConformanceCase } from './case.js';
+import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
 import type { StoreTest } from './store-fixture.js';
 
 /** Cases for watches. */
@@ -14,8 +14,8 @@ function changeCases(test: StoreTest): ConformanceCase[] {
       await store.put('a/1', 'one');
       await store.put('b', 'other');
       const watcher = await fixture.watch(store, 'a/');
-      same('the first event', watcher.events[0]?.type, 'resync');
-      same('what is there', [...watcher.state], [['a/1', 'one']]);
+      assertEqual('the first event', watcher.events[0]?.type, 'resync');
+      assertEqual('what is there', [...watcher.state], [['a/1', 'one']]);
     }),
     test('tells each change under a prefix, in order', async (store, fixture) => {
       const watcher = await fixture.watch(store, 'a/');
@@ -26,7 +26,12 @@ function changeCases(test: StoreTest): ConformanceCase[] {
       await watcher.until(() => watcher.state.get('a/1') === 'two', 'a watch to report a new value');
       await store.delete('a/1');
       await watcher.until(() => watcher.state.size === 0, 'a watch to report a deletion');
-      same('the events', watcher.events.map(formatWatchEvent), ['resync', 'put a/1=one', 'put a/1=two', 'delete a/1']);
+      assertEqual('the events', watcher.events.map(formatWatchEvent), [
+        'resync',
+        'put a/1=one',
+        'put a/1=two',
+        'delete a/1',
+      ]);
     }),
     test('tells what other clients change, until the same is seen everywhere', async (store, fixture) => {
       const clients = [store, await fixture.open()];
@@ -42,7 +47,7 @@ function changeCases(test: StoreTest): ConformanceCase[] {
       await watcher.until(() => watcher.state.has('a/last'), 'a watch to report the last change');
       const { entries } = await store.list('a/');
       const reported = [...watcher.state].sort(([a], [b]) => (a < b ? -1 : 1));
-      same(
+      assertEqual(
         'the state that the watch reported',
         reported,
         entries.map(({ key, text }) => [key, text]),
@@ -69,7 +74,7 @@ function waitAndCloseCases(test: StoreTest): ConformanceCase[] {
       events.push('others are gone');
       await other.delete('a');
       await gone;
-      same('what happened', events, ['others are gone', 'it is gone']);
+      assertEqual('what happened', events, ['others are gone', 'it is gone']);
       await store.untilGone('never there');
       const reason = new Error('enough');
       await store.put('a', '');

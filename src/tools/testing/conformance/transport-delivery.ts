@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Transport } from '../../../base/core/transport.js';
-import { ConformanceError, assert, same, throws, type ConformanceCase } from './case.js';
+import { ConformanceError, assert, assertEqual, throws, type ConformanceCase } from './case.js';
 import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.js';
 import { UNENCODABLE_VALUES, messageValues } from './values.js';
 import type { ChannelRecorder } from './channel-recorder.js';
@@ -37,8 +37,8 @@ async function bothWays(fixture: TransportFixture): Promise<void> {
     () => atA.messages.length > 0,
     () => a.channel('c').send('b', 'question'),
   );
-  same('the message at the receiver', atB.messages[0], { from: 'a', message: 'question' });
-  same('the reply at the sender', atA.messages[0], { from: 'b', message: 'answer' });
+  assertEqual('the message at the receiver', atB.messages[0], { from: 'a', message: 'question' });
+  assertEqual('the reply at the sender', atA.messages[0], { from: 'b', message: 'answer' });
   if (fixture.exact) assert(a.channel('c').send('b', 1), 'send to a connected peer to return true');
 }
 
@@ -51,7 +51,7 @@ async function amongThree(fixture: TransportFixture): Promise<void> {
     }
   }
   for (const [id, watch] of watches) {
-    for (const { from, message } of watch.messages) same(`a message at ${id}`, message, `${from} to ${id}`);
+    for (const { from, message } of watch.messages) assertEqual(`a message at ${id}`, message, `${from} to ${id}`);
   }
 }
 
@@ -66,7 +66,7 @@ async function everyValue(fixture: TransportFixture): Promise<void> {
       () => atB.messages.length > 0,
       () => a.channel(channel).send('b', value),
     );
-    same('the value that arrived', atB.contents[0], value);
+    assertEqual('the value that arrived', atB.contents[0], value);
     atB.stop();
   }
 }
@@ -124,7 +124,7 @@ async function reusesChannels(fixture: TransportFixture): Promise<void> {
   assert(channel.name === 'one', 'the name that the channel was asked for by', channel.name);
   assert(a.channel('one') === channel, 'the same channel for the same name');
   assert(a.channel('two') !== channel, 'another channel for another name');
-  same('supports.ordered of a channel', channel.supports.ordered, fixture.supports.ordered);
+  assertEqual('supports.ordered of a channel', channel.supports.ordered, fixture.supports.ordered);
   assert(channel.supports.maxBytes > 0, 'supports.maxBytes above 0', channel.supports.maxBytes);
 }
 
@@ -178,9 +178,9 @@ async function handsOutCopies(fixture: TransportFixture): Promise<void> {
   assert(seen !== message && seen.inner !== inner, 'the receiver to get a copy');
   inner.list.push(3);
   inner.bytes[0] = 9;
-  same('what arrived, after the sender changed what it sent', seen, expected);
+  assertEqual('what arrived, after the sender changed what it sent', seen, expected);
   seen.inner.bytes[1] = 8;
-  same('what was sent, after the receiver changed what arrived', inner.bytes, Uint8Array.of(9, 2, 3));
+  assertEqual('what was sent, after the receiver changed what arrived', inner.bytes, Uint8Array.of(9, 2, 3));
 }
 
 async function rejectsUnencodable(fixture: TransportFixture): Promise<void> {

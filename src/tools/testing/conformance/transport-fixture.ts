@@ -202,7 +202,7 @@ export class TransportFixture {
 
   async #untilConnected(transport: Transport, watch: ChannelRecorder, id: NodeId): Promise<void> {
     if (this.supports.notices) {
-      const last = (): string | undefined => watch.notices.findLast((notice) => notice.startsWith(`${id} `));
+      const last = (): string | undefined => watch.peerEvents.findLast((notice) => notice.startsWith(`${id} `));
       return watch.until(`the notice "${id} up"`, () => last() === `${id} up`);
     }
     const peerWatch = this.#opened.get(id)!.watch;

@@ -1,4 +1,4 @@
-import { assert, same, type ConformanceCase } from './case.js';
+import { assert, assertEqual, type ConformanceCase } from './case.js';
 import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.js';
 
 /** Cases for peers that connect and disconnect, and for closing a transport. */
@@ -29,7 +29,7 @@ async function closesTwice(fixture: TransportFixture): Promise<void> {
   await Promise.all([a.close(), a.close()]);
   await a.close();
   await a[Symbol.asyncDispose]();
-  same('the address of a closed transport', a.status().address, null);
+  assertEqual('the address of a closed transport', a.status().address, null);
   a.setAddress('b', null);
 }
 
@@ -43,13 +43,13 @@ async function nothingAfterClose(fixture: TransportFixture): Promise<void> {
   };
   flood();
   await fixture.close(a);
-  const [messages, notices] = [atA.messages.length, atA.notices.length];
+  const [messages, notices] = [atA.messages.length, atA.peerEvents.length];
   flood();
   assert(!a.channel('c').send('b', 'late'), 'send on a closed transport to return false');
   await fixture.roundTrips(b, c);
-  same('the number of messages at the closed node', atA.messages.length, messages);
-  same('the number of notices at the closed node', atA.notices.length, notices);
-  same('what the closed node sent', atB.messages, []);
+  assertEqual('the number of messages at the closed node', atA.messages.length, messages);
+  assertEqual('the number of notices at the closed node', atA.peerEvents.length, notices);
+  assertEqual('what the closed node sent', atB.messages, []);
 }
 
 async function forgetsAddresses(fixture: TransportFixture): Promise<void> {
@@ -64,27 +64,27 @@ async function forgetsAddresses(fixture: TransportFixture): Promise<void> {
   await fixture.deliver(a, 'c', atB, 'b', 'still here');
   a.setAddress('b', null);
   const peer = a.status().peers.find(({ id }) => id === 'b');
-  same('the address of a peer after setAddress(id, null)', peer?.address ?? null, null);
+  assertEqual('the address of a peer after setAddress(id, null)', peer?.address ?? null, null);
 }
 
 async function reportsPeerChanges(fixture: TransportFixture): Promise<void> {
   const a = await fixture.open('a');
   const atA = fixture.watch(a, 'c');
   await fixture.open('b');
-  await atA.untilNotice('b up');
+  await atA.untilPeerEvent('b up');
   const c = await fixture.open('c');
-  await atA.untilNotice('c up');
+  await atA.untilPeerEvent('c up');
   await fixture.close(c);
-  await atA.untilNotice('c down');
-  same('the notices', atA.notices, ['b up', 'c up', 'c down']);
+  await atA.untilPeerEvent('c down');
+  assertEqual('the notices', atA.peerEvents, ['b up', 'c up', 'c down']);
 }
 
 async function lateListeners(fixture: TransportFixture): Promise<void> {
   const [a] = await fixture.openAll('a', 'b', 'c');
   const late = fixture.watch(a, 'late');
-  await late.untilNotice('b up');
-  await late.untilNotice('c up');
-  same('the notices', [...late.notices].sort(), ['b up', 'c up']);
+  await late.untilPeerEvent('b up');
+  await late.untilPeerEvent('c up');
+  assertEqual('the notices', [...late.peerEvents].sort(), ['b up', 'c up']);
 }
 
 async function stoppedEarly(fixture: TransportFixture): Promise<void> {
@@ -92,24 +92,24 @@ async function stoppedEarly(fixture: TransportFixture): Promise<void> {
   const first = fixture.watch(a, 'c');
   first.stop();
   const second = fixture.watch(a, 'c');
-  await second.untilNotice('b up');
-  same('the notices of the one that stopped', first.notices, []);
-  same('the notices of the other one', second.notices, ['b up']);
+  await second.untilPeerEvent('b up');
+  assertEqual('the notices of the one that stopped', first.peerEvents, []);
+  assertEqual('the notices of the other one', second.peerEvents, ['b up']);
 }
 
 async function ownListeners(fixture: TransportFixture): Promise<void> {
   const [a] = await fixture.openAll('a', 'b');
   const atA = fixture.watch(a, 'c');
-  await atA.untilNotice('b up');
+  await atA.untilPeerEvent('b up');
   await fixture.close(a);
-  same('the notices when close has resolved', atA.notices, ['b up', 'b down']);
+  assertEqual('the notices when close has resolved', atA.peerEvents, ['b up', 'b down']);
 }
 
 async function disconnectedPeers(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
   const atA = fixture.watch(a, 'c');
   await fixture.close(b);
-  await atA.untilNotice('b down');
+  await atA.untilPeerEvent('b down');
   assert(!a.channel('c').send('b', 1), 'send to a peer that has gone to return false');
   const connected = a.status().peers.some(({ id, connected }) => id === 'b' && connected);
   assert(!connected, 'a peer that has gone not to be connected', a.status().peers);
@@ -127,19 +127,20 @@ async function repliesToUnknownPeers(fixture: TransportFixture): Promise<void> {
     () => atA.messages.length > 0,
     () => a.channel('c').send('b', 'question'),
   );
-  same('the answer', atA.messages[0], { from: 'b', message: 'answer' });
+  assertEqual('the answer', atA.messages[0], { from: 'b', message: 'answer' });
 }
 
 async function reconnects(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
   const atA = fixture.watch(a, 'c');
-  if (fixture.supports.notices) await atA.untilNotice('b up');
+  if (fixture.supports.notices) await atA.untilPeerEvent('b up');
   await fixture.close(b);
   const reopened = await fixture.open('b');
   const atReopened = fixture.watch(reopened, 'c');
   const wanted = ['b up', 'b down', 'b up'];
-  if (fixture.supports.notices) await atA.until('the notices of a new run', () => atA.notices.length >= wanted.length);
+  if (fixture.supports.notices)
+    await atA.until('the notices of a new run', () => atA.peerEvents.length >= wanted.length);
   await fixture.deliver(a, 'c', atReopened, 'b', 'welcome back');
   await fixture.deliver(reopened, 'c', atA, 'a', 'thank you');
-  if (fixture.supports.notices) same('the notices', atA.notices, wanted);
+  if (fixture.supports.notices) assertEqual('the notices', atA.peerEvents, wanted);
 }

@@ -1,5 +1,5 @@
 import { trySend, type PeerStatus, type Transport } from '../../../base/core/transport.js';
-import { assert, same, throws, type ConformanceCase } from './case.js';
+import { assert, assertEqual, throws, type ConformanceCase } from './case.js';
 import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.js';
 
 const QUEUED_MESSAGE_BYTES = 64 * 1024;
@@ -49,11 +49,12 @@ async function nobodyListens(fixture: TransportFixture): Promise<void> {
   const atB = fixture.watch(b, 'c');
   for (const channel of ['silent', 'unknown', 'stopped']) a.channel(channel).send('b', 1);
   await fixture.deliver(a, 'c', atB, 'b', 'last');
-  if (fixture.supports.ordered && fixture.exact) same('the number of refused messages', refusedBy(b) - before, 3);
-  same('the messages of a stopped listener', stopped.messages, []);
+  if (fixture.supports.ordered && fixture.exact)
+    assertEqual('the number of refused messages', refusedBy(b) - before, 3);
+  assertEqual('the messages of a stopped listener', stopped.messages, []);
   const late = fixture.watch(b, 'silent');
   await fixture.roundTrips(a, b);
-  if (fixture.supports.ordered) same('the messages of a listener that was added too late', late.messages, []);
+  if (fixture.supports.ordered) assertEqual('the messages of a listener that was added too late', late.messages, []);
 }
 
 async function unknownPeers(fixture: TransportFixture): Promise<void> {
@@ -75,7 +76,7 @@ async function oversized(fixture: TransportFixture): Promise<void> {
     !a.channel('c').send('b', new Uint8Array(maxBytes + 1)),
     'send of more than supports.maxBytes to return false',
   );
-  same('the number of dropped messages', peerOf(a, 'b').dropped - before, 1);
+  assertEqual('the number of dropped messages', peerOf(a, 'b').dropped - before, 1);
   await fixture.deliver(a, 'c', atB, 'b', 'small');
   assert(
     atB.contents.every((content) => content === 'small' || (content as Uint8Array).length === size),
@@ -94,17 +95,17 @@ async function reportsDropReasons(fixture: TransportFixture): Promise<void> {
       `maxBytesTo of a connected peer from 1 to ${maxBytes}`,
       toB,
     );
-    same('maxBytesTo of a peer that nobody knows', channel.maxBytesTo('nobody'), undefined);
+    assertEqual('maxBytesTo of a peer that nobody knows', channel.maxBytesTo('nobody'), undefined);
   }
   if (channel.trySend === undefined) return;
-  same('trySend to a connected peer', channel.trySend('b', 1), null);
-  same('trySend to a peer that nobody knows', channel.trySend('nobody', 1), 'unreachable');
+  assertEqual('trySend to a connected peer', channel.trySend('b', 1), null);
+  assertEqual('trySend to a peer that nobody knows', channel.trySend('nobody', 1), 'unreachable');
   if (maxBytes <= MAX_TESTED_BYTES) {
     const tooLarge = new Uint8Array(maxBytes + 1);
-    same('trySend of more than supports.maxBytes', channel.trySend('b', tooLarge), 'too-large');
+    assertEqual('trySend of more than supports.maxBytes', channel.trySend('b', tooLarge), 'too-large');
   }
   await fixture.close(a);
-  same('trySend on a closed transport', channel.trySend('b', 1), 'closed');
+  assertEqual('trySend on a closed transport', channel.trySend('b', 1), 'closed');
 }
 
 async function countsByPeer(fixture: TransportFixture): Promise<void> {
@@ -115,12 +116,12 @@ async function countsByPeer(fixture: TransportFixture): Promise<void> {
   const [sent, received] = [peerOf(a, 'b'), peerOf(b, 'a')];
   assert(sent.sent - sending.sent >= 3, 'three more messages sent', sent);
   assert(received.received - receiving.received >= 3, 'three more messages received', received);
-  if (fixture.exact) same('the growth of the counter `sent`', sent.sent - sending.sent, 3);
-  if (fixture.exact) same('the growth of the counter `received`', received.received - receiving.received, 3);
-  same('the growth of the counter `dropped`', sent.dropped - sending.dropped, 0);
-  same('whether the peers are connected', [sent.connected, received.connected], [true, true]);
+  if (fixture.exact) assertEqual('the growth of the counter `sent`', sent.sent - sending.sent, 3);
+  if (fixture.exact) assertEqual('the growth of the counter `received`', received.received - receiving.received, 3);
+  assertEqual('the growth of the counter `dropped`', sent.dropped - sending.dropped, 0);
+  assertEqual('whether the peers are connected', [sent.connected, received.connected], [true, true]);
   const ids = a.status().peers.map(({ id }) => id);
-  same('the peers of a', ids.sort(), ['b', 'c']);
+  assertEqual('the peers of a', ids.sort(), ['b', 'c']);
 }
 
 async function refusesIds(fixture: TransportFixture): Promise<void> {
@@ -142,7 +143,7 @@ async function boundsQueue(fixture: TransportFixture): Promise<void> {
   }
   assert(accepted.length > 0, 'some of the messages to be taken');
   assert(accepted.length < attempts, `at most ${attempts - 1} messages to be taken in one go`, accepted.length);
-  same('the number of dropped messages', peerOf(a, 'b').dropped - before, attempts - accepted.length);
+  assertEqual('the number of dropped messages', peerOf(a, 'b').dropped - before, attempts - accepted.length);
   const reason = trySend(a.channel('c'), 'b', { number: attempts, bytes: new Uint8Array(QUEUED_MESSAGE_BYTES) });
   assert(reason === 'queue-full' || reason === 'dropped', 'trySend into a full queue to say queue-full', reason);
   const { queuedBytes } = peerOf(a, 'b');

@@ -30,11 +30,11 @@ export function queueHindsight(
   const firstBlindCall = blind.reduce((first, { calledAt }) => Math.min(first, calledAt), Infinity);
   const lifetimes = new Map<string, ValueLifetime>();
   const byValue = groupByValue(operations);
-  for (const [text, { puts, takes }] of byValue) {
+  for (const [text, { puts, dequeues: takes }] of byValue) {
     const required = takes.filter((take) => operations[take]!.returnedAt !== Infinity);
     if (required.length > puts.length) return null;
     if (puts.length === 1 && takes.length <= 1)
-      lifetimes.set(text, lifetimeOf({ puts, takes }, operations, firstBlindCall));
+      lifetimes.set(text, lifetimeOf({ puts, dequeues: takes }, operations, firstBlindCall));
   }
   const values = [...lifetimes.values()];
   const empty = emptyDequeuesOf(operations);
@@ -67,7 +67,7 @@ function emptyDequeuesOf(operations: readonly QueueOperation[]): ValueLifetime[]
 
 function windowsOf(lifetimes: readonly ValueLifetime[], operations: readonly QueueOperation[]) {
   const windows = operations.map(({ calledAt, returnedAt }) => ({ calledAt, returnedAt }));
-  for (const { put, putBy, taken, takenBy } of lifetimes) {
+  for (const { put, enqueueIndex: putBy, taken, takenBy } of lifetimes) {
     windows[putBy] = { calledAt: put.from, returnedAt: put.until };
     if (takenBy !== NONE) windows[takenBy] = { calledAt: taken.from, returnedAt: taken.until };
   }

@@ -27,7 +27,7 @@ export interface ValueLifetime {
   /** When the value can be dequeued. The span ends at `Infinity` if the dequeue need not happen. */
   readonly taken: Span;
   /** The index of the enqueue operation. */
-  readonly putBy: number;
+  readonly enqueueIndex: number;
   /** The index of the dequeue operation; {@link NONE} if it is unknown or absent. */
   readonly takenBy: number;
   /** Whether some dequeue has this value as its output, even if that dequeue need not have happened. */
@@ -37,7 +37,7 @@ export interface ValueLifetime {
 /** The indexes of the operations that enqueue and dequeue one value. */
 export interface ValueOperations {
   readonly puts: number[];
-  readonly takes: number[];
+  readonly dequeues: number[];
 }
 
 /** Groups enqueues and dequeues by the canonical string of their value. */
@@ -45,13 +45,13 @@ export function groupByValue(operations: readonly QueueOperation[]): Map<string,
   const byValue = new Map<string, ValueOperations>();
   const entryOf = (value: unknown): ValueOperations => {
     const text = canonicalText(value);
-    const entry = byValue.get(text) ?? { puts: [], takes: [] };
+    const entry = byValue.get(text) ?? { puts: [], dequeues: [] };
     byValue.set(text, entry);
     return entry;
   };
   for (const [i, { input, output }] of operations.entries()) {
     if (input.op === 'enqueue') entryOf(input.value).puts.push(i);
-    else if (output !== undefined && output !== null) entryOf(output.value).takes.push(i);
+    else if (output !== undefined && output !== null) entryOf(output.value).dequeues.push(i);
   }
   return byValue;
 }
@@ -63,7 +63,7 @@ export function groupByValue(operations: readonly QueueOperation[]): Map<string,
  *   value, unless another one certainly did
  */
 export function lifetimeOf(
-  { puts, takes }: ValueOperations,
+  { puts, dequeues: takes }: ValueOperations,
   operations: readonly QueueOperation[],
   firstBlindCall: number,
 ): ValueLifetime {
@@ -71,13 +71,13 @@ export function lifetimeOf(
   const taken = takes.length === 0 ? { from: Infinity, until: Infinity } : spanOf(operations[takes[0]!]!);
   const isBlind = taken.until === Infinity && firstBlindCall !== Infinity;
   if (isBlind) taken.from = Math.min(taken.from, firstBlindCall);
-  return { put, taken, putBy: puts[0]!, takenBy: isBlind ? NONE : (takes[0] ?? NONE), isSeen: takes.length > 0 };
+  return { put, taken, enqueueIndex: puts[0]!, takenBy: isBlind ? NONE : (takes[0] ?? NONE), isSeen: takes.length > 0 };
 }
 
 /** Models a dequeue that found the queue empty as a value that is enqueued and dequeued at the same instant. */
 export function emptyDequeueLifetime(operation: number, operations: readonly QueueOperation[]): ValueLifetime {
   const span = spanOf(operations[operation]!);
-  return { put: span, taken: span, putBy: operation, takenBy: operation, isSeen: true };
+  return { put: span, taken: span, enqueueIndex: operation, takenBy: operation, isSeen: true };
 }
 
 function spanOf({ calledAt, returnedAt }: QueueOperation): Span {

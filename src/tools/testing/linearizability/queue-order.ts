@@ -109,7 +109,7 @@ export function enqueueConstraints(
     for (const other of overlapping) {
       const [earlier, later] = ranks.get(lifetime)! < ranks.get(other)! ? [lifetime, other] : [other, lifetime];
       const isCertain = earlier.taken.until < later.taken.from;
-      if (isCertain || !mayOvertake(later, earlier)) pairs.push([earlier.putBy, later.putBy]);
+      if (isCertain || !mayOvertake(later, earlier)) pairs.push([earlier.enqueueIndex, later.enqueueIndex]);
     }
     overlapping.push(lifetime);
   }

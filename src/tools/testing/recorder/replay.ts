@@ -4,7 +4,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Transport } from '../../../base/core/transport.js';
-import { checkSignal, pause, watchLimit } from '../../../base/waiting/index.js';
+import { checkSignal, sleep, watchTimeout } from '../../../base/waiting/index.js';
 import { Expectations, withoutClusterId } from './expectations.js';
 import type { RecordedEvent, Recording } from './recording.js';
 import type { ReplayRules } from './rules.js';
@@ -216,7 +216,7 @@ class Replay {
         settle();
       };
       const check = (): void => (condition() ? end(() => resolve(false)) : undefined);
-      const unwatch = watchLimit(
+      const unwatch = watchTimeout(
         this.#options,
         () => end(() => resolve(true)),
         (reason) => end(() => reject(reason)),
@@ -227,7 +227,7 @@ class Replay {
   }
 
   #pause(ms: number): Promise<void> {
-    return pause(this.#options.clock, ms, this.#options.signal);
+    return sleep(this.#options.clock, ms, this.#options.signal);
   }
 
   #notifyWaiters(): void {

@@ -50,7 +50,7 @@ const RECENT_EVENTS = 100;
 
 /** An entry in the simulation's event queue. */
 interface Event {
-  happen(): void;
+  fire(): void;
 }
 
 /** The event of a message's arrival. The network may still drop or hold the message. */
@@ -63,7 +63,7 @@ class Arrival<T> implements Event, Delivery {
     readonly message: T,
   ) {}
 
-  happen(): void {
+  fire(): void {
     this.network.deliver(this);
   }
 
@@ -147,7 +147,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
 
   /** Calls `action` after `ms` virtual milliseconds, or never if `ms` is `Infinity`. @throws InvalidOptionError */
   after(ms: number, action: () => void): void {
-    this.#events.add(this.#now + Math.max(checkDelay('ms', ms), 0), { happen: action });
+    this.#events.add(this.#now + Math.max(checkDelay('ms', ms), 0), { fire: action });
   }
 
   /**
@@ -159,7 +159,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     const end = this.#now + checkNumber('ms', ms, { min: 0, integer: false });
     while (this.#events.nextAt <= end) {
       this.#now = this.#events.nextAt;
-      this.#events.take()!.happen();
+      this.#events.take()!.fire();
     }
     this.#now = Math.max(this.#now, end);
   }
@@ -243,7 +243,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
       this.fault(timed.fault);
       this.#nextFault(index + 1);
     };
-    this.#events.add(Math.max(checkDelay('faults', timed.at), this.#now), { happen });
+    this.#events.add(Math.max(checkDelay('faults', timed.at), this.#now), { fire: happen });
   }
 
   #faultAfterStep(node: NodeId): void {

@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { pauseInBackground } from '../../../base/waiting/index.js';
+import { sleepInBackground } from '../../../base/waiting/index.js';
 import type { AnyState } from '../../../replication/state/define.js';
 import type { Member, Members } from './members.js';
 import { checkDisturbances, type Disturbances } from './network.js';
@@ -126,7 +126,7 @@ export class RandomFaults {
   async #injectUntil(signal: AbortSignal): Promise<void> {
     const { timeline } = this.#world;
     const continuesAfter = async (ms: number): Promise<boolean> => {
-      await pauseInBackground(timeline.clock, ms, signal);
+      await sleepInBackground(timeline.clock, ms, signal);
       timeline.recordActivity();
       return !signal.aborted && !this.#members.isClosed;
     };

@@ -1,6 +1,6 @@
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import { pause } from '../../../base/waiting/index.js';
+import { sleep } from '../../../base/waiting/index.js';
 import type { AnyState } from '../../../replication/state/define.js';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
 import type { World } from './world.js';
@@ -103,7 +103,7 @@ export class Members<Process extends Member = Member> {
   async settleStart(members: readonly Process[]): Promise<void> {
     if (!members.some((member) => this.#reachesMajority(member))) return;
     await this.catchUp(members);
-    await pause(this.#world.timeline.clock, ANNOUNCE_MS);
+    await sleep(this.#world.timeline.clock, ANNOUNCE_MS);
   }
 
   /** Waits until each member that can reach a majority has applied all acknowledged commands. */
@@ -123,7 +123,7 @@ export class Members<Process extends Member = Member> {
       this.checkOpen();
       const { leader } = this;
       if (leader !== undefined) return leader.id;
-      await pause(timeline.clock, settings.electionTimeoutMs / POLLS_PER_ELECTION);
+      await sleep(timeline.clock, settings.electionTimeoutMs / POLLS_PER_ELECTION);
     }
     const running = this.running.map(({ id }) => id).join(', ') || 'none';
     const message = `no leader was elected within ${MAX_ELECTIONS * settings.electionTimeoutMs} ms (running: ${running})`;

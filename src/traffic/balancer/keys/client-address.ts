@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkList, checkFewKeys, checkOptions } from '../../../base/core/options.js';
+import { checkList, checkOptionKeysLite, checkOptions } from '../../../base/core/options.js';
 import { checkSync } from '../../../base/core/callback-results.js';
 import { canonicalIp } from '../../../base/id/ip.js';
 import { checkFunction } from '../checks.js';
@@ -45,7 +45,7 @@ const MAX_HOPS = 64;
  */
 export function clientAddress(connection: ClientConnection, options: ClientAddressOptions): string | undefined {
   const { remoteAddress = '', headers, proxyHeader } = connection;
-  checkFewKeys('clientAddress', options, 'trusted header');
+  checkOptionKeysLite('clientAddress', options, 'trusted header');
   const { trusted, header = 'x-forwarded-for' } = checkOptions('options', options, 'an object with trusted');
   checkFunction('trusted', trusted, "a function such as trustedProxies(['10.0.0.0/8'])");
   const isTrusted = (proxy: string): boolean => checkSync('trusted', trusted(proxy));

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkFewKeys } from '../../../base/core/options.js';
+import { checkNumber, checkOptionKeysLite } from '../../../base/core/options.js';
 
 /** Header fields: Node.js's `request.headers`, a fetch `Headers` object, or an object of names and values. */
 export type HeaderFields =
@@ -67,7 +67,7 @@ export function headerKey(
   name: string,
   options: HeaderKeyOptions = {},
 ): (request: Pick<HttpRequest, 'headers'>) => string | undefined {
-  const { domainOnly = false } = checkFewKeys('headerKey', options, 'domainOnly');
+  const { domainOnly = false } = checkOptionKeysLite('headerKey', options, 'domainOnly');
   const field = checkToken('header', name).toLowerCase();
   return ({ headers }) => {
     const value = fieldValue(headers, field) ?? '';
@@ -135,7 +135,7 @@ const SCHEME_AND_AUTHORITY = /^[a-z][a-z\d+.-]*:\/\/([^/?#]*)/i;
  * @throws InvalidOptionError for an invalid option; the function that it returns never throws
  */
 export function uriKey(options: UriKeyOptions = {}): (request: Pick<HttpRequest, 'url'>) => string | undefined {
-  checkFewKeys('uriKey', options, 'whole len depth');
+  checkOptionKeysLite('uriKey', options, 'whole len depth');
   const { whole = false, len, depth } = options;
   if (len !== undefined) checkNumber('len', len, { min: 1 });
   if (depth !== undefined) checkNumber('depth', depth, { min: 1 });

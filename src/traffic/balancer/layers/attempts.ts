@@ -3,7 +3,7 @@ import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
-import { backOffMs, checkSignal, recordLastError, pause, type BackOff } from '../../../base/waiting/index.js';
+import { backOffMs, checkSignal, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.js';
 import { RetryBudget } from '../../resilience/retry-budget.js';
 import { isOutOfTime, isOwnFault } from '../../resilience/verdict.js';
 import type { Balancer, Lease, RequestResult } from '../balancer.js';
@@ -133,7 +133,7 @@ export interface AttemptRules {
    *
    * @defaultValue always false
    */
-  readonly wasNotTaken?: (error: unknown) => boolean;
+  readonly wasNeverStarted?: (error: unknown) => boolean;
 }
 
 /** How {@link AttemptTracker.run} sends and retries a request. */
@@ -149,7 +149,7 @@ export interface RetryPlan<T> extends BackOff {
    */
   readonly onNoneLeft?: () => void;
   /** Returns the delay that the servers have requested. It is added to the next backoff. */
-  readonly leastPauseMs?: () => number;
+  readonly requestedDelayMs?: () => number;
 }
 
 /**
@@ -213,7 +213,7 @@ export class AttemptTracker<Context> {
 
   /** Backs off if needed, and picks the server for a retry. @throws `error` if no retry is allowed */
   async acquireRetry(error: unknown, plan: RetryPlan<unknown>): Promise<Lease> {
-    const { signal, budget, wasNotTaken } = this.rules;
+    const { signal, budget, wasNeverStarted: wasNotTaken } = this.rules;
     const { mayRetry, onRetry, onNoneLeft } = plan;
     signal?.throwIfAborted();
     const isFree = wasNotTaken?.(error) === true;
@@ -243,9 +243,9 @@ export class AttemptTracker<Context> {
   /** Waits for the backoff. Returns false if no time is left for another attempt. */
   async #backOff(plan: RetryPlan<unknown>): Promise<boolean> {
     if (plan.backoffMs === 0) return true;
-    const ms = (plan.leastPauseMs?.() ?? 0) + backOffMs(plan, ++this.#backoffCount, plan.random);
+    const ms = (plan.requestedDelayMs?.() ?? 0) + backOffMs(plan, ++this.#backoffCount, plan.random);
     if (ms >= this.remainingMs) return false;
-    await pause(this.rules.clock, ms, this.rules.signal);
+    await sleep(this.rules.clock, ms, this.rules.signal);
     return this.remainingMs > 0;
   }
 
@@ -266,7 +266,7 @@ export class AttemptTracker<Context> {
 
   /** Tells the balancer that an attempt ended with an error. */
   recordFailure(lease: Lease, error: unknown, isFirst = this.#attemptCount === 1): void {
-    const { signal, isAnswer, wasNotTaken } = this.rules;
+    const { signal, isAnswer, wasNeverStarted: wasNotTaken } = this.rules;
     if (wasNotTaken?.(error) === true) this.#counted--;
     if (wasNotSent(error)) {
       this.unreachable.add(lease.node);

@@ -1,7 +1,7 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { readFlag } from '../../../base/core/callback-results.js';
-import { deferred, keepLinked, watchLimit } from '../../../base/waiting/index.js';
+import { deferred, keepLinked, watchTimeout } from '../../../base/waiting/index.js';
 import type { RetryBudget } from '../../resilience/retry-budget.js';
 import { isSameEverywhere } from '../../resilience/verdict.js';
 import type { Balancer, Lease } from '../balancer.js';
@@ -92,7 +92,7 @@ interface HedgePlan<T> {
   /** Whether it is useful to send the request again after this error. */
   readonly mayRetry: (error: unknown) => boolean;
   /** Whether the retry may go to the same server, if there is no other. Default: true */
-  readonly mayRepeatThere?: (error: unknown) => boolean;
+  readonly mayRetrySameServer?: (error: unknown) => boolean;
 }
 
 /** One hedged request, whose attempts may overlap. */
@@ -119,7 +119,7 @@ export class Hedge<Context, T> {
     const { clock, signal } = this.#tracker.rules;
     const first = picked ?? (await this.#tracker.acquireNext());
     this.#tracker.dropIfAborted(first);
-    const unwatch = watchLimit(
+    const unwatch = watchTimeout(
       { clock, signal },
       () => {},
       (reason) => this.#fail(reason),
@@ -166,7 +166,7 @@ export class Hedge<Context, T> {
     this.#tracker.recordFailure(lease, error, isFirst);
     if (this.#ended) return;
     const mayRetry = this.#plan.mayRetry(error);
-    const needsOther = this.#plan.mayRepeatThere?.(error) === false;
+    const needsOther = this.#plan.mayRetrySameServer?.(error) === false;
     if (mayRetry && !needsOther && this.#retryFromQueue(error)) return;
     const pick = (): Lease | undefined => (needsOther ? this.#tracker.tryUntried() : this.#tracker.tryAny());
     if (mayRetry && this.#beginAnother(pick)) return;

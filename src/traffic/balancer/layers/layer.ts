@@ -9,7 +9,7 @@ interface ServerState {
   weight: number;
   available: boolean;
   /** The effective weight that was passed to the inner balancer. */
-  passedOn: number;
+  effectiveWeight: number;
 }
 
 /**
@@ -102,14 +102,14 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     const state = this.#servers.get(node);
     if (state === undefined) return;
     const weight = state.weight * this.factor(node);
-    if (weight !== state.passedOn) this.#setInnerWeight(node, state, weight);
+    if (weight !== state.effectiveWeight) this.#setInnerWeight(node, state, weight);
     this.inner.setAvailable(node, state.available && this.allows(node));
     this.onTold?.();
   }
 
   #setInnerWeight(node: string, state: ServerState, weight: number): void {
     this.inner.add(node, weight);
-    state.passedOn = weight;
+    state.effectiveWeight = weight;
   }
 
   get nodes(): readonly string[] {
@@ -143,7 +143,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
       return;
     }
     this.inner.add(node, weight);
-    this.#servers.set(node, { weight, available: true, passedOn: weight });
+    this.#servers.set(node, { weight, available: true, effectiveWeight: weight });
     this.added(node);
     this.tell(node);
   }

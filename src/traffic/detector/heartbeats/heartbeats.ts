@@ -17,7 +17,7 @@ import type { WithGpidOrText } from '../../../base/id/gpid.js';
 import { deferred, holdProcessUntil } from '../../../base/waiting/index.js';
 import { Driver } from '../../../io/driver/driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
-import { tell, tellFailure } from '../../../io/driver/node-events.js';
+import { callListeners, emitFailure } from '../../../io/driver/node-events.js';
 import type {
   HeartbeatCommand,
   HeartbeatOutput,
@@ -290,8 +290,8 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     const error = new QuorateError('heartbeats-failed', message, { cause });
     this.#failed = error;
     this.#logger?.warn(message);
-    tell(() => this.#log?.('error', 'heartbeats have failed', { error }));
-    tellFailure(error, () => [this.emit('failed', error), this.emit('error', error)].includes(true), onError);
+    callListeners(() => this.#log?.('error', 'heartbeats have failed', { error }));
+    emitFailure(error, () => [this.emit('failed', error), this.emit('error', error)].includes(true), onError);
   }
 
   #receive(from: NodeId, value: unknown): void {
@@ -304,24 +304,24 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     switch (output.type) {
       case 'trusted':
         this.#logEvent('info', 'peer trusted', output, `${output.peer} is trusted, run ${output.run}`);
-        return tell(() => this.emit('trusted', output));
+        return callListeners(() => this.emit('trusted', output));
       case 'suspected': {
         if (this.#isStopping) return;
         const line = `${output.peer} is suspected (${output.reason}), run ${output.run ?? 'unknown'}`;
         this.#logEvent('warn', 'peer suspected', output, line);
-        return tell(() => this.emit('suspected', output));
+        return callListeners(() => this.emit('suspected', output));
       }
       case 'restarted': {
         const line = `${output.peer} was restarted as run ${output.run}; its previous run was ${output.previous}`;
         this.#logEvent('info', 'peer restarted', output, line);
-        return tell(() => this.emit('restarted', output));
+        return callListeners(() => this.emit('restarted', output));
       }
       case 'stopped':
         this.#logEvent('info', 'peer stopped', output, `${output.peer} has stopped, run ${output.run}`);
-        return tell(() => this.emit('stopped', output));
+        return callListeners(() => this.emit('stopped', output));
       case 'paused':
         this.#logEvent('warn', 'process paused', output, `this process was paused for ${Math.round(output.ms)} ms`);
-        return tell(() => this.emit('paused', output));
+        return callListeners(() => this.emit('paused', output));
       case 'refused':
         return this.#emitError(
           new OverloadedError(`cannot add ${output.peer}: the number of heartbeat peers`, output.limit),
@@ -333,13 +333,13 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
 
   #logEvent(level: 'info' | 'warn', event: string, { type: _, ...fields }: HeartbeatOutput, line: string): void {
     this.#logger?.[level](line);
-    tell(() => this.#log?.(level, event, fields));
+    callListeners(() => this.#log?.(level, event, fields));
   }
 
   #emitError(error: QuorateError): void {
     this.#logger?.warn(error.message);
     if (this.listenerCount('error') === 0 && this.#logger === undefined) this.#report(error);
-    tell(() => this.emit('error', error));
+    callListeners(() => this.emit('error', error));
   }
 }
 

@@ -124,9 +124,9 @@ export class HeartbeatMachine implements Machine<
   #command(command: HeartbeatCommand, now: number): void {
     switch (command.type) {
       case 'beatTo':
-        return this.#sender.beatTo(command.peer);
+        return this.#sender.startSendingTo(command.peer);
       case 'stopBeatingTo':
-        return this.#sender.stopBeatingTo(command.peer);
+        return this.#sender.stopSendingTo(command.peer);
       case 'watch':
         return this.#monitor.watch(command.peer, now);
       case 'unwatch':

@@ -49,7 +49,7 @@ export class Sender {
     };
   }
 
-  beatTo(peer: NodeId): void {
+  startSendingTo(peer: NodeId): void {
     if (this.#hasStopped || this.#targets.has(peer)) return;
     if (this.#targets.size < this.#options.maxPeers) {
       this.#targets.add(peer);
@@ -59,7 +59,7 @@ export class Sender {
     }
   }
 
-  stopBeatingTo(peer: NodeId): void {
+  stopSendingTo(peer: NodeId): void {
     this.#targets.delete(peer);
   }
 

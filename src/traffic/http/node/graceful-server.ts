@@ -5,7 +5,7 @@ import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/cor
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
-import { onDeadline, pause, soon, waitAtMost } from '../../../base/waiting/index.js';
+import { onDeadline, sleep, soon, waitAtMost } from '../../../base/waiting/index.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
 import { addWork } from '../../../base/waiting/work.js';
 
@@ -178,7 +178,7 @@ export class GracefulServer implements AsyncDisposable {
   async #close(): Promise<void> {
     this.#state = 'closing';
     for (const response of this.#responses) response.shouldKeepAlive = false;
-    if (this.#delayMs > 0) await pause(this.#clock, this.#delayMs);
+    if (this.#delayMs > 0) await sleep(this.#clock, this.#delayMs);
     await this.#drainBacklog();
     const closed = stopListening(this.#server);
     this.#sweepLater();

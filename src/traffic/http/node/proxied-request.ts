@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { TimeoutError } from '../../../base/core/errors.js';
-import { isShortage } from '../../../base/core/reason.js';
+import { isResourceExhausted } from '../../../base/core/reason.js';
 import type { RequestResult } from '../../balancer/balancer.js';
 import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.js';
 import type { CookiePick } from '../../balancer/layers/sessions/cookie-sessions.js';
@@ -163,7 +163,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
     const [call, lease] = [this.call!, this.lease!];
     if (this.isAnswered) return this.fail(FAILED, error);
     if (call.wasStale && this.canRepeat) return this.send(lease);
-    lease.done(isShortage(error) || call.isTooLarge ? ABORTED : FAILED);
+    lease.done(isResourceExhausted(error) || call.isTooLarge ? ABORTED : FAILED);
     const next = this.attempts.afterError(lease, error, !call.isSent, this.#leaveQueue?.signal);
     if (next instanceof Promise) this.#sendLater(next);
     else this.#sendOrFail(next);

@@ -23,7 +23,7 @@ export interface ResponseHead {
   trailer?: string;
   keepAlive?: string;
   /** Why the response cannot be forwarded, although the parser accepted it. */
-  flaw?: string;
+  invalidReason?: string;
 }
 
 /** Separates the headers for the client from those for the proxy. */
@@ -45,8 +45,8 @@ export function parseResponseHead(answer: IncomingMessage | InformationEvent): R
   const hopByHop = namedByConnection(connection);
   if (hopByHop !== undefined) head.fields = filterFields(fields, (name) => !hopByHop.has(name));
   if (coding !== undefined && trailer !== undefined) head.trailer = trailer;
-  if (coding !== undefined && coding.toLowerCase() !== 'chunked') head.flaw = 'an unknown transfer coding';
-  if (status < 100 || NOT_SENDABLE.test(message)) head.flaw = 'an invalid status line';
+  if (coding !== undefined && coding.toLowerCase() !== 'chunked') head.invalidReason = 'an unknown transfer coding';
+  if (status < 100 || NOT_SENDABLE.test(message)) head.invalidReason = 'an invalid status line';
   return head;
 }
 
@@ -132,7 +132,7 @@ function mergeFields(response: ServerResponse, presetNames: string[], fields: He
  * now.
  */
 export function writeInformation(response: ServerResponse, information: InformationEvent): void {
-  const { status, message, fields, flaw } = parseResponseHead(information);
+  const { status, message, fields, invalidReason: flaw } = parseResponseHead(information);
   if (flaw !== undefined || response.headersSent) return;
   const stream = http2StreamOf(response);
   if (stream === undefined) {

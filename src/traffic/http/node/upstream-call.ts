@@ -110,7 +110,7 @@ export class UpstreamCall {
   #onResponse(answer: IncomingMessage): void {
     if (!this.isSent || answer.statusCode === 101) return this.fail(unsolicitedError());
     const head = parseResponseHead(answer);
-    if (head.flaw !== undefined) return this.fail(new MalformedError(`the answer has ${head.flaw}`));
+    if (head.invalidReason !== undefined) return this.fail(new MalformedError(`the answer has ${head.invalidReason}`));
     this.#answer = answer;
     this.#agent.keepAliveHint = head.keepAlive;
     this.#listener?.onAnswer(head, answer);
@@ -119,7 +119,7 @@ export class UpstreamCall {
   #onUpgrade(answer: IncomingMessage, socket: Socket, first: Buffer): void {
     const listener = this.#listener;
     const head = parseResponseHead(answer);
-    if (head.flaw !== undefined) return this.fail(new MalformedError(`the answer has ${head.flaw}`));
+    if (head.invalidReason !== undefined) return this.fail(new MalformedError(`the answer has ${head.invalidReason}`));
     if (listener?.onUpgrade === undefined || !this.isSent || !this.#hopFields.includes('upgrade'))
       return this.fail(unsolicitedError());
     this.#listener = undefined;

@@ -1,4 +1,4 @@
-import { tell } from '../../../base/core/call-listener.js';
+import { callListeners } from '../../../base/core/call-listener.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import {
@@ -165,6 +165,6 @@ export class Degradation implements Policy {
   #change(level: number): void {
     if (level === this.#level) return;
     this.#level = level;
-    tell(() => this.#onLevelChange?.(level));
+    callListeners(() => this.#onLevelChange?.(level));
   }
 }

@@ -1,4 +1,4 @@
-import { tell } from '../../../base/core/call-listener.js';
+import { callListeners } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { readFlag } from '../../../base/core/callback-results.js';
@@ -175,7 +175,7 @@ export class Failover {
     const before = this.#current;
     if (index === before) return;
     this.#current = index;
-    tell(() => this.#options.onSwitch?.(this.#targets[index]!, this.#targets[before]!));
+    callListeners(() => this.#options.onSwitch?.(this.#targets[index]!, this.#targets[before]!));
   }
 
   #indexOf(target: string): number {

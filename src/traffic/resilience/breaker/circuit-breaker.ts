@@ -1,7 +1,13 @@
-import { tell } from '../../../base/core/call-listener.js';
+import { callListeners } from '../../../base/core/call-listener.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkFunction, checkNumber, checkFewKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
+import {
+  checkFunction,
+  checkNumber,
+  checkOptionKeysLite,
+  checkOptions,
+  defaultUpTo,
+} from '../../../base/core/options.js';
 import { ignoreRejection, numberSource } from '../../../base/core/callback-results.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { exponentialMs } from '../../../base/waiting/index.js';
@@ -84,7 +90,7 @@ const KEYS = `failureRate windowMs windowCalls minCalls openMs maxOpenMs probes 
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
 function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
   checkOptions('options', options);
-  checkFewKeys('CircuitBreaker', options, KEYS);
+  checkOptionKeysLite('CircuitBreaker', options, KEYS);
   const { windowMs, windowCalls, onStateChange } = options;
   if (windowMs !== undefined && windowCalls !== undefined)
     throw new InvalidOptionError('windowCalls', windowCalls, 'left out if windowMs is set');
@@ -343,6 +349,6 @@ export class CircuitBreaker implements Policy {
     this.#sharedHandlers = undefined;
     this.#probesStarted = this.#probesEnded = this.#probesFailed = 0;
     if (state === 'closed') this.#settings.window.clear();
-    tell(() => this.#settings.onStateChange?.(state));
+    callListeners(() => this.#settings.onStateChange?.(state));
   }
 }

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { ignoreRejection, readFlag } from '../../../base/core/callback-results.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { checkSignal, pause } from '../../../base/waiting/index.js';
+import { checkSignal, sleep } from '../../../base/waiting/index.js';
 import { isBadArgument, isCallersMistake, isFinalError, isSameEverywhere, quorateCauseOf } from '../verdict.js';
 
 /** The options that decide whether a request may be sent again. */
@@ -69,5 +69,5 @@ export interface BackOffOptions {
 export async function backOff(ms: number, options: BackOffOptions, leastMs = 0): Promise<void> {
   const { signal, random = systemRandom } = options;
   checkSignal(signal);
-  if (ms !== 0 || leastMs !== 0) await pause(checkClock(options.clock), leastMs + ms * random(), signal);
+  if (ms !== 0 || leastMs !== 0) await sleep(checkClock(options.clock), leastMs + ms * random(), signal);
 }

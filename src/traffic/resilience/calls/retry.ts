@@ -1,11 +1,11 @@
-import { tell } from '../../../base/core/call-listener.js';
+import { callListeners } from '../../../base/core/call-listener.js';
 import type { Clock } from '../../../base/core/clock.js';
-import { checkFunction, checkNumber, checkFewKeys, checkOptions } from '../../../base/core/options.js';
+import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../../../base/core/options.js';
 import { causesOf } from '../../../base/core/reason.js';
 import { warnOnce } from '../../../base/core/report.js';
 import { ignoreRejection, numberSource } from '../../../base/core/callback-results.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { backOffMs, recordLastError, pause, type BackOff } from '../../../base/waiting/index.js';
+import { backOffMs, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.js';
 import { requestedWaitOf, discard, responseFailureOf, ReturnedFailure, tryClassify } from '../http-answers.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RetryBudget } from '../retry-budget.js';
@@ -92,7 +92,7 @@ export class Retry implements Policy {
   /** @throws InvalidOptionError */
   constructor(options: RetryOptions = {}) {
     this.#rules = checkOptions('options', options);
-    checkFewKeys('Retry', options, KEYS);
+    checkOptionKeysLite('Retry', options, KEYS);
     this.#clock = checkClock(options.clock);
     this.#maxAttempts = options.maxAttempts ?? 3;
     if (this.#maxAttempts !== Infinity) checkNumber('maxAttempts', this.#maxAttempts, { min: 1 });
@@ -134,7 +134,7 @@ export class Retry implements Policy {
         ms = this.#nextDelay(error, attempt, signal);
         if (ms === undefined) throw error;
       }
-      if (ms > 0) await pause(this.#clock, ms, signal);
+      if (ms > 0) await sleep(this.#clock, ms, signal);
     }
   }
 
@@ -160,7 +160,7 @@ export class Retry implements Policy {
     const delayMs = isTooLong
       ? this.#backOff.maxBackoffMs
       : requestedMs + backOffMs(this.#backOff, attempt, this.#random);
-    tell(() => this.#onRetry?.(error, attempt, delayMs));
+    callListeners(() => this.#onRetry?.(error, attempt, delayMs));
     return delayMs;
   }
 }

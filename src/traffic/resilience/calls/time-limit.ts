@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
-import { Deadlines, deferred, keepLinked, watchLimit } from '../../../base/waiting/index.js';
+import { Deadlines, deferred, keepLinked, watchTimeout } from '../../../base/waiting/index.js';
 import { trackLastError } from '../../../base/waiting/signals.js';
 import { signalOf, type CallOptions, type Policy } from '../policy.js';
 
@@ -85,7 +85,7 @@ export class TimeLimit implements Policy {
         giveUp(new TimeoutError('the call', this.#timeoutMs, { cause: lastAttempt.error }));
       },
     };
-    const unwatch = watchLimit({ clock: this.#clock, signal }, () => {}, giveUp);
+    const unwatch = watchTimeout({ clock: this.#clock, signal }, () => {}, giveUp);
     this.#inFlight++;
     this.#deadlines.add(call, this.#clock.now() + this.#timeoutMs);
     new Promise<T>((begin) => begin(task(controller.signal))).then(resolve, reject);

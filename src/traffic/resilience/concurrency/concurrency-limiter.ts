@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { isShortage } from '../../../base/core/reason.js';
+import { isResourceExhausted } from '../../../base/core/reason.js';
 import { ignoreRejection } from '../../../base/core/callback-results.js';
 import { checkClock } from '../../../base/core/system.js';
 import { responseFailureOf, statusOf, tryClassify } from '../http-answers.js';
@@ -154,5 +154,5 @@ function isOverload(error: unknown, signal: AbortSignal | undefined): boolean {
   if (signal?.aborted === true) return isOutOfTime(signal);
   const { kind, grpc } = meaningOf(error);
   if (kind === 'other' && [503, 504].includes(statusOf(error) ?? 0)) return true;
-  return grpc === DEADLINE_EXCEEDED || (kind === 'busy' && grpc === RESOURCE_EXHAUSTED && !isShortage(error));
+  return grpc === DEADLINE_EXCEEDED || (kind === 'busy' && grpc === RESOURCE_EXHAUSTED && !isResourceExhausted(error));
 }

@@ -66,7 +66,7 @@ export class ChargeBatcher {
   /** When the last request failed, or the last probe of an unavailable store began. */
   #triedAt = 0;
   /** Whether the store is unavailable. */
-  isAway = false;
+  isStoreUnavailable = false;
   lastError: unknown;
 
   constructor(settings: BatcherSettings) {
@@ -92,7 +92,7 @@ export class ChargeBatcher {
    */
   async charge(key: string, cost: number, signal?: AbortSignal): Promise<LimitDecision | undefined> {
     const { clock, capacity } = this.#settings;
-    if (this.isAway && clock.now() < this.#triedAt + this.#retryMs()) return undefined;
+    if (this.isStoreUnavailable && clock.now() < this.#triedAt + this.#retryMs()) return undefined;
     const charge = this.#chargeOf(key, cost);
     const cumulativeCharge = { key, cost, times: ++charge.times };
     const release = holdProcess(clock);
@@ -165,7 +165,7 @@ export class ChargeBatcher {
 
   async #request(batch: Batch): Promise<void> {
     const { store, capacity, clock, timeoutMs } = this.#settings;
-    const [isProbe, now] = [this.isAway, clock.now()];
+    const [isProbe, now] = [this.isStoreUnavailable, clock.now()];
     if (isProbe) this.#triedAt = now; // restart the backoff, so that later calls skip the store during this probe
     this.#lastRequestWasSingle = this.#inFlight.size === 0 && batch.length === 1 && batch[0]!.times === 1;
     this.#inFlight.add(batch);
@@ -173,7 +173,7 @@ export class ChargeBatcher {
     try {
       const debts = await store.charge(batch, capacity, this.#abortController.signal);
       if (!this.#inFlight.delete(batch)) return;
-      if (isProbe) this.isAway = false;
+      if (isProbe) this.isStoreUnavailable = false;
       for (const [at, { debt }] of batch.entries()) debt.resolve(debts[at]);
       if (this.#waiting.size > 0) this.#sendSoon();
     } catch (error) {
@@ -186,8 +186,8 @@ export class ChargeBatcher {
   /** Marks the store as unavailable, and settles this request's calls and all queued calls. */
   #fail(batch: Batch, error: unknown): void {
     if (!this.#inFlight.delete(batch)) return;
-    const wasUnavailable = this.isAway;
-    this.isAway = true;
+    const wasUnavailable = this.isStoreUnavailable;
+    this.isStoreUnavailable = true;
     this.lastError = error;
     this.#triedAt = this.#settings.clock.now();
     for (const charges of [batch, ...this.#waiting.values()])

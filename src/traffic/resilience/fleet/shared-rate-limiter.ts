@@ -184,7 +184,7 @@ export abstract class SharedRateLimiter implements Policy {
 
   /** Returns the counters, and whether the store is unavailable. */
   status(): SharedRateLimiterStatus {
-    const { isAway, lastError } = this.#batcher;
+    const { isStoreUnavailable: isAway, lastError } = this.#batcher;
     return { allowed: this.#allowed, refused: this.#refused, isAway, lastError };
   }
 

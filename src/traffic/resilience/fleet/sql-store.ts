@@ -4,7 +4,7 @@ import { reporter, type Report, type ReportOptions } from '../../../base/core/re
 import { checkClock, sha256 } from '../../../base/core/system.js';
 import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
-import { faultOf } from '../../../io/sql/errors.js';
+import { classifySqlError } from '../../../io/sql/errors.js';
 import { prepared } from '../../../io/sql/prepared.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { scopeToCall } from '../../../io/sql/pool-share.js';
@@ -129,7 +129,7 @@ export class SqlStore implements LimitStore {
     try {
       if (!this.#isStrict) return await database.connection((query) => upsert.autocommit(query, ...values));
     } catch (error) {
-      if (faultOf(error) !== 'conflict') throw error;
+      if (classifySqlError(error) !== 'conflict') throw error;
       this.#isStrict = true;
     }
     return database.transaction(async (query) => {

@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
-import { Deadlines, deferred, watchLimit, type Deferred } from '../../../base/waiting/index.js';
+import { Deadlines, deferred, watchTimeout, type Deferred } from '../../../base/waiting/index.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { KeyedNumbers } from './keyed-numbers.js';
 
@@ -145,7 +145,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
       throw new RefusedError('rate-limited', 'the call would wait longer than maxWaitMs', waitMs - this.#maxWaitMs);
     }
     const waiter = deferred();
-    const unwatch = watchLimit({ clock: this.#clock, signal }, () => {}, waiter.reject);
+    const unwatch = watchTimeout({ clock: this.#clock, signal }, () => {}, waiter.reject);
     this.#queued++;
     queue.set(waiter, waiter);
     if (!this.#queues.has(key)) this.#deadlines.add(key, this.#clock.now() + this.#untilNext(key));

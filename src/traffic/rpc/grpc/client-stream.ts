@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { constants, type ClientHttp2Session, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
-import { tell } from '../../../base/core/call-listener.js';
+import { callListeners } from '../../../base/core/call-listener.js';
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { systemClock } from '../../../base/core/system.js';
@@ -205,7 +205,7 @@ export class ClientStream {
   #emitMetadata(fields: IncomingHttpHeaders, part: 'headers' | 'trailers'): void {
     const { onMetadata } = this.#request.attempt.call;
     if (onMetadata !== undefined)
-      this.#context!.runInAsyncScope(() => tell(() => onMetadata(metadataOf(fields), part)));
+      this.#context!.runInAsyncScope(() => callListeners(() => onMetadata(metadataOf(fields), part)));
   }
 
   /**

@@ -43,7 +43,7 @@ export class GrpcCall extends IncomingCall {
     this.#stream = stream;
     this.#fields = fields;
     this.#compresses = settings.compresses && /\bgzip\b/.test(String(fields['grpc-accept-encoding']));
-    const limits = { maxBytes: settings.maxMessageBytes, remedy: REMEDY, room: this.quota };
+    const limits = { maxBytes: settings.maxMessageBytes, remedy: REMEDY, quota: this.quota };
     this.input = new IncomingMessages(stream, fields['grpc-encoding'], limits);
     stream.on('aborted', () => this.onDisconnect()); // fires before the input's `end` event
   }

@@ -7,7 +7,7 @@ import {
   Interruptible,
   onAbort,
   unlessAborted,
-  watchLimit,
+  watchTimeout,
   type Deferred,
 } from '../../../base/waiting/index.js';
 import type { Fetch } from '../../http/balanced-fetch.js';
@@ -143,7 +143,7 @@ async function send(input: unknown, call: OutgoingCall, sender: SendSettings): P
   formatMetadata(metadata); // called only to validate
   const controller = new AbortController();
   callTimeouts.set(controller.signal, Math.min(timeoutMs, MAX_TIMEOUT));
-  const unwatch = watchLimit(
+  const unwatch = watchTimeout(
     { clock: sender.clock, timeoutMs, signal },
     () => controller.abort(new TimeoutError(`${service}/${method}`, timeoutMs)),
     (reason) => controller.abort(reason),

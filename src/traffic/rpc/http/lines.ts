@@ -67,7 +67,7 @@ export function createLineReader(
     },
     end: (onMessage) => framing.push(EMPTY_LINE, onMessage),
   };
-  return new BodyMessages(body, framing, { maxBytes, remedy: REMEDY, room: quota });
+  return new BodyMessages(body, framing, { maxBytes, remedy: REMEDY, quota });
 }
 
 function tooLarge(maxBytes: number): QuorateError {

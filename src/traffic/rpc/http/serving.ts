@@ -4,7 +4,7 @@ import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../
 import { checkNumber } from '../../../base/core/options.js';
 import { retryAfterOf } from '../../../base/core/reason.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
-import { deferred, onAbort, watchLimit } from '../../../base/waiting/index.js';
+import { deferred, onAbort, watchTimeout } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.js';
 import { cancelled, tooManyCallsError } from '../errors.js';
@@ -101,7 +101,7 @@ export abstract class FetchCall extends IncomingCall {
     super(settings.server, settings); // a Request does not expose its connection
     this.request = request;
     this.settings = settings;
-    this.limits = { maxBytes: settings.maxBodyBytes, remedy: SEND_LESS, room: this.quota };
+    this.limits = { maxBytes: settings.maxBodyBytes, remedy: SEND_LESS, quota: this.quota };
   }
 
   /** Runs the call, and resolves as soon as its response begins. */
@@ -124,9 +124,9 @@ export abstract class FetchCall extends IncomingCall {
   /** Expires the call after `timeoutMs`, or calls `onDisconnect` if the client disconnects. */
   protected watch(timeoutMs: number, onDisconnect: (reason: unknown) => void): void {
     const { clock } = this.server;
-    const limit = { clock, timeoutMs, signal: this.request.signal, letsProcessEnd: timeoutMs === Infinity };
+    const limit = { clock, timeoutMs, signal: this.request.signal, letsProcessExit: timeoutMs === Infinity };
     this.deadline = clock.now() + timeoutMs;
-    this.#unwatch = watchLimit(limit, () => this.expire(timeoutMs), onDisconnect);
+    this.#unwatch = watchTimeout(limit, () => this.expire(timeoutMs), onDisconnect);
   }
 
   /**

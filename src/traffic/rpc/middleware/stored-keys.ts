@@ -8,7 +8,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemRandomId } from '../../../base/core/system.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
-import { backOffMs, pause, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
+import { backOffMs, sleep, sleepInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import { RequestError, UNSTATED_OUTCOME } from '../../../io/requests/request.js';
 import type { ServedCall } from '../call-context.js';
 import { streamsOutput } from '../contract.js';
@@ -127,8 +127,8 @@ export class StoredKeys {
       }
       if (!this.#isRunning(record))
         throw resultNotKept(`by a call whose server stopped before it ended; ${CHECK_EFFECT_HINT}`);
-      await pause(this.#clock, backOffMs(BACK_OFF, polls), context.signal).catch(() => {
-        throw isQuorateError(context.signal.reason) ? context.signal.reason : context.givenUp();
+      await sleep(this.#clock, backOffMs(BACK_OFF, polls), context.signal).catch(() => {
+        throw isQuorateError(context.signal.reason) ? context.signal.reason : context.abandonedError();
       });
     }
   }
@@ -191,7 +191,7 @@ export class StoredKeys {
 
   async #keepAlive(hash: string, record: KeyRecord, ended: AbortSignal): Promise<void> {
     for (;;) {
-      await pauseInBackground(this.#clock, CLAIM_HEARTBEAT_TTL_MS / 3, ended);
+      await sleepInBackground(this.#clock, CLAIM_HEARTBEAT_TTL_MS / 3, ended);
       if (ended.aborted) return;
       const bytes = this.#codec.encode({ ...record, aliveUntil: this.#clock.wall() + CLAIM_HEARTBEAT_TTL_MS });
       // Ignore errors. At worst, a waiting retry concludes too early that this server has stopped.
@@ -207,7 +207,7 @@ export class StoredKeys {
         return await this.#replace(hash, claim, bytes);
       } catch (error) {
         if (isQuorateError(error, 'closed') || this.#clock.now() > deadline) return context.report(error);
-        await pauseInBackground(this.#clock, backOffMs(BACK_OFF, failures));
+        await sleepInBackground(this.#clock, backOffMs(BACK_OFF, failures));
       }
     }
   }
@@ -233,7 +233,7 @@ export class StoredKeys {
         const next = entries[deleted.lastIndexOf(true) + 1];
         if (next === undefined) continue;
         const dueInMs = parseInt(next.key.slice(EXPIRY_PREFIX.length)) - this.#clock.wall();
-        await pauseInBackground(this.#clock, Math.min(Math.max(dueInMs, SWEEP_MS), this.#ttlMs));
+        await sleepInBackground(this.#clock, Math.min(Math.max(dueInMs, SWEEP_MS), this.#ttlMs));
       }
     } catch (error) {
       if (!isQuorateError(error, 'closed')) context.report(error);

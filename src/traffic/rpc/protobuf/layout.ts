@@ -42,7 +42,7 @@ export interface Layout {
   readonly byJsonKey: ReadonlyMap<string, FieldInfo>;
   readonly names: ReadonlySet<string>;
   /** The name of a well-known type that has its own form in JSON. All wrappers are `Wrapper`. */
-  readonly special: string | undefined;
+  readonly wellKnownType: string | undefined;
 }
 
 /** Cached layouts, keyed by `fieldsArray`, which `protobufjs` replaces when a later file extends the type. */
@@ -64,7 +64,7 @@ function createLayout(type: MessageType): Layout {
     byId: Object.fromEntries(entriesBy(({ id }) => id)),
     byJsonKey: new Map([...entriesBy(protoNameOf), ...entriesBy(jsonNameOf)]),
     names: new Set(Object.keys(type.fields)),
-    special: isWrapper(name)
+    wellKnownType: isWrapper(name)
       ? 'Wrapper'
       : /^(Any|Duration|FieldMask|ListValue|Struct|Timestamp|Value)$/.exec(name)?.[0],
   };

@@ -8,7 +8,7 @@ import { canHold64Bits } from './scalars.js';
 
 /** Whether a well-known type is given as a native value, such as a `Date`, rather than as its fields. */
 export function isPlainValue(type: MessageType, value: unknown): boolean {
-  const { special: wellKnownType, slots } = layoutOf(type);
+  const { wellKnownType, slots } = layoutOf(type);
   if (wellKnownType === 'Wrapper')
     return /^(number|boolean)$/.test(typeof value) || canHold64Bits(value) || isBytes(value);
   if (wellKnownType === 'Timestamp') return typeof value === 'string' || typeOf(value) === 'Date';
@@ -36,7 +36,7 @@ function hasKind(type: MessageType, value: unknown): boolean {
  * `kind` on a `Value`.
  */
 function hasOtherKeys(type: MessageType, value: MessageValues): boolean {
-  const { names, special: wellKnownType } = layoutOf(type);
+  const { names, wellKnownType } = layoutOf(type);
   return Object.keys(value).some((key) => {
     if (names.has(key) || !holdsData(value, key)) return false;
     const name = value[key] as string;

@@ -76,7 +76,7 @@ class MessageNormalizer {
 
   #message(type: MessageType, value: unknown, source: ValueOrigin): MessageValues {
     const layout = layoutOf(type);
-    const { special: wellKnownType, slots } = layout;
+    const { wellKnownType, slots } = layout;
     if (source === 'json') return this.#json(type, value);
     if (wellKnownType !== undefined && isPlainValue(type, value)) {
       const isOnlyField = wellKnownType === 'Wrapper' || (wellKnownType === 'FieldMask' && Array.isArray(value));
@@ -107,7 +107,7 @@ class MessageNormalizer {
     if (this.#depth++ > MAX_DEPTH) throw new RangeError(`it is nested more than ${MAX_DEPTH} levels deep`);
     const layout = layoutOf(type);
     const message =
-      layout.special === 'Any'
+      layout.wellKnownType === 'Any'
         ? anyFromJson(type, json, (packed, content) => this.encode(packed, content, 'json'))
         : this.#fields(layout.slots, fieldsFromJson(layout, json), 'json');
     this.#depth--;
@@ -126,7 +126,7 @@ class MessageNormalizer {
    * type empty.
    */
   #checkExtraKey(type: MessageType, fields: MessageValues, name: string, source: ValueOrigin): void {
-    const { special: wellKnownType, slots } = layoutOf(type);
+    const { wellKnownType, slots } = layoutOf(type);
     const missing = slots.filter((slot) => fields[slot.name] === undefined);
     const intended = missing.find((slot) => normalizeName(slot.name) === normalizeName(name));
     const problem = `is not a field of ${type.name}`;
@@ -167,7 +167,7 @@ class MessageNormalizer {
     const { field, scalar } = slot;
     if (value === undefined) return undefined;
     if (value || source === 'json') return this.#value(slot, value, source);
-    if (value === null && scalar === undefined && layoutOf(slot.message!).special === 'Value')
+    if (value === null && scalar === undefined && layoutOf(slot.message!).wellKnownType === 'Value')
       this.#warnUnsetValue(source);
     if (value === null && (scalar === undefined || field.partOf !== null)) return undefined;
     if (isBlank(slot, value)) this.#recordConversion(scalar?.problem(value) ?? 'must be a plain object', source);

@@ -5,7 +5,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { isCount } from '../../../base/core/parsing.js';
 import { trySend, type Channel } from '../../../base/core/transport.js';
-import { Interruptible, pauseInBackground } from '../../../base/waiting/index.js';
+import { Interruptible, sleepInBackground } from '../../../base/waiting/index.js';
 import type { ServedStreams } from '../call-context.js';
 import { withUnknownOutcome } from '../errors.js';
 import { sendEach } from './send-each.js';
@@ -100,7 +100,7 @@ export class StreamLink implements ServedStreams {
       if (reason === null) break;
       if (reason === 'too-large') throw tooLarge(item.length, channel, this.peer);
       if (reason !== 'queue-full') throw lostError(this.peer);
-      await pauseInBackground(clock, QUEUE_FULL_RETRY_MS);
+      await sleepInBackground(clock, QUEUE_FULL_RETRY_MS);
     }
     this.sent++;
     this.#credit -= ITEM_BYTES + item.length;

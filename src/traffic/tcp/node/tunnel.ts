@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net';
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError, TimeoutError } from '../../../base/core/errors.js';
-import { isShortage, reasonOf } from '../../../base/core/reason.js';
+import { isResourceExhausted, reasonOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import type { Lease } from '../../balancer/balancer.js';
@@ -125,7 +125,7 @@ export class Tunnel {
     this.#cancelTimer?.();
     this.#failed.push({ server: serverLease.server.url, error });
     serverLease.server.lastError = error;
-    serverLease.done(isShortage(error) ? ABORTED : FAILED);
+    serverLease.done(isResourceExhausted(error) ? ABORTED : FAILED);
     const attempts = this.#attempts;
     attempts.unreachable.add(serverLease.server.url);
     const giveUp = (): void => this.#fail(new NoAnswerError('a TCP connect', this.#failed, 'failed'));

@@ -1,4 +1,4 @@
-import { assert, same } from '../../../../src/tools/testing/conformance/case.js';
+import { assert, assertEqual } from '../../../../src/tools/testing/conformance/case.js';
 import type { ChannelRecorder } from '../../../../src/tools/testing/conformance/channel-recorder.js';
 import type { WebSocketFixture } from './fixture.js';
 import type { WebSocketCases } from './cases.js';
@@ -24,9 +24,9 @@ export const connectionCases: WebSocketCases = {
 async function connects(fixture: WebSocketFixture): Promise<void> {
   const client = await fixture.connect();
   const watch = fixture.watch(client, 'echo');
-  await watch.untilNotice(`${NODE} up`);
-  same('the address of a client', client.address, null);
-  same('whether the node is connected', client.status().peers[0]?.connected, true);
+  await watch.untilPeerEvent(`${NODE} up`);
+  assertEqual('the address of a client', client.address, null);
+  assertEqual('whether the node is connected', client.status().peers[0]?.connected, true);
   await fixture.control.until('the client to be connected', ({ connected }) => connected.includes(client.id));
 }
 
@@ -43,10 +43,10 @@ async function expectReconnect(fixture: WebSocketFixture, disturb: () => Promise
   const watch = fixture.watch(client, 'echo');
   await exchange(watch, () => client.channel('echo').send(NODE, 'before'), 1);
   await disturb();
-  await watch.until('to be connected again', () => watch.notices.length >= 3);
+  await watch.until('to be connected again', () => watch.peerEvents.length >= 3);
   await exchange(watch, () => client.channel('echo').send(NODE, 'after'), 2);
-  same('the messages', watch.contents, ['before', 'after']);
-  same('the notices', watch.notices, [`${NODE} up`, `${NODE} down`, `${NODE} up`]);
+  assertEqual('the messages', watch.contents, ['before', 'after']);
+  assertEqual('the notices', watch.peerEvents, [`${NODE} up`, `${NODE} down`, `${NODE} up`]);
 }
 
 async function exchange(watch: ChannelRecorder, send: () => boolean, messages: number): Promise<void> {
@@ -58,16 +58,16 @@ async function closes(fixture: WebSocketFixture): Promise<void> {
   const sockets: PlatformWebSocket[] = [];
   const client = await fixture.connect({ WebSocket: trackingWebSocket(fixture, sockets), closeGraceMs: TIMEOUT_MS });
   const watch = fixture.watch(client, 'echo');
-  await watch.untilNotice(`${NODE} up`);
+  await watch.untilPeerEvent(`${NODE} up`);
   for (let i = 0; i < MESSAGE_COUNT; i++) assert(client.channel('echo').send(NODE, i), 'send to return true');
   await client.close();
-  same('the states of its WebSockets', sockets.map(stateOf), [CLOSED]);
-  same('the last notice', watch.notices.at(-1), `${NODE} down`);
+  assertEqual('the states of its WebSockets', sockets.map(stateOf), [CLOSED]);
+  assertEqual('the last notice', watch.peerEvents.at(-1), `${NODE} down`);
   assert(!client.channel('echo').send(NODE, 'late'), 'send after close to return false');
   await fixture.control.until('all messages to be there', ({ echoed }) => echoed[client.id] === MESSAGE_COUNT);
   await fixture.control.until('the client to be gone', ({ connected }) => !connected.includes(client.id));
   await fixture.control.until('no socket to be open', (status) => status.sockets === 0);
-  same('how often it dialed', sockets.length, 1);
+  assertEqual('how often it dialed', sockets.length, 1);
 }
 
 async function closesWhileDialing(fixture: WebSocketFixture): Promise<void> {
@@ -85,14 +85,14 @@ async function closesWhileDialing(fixture: WebSocketFixture): Promise<void> {
     sockets.every((socket) => stateOf(socket) === CLOSED),
   );
   for (let turn = 0; turn < 5; turn++) await fixture.control.status(); // allow time for a redial, which must not happen
-  same('how often it dialed after it was closed', sockets.length - length, 0);
-  same('what it was told', errorCodes, ['dial-failed']);
+  assertEqual('how often it dialed after it was closed', sockets.length - length, 0);
+  assertEqual('what it was told', errorCodes, ['dial-failed']);
 }
 
 /** Browsers refuse to dial ports reserved for other protocols, such as port 1. */
 async function forbiddenPort(fixture: WebSocketFixture): Promise<void> {
   const error = await fixture.refusal({ addresses: { [NODE]: 'ws://127.0.0.1:1/' } });
-  same('the code', error.code, 'dial-failed');
+  assertEqual('the code', error.code, 'dial-failed');
 }
 
 /** Returns a WebSocket class that adds each of its instances to `sockets`. */

@@ -1,6 +1,6 @@
 import { messagePackCodec } from 'quorate/codec';
 import type { Transport } from 'quorate/core';
-import { assert, same } from '../../../../src/tools/testing/conformance/case.js';
+import { assert, assertEqual } from '../../../../src/tools/testing/conformance/case.js';
 import { messageValues } from '../../../../src/tools/testing/conformance/values.js';
 import type { WebSocketFixture } from './fixture.js';
 import type { WebSocketCases } from './cases.js';
@@ -22,9 +22,9 @@ async function bothWays(fixture: WebSocketFixture): Promise<void> {
   const numbers = Array.from({ length: MESSAGE_COUNT }, (_, i) => i);
   for (const number of numbers) assert(client.channel('echo').send(NODE, number), 'send to return true');
   await watch.count(MESSAGE_COUNT);
-  same('what came back', watch.contents, numbers);
-  same('who sent it', new Set(watch.messages.map(({ from }) => from)).size, 1);
-  same('the sender', watch.messages[0]!.from, NODE);
+  assertEqual('what came back', watch.contents, numbers);
+  assertEqual('who sent it', new Set(watch.messages.map(({ from }) => from)).size, 1);
+  assertEqual('the sender', watch.messages[0]!.from, NODE);
 }
 
 async function everyValue(fixture: WebSocketFixture): Promise<void> {
@@ -34,7 +34,7 @@ async function everyValue(fixture: WebSocketFixture): Promise<void> {
   const watch = fixture.watch(client, 'echo');
   for (const value of values) client.channel('echo').send(NODE, value);
   await watch.count(values.length);
-  same('what came back', watch.contents, values);
+  assertEqual('what came back', watch.contents, values);
 }
 
 async function largestMessage(fixture: WebSocketFixture): Promise<void> {
@@ -43,15 +43,15 @@ async function largestMessage(fixture: WebSocketFixture): Promise<void> {
   const watch = fixture.watch(client, 'echo');
   const { maxBytes } = channel.supports;
   const bytes = Uint8Array.from({ length: maxBytes - 5 }, (_, i) => i & 0xff);
-  same('the length of the message', messagePackCodec().encode(bytes).length, maxBytes);
+  assertEqual('the length of the message', messagePackCodec().encode(bytes).length, maxBytes);
   assert(channel.send(NODE, bytes), 'send of as much as supports.maxBytes to return true');
   await watch.count(1);
   assert(equalBytes(watch.contents[0], bytes), 'the same bytes to come back');
   assert(!channel.send(NODE, new Uint8Array(maxBytes - 4)), 'send of one byte more to return false');
-  same('the number of dropped messages', droppedBy(client), 1);
+  assertEqual('the number of dropped messages', droppedBy(client), 1);
   channel.send(NODE, 'small');
   await watch.count(2);
-  same('what came back next', watch.contents[1], 'small');
+  assertEqual('what came back next', watch.contents[1], 'small');
 }
 
 async function boundedQueue(fixture: WebSocketFixture): Promise<void> {
@@ -68,9 +68,9 @@ async function boundedQueue(fixture: WebSocketFixture): Promise<void> {
     'some of the messages to be taken, and not all',
     accepted.length,
   );
-  same('the number of dropped messages', droppedBy(client), attempts - accepted.length);
+  assertEqual('the number of dropped messages', droppedBy(client), attempts - accepted.length);
   await watch.count(accepted.length);
-  same('the messages that came', watch.contents, accepted);
+  assertEqual('the messages that came', watch.contents, accepted);
 }
 
 function droppedBy(client: Transport): number {

@@ -1,6 +1,6 @@
 import type { QuorateError } from 'quorate/core';
 import { ConnectionRefusedError } from 'quorate/transport/websocket';
-import { assert, same } from '../../../../src/tools/testing/conformance/case.js';
+import { assert, assertEqual } from '../../../../src/tools/testing/conformance/case.js';
 import type { WebSocketFixture } from './fixture.js';
 import type { WebSocketCases } from './cases.js';
 import type { NodeStatus } from './settings.js';
@@ -38,13 +38,13 @@ async function otherNode(fixture: WebSocketFixture): Promise<void> {
 /** The page sees only a failed dial, not the reason. */
 async function otherOrigin(fixture: WebSocketFixture): Promise<void> {
   const error = await fixture.refusal({ addresses: { node: fixture.settings.addressWithoutPages } });
-  same('the code', error.code, 'dial-failed');
+  assertEqual('the code', error.code, 'dial-failed');
   await waitForRefusalCount(fixture, 'origin', ({ refusedWithoutPages }) => refusedWithoutPages);
 }
 
 function expectRefusal(error: QuorateError, reason: string, detail: string): void {
   assert(error instanceof ConnectionRefusedError, 'a ConnectionRefusedError', error);
-  same('the reason', error.reason, reason);
+  assertEqual('the reason', error.reason, reason);
   assert(error.message.includes(detail), `a message with "${detail}"`, error.message);
 }
 

@@ -1,6 +1,6 @@
 import { isQuorateError, systemClock } from 'quorate/core';
 import { openRequests, RequestError, type Requests } from 'quorate/host';
-import { assert, same } from '../../../../src/tools/testing/conformance/case.js';
+import { assert, assertEqual } from '../../../../src/tools/testing/conformance/case.js';
 import type { WebSocketFixture } from './fixture.js';
 import type { WebSocketCases } from './cases.js';
 import { NODE } from './settings.js';
@@ -23,24 +23,28 @@ async function manyAnswers(fixture: WebSocketFixture): Promise<void> {
   const requests = await connect(fixture);
   const numbers = Array.from({ length: 100 }, (_, i) => i);
   const answers = await Promise.all(numbers.map((value) => requests.request(NODE, { type: 'double', value })));
-  same(
+  assertEqual(
     'the answers',
     answers,
     numbers.map((value) => value * 2),
   );
-  same('the requests that wait', requests.status().pending, 0);
+  assertEqual('the requests that wait', requests.status().pending, 0);
 }
 
 async function answersBack(fixture: WebSocketFixture): Promise<void> {
   const requests = await connect(fixture);
-  same('the answer', await requests.request(NODE, { type: 'ask back', value: 'x' }), ['x', 'said the client']);
+  assertEqual('the answer', await requests.request(NODE, { type: 'ask back', value: 'x' }), ['x', 'said the client']);
 }
 
 async function requestRefused(fixture: WebSocketFixture): Promise<void> {
   const requests = await connect(fixture);
   const error = await failure(requests.request(NODE, { type: 'refuse', value: [1, 'two'] }));
   assert(error instanceof RequestError, 'a RequestError', error);
-  same('code, outcome and details', [error.code, error.outcome, error.details], ['not-now', 'failed', [1, 'two']]);
+  assertEqual(
+    'code, outcome and details',
+    [error.code, error.outcome, error.details],
+    ['not-now', 'failed', [1, 'two']],
+  );
 }
 
 async function connectionLost(fixture: WebSocketFixture): Promise<void> {
@@ -50,7 +54,7 @@ async function connectionLost(fixture: WebSocketFixture): Promise<void> {
   await fixture.control.cut();
   const error = await pending;
   assert(isQuorateError(error, 'connection-lost'), 'an error with code connection-lost', error);
-  same('the outcome', error.outcome, 'unknown');
+  assertEqual('the outcome', error.outcome, 'unknown');
 }
 
 /** Resolves with the request's error, or with its response if it succeeds. */

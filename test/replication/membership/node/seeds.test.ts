@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { checkSeeds, Seeds } from '../../../../src/replication/membership/node/seeds.js';
 import { catchWarnings } from '../../../support/warnings.js';
@@ -29,7 +29,7 @@ it.each([
   const platform = { clock: scene.clock, random: () => 0.5 };
   const seeds = new Seeds(membership, { id: 'web', identify: () => new Promise(() => {}) }, ['seed:1'], platform);
   if (asks) await scene.settled(seeds.ready(100));
-  await scene.settled(pauseInBackground(scene.clock, 30_000));
+  await scene.settled(sleepInBackground(scene.clock, 30_000));
   expect(warnings).toMatchObject(expected);
 });
 

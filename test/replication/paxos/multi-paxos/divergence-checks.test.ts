@@ -30,20 +30,20 @@ function leader() {
     send: (to, { chosenIndex }) => sent.push(`${to}${chosenIndex}`),
     read: (number, take) => reads.push(() => take(entry(number - 10) as never)),
   });
-  return { state, sent, reads, samples, evidence: divergenceChecksOf(state as never) };
+  return { state, sent, reads, samples, divergenceChecks: divergenceChecksOf(state as never) };
 }
 
 it('`confirms` counts only current-ballot replies for entries that this leader appended', () => {
-  const { evidence } = leader();
+  const { divergenceChecks: evidence } = leader();
   expect([accepted(4), accepted(5), accepted(9), accepted(5, 1, 4)].map((one) => evidence.confirms(one))).toEqual([
     0, 5, 7, 0,
   ]);
 });
 
-it('`lacks` detects data loss when a member acknowledges fewer entries than before in one ballot', () => {
-  const { evidence } = leader();
+it('`lacks` reports data loss only if a later same-ballot reply acknowledges fewer entries', () => {
+  const { divergenceChecks: evidence } = leader();
   const answers = [accepted(5, 2), accepted(6, 2), accepted(5, 1), accepted(5, 2, 4)];
-  expect(answers.map((one) => evidence.lacks(one, { reign: 5, index: 6, round: 1 }))).toEqual([
+  expect(answers.map((one) => evidence.lacks(one, { leaderTerm: 5, index: 6, round: 1 }))).toEqual([
     true,
     false,
     false,
@@ -60,7 +60,7 @@ it.each([
 ])(
   '`contradicts` checks whether a differing entry conflicts with the log when it is %s',
   (_, entries, chosenIndex, index) => {
-    expect(leader().evidence.contradicts({ type: 'accept', entries, chosenIndex } as never, 'b')).toBe(index);
+    expect(leader().divergenceChecks.contradicts({ type: 'accept', entries, chosenIndex } as never, 'b')).toBe(index);
   },
 );
 

@@ -7,7 +7,7 @@ import { nextMove } from '../../../../src/replication/state/stateful-set/decisio
 import { withinDomain } from '../../../../src/replication/state/stateful-set/set.js';
 import { LONG_WAIT_MS, startPods, type ControllerOptions } from './controller.js';
 
-const set = { name: 'app', domain: 'new', port: 1, founders: 3, removeAfterMs: 5000 };
+const set = { name: 'app', domain: 'new', port: 1, initialMemberCount: 3, removeAfterMs: 5000 };
 
 it.each<[string, ControllerOptions]>([
   ['Raft', {}],

@@ -74,7 +74,7 @@ export class Controller {
     seed = 1,
     open = (options) => RaftNode.open(options),
   }: ControllerOptions = {}) {
-    this.#set = { name: 'app', domain, port: 4100, founders, removeAfterMs: 5 * ELECTION_MS };
+    this.#set = { name: 'app', domain, port: 4100, initialMemberCount: founders, removeAfterMs: 5 * ELECTION_MS };
     this.#open = open;
     this.#random = seededRandom(seed);
     onTestFinished(() => this.kill(...this.pods.keys()));
@@ -92,7 +92,7 @@ export class Controller {
     const { clock } = this;
     const set = this.foreign.has(ordinal) ? { ...this.#set, domain: 'other.svc.test' } : this.#set;
     const transport = this.#network.transport(idOf(ordinal));
-    const dials = new Set(firstPods(set, set.founders));
+    const dials = new Set(firstPods(set, set.initialMemberCount));
     transport.setAddress = (id, address) => {
       if (address === null) dials.delete(id);
       else if (address === `${id}.${set.domain}:${set.port}`) dials.add(id);
@@ -141,7 +141,11 @@ export class Controller {
 
   /** Returns a set in another domain, with copies of the current volumes and no running pods. */
   clone(): Controller {
-    const clone = new Controller({ domain: 'app.staging.test', founders: this.#set.founders, open: this.#open });
+    const clone = new Controller({
+      domain: 'app.staging.test',
+      founders: this.#set.initialMemberCount,
+      open: this.#open,
+    });
     for (const [ordinal, { journal, noted }] of this.claims)
       clone.claims.set(ordinal, { journal: Object.assign(new MemoryStore(), structuredClone(journal)), noted });
     clone.acknowledged.push(...this.acknowledged);

@@ -13,7 +13,7 @@ import { hasRole, podProblems } from '../../../../src/replication/state/stateful
 import { ordinalOf } from '../../../../src/replication/state/stateful-set/set.js';
 import { reconcileVolume, type InitialVolumes } from '../../../../src/replication/state/stateful-set/volume.js';
 
-const set = { name: 'app', domain: 'app.shop.svc', port: 4100, founders: 3, removeAfterMs: 5000 };
+const set = { name: 'app', domain: 'app.shop.svc', port: 4100, initialMemberCount: 3, removeAfterMs: 5000 };
 const INITIAL_VOLUMES = ['v0', 'v1', 'v2'];
 
 const pod = (ordinal: number, founding: InitialVolumes | null, more: Partial<PeerPod> = {}): PeerPod => {

@@ -3,7 +3,7 @@ import { QuorateError } from '../../../../src/entries/core.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { openPod } from '../../../../src/replication/state/stateful-set/pod.js';
 
-const set = { name: 'app', domain: 'app.test', port: 4100, founders: 3, removeAfterMs: 5000 };
+const set = { name: 'app', domain: 'app.test', port: 4100, initialMemberCount: 3, removeAfterMs: 5000 };
 const volumeId = (digit: number): string => String(digit).repeat(16);
 const founding = [0, 1, 2].map(volumeId);
 

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { pause } from '../../../../src/base/waiting/index.js';
+import { sleep } from '../../../../src/base/waiting/index.js';
 import { connectStore, type ConnectedStore } from '../../../../src/entries/coordination/node.js';
 import { systemClock } from '../../../../src/entries/core.js';
 import { bundledForTests } from '../../../e2e/process/bundle.js';
@@ -130,7 +130,7 @@ describe('quorate cluster start --stateful-set, in processes that imitate pods',
         () => acknowledged.push(key),
         () => {},
       );
-      await pause(systemClock, 50);
+      await sleep(systemClock, 50);
     }
   }
 

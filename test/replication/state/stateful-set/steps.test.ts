@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../../src/entries/core.js';
-import { applyMembershipStep, isRoutine } from '../../../../src/replication/state/stateful-set/steps.js';
+import { applyMembershipStep, isExpectedError } from '../../../../src/replication/state/stateful-set/steps.js';
 
 const member = { id: 'db-1', address: 'db-1.db:7' };
 
@@ -17,9 +17,9 @@ it.each([
   expect(node.read.mock.calls).toEqual(type === 'welcome' ? [[{ signal }]] : []);
 });
 
-it('`isRoutine` accepts only errors expected during leader or membership changes', () => {
+it('`isExpectedError` accepts only errors expected during leader or membership changes', () => {
   const errors = (['not-leader', 'no-live-majority', 'journal-full'] as const).map(
     (code) => new QuorateError(code, code),
   );
-  expect([...errors, new Error('bug')].map(isRoutine)).toEqual([true, true, false, false]);
+  expect([...errors, new Error('bug')].map(isExpectedError)).toEqual([true, true, false, false]);
 });

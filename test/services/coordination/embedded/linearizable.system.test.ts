@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import type { CoordinationStore, WatchEvent } from '../../../../src/entries/coordination.js';
 import {
   checkLinearizability,
@@ -39,7 +39,7 @@ async function runWorkload(
     } else {
       await call({ op: 'delete', key }, async () => void (await store.delete(key)));
     }
-    await pauseInBackground(cluster.clock, cluster.random() * budget(400, 50));
+    await sleepInBackground(cluster.clock, cluster.random() * budget(400, 50));
   }
 }
 

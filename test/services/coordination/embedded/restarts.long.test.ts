@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.js';
 import { budget } from '../../../support/budget.js';
 import { StoreCluster } from './store-cluster.js';
@@ -33,7 +33,7 @@ async function writeForever(cluster: StoreCluster, store: CoordinationStore, gap
       await store.put('count', '', { guard });
       gaps.recordWrite();
     });
-    await pauseInBackground(cluster.clock, 50 + 50 * cluster.random());
+    await sleepInBackground(cluster.clock, 50 + 50 * cluster.random());
   }
 }
 

@@ -130,7 +130,7 @@ describe('large etcd requests', () => {
 it('a range request is queued only if its response is large', async () => {
   const { cluster, store, calls, waits } = await openGateway();
   for (const name of '012') await cluster.settled(store.put(`k/${name}`, ''));
-  vi.spyOn(calls.feed, 'turn').mockReturnValue(deferred().promise);
+  vi.spyOn(calls.feed, 'yieldTurn').mockReturnValue(deferred().promise);
   const found: boolean[] = [];
   for (const fields of [ALL, { key: base64('k/a') }, { ...ALL, limit: 2 }, { ...ALL, range_end: base64('k/a') }])
     found.push(await waits(calls.range(new JsonFields(fields))));

@@ -54,7 +54,7 @@ function memberAt(address: string | null, advertised?: string) {
   const ask = async (id: string) => (id === 'b' ? ['http://b:2'] : Promise.reject(new Error('away')));
   const ofMembers = new ClientUrls({ others: ['b', 'c'], ask });
   const member = new EtcdMember(store as never, 'shop', { scheme: 'http', advertised, clientUrls: ofMembers });
-  return { member, published: () => Array.from(ofMembers.own, (urlOf) => urlOf()) };
+  return { member, published: () => Array.from(ofMembers.localUrls, (urlOf) => urlOf()) };
 }
 
 it('the member list has a client URL for every member, even an unreachable member', async () => {
@@ -71,7 +71,9 @@ it.each([
 ])('with `mayNameOther: %s`, a member lists its client URL as %s', async (mayNameOther, url) => {
   const { member } = memberAt('a:1');
   member.publish({ host: '0.0.0.0', port: 2 });
-  expect(await member.list({ host: 'mapped:9', mayNameOther })).toHaveProperty('members.0.clientURLs', [url]);
+  expect(await member.list({ host: 'mapped:9', mayBePeerHost: mayNameOther })).toHaveProperty('members.0.clientURLs', [
+    url,
+  ]);
 });
 
 it('a member that has not joined refuses to list the members', async () => {

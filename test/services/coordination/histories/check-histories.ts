@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { Mutex, ReadWriteLock, Semaphore } from '../../../../src/entries/coordination.js';
 import { runHistory, type LockFactory } from './document-history.js';
 import { TTL_MS, World } from './world.js';
@@ -46,7 +46,7 @@ async function sharePermits(seed: number): Promise<{ readonly held: number; read
       const permit = await new Semaphore(store, 'permits', 2, { ttlMs: TTL_MS }).acquire();
       permits.add(permit);
       held = Math.max(held, [...permits].filter((one) => world.isHeld(one)).length);
-      await pauseInBackground(clock, world.random() * 300);
+      await sleepInBackground(clock, world.random() * 300);
       await permit.release();
     });
   }

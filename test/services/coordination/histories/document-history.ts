@@ -1,4 +1,4 @@
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import type { CoordinationStore, Grant } from '../../../../src/entries/coordination.js';
 import { SharedDocument } from './document.js';
 import { TTL_MS, World, type ProcessContext } from './world.js';
@@ -80,7 +80,7 @@ class DocumentHistory {
         }
       });
     const seen = await ask(() => this.#document.read(fenced));
-    await pauseInBackground(clock, this.#world.random() * 300);
+    await sleepInBackground(clock, this.#world.random() * 300);
     if (this.#isHeld(held) && token! < this.#highestExclusiveToken)
       this.#violations.twoOwners.push(`${name}: ${token}`);
     if (!isReader) return ask(() => this.#document.write(seen, fenced));

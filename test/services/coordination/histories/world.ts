@@ -1,4 +1,4 @@
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import type { CoordinationStore, Grant } from '../../../../src/entries/coordination.js';
 import { isQuorateError, seededRandom } from '../../../../src/entries/core.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
@@ -66,7 +66,7 @@ export class World {
         done++;
       } catch (error) {
         if (!isQuorateError(error)) throw error;
-        await pauseInBackground(context.clock, 100);
+        await sleepInBackground(context.clock, 100);
       }
     }
     this.#working.delete(context.name);
@@ -81,11 +81,11 @@ export class World {
       [() => process.jump(this.random() * 2 * TTL_MS), () => {}],
     ] as const;
     for (;;) {
-      await pauseInBackground(this.#clock, this.random() * 2000);
+      await sleepInBackground(this.#clock, this.random() * 2000);
       if (this.#clock.now() >= FAULTS_UNTIL_MS) return;
       const [begin, end] = faults[Math.floor(this.random() * (this.hasBadClocks ? 4 : 2))]!;
       begin();
-      await pauseInBackground(this.#clock, this.random() * 3 * TTL_MS);
+      await sleepInBackground(this.#clock, this.random() * 3 * TTL_MS);
       end();
     }
   }

@@ -323,6 +323,6 @@ it.each([
   [3, false, 0],
 ])('opening a store with %i replicas and `missesRaces: %s` logs %i warnings', async (replicas, missesRaces, count) => {
   const warn = vi.fn();
-  await open({ replicas, missesRaces, warn });
+  await open({ replicas, hasWriteRace: missesRaces, warn });
   expect(warn).toHaveBeenCalledTimes(count);
 });

@@ -8,7 +8,7 @@ import {
   type CoordinationStore,
   type LockOptions,
 } from '../../../../src/entries/coordination.js';
-import { pause } from '../../../../src/base/waiting/index.js';
+import { sleep } from '../../../../src/base/waiting/index.js';
 import { Owners } from '../owners.js';
 
 describe('a grant', () => {
@@ -72,7 +72,7 @@ describe.each<[string, (store: CoordinationStore, options: LockOptions) => Promi
 
   it('acquires a free lock even if the store is slow to respond', async () => {
     const owners = new Owners();
-    const slow = owners.openIntercepted((call) => pause(owners.clock, 10).then(call));
+    const slow = owners.openIntercepted((call) => sleep(owners.clock, 10).then(call));
     expect(await outcome(owners, slow)).toBe('taken');
   });
 

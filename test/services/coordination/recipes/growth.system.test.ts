@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/base/core/random.js';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { Election, NodeNumbers, Registry, Tasks } from '../../../../src/entries/coordination.js';
 import { StoreCluster } from '../embedded/store-cluster.js';
 import { Owners } from '../owners.js';
@@ -13,7 +13,7 @@ describe('processes that take node numbers', () => {
     ['within 100 ms over a slow network', 100, 20],
   ])('receive the lowest numbers, averaging under 12 requests, when they start %s', async (_, withinMs, delayMs) => {
     const [owners, random] = [new Owners(), seededRandom(1)];
-    const pause = (ms: number): Promise<void> => pauseInBackground(owners.clock, random() * ms);
+    const pause = (ms: number): Promise<void> => sleepInBackground(owners.clock, random() * ms);
     let requests = 0;
     const take = async (): Promise<number> => {
       await pause(withinMs);
@@ -111,7 +111,7 @@ it('an observer of an election reads each candidate about once', async () => {
 it('a burst of adds respects `maxTasks` when writes are slower than reads', async () => {
   const owners = new Owners();
   const engine = owners.client();
-  const store = owners.open({ put: (...args) => pauseInBackground(owners.clock, 10).then(() => engine.put(...args)) });
+  const store = owners.open({ put: (...args) => sleepInBackground(owners.clock, 10).then(() => engine.put(...args)) });
   const tasks = new Tasks(store, 'jobs', { maxTasks: 120 });
   const results = await owners.settled(Promise.allSettled(upTo(300).map((at) => tasks.add(`${at}`, at))));
   expect(results.filter(({ status }) => status === 'fulfilled')).toHaveLength(120);

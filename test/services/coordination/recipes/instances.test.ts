@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { pause } from '../../../../src/base/waiting/index.js';
+import { sleep } from '../../../../src/base/waiting/index.js';
 import type { WatchEvent } from '../../../../src/entries/coordination.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { encoder } from '../../../../src/base/core/utf8.js';
@@ -33,9 +33,9 @@ it('each missing server has its own grace period, which restarts if it goes miss
   async function* follow(signal: AbortSignal): AsyncGenerator<WatchEvent> {
     for (const addresses of [['a', 'b', 'c'], [], ['a'], []]) {
       yield { type: 'resync', revision: 1n, entries: addresses.map((address) => entry(address, 1n, { address })) };
-      await pause(clock, 10, signal);
+      await sleep(clock, 10, signal);
     }
-    await pause(clock, 1000, signal);
+    await sleep(clock, 1000, signal);
   }
   const lists = collect(endpointsOf(follow, { clock, graceMs: 100 }));
   for (const [ms, nodes] of [

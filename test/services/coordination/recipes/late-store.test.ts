@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import {
   Election,
   Mutex,
@@ -33,7 +33,7 @@ describe.each(Object.entries(CALLS))('%s', (_, call) => {
     const owners = new Owners();
     let requests = 0;
     const store = owners.openIntercepted(async (request) => {
-      if (requests++ >= answered && owners.clock.now() < 3 * ttlMs) await pauseInBackground(owners.clock, 3 * ttlMs);
+      if (requests++ >= answered && owners.clock.now() < 3 * ttlMs) await sleepInBackground(owners.clock, 3 * ttlMs);
       return request();
     });
     await expect(owners.settled(call(store))).resolves.toBeDefined();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { LeastOutstanding } from '../../../../src/entries/balancer.js';
 import { followEndpoints } from '../../../../src/entries/balancer/layers.js';
 import { memoryStore, Registry } from '../../../../src/entries/coordination.js';
@@ -223,7 +223,7 @@ describe('Registry.endpoints', () => {
 it('a registration writes an update that was made while the previous write was in flight', async () => {
   const owners = new Owners();
   const engine = owners.client();
-  const slow = owners.open({ put: (...args) => pauseInBackground(owners.clock, 10).then(() => engine.put(...args)) });
+  const slow = owners.open({ put: (...args) => sleepInBackground(owners.clock, 10).then(() => engine.put(...args)) });
   const registration = await owners.settled(new Registry(slow).register('api', { address: 'a:1' }));
   const first = registration.update({ weight: 2 });
   await owners.run(5, 1);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { Tasks, type CoordinationStore, type Task } from '../../../../src/entries/coordination.js';
 import { seededRandom } from '../../../../src/entries/core.js';
 import { FIRST_SEED } from '../../../support/budget.js';
@@ -9,7 +9,7 @@ const upTo = (length: number): number[] => Array.from({ length }, (_, n) => n);
 
 /** Starts a worker, and returns an array that collects task inputs in start order. */
 function recordStarts(store: CoordinationStore, concurrency = 1, started: unknown[] = []): unknown[] {
-  const handler = ({ input }: Task): Promise<void> => (started.push(input), pauseInBackground(store.clock, 5));
+  const handler = ({ input }: Task): Promise<void> => (started.push(input), sleepInBackground(store.clock, 5));
   void new Tasks(store, 'jobs').work(handler, { concurrency });
   return started;
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { Tasks, type CoordinationStore, type Task } from '../../../../src/entries/coordination.js';
 import { Owners } from '../owners.js';
 
@@ -53,8 +53,8 @@ describe('subtasks', () => {
     const owners = new Owners();
     const tasks = new Tasks(owners.open(), 'jobs');
     const handler = async (task: Task): Promise<unknown> => {
-      if (`${task.input as string}` === 'old') await pauseInBackground(owners.clock, 100);
-      if (task.id === 'all/1') await pauseInBackground(owners.clock, 200);
+      if (`${task.input as string}` === 'old') await sleepInBackground(owners.clock, 100);
+      if (task.id === 'all/1') await sleepInBackground(owners.clock, 200);
       return splitAndGather(task);
     };
     void tasks.work(handler, { concurrency: 4 });

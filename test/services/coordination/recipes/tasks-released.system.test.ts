@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import * as current from '../../../../src/entries/coordination.js';
 import { releaseForTests } from '../../../support/released-package.js';
 import { Owners } from '../owners.js';
@@ -23,7 +23,7 @@ describe('tasks shared with release 8ede0d96', () => {
     const open = (version: Version): current.Tasks =>
       new (version === 'current' ? current : released).Tasks(owners.open(), 'jobs', { retryMs: 20, keepMs: 20_000 });
     const handler = async (task: current.Task): Promise<unknown> => {
-      await pauseInBackground(owners.clock, 5);
+      await sleepInBackground(owners.clock, 5);
       if (task.input === 2 && task.attempt === 1) throw new Error('no paper');
       if (!Array.isArray(task.input)) return task.input;
       const parts = await task.gather();

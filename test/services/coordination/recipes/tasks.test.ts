@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { Fence, type Fenced, type Task } from '../../../../src/entries/coordination.js';
 import { reasonOf, seededRandom } from '../../../../src/entries/core.js';
 import { skewedClock, YEAR_MS } from '../../../support/skewed-clock.js';
@@ -150,7 +150,7 @@ describe('tasks', () => {
     await tasks.add('a', 1);
     const handler = async ({ attempt }: Task): Promise<unknown> => {
       if (attempt > 1) return forever();
-      await pauseInBackground(owners.clock, 200 - owners.clock.now());
+      await sleepInBackground(owners.clock, 200 - owners.clock.now());
       return end();
     };
     work(owners.open(), handler, { retryMs: 800, keepMs: 800, random: () => 0.5 });

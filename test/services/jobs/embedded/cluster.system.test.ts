@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { pause } from '../../../../src/base/waiting/index.js';
+import { sleep } from '../../../../src/base/waiting/index.js';
 import { Jobs } from '../../../../src/entries/jobs.js';
 import { openTestCluster, openTestState } from '../../../../src/entries/state/testing.js';
 import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.js';
@@ -26,7 +26,7 @@ it.each(seedsFor(1, 10))(
     for (const queue of queues) {
       const handler = ({ input }: { input: number }) => (
         starts[input % 3]!.push(input),
-        pause(clock, 700).then(() => input)
+        sleep(clock, 700).then(() => input)
       );
       queue.work(handler, { concurrency: 2, ttlMs: 2000 });
     }

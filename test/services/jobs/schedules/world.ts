@@ -1,5 +1,5 @@
 import { vi } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { seededRandom, type Clock, type QuorateError } from '../../../../src/entries/core.js';
 import { Jobs, type JobEngine, type QueueOptions } from '../../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
@@ -22,7 +22,7 @@ export function world(engineOf = (clock: Clock): JobEngine => new ModelEngine(cl
   const [errors, warnings, slots] = [[] as QuorateError[], [] as string[], [] as number[]];
   const change = engine.changeSchedule.bind(engine);
   const changes = vi.spyOn(engine, 'changeSchedule').mockImplementation(async (queue, given) => {
-    if (writeMs > 0) await pauseInBackground(clock, writeMs);
+    if (writeMs > 0) await sleepInBackground(clock, writeMs);
     const isStored = await change(queue, given);
     if (isStored) slots.push(...given.jobs.map(({ meta }) => JSON.parse(meta).slot - START));
     return isStored;

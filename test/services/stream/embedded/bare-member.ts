@@ -40,7 +40,7 @@ export async function bareMember(definition: Partial<StreamDefinition> = {}) {
     service.answer(request, signal),
   );
   const store = memoryStore({ clock });
-  const access = { store, ask, news: () => new AbortController().signal, close: () => store.close() };
+  const access = { store, ask, retrySignal: () => new AbortController().signal, close: () => store.close() };
   const engine = new EmbeddedEngine(access, { clock, random: sources.random, callTimeoutMs: 100 });
   onTestFinished(() => engine.close());
   const info = await engine.open({ ...LAYOUT, ...definition });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pause } from '../../../../src/base/waiting/index.js';
+import { sleep } from '../../../../src/base/waiting/index.js';
 import type { StreamInfo } from '../../../../src/entries/stream.js';
 import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.js';
 import { append, definition, readAll, record, World } from './world.js';
@@ -87,7 +87,7 @@ describe('a three-member stream cluster', () => {
     await world.crash('c');
     await world.volume('c').files.remove((await world.volume('c').segments())[0]!);
     await world.run(engine.trim(stream, 0, 15));
-    await world.run(pause(world.clock, RECLAIM_MS + 500));
+    await world.run(sleep(world.clock, RECLAIM_MS + 500));
     await world.start('c');
     expect(await read(await world.lead('c'))).toEqual(ids(15, 20));
   });

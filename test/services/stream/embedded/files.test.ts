@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { deferred, pause } from '../../../../src/base/waiting/index.js';
+import { deferred, sleep } from '../../../../src/base/waiting/index.js';
 import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.js';
 import { budget } from '../../../support/budget.js';
 import { append, record } from './world.js';
@@ -57,10 +57,10 @@ describe('segment files on a single member', () => {
     await world.start('a');
     expect(await read()).toEqual(ids(17, 20));
     expect(await world.volume('a').segments()).toEqual(all);
-    await world.run(pause(world.clock, RECLAIM_MS + 500));
+    await world.run(sleep(world.clock, RECLAIM_MS + 500));
     expect(await world.volume('a').segments()).toHaveLength(2);
     await world.run(engine.delete(stream));
-    await world.run(pause(world.clock, RECLAIM_MS + 500));
+    await world.run(sleep(world.clock, RECLAIM_MS + 500));
     expect(await world.volume('a').segments()).toEqual([]);
   });
 
@@ -74,7 +74,7 @@ describe('segment files on a single member', () => {
     await world.run(engine.trim(stream, 0, 17));
     held.resolve();
     await world.run(snapshot);
-    await world.run(pause(world.clock, 100));
+    await world.run(sleep(world.clock, 100));
     await world.crash('a');
     await world.start('a');
     expect(await read()).toEqual(ids(17, 20));
@@ -120,7 +120,7 @@ describe('segment files on a single member', () => {
     world.volume('a').before = () => Promise.reject(Object.assign(new Error('no space left'), { code: 'ENOSPC' }));
     await expect(world.snapshot('a')).rejects.toMatchObject({ code: 'journal-full' });
     const waiting = append(engine, stream, [record('r5')]);
-    await world.run(pause(world.clock, 100));
+    await world.run(sleep(world.clock, 100));
     expect(world.running.get('a')!.member.status().failed?.message).toMatch(/make room on the disk/);
     await world.crash('a');
     await world.start('a');
@@ -185,7 +185,7 @@ describe('a stream cluster with several members', () => {
     await world.snapshot('a');
     const { member } = world.running.get('a')!;
     await world.start('new', { members: undefined as never });
-    await world.run(pause(world.clock, 100));
+    await world.run(sleep(world.clock, 100));
     const held = deferred();
     world.volume('new').before = (call) => call === 'write' && held.promise;
     const joining = member.node.changeMembers({ type: 'add', member: { id: 'new', address: null } });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { nextRandom, seedRandom } from '../../../../src/base/core/random.js';
-import { pause } from '../../../../src/base/waiting/index.js';
+import { sleep } from '../../../../src/base/waiting/index.js';
 import type { StreamEngine, StreamInfo } from '../../../../src/entries/stream.js';
 import { budget, FIRST_SEED } from '../../../support/budget.js';
 import { append, definition, readAll, record, World } from './world.js';
@@ -23,7 +23,7 @@ async function retry<Result>(world: World, call: () => Promise<Result>): Promise
     } catch (error) {
       expect(error).toMatchObject({ outcome: expect.any(String) as string });
       expect(error).not.toMatchObject({ code: 'journal-corrupt' });
-      await pause(world.clock, 100);
+      await sleep(world.clock, 100);
     }
   }
 }
@@ -37,7 +37,7 @@ async function write(world: World, engine: StreamEngine, stream: StreamInfo, his
     if (n % 20 === 19 && stream.versioned) await retry(world, () => engine.erase(stream, 0, key));
     if (n % 20 === 19 && stream.versioned) history.erased.add(key);
     if (n % 30 === 29 && !stream.versioned) await retry(world, () => engine.trim(stream, 0, (history.start += 20)));
-    await pause(world.clock, 150);
+    await sleep(world.clock, 150);
   }
 }
 
@@ -72,7 +72,7 @@ it.each(SEEDS)(
     const streams = await world.run(
       Promise.all([false, true].map((versioned) => engine.open(definition(`${versioned}`, { versioned })))),
     );
-    for (const id of world.ids) world.volume(id).delay = () => pause(world.clock, random() * 10);
+    for (const id of world.ids) world.volume(id).delay = () => sleep(world.clock, random() * 10);
     const histories = streams.map(() => new History());
     const writers = Promise.all(streams.map((stream, at) => write(world, engine, stream, histories[at]!)));
     for (let fault = 0; fault < budget(4, 14); fault++) await injectFault(world, random);

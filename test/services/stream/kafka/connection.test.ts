@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { deferred, pause } from '../../../../src/base/waiting/index.js';
+import { deferred, sleep } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { connectClient, Connection } from '../../../../src/services/stream/kafka/connection.js';
 import { fromKafka } from '../../../../src/services/stream/kafka/errors.js';
@@ -32,7 +32,7 @@ it('a Kafka connection keeps the new client when a call on the previous client f
 
 it('`close` waits for in-flight calls before disconnecting, and rejects new calls', async () => {
   const { clock, client, connection } = open();
-  for (const ms of [10, 30, 20]) void connection.use(() => pause(clock, ms));
+  for (const ms of [10, 30, 20]) void connection.use(() => sleep(clock, ms));
   const closed = connection.close().then(() => client.disconnect.mock.calls.length);
   await clock.run(29);
   expect(client.disconnect).not.toHaveBeenCalled();

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { deferred, pause } from '../../../../src/base/waiting/index.js';
+import { deferred, sleep } from '../../../../src/base/waiting/index.js';
 import type { Assignment } from '../../../../src/entries/stream.js';
 import { kafkaStreams } from '../../../../src/entries/stream/kafka.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
@@ -30,7 +30,7 @@ class World {
   }
 
   wait(ms = 1000): Promise<void> {
-    return pause(this.clock, ms);
+    return sleep(this.clock, ms);
   }
 
   append(...all: readonly unknown[]) {

@@ -1,4 +1,4 @@
-import { pause } from '../../../../src/base/waiting/index.js';
+import { sleep } from '../../../../src/base/waiting/index.js';
 import type { Broker, Cluster } from '../../../../src/services/stream/kafka/cluster.js';
 import type { FakeKafka } from './fake-kafka.js';
 
@@ -40,7 +40,7 @@ export class FakeCluster implements Cluster {
       },
       fetch: async (request) => {
         this.fetches.push(request);
-        await pause(this.kafka.clock, 1);
+        await sleep(this.kafka.clock, 1);
         const responses = request.topics.map(({ topic, partitions }) => ({
           topicName: topic,
           partitions: partitions.map(({ partition, fetchOffset }) => {

@@ -1,6 +1,6 @@
 import Sqlite from 'libsql';
 import { afterAll, beforeAll, describe, it, vi, type ExpectStatic } from 'vitest';
-import { pause } from '../../../../src/base/waiting/index.js';
+import { sleep } from '../../../../src/base/waiting/index.js';
 import { systemClock } from '../../../../src/entries/core.js';
 import { sqliteDatabase } from '../../../../src/entries/sql.js';
 import type {
@@ -126,7 +126,7 @@ if (isInstalled('kafka'))
     test('stays in the group while a handler runs longer than the session timeout', async (world) => {
       const { mock, orders, errors, expect } = world;
       const signals: AbortSignal[] = [];
-      const handle = (_: unknown, { signal }: Delivery) => (signals.push(signal), pause(systemClock, 1.5 * ttlMs));
+      const handle = (_: unknown, { signal }: Delivery) => (signals.push(signal), sleep(systemClock, 1.5 * ttlMs));
       await orders.append(recordsOf(0));
       await orders.consume('g', handle, { ttlMs }).group.untilCaughtUp();
       expect([signals.map(({ aborted }) => aborted), errors]).toEqual([[false], []]);

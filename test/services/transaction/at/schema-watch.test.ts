@@ -17,7 +17,7 @@ function start(isStrict = false, lost: TableName[] | null = []) {
   const installer = {
     review: vi.fn(async (_: unknown, name: TableName) => ({
       outdated: outdated.has(name.table) ? [name] : [],
-      doubts: [],
+      warnings: [],
     })),
     update: vi.fn(async ({ table }: TableName) => outdated.delete(table)),
     refuseOrWarn: vi.fn(),
@@ -45,7 +45,7 @@ function start(isStrict = false, lost: TableName[] | null = []) {
   return { cascading, undo, clock, seen, outdated, installer, watch, run };
 }
 
-it.each([{ version: '2' }, { isWritten: false }, { doubt: 'off' }])(
+it.each([{ version: '2' }, { isWritten: false }, { undoWarning: 'off' }])(
   "when one table's metadata changes to %j, only that table is checked again",
   async (change) => {
     const { seen, installer, run } = start();

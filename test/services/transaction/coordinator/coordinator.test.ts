@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { FinalError, saga, type Step } from '../../../../src/entries/transaction.js';
 import { DeferredCreation } from '../../../../src/services/transaction/coordinator/deferred-creation.js';
@@ -205,7 +205,7 @@ it.each([
 it('`result` rejects with the cause when `recall` cannot determine whether a step ran', async () => {
   let isMissing = true;
   const branch = {
-    run: () => pauseInBackground(scene.clock, 60_000),
+    run: () => sleepInBackground(scene.clock, 60_000),
     recall: () =>
       isMissing ? Promise.reject(new QuorateError('missing-table', 'the table is missing')) : Promise.resolve(null),
   };
@@ -220,8 +220,8 @@ it('`result` rejects with the cause when `recall` cannot determine whether a ste
 });
 
 it('a coordinator keeps renewing its claims while polling a slow store for many awaited transactions', async () => {
-  const kind = saga('slow', (step: Step) => step('wait', () => pauseInBackground(scene.clock, 60_000)));
-  const get = (id: string) => pauseInBackground(scene.clock, 200).then(() => scene.store.get(id));
+  const kind = saga('slow', (step: Step) => step('wait', () => sleepInBackground(scene.clock, 60_000)));
+  const get = (id: string) => sleepInBackground(scene.clock, 200).then(() => scene.store.get(id));
   const asking = scene.open([kind], { store: { ...dyingStore(scene.store, Infinity), get } });
   const other = scene.open([kind]);
   const ids = Array.from({ length: 100 }, (_, at) => `t${at}`);
@@ -232,10 +232,10 @@ it('a coordinator keeps renewing its claims while polling a slow store for many 
 });
 
 it('a new transaction starts without a poll if a slot becomes free while the transaction is stored', async () => {
-  const kind = saga('short', (step: Step) => step('wait', () => pauseInBackground(scene.clock, 10)));
+  const kind = saga('short', (step: Step) => step('wait', () => sleepInBackground(scene.clock, 10)));
   const store = dyingStore(scene.store, Infinity);
   const create: typeof store.create = async (transaction) => {
-    if (transaction.id === 'second') await pauseInBackground(scene.clock, 100);
+    if (transaction.id === 'second') await sleepInBackground(scene.clock, 100);
     return store.create(transaction);
   };
   const coordinator = scene.open([kind], {

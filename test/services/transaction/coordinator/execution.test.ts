@@ -1,5 +1,5 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { RequestError } from '../../../../src/entries/host.js';
 import { FinalError, saga, type Step, type TransactionStore } from '../../../../src/entries/transaction.js';
@@ -96,7 +96,7 @@ it("a coordinator honours a call's abort signal while the store is unresponsive"
 });
 
 it('a coordinator frees the waiting slot of an aborted call, and keeps running its transaction', async () => {
-  const kind = saga('test', (step: Step) => step('wait', () => pauseInBackground(scene.clock, 500).then(() => 5)));
+  const kind = saga('test', (step: Step) => step('wait', () => sleepInBackground(scene.clock, 500).then(() => 5)));
   await using coordinator = scene.open([kind], { maxWaiting: 1 });
   const controller = new AbortController();
   scene.clock.after(100, () => controller.abort(new Error('given up')));
@@ -105,7 +105,7 @@ it('a coordinator frees the waiting slot of an aborted call, and keeps running i
 });
 
 it('`close` rejects calls that are waiting for the store', async () => {
-  const slowly = () => pauseInBackground(scene.clock, 100);
+  const slowly = () => sleepInBackground(scene.clock, 100);
   const store = storeWith({
     create: (transaction) => slowly().then(() => scene.store.create(transaction)),
     get: (id) => slowly().then(() => scene.store.get(id)),
@@ -173,13 +173,13 @@ it('after close, the next coordinator runs the remaining undos and repeats none'
   const kind = saga('test', async (step: Step) => {
     for (const name of ['a', 'b'])
       await step(name, () => 1, {
-        undo: () => pauseInBackground(scene.clock, 500).then(scene.logAction(`undo ${name}`)),
+        undo: () => sleepInBackground(scene.clock, 500).then(scene.logAction(`undo ${name}`)),
       });
     throw new Error('no');
   });
   const first = scene.open([kind]);
   await first.start(kind, 't1');
-  await scene.settle(pauseInBackground(scene.clock, 300));
+  await scene.settle(sleepInBackground(scene.clock, 300));
   await scene.settle(first.close());
   expect([scene.log, await scene.store.get('t1')]).toMatchObject([['undo b'], { state: 'aborting' }]);
   await using next = scene.open([kind]);

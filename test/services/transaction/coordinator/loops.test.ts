@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { resetWarnings } from '../../../../src/base/core/report.js';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { seededRandom, TimeoutError } from '../../../../src/entries/core.js';
 import { saga, type Coordinator, type StepContext, type VersionedStep } from '../../../../src/entries/transaction.js';
 import { seedsFor } from '../../../support/budget.js';
@@ -26,7 +26,7 @@ async function start(run: Run, options: Parameters<typeof saga>[2] = {}, store =
 }
 
 const advance = (ms: number) => scene.clock.run(ms).then(async () => (await scene.store.get('t'))!);
-const delay = (ms: number) => () => pauseInBackground(scene.clock, ms);
+const delay = (ms: number) => () => sleepInBackground(scene.clock, ms);
 const failTemporarily = () => Promise.reject(new Error('away'));
 const logStep = (step: VersionedStep<number>, value: unknown) => step('note', scene.logAction(String(value)));
 

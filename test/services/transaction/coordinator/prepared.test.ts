@@ -1,4 +1,4 @@
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import {
   FinalError,
   saga,
@@ -23,7 +23,7 @@ const plainBranch = (): Branch<unknown> => ({
   run: ({ branch }) => scene.logAction(`run ${branch}`)(),
   confirm: ({ branch }) => (
     scene.logAction(`confirm ${branch} at ${scene.clock.now()}`)(),
-    pauseInBackground(scene.clock, 10)
+    sleepInBackground(scene.clock, 10)
   ),
   cancel: ({ branch }) => scene.logAction(`cancel ${branch}`)(),
 });
@@ -37,7 +37,7 @@ function preparedBranch(): Branch<unknown> {
 /** Wraps the store so that each update is applied and logged 10 ms after the call. */
 function slowStore(): TransactionStore {
   const update: TransactionStore['update'] = async (id, token, change) => {
-    await pauseInBackground(scene.clock, 10);
+    await sleepInBackground(scene.clock, 10);
     const { state = [], steps = [] } = change;
     scene.log.push(['store', state, steps.map(({ name }) => name)].flat().join(' '));
     return scene.store.update(id, token, change);
@@ -73,7 +73,7 @@ it("a saga stores a prepared branch's result before starting the next step", asy
 });
 
 it("a saga stores a prepared branch's result immediately while another step is in flight", async () => {
-  const slow = () => pauseInBackground(scene.clock, 1000).then(scene.logAction('slow ends'));
+  const slow = () => sleepInBackground(scene.clock, 1000).then(scene.logAction('slow ends'));
   await run((step) => Promise.all([step('fast', preparedBranch()), step('slow', slow)]), slowStore());
   expect(scene.log.slice(1, 4)).toEqual(['run fast', 'store open fast', 'slow ends']);
 });

@@ -1,4 +1,4 @@
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { TimeoutError, type Clock } from '../../../../src/entries/core.js';
 import { FinalError, saga, type BranchContext, type Saga, type SagaStep } from '../../../../src/entries/transaction.js';
 import { preparedBranches } from '../../../../src/services/transaction/branch.js';
@@ -154,7 +154,7 @@ export class Services {
     const live =
       <Result>(work: (branch: string) => Result) =>
       async ({ branch }: BranchContext): Promise<Result> => {
-        if (ms > 0) await pauseInBackground(this.#clock, ms);
+        if (ms > 0) await sleepInBackground(this.#clock, ms);
         return isAlive() ? work(branch) : new Promise<never>(() => {});
       };
     const run = live((branch) => {

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { FinalError, saga, type AnySaga, type SagaOptions, type Step } from '../../../../src/entries/transaction.js';
 import { decisionOf } from '../../../../src/services/transaction/decision.js';
 import { catchWarnings } from '../../../support/warnings.js';
@@ -35,7 +35,7 @@ it.each([
 ])('if the last step has no undo and takes %i ms, a saga with a 1 s timeout ends with %s', async (ms, end) => {
   const run = async (step: Step) => {
     await step('debit', () => null, { undo() {} });
-    return step('credit', () => pauseInBackground(scene.clock, ms).then(() => 'done'));
+    return step('credit', () => sleepInBackground(scene.clock, ms).then(() => 'done'));
   };
   expect(await outcomeOf(run, { timeoutMs: 1000 })).toBe(end);
 });
@@ -72,12 +72,12 @@ it('a stalled coordinator reports its expired lease, then reclaims and finishes 
   const store = dyingStore(scene.store, Infinity);
   let stallMs = 0;
   const claim: typeof store.claim = async (options) => {
-    if (stallMs > 0) await pauseInBackground(scene.clock, stallMs);
+    if (stallMs > 0) await sleepInBackground(scene.clock, stallMs);
     stallMs = 0;
     return store.claim(options);
   };
   const renew: typeof store.renew = async (...given) => (stallMs > 0 ? undefined : store.renew(...given));
-  const render = vi.fn(() => pauseInBackground(scene.clock, 7000));
+  const render = vi.fn(() => sleepInBackground(scene.clock, 7000));
   const kind = saga('test', (step: Step) => step('render', render));
   const call = scene.open([kind], { store: { ...store, claim, renew }, leaseMs: 2000 }).run(kind, 't1');
   stallMs = 3500;

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { ClosedError, QuorateError } from '../../../../src/entries/core.js';
 import { BranchFence, FinalError, inDatabase, saga, type Step } from '../../../../src/entries/transaction.js';
 import { firstCalls, jointWorks } from '../../../../src/services/transaction/branch.js';
@@ -38,7 +38,7 @@ const aborted = { state: 'aborted' };
 const stuck = (words: string) => ({ type: 'waits', problem: expect.stringContaining(words) });
 const commitUnknown = new QuorateError('commit-unknown', 'cut', { outcome: 'unknown' });
 const refuse = () => Promise.reject(new FinalError('no'));
-const after = (ms: number) => () => pauseInBackground(scene.clock, ms);
+const after = (ms: number) => () => sleepInBackground(scene.clock, ms);
 
 let scene: Scene;
 beforeEach(() => {

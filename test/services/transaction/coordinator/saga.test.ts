@@ -1,5 +1,5 @@
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { RequestError } from '../../../../src/entries/host.js';
 import { FinalError, saga, type Step } from '../../../../src/entries/transaction.js';
@@ -288,7 +288,7 @@ it('a step that fails before it is awaited causes no unhandled rejection', async
   onTestFinished(() => void process.off('unhandledRejection', unhandled));
   const kind = saga('parallel', async (step: Step) => {
     const quick = step('quick', fail(new FinalError('sold out')));
-    await step('slow', () => pauseInBackground(scene.clock, 500));
+    await step('slow', () => sleepInBackground(scene.clock, 500));
     await quick;
   });
   const coordinator = scene.open([kind]);

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { QuorateError, TimeoutError } from '../../../../src/entries/core.js';
 import {
   FinalError,
@@ -52,7 +52,7 @@ function storeWith(matches: (change: TransactionChange) => boolean, hook: () => 
 
 const releasesClaim = ({ dueInMs }: TransactionChange) => dueInMs !== undefined;
 const otherCoordinator = () => scene.open([], SLOW);
-const delay = (ms: number) => () => pauseInBackground(scene.clock, ms);
+const delay = (ms: number) => () => sleepInBackground(scene.clock, ms);
 const failsWith = (error: Error) => () => {
   scene.log.push('attempt');
   throw error;

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { pause } from '../../../../src/base/waiting/index.js';
+import { sleep } from '../../../../src/base/waiting/index.js';
 import {
   FinalError,
   HeldBranches,
@@ -68,7 +68,7 @@ it('a held branch that has voted stays open despite maxHoldMs and failed store r
   await run(async (step) => {
     await step('debit', book('debit'));
     vi.spyOn(store, 'get').mockRejectedValueOnce(connectionReset());
-    await step('pay', () => pause(server.clock, 100_000), { pivot: true });
+    await step('pay', () => sleep(server.clock, 100_000), { pivot: true });
   });
   expect(server.markers).toEqual(['debit']);
 });
@@ -89,7 +89,7 @@ it.each([false, true])(
     };
     const body = async (step: SagaStep) => {
       await step('debit', book('debit'));
-      if (pivot) await step('pay', ({ signal }) => pause(server.clock, 1000, signal), { pivot });
+      if (pivot) await step('pay', ({ signal }) => sleep(server.clock, 1000, signal), { pivot });
     };
     await run(body, 1, 100);
     await server.settle(close());

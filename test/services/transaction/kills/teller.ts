@@ -5,7 +5,7 @@
 import Sqlite from 'libsql';
 import { createPool } from 'mysql2/promise';
 import postgres from 'postgres';
-import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { isQuorateError, systemClock } from '../../../../src/entries/core.js';
 import {
   AtBranches,
@@ -91,7 +91,7 @@ async function runTransfer(order: Transfer): Promise<boolean> {
       return true;
     } catch (error) {
       if (isQuorateError(error, 'transaction-aborted')) return false;
-      await pauseInBackground(systemClock, 50); // the database is unavailable
+      await sleepInBackground(systemClock, 50); // the database is unavailable
     }
   }
 }

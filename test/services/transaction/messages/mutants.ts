@@ -94,7 +94,7 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'a notification whose last attempt failed is abandoned silently',
     suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: `${folder}/notifications.ts`,
-    find: 'if (isDead) tell(() => onAlarm(failed));',
+    find: 'if (isDead) callListeners(() => onAlarm(failed));',
     replace: 'void failed;',
   },
   {

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { pause } from '../../../../src/base/waiting/index.js';
+import { sleep } from '../../../../src/base/waiting/index.js';
 import { openTestState } from '../../../../src/entries/state/testing.js';
 import { booking, DAY_MS } from './programs.js';
 
@@ -32,7 +32,7 @@ describe('virtual time in openTestState', () => {
   it('`run` advances the clock until the promise settles', async () => {
     await using seats = await openTestState(booking);
     const start = seats.clock.wall();
-    await seats.run(pause(seats.clock, 30 * DAY_MS));
+    await seats.run(sleep(seats.clock, 30 * DAY_MS));
     expect(seats.clock.wall() - start).toBe(30 * DAY_MS);
   });
 

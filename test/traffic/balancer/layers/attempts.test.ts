@@ -66,7 +66,7 @@ describe('hedged attempts', () => {
       delayMs: 10,
       maxAttempts: 3,
       mayRetry: () => true,
-      mayRepeatThere: () => mayReturn,
+      mayRetrySameServer: () => mayReturn,
     });
     await expect(hedge.run()).rejects.toBe(failure);
     expect(send.mock.calls.map(([node]) => node).join('')).toBe(expected);

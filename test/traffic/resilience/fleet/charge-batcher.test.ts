@@ -95,7 +95,7 @@ describe('ChargeBatcher', () => {
     answers[0]!.reject(new Error('away'));
     answers[1]!.resolve([0]);
     await asked;
-    expect(requests.isAway).toBe(true);
+    expect(requests.isStoreUnavailable).toBe(true);
   });
 
   it('does not treat the store as down when an old request fails after a newer request succeeded', async () => {
@@ -107,7 +107,7 @@ describe('ChargeBatcher', () => {
     answers[1]!.resolve([0]);
     answers[0]!.reject(new Error('late'));
     await clock.run(0);
-    expect(requests.isAway).toBe(false);
+    expect(requests.isStoreUnavailable).toBe(false);
   });
 });
 
@@ -116,7 +116,7 @@ it("ChargeBatcher still treats the store as down when a probe's reply arrives af
   for (const key of 'ab') await Promise.all([ask(key), clock.run(400)]);
   answers[1]!.resolve([0]);
   await clock.run(0);
-  expect(requests.isAway).toBe(true);
+  expect(requests.isStoreUnavailable).toBe(true);
 });
 
 it('with a connection pool, ChargeBatcher rejects with `overloaded` beyond 10,000 queued calls', async () => {

@@ -94,7 +94,7 @@ export class MemoryCalls {
     const handlers = rpc.implement(service, {
       get: (bytes) => (this.handled++, text(bytes)),
       async list(bytes, context) {
-        await (context as ServedCall).roomFor(bytes);
+        await (context as ServedCall).reserveMemory(bytes);
         return text(bytes);
       },
       watch: (bytes) => [bytes, bytes, bytes].map(text),

@@ -16,7 +16,7 @@ import { configurationIndex, currentConfiguration, type LeaderLogState } from '.
 /** The checks that detect from messages that a member's journal has lost entries. */
 export function divergenceChecksOf(state: LeaderLogState): DivergenceChecks<LeaderLogMessage> {
   return {
-    reign: () => (state.role === 'leader' ? state.currentTerm : 0),
+    leaderTerm: () => (state.role === 'leader' ? state.currentTerm : 0),
     committed: () => highestKnownCommit(state),
     confirms: (message) => {
       if (message.type !== 'appendEntriesReply' || !message.success || message.term !== state.currentTerm) return 0;

@@ -41,7 +41,7 @@ export class DroppedMessages {
   #flush(): void {
     for (const [peer, type] of this.#reports) {
       // Report the peer's current message size limit to the machine, since the message may have been too large.
-      this.#limits().tell(peer);
+      this.#limits().submitLimits(peer);
       this.#submit({ type, peer });
     }
     this.#reports.clear();

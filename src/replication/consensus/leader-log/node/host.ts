@@ -43,12 +43,12 @@ export type HostOptions<Result> = LogHostOptions<
 /**
  * Derives the host's options from the node's options and state. Most are callbacks through which the
  * protocol-independent host inspects messages: for example, `roundsOf` matches heartbeats with their replies, and
- * `evidence` holds the checks for diverged logs. The node itself supplies the options that the return type omits.
+ * `divergenceChecks` holds the checks for diverged logs. The node itself supplies the options that the return type omits.
  */
 export function hostOptionsOf<Result>(
   options: ResolvedNodeOptions<Result>,
   state: LeaderLogState,
-): Omit<HostOptions<Result>, 'machine' | 'parse' | 'standing' | 'events' | 'deliver'> {
+): Omit<HostOptions<Result>, 'machine' | 'parse' | 'diagnostics' | 'events' | 'deliver'> {
   const { tuning, clock, protocol } = options;
   return {
     ...options,
@@ -63,8 +63,8 @@ export function hostOptionsOf<Result>(
       answered: (message) => (message.type === 'appendEntriesReply' ? roundNumber(message.term, message.round) : 0),
     },
     commitRoleOf: (message) => (message.type === 'appendEntries' ? commitRoleOf(message) : null),
-    takeCommitNote: () => takeCommitMarker(state),
-    evidence: divergenceChecksOf(state),
+    takeCommitMarker: () => takeCommitMarker(state),
+    divergenceChecks: divergenceChecksOf(state),
     received: (from, message) => sendSample(options, state, from, message),
     senders: {
       isLeader: (message) => message.type === 'appendEntries' && state.admitted && message.term >= state.currentTerm,

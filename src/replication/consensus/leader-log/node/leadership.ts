@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../base/core/clock.js';
 import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import { checkSignal, withAnySignal } from '../../../../base/waiting/index.js';
-import { isRoutine } from '../../../../io/driver/node-events.js';
+import { isExpectedError } from '../../../../io/driver/node-events.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
 import { openCall, type OpenCall } from '../../../../io/requests/open-calls.js';
 import type { LeaderLogCommand } from '../commands.js';
@@ -101,7 +101,7 @@ export class LeadershipManager<Result> {
       await withAnySignal([signal, tenure.controller.signal], (either) => this.#host.settle(either));
     } catch (error) {
       this.#end(tenure, error);
-      if (signal?.aborted === true || !isRoutine(error)) throw error;
+      if (signal?.aborted === true || !isExpectedError(error)) throw error;
       await this.#host.backOff();
     }
     this.roleChanged();

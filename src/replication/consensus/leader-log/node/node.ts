@@ -1,9 +1,9 @@
 import { copyBytes } from '../../../../base/core/bytes.js';
 import { ClosedError } from '../../../../base/core/errors.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
-import { checkSignal, watchLimit, holdProcessUntil } from '../../../../base/waiting/index.js';
+import { checkSignal, watchTimeout, holdProcessUntil } from '../../../../base/waiting/index.js';
 import { Emitter, type NodeEmitter } from '../../../../io/driver/emitter.js';
-import { tell } from '../../../../io/driver/node-events.js';
+import { callListeners } from '../../../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../../../io/requests/call-options.js';
 import { existedAtJoin, type Position } from '../../joining.js';
 import { silentSuccessorError } from '../../../log/log-errors.js';
@@ -55,10 +55,10 @@ export interface NodeProtocol {
   readonly machine: Pick<LeaderLogMachine<unknown, unknown, unknown, LeaderLogState>, 'state' | 'take' | 'wakeAt'>;
   readonly parse: (value: unknown) => unknown;
   /** Overrides the data that explains why the node makes no progress. For protocols without majority quorums. */
-  readonly standing?: () => Partial<ProtocolDiagnostics>;
+  readonly diagnostics?: () => Partial<ProtocolDiagnostics>;
   readonly canReach?: ProtocolMembers['canReach'];
   /** Overrides the divergence checks, for a protocol that can detect more cases of diverged logs. */
-  readonly evidence?: HostOptions<unknown>['evidence'];
+  readonly divergenceChecks?: HostOptions<unknown>['divergenceChecks'];
   readonly ignores?: HostOptions<unknown>['ignores'];
   /** Called when the node has closed or failed, possibly before its constructor has returned. */
   readonly ended?: () => void;
@@ -78,7 +78,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   readonly #forwarding: Forwarding | null;
   readonly #announcer: IdentityAnnouncer;
   readonly #leaderships: LeadershipManager<Result>;
-  readonly #diagnostics: ProtocolMembers['standing'];
+  readonly #diagnostics: ProtocolMembers['diagnostics'];
   /** The callers that were refused as `overloaded`, by this server or by the leader that it forwards to. */
   readonly #blocked: BlockedCallers;
   /** Whether this server is in the last applied configuration, which may be the snapshot's configuration. */
@@ -96,7 +96,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     this.#state = state;
     this.#diagnostics = (silentMs) => ({
       ...diagnosticsOf(options.tuning.id, state, options.clock.now() - silentMs),
-      ...protocol.standing?.(),
+      ...protocol.diagnostics?.(),
     });
     this.#leaderships = this.#openLeaderships();
     this.#isMember = memberIdsIn(configurationAt(state, state.lastApplied)).includes(options.tuning.id);
@@ -106,7 +106,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     this.#blocked = new BlockedCallers({
       clock: options.clock,
       isFull: () => state.refusedBytes > 0 || this.#forwarding?.isOverloaded(state.leader) === true,
-      drained: () => tell(() => this.#events.emit('drained')),
+      drained: () => callListeners(() => this.#events.emit('drained')),
     });
     this.#transfers = new SnapshotTransfers(options, {
       state,
@@ -130,7 +130,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     void runFailback(this, this.#host, options);
   }
 
-  #openHost({ machine, parse, canReach, evidence, ignores, ended }: NodeProtocol): Host<Result> {
+  #openHost({ machine, parse, canReach, divergenceChecks: evidence, ignores, ended }: NodeProtocol): Host<Result> {
     const drops = new DroppedMessages(
       () => this.#host.messageLimits,
       (command) => this.#host.driver.command(command),
@@ -139,9 +139,9 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       ...hostOptionsOf(this.#options, this.#state),
       ...({ machine, parse } as Pick<HostOptions<Result>, 'machine' | 'parse'>),
       ...(canReach && { canReach }),
-      ...(evidence && { evidence }),
+      ...(evidence && { divergenceChecks: evidence }),
       ignores,
-      standing: this.#diagnostics,
+      diagnostics: this.#diagnostics,
       events: this.#events,
       prepare: (command) => this.#leaderships.prepare(command),
       deliver: (output) => this.#deliver(output),
@@ -310,7 +310,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     if (to !== null && isOtherVoter && role === 'leader' && transfer === null) {
       // Probe the successor before starting the transfer. A transfer blocks proposals, but the probe does not. It also
       // avoids sending TimeoutNow to a paused process, which would start a disruptive election when it resumes.
-      const call = this.#host.rollCall((alive) => alive.includes(to), checkSignal(options?.signal));
+      const call = this.#host.probeLiveness((alive) => alive.includes(to), checkSignal(options?.signal));
       const alive = await holdProcessUntil(clock, call);
       if (!alive.includes(to) && this.#state.role === 'leader') throw silentSuccessorError(to);
     }
@@ -368,7 +368,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     const { clock, tuning } = this.#options;
     const deadline = new AbortController();
     const giveUp = (): void => deadline.abort();
-    const cancel = watchLimit({ clock, timeoutMs: 2 * tuning.electionTimeoutMs }, giveUp, giveUp);
+    const cancel = watchTimeout({ clock, timeoutMs: 2 * tuning.electionTimeoutMs }, giveUp, giveUp);
     try {
       await Promise.resolve(); // lets the proposals of this tick reach the machine first
       const parts = { node: this, host: this.#host, state: this.#state, tuning };
@@ -408,7 +408,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
         return this.#host.log.proposals.accepted(output.id, output.index, output.term);
       case 'configuration':
         this.#host.addresses.add(membersIn(output.configuration));
-        this.#host.witness.keep(memberIdsIn(output.configuration));
+        this.#host.divergenceDetector.keep(memberIdsIn(output.configuration));
         return this.#pruneAddresses(this.#state.configurations); // Log truncation may have rolled back a configuration, so forget its members.
       case 'drained':
         return this.#blocked.drained();
@@ -444,8 +444,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   #emitRole({ role, term, leader }: LeaderLogOutput & { type: 'role' }): void {
     this.#blocked.drained(); // an overload of an earlier term no longer applies
     this.#leaderships.roleChanged();
-    tell(() => this.#events.emit('role', { role, term, leader }));
-    if (this.#host.noteLeader(leader)) tell(() => this.#events.emit('leader', leader, term));
+    callListeners(() => this.#events.emit('role', { role, term, leader }));
+    if (this.#host.updateLeader(leader)) callListeners(() => this.#events.emit('leader', leader, term));
   }
 
   #handleApplied(entries: readonly Entry[]): void {
@@ -460,7 +460,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     const isMember = memberIdsIn(configuration).includes(this.#options.tuning.id);
     const removed = this.#isMember && !isMember;
     this.#isMember = isMember;
-    tell(() => this.#events.emit('members', configuration));
+    callListeners(() => this.#events.emit('members', configuration));
     if (isMember) this.#isRemoved = false;
     if (removed && !this.#isAboutFormerMember(index)) this.#emitRemoved();
     this.#announcer.votersChanged(configuration.voters);
@@ -479,7 +479,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   #emitRemoved(): void {
     if (this.#isRemoved) return;
     this.#isRemoved = true;
-    tell(() => this.#events.emit('removed'));
+    callListeners(() => this.#events.emit('removed'));
   }
 
   /** Forgets the addresses of servers that are in none of these configurations, and so can no longer be members. */

@@ -111,7 +111,7 @@ export function diagnosticsOf(id: NodeId, state: LeaderLogState, silentSince: nu
   const voters = voterIdsIn(configuration);
   return {
     isMember: memberIdsIn(configuration).includes(id) && !wasRemoved(state),
-    foundersNeeded: 1 + introductionsNeeded(voters.length),
+    initialMembersNeeded: 1 + introductionsNeeded(voters.length),
     isQuorum: (ids) => isQuorum(quorumIn(configuration), ids),
     voters,
     silent: silentMembers(state, voters, silentSince),

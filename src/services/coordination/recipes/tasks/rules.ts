@@ -6,7 +6,7 @@ import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import { reasonOf } from '../../../../base/core/reason.js';
 import type { Report } from '../../../../base/core/report.js';
 import { decideRetry, type RetryDecision } from '../../../../base/waiting/retry-decision.js';
-import { unlessRefused } from '../../../../io/client/errors.js';
+import { nullOnError } from '../../../../io/client/errors.js';
 import { checkValue } from '../../checks.js';
 import { isFinished, isPartOf, type TaskRecord } from './record.js';
 import type { Reminder, StoredTask, TaskTable } from './table.js';
@@ -178,7 +178,7 @@ export class TaskRules {
    * first.
    */
   async retry(task: StoredTask, reminder: Reminder, reason: unknown, signal: AbortSignal): Promise<boolean> {
-    const { isDead, pauseMs } = this.#decideRetry(reason, task.record.attempts);
+    const { isDead, backoffMs: pauseMs } = this.#decideRetry(reason, task.record.attempts);
     const error = reasonOf(reason).slice(0, MAX_REASON_LENGTH);
     if (isDead) return this.#giveUp(task, reminder, error, signal);
     return this.requeue({ ...task.record, error }, task.revision, reminder, { afterMs: pauseMs, signal });
@@ -317,7 +317,7 @@ export class TaskRules {
     for (let first = 0, size = 1; ; first += size, size = Math.min(2 * size, BATCH)) {
       const ids = Array.from({ length: size }, (_, index) => partId(id, first + index));
       // If a part's id is too long to be a key, that part cannot exist, so ignore `invalid-key`.
-      const removing = ids.map((part) => unlessRefused('invalid-key', this.remove(part, signal, parentTask)));
+      const removing = ids.map((part) => nullOnError('invalid-key', this.remove(part, signal, parentTask)));
       if (!(await Promise.all(removing)).includes(true) && first + size >= parts) return;
     }
   }

@@ -2,7 +2,7 @@ import { wallForDueTimes } from '../../../../base/clock/due-time.js';
 import { isQuorateError } from '../../../../base/core/errors.js';
 import type { Report } from '../../../../base/core/report.js';
 import { tryOrUndefined } from '../../../../base/core/callback-results.js';
-import { unlessRefused } from '../../../../io/client/errors.js';
+import { nullOnError } from '../../../../io/client/errors.js';
 import { logOf, reportUnlessOutage } from '../../background.js';
 import { checkName, checkValue } from '../../checks.js';
 import { countKeys } from '../../create-store.js';
@@ -147,7 +147,7 @@ export class TaskTable {
     const putReminder = (): Promise<Guard> => this.#putReminder(this.reminderOf(record), record.rank, signal);
     const scheduled = await this.#write(record, ifRevision, signal, async (put) => {
       while (caps.guards) {
-        const written = await unlessRefused('not-held', put(await putReminder())); // a worker may remove the reminder
+        const written = await nullOnError('not-held', put(await putReminder())); // a worker may remove the reminder
         if (written !== null) return written;
       }
       await putReminder();
@@ -271,7 +271,7 @@ export class TaskTable {
     const taskKey = `${this.#prefix}tasks/${name}`;
     if (seen !== null && this.store.caps.guards) {
       const guard = { key: taskKey, token: seen.revision };
-      await unlessRefused('not-held', this.store.delete(key, { signal, guard }));
+      await nullOnError('not-held', this.store.delete(key, { signal, guard }));
       return;
     }
     await this.store.delete(key, { signal });
@@ -303,7 +303,7 @@ export class TaskTable {
    * permitted.
    */
   async count(limit: number): Promise<number> {
-    const counted = await unlessRefused('unauthorized', countKeys(this.store, `${this.#prefix}tasks/`));
+    const counted = await nullOnError('unauthorized', countKeys(this.store, `${this.#prefix}tasks/`));
     return counted ?? (await this.reminders(limit)).length;
   }
 
@@ -319,7 +319,7 @@ export class TaskTable {
   }
 
   async #delete(key: string, ifRevision: bigint, signal?: AbortSignal): Promise<boolean> {
-    return (await unlessRefused('conflict', this.store.delete(key, { ifRevision, signal }))) !== null;
+    return (await nullOnError('conflict', this.store.delete(key, { ifRevision, signal }))) !== null;
   }
 
   #failedKey({ id }: TaskRecord): string {

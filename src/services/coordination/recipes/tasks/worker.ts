@@ -4,7 +4,7 @@ import type { Report, WarnOnce } from '../../../../base/core/report.js';
 import {
   backOffMs,
   onAbort,
-  pauseInBackground,
+  sleepInBackground,
   retryForever,
   waitAtMost,
   WakeablePause,
@@ -129,7 +129,7 @@ export class TaskWorker {
   async #checkLateLoop(): Promise<void> {
     const { table, rules, ttlMs, stop, report } = this.#options;
     for (;;) {
-      await pauseInBackground(table.store.clock, ttlMs, stop);
+      await sleepInBackground(table.store.clock, ttlMs, stop);
       try {
         stop.throwIfAborted();
         await rules.checkLateTasks(stop);

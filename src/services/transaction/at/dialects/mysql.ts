@@ -3,7 +3,7 @@ import { systemRandom } from '../../../../base/core/system.js';
 import { encoder } from '../../../../base/core/utf8.js';
 import { retryTemporary } from '../../../../base/waiting/index.js';
 import { TRANSACTIONAL_ENGINE } from '../../../../io/sql/create.js';
-import { faultOf, hasCode, LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
+import { classifySqlError, hasCode, LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
 import type { Query, Row } from '../../../../io/sql/query.js';
 import { statement } from '../../../../io/sql/statement.js';
 import { columnTypes } from '../../../../io/sql/table.js';
@@ -264,7 +264,7 @@ const migrate: Dialect['migrate'] = (database, name, work) => {
       }
     });
   const mayRetry = (error: unknown, failures: number): boolean =>
-    failures < MAX_ATTEMPTS && faultOf(error) === 'conflict';
+    failures < MAX_ATTEMPTS && classifySqlError(error) === 'conflict';
   return retryTemporary({ ...BACK_OFF, clock: database.clock, random: systemRandom }, attempt, mayRetry);
 };
 
@@ -297,12 +297,12 @@ async function touchedTables(query: Query, names: BranchNames): Promise<TouchedT
   const found: TouchedTable[] = [];
   for (const name of await writtenTables(query, names, entries('names'))) {
     const definition = await query(`SHOW CREATE TABLE ${parseName('mysql', name).sql}`).catch((error: unknown) => {
-      if (faultOf(error) === 'conflict' || faultOf(error) === 'lost') throw error;
+      if (classifySqlError(error) === 'conflict' || classifySqlError(error) === 'lost') throw error;
       return []; // only a trigger wrote to the table, and this user may not inspect it
     });
     const version = JSON.stringify(definition).replace(/ AUTO_INCREMENT=\d+/, '');
     const warning = entries('elsewhere').includes(name) ? elsewhere : undefined;
-    found.push({ table: name, version, isWritten: true, doubt: warning });
+    found.push({ table: name, version, isWritten: true, undoWarning: warning });
   }
   return found;
 }

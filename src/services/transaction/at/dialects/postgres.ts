@@ -263,7 +263,7 @@ export const postgres: Dialect = {
       table: String(row['table_name']),
       version: String(row['version']),
       isWritten: true,
-      doubt: Object.entries(TOUCHED_WARNINGS).find(([column]) => isTrue(row[column]))?.[1],
+      undoWarning: Object.entries(TOUCHED_WARNINGS).find(([column]) => isTrue(row[column]))?.[1],
     })),
   isUnrecorded: async (query, name) =>
     (await select(query, ENABLED_TRIGGER, name.sql, `quorate_${name.suffix}`)).length === 0 ||

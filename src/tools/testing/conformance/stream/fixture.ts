@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../base/core/clock.js';
-import { pause } from '../../../../base/waiting/index.js';
+import { sleep } from '../../../../base/waiting/index.js';
 import type * as Engine from '../../../../services/stream/engine.js';
-import { assert, same, type ConformanceCase } from '../case.js';
+import { assert, assertEqual, type ConformanceCase } from '../case.js';
 
 /**
  * Creates a conformance case from a function that receives a fixture. The case is skipped if the engine lacks the
@@ -81,7 +81,7 @@ export class StreamFixture {
     const answers = await engine.append(stream, [
       { partition: 0, expected: null, records: recordsOf(drafts), ...overrides },
     ]);
-    same('the number of answers to one append', answers.length, 1);
+    assertEqual('the number of answers to one append', answers.length, 1);
     return answers[0]!;
   }
 
@@ -98,7 +98,7 @@ export class StreamFixture {
 
   async bounds(stream: Engine.StreamInfo, partition = 0): Promise<Engine.Bounds & { readonly bytes: number | null }> {
     const all = await this.other.bounds(stream);
-    same('the number of bounds', all.length, stream.partitions);
+    assertEqual('the number of bounds', all.length, stream.partitions);
     return all[partition]!;
   }
 
@@ -124,11 +124,11 @@ export class StreamFixture {
   }
 
   async assertIds(stream: Engine.StreamInfo, ids: readonly string[], partition = 0): Promise<void> {
-    same(`the records of partition ${partition}`, idsOf(await this.readAll(stream, partition)), ids);
+    assertEqual(`the records of partition ${partition}`, idsOf(await this.readAll(stream, partition)), ids);
   }
 
   pause(ms: number): Promise<void> {
-    return pause(this.waiting.clock, ms);
+    return sleep(this.waiting.clock, ms);
   }
 
   async until(expected: string, condition: () => boolean | Promise<boolean>): Promise<void> {

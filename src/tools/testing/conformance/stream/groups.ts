@@ -1,12 +1,12 @@
-import { pauseInBackground } from '../../../../base/waiting/index.js';
+import { sleepInBackground } from '../../../../base/waiting/index.js';
 import type { Assignment, StreamEngine, StreamInfo } from '../../../../services/stream/engine.js';
-import { assert, rejects, same, type ConformanceCase } from '../case.js';
+import { assert, rejects, assertEqual, type ConformanceCase } from '../case.js';
 import type { StreamFixture, StreamTest } from './fixture.js';
 
 /** Test members of a consumer group, each of which holds its partitions and does nothing else. */
 class GroupMembers {
   /** The current assignment of each partition. */
-  readonly held = new Map<number, Assignment & { readonly id: string }>();
+  readonly assignments = new Map<number, Assignment & { readonly id: string }>();
   /** Invariant violations observed so far. */
   readonly faults: string[] = [];
   readonly #joined = new Map<string, { close(): Promise<void> }>();
@@ -21,14 +21,14 @@ class GroupMembers {
     const run = async (assignment: Assignment): Promise<void> => {
       const { partition, token, releasing } = assignment;
       const previousOwner = this.#tokens.get(partition);
-      if (this.held.has(partition)) this.faults.push(`partition ${partition} has two owners`);
+      if (this.assignments.has(partition)) this.faults.push(`partition ${partition} has two owners`);
       if (previousOwner !== undefined && previousOwner.id !== id && token <= previousOwner.token)
         this.faults.push(`the token ${token} is not higher`);
       this.#tokens.set(partition, { id, token });
-      this.held.set(partition, Object.assign(Object.create(assignment) as Assignment, { id }));
-      await pauseInBackground(this.fixture.clock, Infinity, releasing);
+      this.assignments.set(partition, Object.assign(Object.create(assignment) as Assignment, { id }));
+      await sleepInBackground(this.fixture.clock, Infinity, releasing);
       await this.fixture.pause(30); // release slowly: the next owner must wait
-      this.held.delete(partition);
+      this.assignments.delete(partition);
     };
     const member = { id, run, ttlMs: 10_000, drainMs: 5000, report: () => {} };
     this.#joined.set(id, await engine.groups.join(this.stream, 'g', member));
@@ -41,7 +41,7 @@ class GroupMembers {
   /** Waits until exactly these members hold all partitions. */
   async until(...ids: string[]): Promise<void> {
     await this.fixture.until(`all partitions to be held by ${ids.join(' and ')}`, () => {
-      const held = [...this.held.values()].filter(({ releasing }) => !releasing.aborted);
+      const held = [...this.assignments.values()].filter(({ releasing }) => !releasing.aborted);
       return (
         held.length === this.stream.partitions && [...new Set(held.map(({ id }) => id))].sort().join() === ids.join()
       );
@@ -70,7 +70,7 @@ const inGroup =
       await fixture.append(members.stream, ['a', 'b', 'c']);
       const offsets = (await fixture.readAll(members.stream)).map(({ offset }) => offset);
       await run(members, offsets).finally(() => members.close());
-      same('the faults of the group', members.faults, []);
+      assertEqual('the faults of the group', members.faults, []);
     });
 
 export function groupCases(baseTest: StreamTest): ConformanceCase[] {
@@ -84,17 +84,21 @@ export function groupCases(baseTest: StreamTest): ConformanceCase[] {
 function sharingCases(test: GroupTest): ConformanceCase[] {
   return [
     test('members share the partitions, and the next owner goes on at the last commit', async (members, offsets) => {
-      const { fixture, stream, held } = members;
+      const { fixture, stream, assignments: held } = members;
       await members.join('one', fixture.engine);
       await members.until('one');
       const first = held.get(0)!;
-      same('the offset of a new group', first.offset, null);
+      assertEqual('the offset of a new group', first.offset, null);
       await first.commit(offsets[1]!, true);
       await members.join('two', fixture.other);
       await members.until('one', 'two');
       await members.leave('one');
       await members.until('two');
-      same('offset and isCopy for the next owner', [held.get(0)!.offset, held.get(0)!.isCopy], [offsets[1], true]);
+      assertEqual(
+        'offset and isCopy for the next owner',
+        [held.get(0)!.offset, held.get(0)!.isCopy],
+        [offsets[1], true],
+      );
       assert(first.signal.aborted, 'the signal of the first owner to have aborted');
       assert(
         await first.commit(offsets[2]!).then(
@@ -104,13 +108,13 @@ function sharingCases(test: GroupTest): ConformanceCase[] {
         'the commit of a former owner to be refused',
       );
       const { partitions, members: ids } = await fixture.other.groups.get(stream, 'g');
-      same(
+      assertEqual(
         'the group',
         [ids, partitions[0], partitions[1]!.offset],
         [['two'], { offset: offsets[1], owner: 'two' }, null],
       );
-      same('the groups', await fixture.other.groups.list(stream), ['g']);
-      same('another group', (await fixture.other.groups.get(stream, 'g2')).partitions[0], {
+      assertEqual('the groups', await fixture.other.groups.list(stream), ['g']);
+      assertEqual('another group', (await fixture.other.groups.get(stream, 'g2')).partitions[0], {
         offset: null,
         owner: null,
       });
@@ -121,7 +125,7 @@ function sharingCases(test: GroupTest): ConformanceCase[] {
 function operatorCases(test: GroupTest): ConformanceCase[] {
   return [
     test('a paused group holds no partition, and goes on where a seek says', async (members, offsets) => {
-      const { fixture, stream, held } = members;
+      const { fixture, stream, assignments: held } = members;
       const { groups } = fixture.engine;
       await members.join('one', fixture.engine);
       await members.until('one');
@@ -130,13 +134,13 @@ function operatorCases(test: GroupTest): ConformanceCase[] {
       await fixture.until('all partitions to be released', () => held.size === 0);
       await groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
       const { isPaused, partitions } = await groups.get(stream, 'g');
-      same('the paused group', [isPaused, partitions[0]!.offset, held.size], [true, offsets[1], 0]);
+      assertEqual('the paused group', [isPaused, partitions[0]!.offset, held.size], [true, offsets[1], 0]);
       await groups.setPaused(stream, 'g', false);
       await members.until('one');
-      same('offset and seek', [held.get(0)!.offset, held.get(0)!.seek?.offset], [offsets[1], offsets[1]]);
+      assertEqual('offset and seek', [held.get(0)!.offset, held.get(0)!.seek?.offset], [offsets[1], offsets[1]]);
     }),
     test('a pause and a canary that are undone leave the position as it was', async (members, offsets) => {
-      const { fixture, stream, held } = members;
+      const { fixture, stream, assignments: held } = members;
       await members.join('one', fixture.engine);
       await members.until('one');
       await held.get(0)!.commit(offsets[1]!);
@@ -144,31 +148,31 @@ function operatorCases(test: GroupTest): ConformanceCase[] {
       await fixture.until('all partitions to be released', () => held.size === 0);
       await fixture.engine.groups.setPaused(stream, 'g', false);
       await members.until('one');
-      same('the offset after the pause', held.get(0)!.offset, offsets[1]);
+      assertEqual('the offset after the pause', held.get(0)!.offset, offsets[1]);
       await members.join('two', fixture.other);
       await members.until('one', 'two');
       await members.leave('two');
       await members.until('one');
-      same('the offset after the canary', held.get(0)!.offset, offsets[1]);
+      assertEqual('the offset after the canary', held.get(0)!.offset, offsets[1]);
     }),
     test('a seek begins a running partition again, and a late commit does not undo it', async (members, offsets) => {
-      const { fixture, stream, held } = members;
+      const { fixture, stream, assignments: held } = members;
       await members.join('one', fixture.engine);
       await members.until('one');
       const before = held.get(0)!;
       await fixture.engine.groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
       await before.commit(offsets[2]!).catch(() => null); // the commit may be refused
       await fixture.until('a new assignment', () => (held.get(0) ?? before) !== before);
-      same('the offset after the seek', held.get(0)!.offset, offsets[1]);
+      assertEqual('the offset after the seek', held.get(0)!.offset, offsets[1]);
       if (!fixture.engine.caps.administers) return;
       await rejects('the removal of a group with members', 'conflict', () => fixture.other.groups.remove(stream, 'g'));
       await members.leave('one');
       await fixture.other.groups.remove(stream, 'g');
-      same('a removed group', (await fixture.other.groups.get(stream, 'g')).partitions[0], {
+      assertEqual('a removed group', (await fixture.other.groups.get(stream, 'g')).partitions[0], {
         offset: null,
         owner: null,
       });
-      same('the groups', await fixture.other.groups.list(stream), []);
+      assertEqual('the groups', await fixture.other.groups.list(stream), []);
     }),
   ];
 }

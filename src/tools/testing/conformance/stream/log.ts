@@ -1,5 +1,5 @@
 import { MAX_PAGE_BYTES, recordBytes, type StreamInfo } from '../../../../services/stream/engine.js';
-import { assert, rejects, same, skipUnless, type ConformanceCase } from '../case.js';
+import { assert, rejects, assertEqual, skipUnless, type ConformanceCase } from '../case.js';
 import { dataOf, idsOf, numbered, recordsOf, type StreamFixture, type StreamTest } from './fixture.js';
 
 const ODD_STRINGS = [
@@ -27,7 +27,7 @@ export function byteCases(test: StreamTest): ConformanceCase[] {
       all.map((data, i) => ({ id: `r${i}`, data })),
     );
     const read = (await fixture.readAll(stream)).map(({ data }) => data);
-    same('the data', read, all);
+    assertEqual('the data', read, all);
   };
   return [test('data that is not JSON comes back as it was', run, 'bytes')];
 }
@@ -36,10 +36,14 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
   return [
     test('a new stream is empty', async (fixture) => {
       const stream = await fixture.open();
-      same('its layout', [stream.name, stream.partitions, stream.versioned], [fixture.name, fixture.partitions, false]);
+      assertEqual(
+        'its layout',
+        [stream.name, stream.partitions, stream.versioned],
+        [fixture.name, fixture.partitions, false],
+      );
       assert(/^[\w-]{1,64}$/.test(stream.id), 'an id of up to 64 letters, digits and _-', stream.id);
       const { start, end } = await fixture.bounds(stream);
-      same('its end', end, start);
+      assertEqual('its end', end, start);
       await fixture.assertIds(stream, []);
     }),
     test('records are read in the order of their appends, each in its partition', async (fixture) => {
@@ -49,7 +53,7 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
         records: recordsOf(ids),
       });
       const answers = await fixture.engine.append(stream, [append(0, 'a', 'b'), append(1, 'c'), append(0, 'd')]);
-      same(
+      assertEqual(
         'how many were added',
         answers.map((answer) => 'added' in answer && answer.added),
         [2, 1, 1],
@@ -63,7 +67,7 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
         'next above the record',
         next,
       );
-      same('the versions of a plain stream', [version, last.version], [null, null]);
+      assertEqual('the versions of a plain stream', [version, last.version], [null, null]);
     }),
     test('odd texts come back as they were', async (fixture) => {
       const stream = await fixture.open();
@@ -83,19 +87,23 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
         headers: { ...headers },
         id,
       }));
-      same('the records', read, records);
+      assertEqual('the records', read, records);
     }),
     test('a read begins at each record, and is empty beyond the end', async (fixture) => {
       const stream = await fixture.open();
       await fixture.append(stream, ['a', 'b', 'c']);
       const records = await fixture.readAll(stream);
       for (const [i, { offset }] of records.entries()) {
-        same('a read from a record', idsOf(await fixture.readAll(stream, 0, offset)), idsOf(records.slice(i)));
-        same('a read after a record', idsOf(await fixture.readAll(stream, 0, offset + 1)), idsOf(records.slice(i + 1)));
+        assertEqual('a read from a record', idsOf(await fixture.readAll(stream, 0, offset)), idsOf(records.slice(i)));
+        assertEqual(
+          'a read after a record',
+          idsOf(await fixture.readAll(stream, 0, offset + 1)),
+          idsOf(records.slice(i + 1)),
+        );
       }
       const { end } = await fixture.bounds(stream);
       const page = await fixture.other.read(stream, 0, end + 10_000);
-      same('a page beyond the end', [page.records.length, page.next, page.end], [0, end + 10_000, end]);
+      assertEqual('a page beyond the end', [page.records.length, page.next, page.end], [0, end + 10_000, end]);
     }),
   ];
 }
@@ -112,7 +120,7 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
         pages.every(({ length }) => length <= 1000),
         'pages of at most 1,000 records',
       );
-      same('the records', idsOf(pages.flat()), ids);
+      assertEqual('the records', idsOf(pages.flat()), ids);
     }),
     test('it holds records of 528 KiB, and a page ends soon after 1 MiB', async (fixture) => {
       const stream = await fixture.open();
@@ -124,7 +132,7 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
       }));
       await fixture.engine.append(stream, appends);
       const pages = await fixture.pages(stream);
-      same('the records', idsOf(pages.flat()), numbered(5));
+      assertEqual('the records', idsOf(pages.flat()), numbered(5));
       assert(
         pages.flat().every(({ data, headers }) => data === large.data && headers['long'] === large.headers.long),
         'whole records',
@@ -139,7 +147,7 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
       assert(Number.isSafeInteger(a) && a > 1e12 && a < b && b < c, 'times in milliseconds that grow', [a, b, c]);
       const since = async (time: number): Promise<string> =>
         idsOf(await fixture.readAll(stream, 0, await fixture.other.offsetAt(stream, 0, time))).join('');
-      same(
+      assertEqual(
         'the records since',
         [await since(1), await since(b), await since(b + 1), await since(c + 1)],
         ['abc', 'bc', 'c', ''],
@@ -152,7 +160,7 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
         const first = await fixture.append(stream, ['a', 'b', 'a']);
         const again = await fixture.append(stream, ['b'], {}, fixture.other);
         const mixed = await fixture.append(stream, ['a', 'c']);
-        same('how many were added', [first.added, again.added, mixed.added], [2, 0, 1]);
+        assertEqual('how many were added', [first.added, again.added, mixed.added], [2, 0, 1]);
         await fixture.assertIds(stream, ['a', 'b', 'c']);
         assert(
           again.next! > (await fixture.readAll(stream))[1]!.offset,
@@ -172,7 +180,7 @@ export function optionalCases(test: StreamTest): ConformanceCase[] {
     test('find, if the engine has it, returns a stream and creates none', async (fixture) => {
       skipUnless(fixture.other.find !== undefined, 'find');
       const { name, id } = await fixture.open();
-      same('the id', (await fixture.other.find(name))?.id, id);
+      assertEqual('the id', (await fixture.other.find(name))?.id, id);
       assert((await fixture.other.find(`${name}-none`)) === undefined, 'no stream with another name');
     }),
     test('trimmedTime, if the engine has it, is the time of the last trimmed record', async (fixture) => {
@@ -181,7 +189,7 @@ export function optionalCases(test: StreamTest): ConformanceCase[] {
       for (const id of ['a', 'b', 'c']) await fixture.pause(15).then(() => fixture.append(stream, [id]));
       for (const { offset, time } of (await fixture.readAll(stream)).slice(1)) {
         await fixture.engine.trim(stream, 0, offset + 1);
-        same('the time', await fixture.other.trimmedTime(stream, 0), time);
+        assertEqual('the time', await fixture.other.trimmedTime(stream, 0), time);
       }
     }),
   ];
@@ -207,7 +215,7 @@ export function raceCases(test: StreamTest): ConformanceCase[] {
       await writers;
       await fixture.assertIds(stream, seen);
       for (const key of 'abcd')
-        same(
+        assertEqual(
           `the records of ${key}`,
           seen.filter((id) => id.startsWith(key)),
           numbered(15, key),
@@ -215,7 +223,7 @@ export function raceCases(test: StreamTest): ConformanceCase[] {
     }),
     test('two that create a stream at once get the same one', async (fixture) => {
       const [one, two] = await Promise.all([fixture.open(), fixture.open({}, fixture.other)]);
-      same('the second stream', two, one);
+      assertEqual('the second stream', two, one);
     }),
     test(
       'an append wakes the readers of another engine',
@@ -267,7 +275,7 @@ export function retentionCases(baseTest: StreamTest): ConformanceCase[] {
       await fixture.engine.trim(stream, 0, c!.offset);
       await fixture.engine.trim(stream, 0, b!.offset);
       await rejects('a read of a trimmed record', 'trimmed', () => fixture.other.read(stream, 0, b!.offset));
-      same('the records from the trim', idsOf(await fixture.readAll(stream, 0, c!.offset)), ['c']);
+      assertEqual('the records from the trim', idsOf(await fixture.readAll(stream, 0, c!.offset)), ['c']);
       await fixture.assertIds(stream, ['c']);
       await fixture.assertIds(stream, ['d'], 1);
     }),
@@ -279,7 +287,7 @@ export function retentionCases(baseTest: StreamTest): ConformanceCase[] {
       await fixture.assertIds(stream, []);
       await rejects('a read from the old start', 'trimmed', () => fixture.other.read(stream, 0, start));
       await fixture.append(stream, ['c']);
-      same('the records from the old end', idsOf(await fixture.readAll(stream, 0, end)), ['c']);
+      assertEqual('the records from the old end', idsOf(await fixture.readAll(stream, 0, end)), ['c']);
     }),
     test('maxBytes drops the oldest records, and keeps as much as it says', async (fixture) => {
       const stream = await fixture.open({ maxBytes: fixture.partitions * 100_000 });
@@ -293,7 +301,7 @@ export function retentionCases(baseTest: StreamTest): ConformanceCase[] {
       await untilSwept(fixture, stream, start);
       const kept = idsOf(await fixture.readAll(stream));
       assert(kept.length >= 9, 'at least 100,000 bytes, less one record, to be kept', kept.length);
-      same('the records that are kept', kept, ids.slice(-kept.length));
+      assertEqual('the records that are kept', kept, ids.slice(-kept.length));
     }),
     test('maxAgeMs drops old records, also of a stream that gets no more', async (fixture) => {
       const stream = await fixture.open({ maxAgeMs: 200 });
@@ -316,15 +324,15 @@ export function streamCases(baseTest: StreamTest): ConformanceCase[] {
   return [
     test('opening again keeps the layout and the limits that are left out', async (fixture) => {
       const stream = await fixture.open({ maxBytes: 5e9, maxAgeMs: 86_400_000 });
-      same('the limits', [stream.maxBytes, stream.maxAgeMs], [5e9, 86_400_000]);
-      same(
+      assertEqual('the limits', [stream.maxBytes, stream.maxAgeMs], [5e9, 86_400_000]);
+      assertEqual(
         'the stream for another layout',
         await fixture.open({ partitions: 1, versioned: true }, fixture.other),
         stream,
       );
-      same('the stream with new limits', await fixture.open({ maxBytes: null }), { ...stream, maxBytes: null });
+      assertEqual('the stream with new limits', await fixture.open({ maxBytes: null }), { ...stream, maxBytes: null });
       const listed = (await fixture.other.list()).find(({ name }) => name === fixture.name);
-      same('the stream in the list', listed, { ...stream, maxBytes: null });
+      assertEqual('the stream in the list', listed, { ...stream, maxBytes: null });
     }),
     test('streams with like names are apart', async (fixture) => {
       const names = ['.a', '.A', '_a', '.a.0', '.'.padEnd(128 - fixture.name.length, 'n')].map(
@@ -337,7 +345,7 @@ export function streamCases(baseTest: StreamTest): ConformanceCase[] {
       const listed = (await fixture.other.list())
         .map(({ name }) => name)
         .filter((name) => name.startsWith(fixture.name));
-      same('the list', listed, names.sort());
+      assertEqual('the list', listed, names.sort());
     }),
     test('a stream that is made again is another one', async (fixture) => {
       const old = await fixture.open();

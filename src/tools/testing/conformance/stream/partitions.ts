@@ -1,4 +1,4 @@
-import { same, type ConformanceCase } from '../case.js';
+import { assertEqual, type ConformanceCase } from '../case.js';
 import { idsOf, type StreamTest } from './fixture.js';
 
 /** Cases that read partitions other than the first. */
@@ -12,7 +12,7 @@ export function partitionCases(test: StreamTest): ConformanceCase[] {
       await fixture.append(stream, ['late'], { partition: 1 });
       const { time } = (await fixture.readAll(stream, 1))[1]!;
       const from = await fixture.other.offsetAt(stream, 1, time);
-      same('the records since', idsOf(await fixture.readAll(stream, 1, from)), ['late']);
+      assertEqual('the records since', idsOf(await fixture.readAll(stream, 1, from)), ['late']);
     }),
     test(
       'keys are counted, read and erased in each partition',
@@ -23,7 +23,7 @@ export function partitionCases(test: StreamTest): ConformanceCase[] {
         await fixture.append(stream, [{ id: 'longer', key: 'kk' }], { partition: 1, expected: 0 });
         await fixture.assertRefused('conflict', stream, ['c'], { partition: 1, expected: 0 });
         const { records, version } = await fixture.other.readKey(stream, { partition: 1, key: 'k', afterVersion: 1 });
-        same('the rest of the key, and its version', [idsOf(records), version], [['b'], 2]);
+        assertEqual('the rest of the key, and its version', [idsOf(records), version], [['b'], 2]);
         await fixture.engine.erase(stream, 1, 'k');
         await fixture.assertRefused('erased', stream, ['c'], { partition: 1 });
         await fixture.assertIds(stream, ['longer'], 1);

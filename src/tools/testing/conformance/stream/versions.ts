@@ -1,5 +1,5 @@
 import type { StoredRecord, StreamInfo } from '../../../../services/stream/engine.js';
-import { assert, rejects, same, type ConformanceCase } from '../case.js';
+import { assert, rejects, assertEqual, type ConformanceCase } from '../case.js';
 import { dataOf, idsOf, numbered, recordsOf, type StreamFixture, type StreamTest } from './fixture.js';
 
 type VersionTest = (
@@ -36,23 +36,23 @@ export function versionCases(baseTest: StreamTest): ConformanceCase[] {
       );
       await fixture.append(stream, [{ id: 'r5', key: keys[5]! }]);
       const records = await fixture.readAll(stream);
-      same('the versions', [version, ...records.map((record) => record.version)], [3, 1, 1, 2, 1, 3, 1]);
-      same(
+      assertEqual('the versions', [version, ...records.map((record) => record.version)], [3, 1, 1, 2, 1, 3, 1]);
+      assertEqual(
         'the records of a key',
         await readKey(fixture, stream, 'k'),
         records.filter(({ key }) => key === 'k'),
       );
-      same('those after a version', idsOf(await readKey(fixture, stream, 'k', 2)), ['r4']);
+      assertEqual('those after a version', idsOf(await readKey(fixture, stream, 'k', 2)), ['r4']);
       const none = await fixture.other.readKey(stream, { partition: 0, key: 'new', afterVersion: 0 });
-      same('a new key', [none.records.length, none.version], [0, 0]);
+      assertEqual('a new key', [none.records.length, none.version], [0, 0]);
     }),
     test('an append with another version than the key has writes nothing', async (fixture, stream) => {
       await fixture.assertRefused('conflict', stream, ['early'], { expected: 1 });
-      same('the version', (await fixture.append(stream, ['a', 'b'], { expected: 0 })).version, 2);
+      assertEqual('the version', (await fixture.append(stream, ['a', 'b'], { expected: 0 })).version, 2);
       for (const expected of [0, 1, 3]) await fixture.assertRefused('conflict', stream, ['c', 'd'], { expected });
-      same('the version', (await fixture.append(stream, ['c', 'd'], { expected: 2 })).version, 4);
+      assertEqual('the version', (await fixture.append(stream, ['c', 'd'], { expected: 2 })).version, 4);
       await fixture.assertIds(stream, ['a', 'b', 'c', 'd']);
-      same('the records after a version within an append', idsOf(await readKey(fixture, stream, 'k', 1)), [
+      assertEqual('the records after a version within an append', idsOf(await readKey(fixture, stream, 'k', 1)), [
         'b',
         'c',
         'd',
@@ -61,7 +61,7 @@ export function versionCases(baseTest: StreamTest): ConformanceCase[] {
     test('an append sees the earlier ones of its call, and a refusal stops no other', async (fixture, stream) => {
       const appends = [0, 0, 1].map((expected, i) => ({ partition: 0, expected, records: recordsOf([`r${i}`]) }));
       const answers = await fixture.engine.append(stream, appends);
-      same(
+      assertEqual(
         'the answers',
         answers.map((result) => ('refused' in result ? result.refused.code : result.version)),
         [1, 'conflict', 2],
@@ -72,7 +72,7 @@ export function versionCases(baseTest: StreamTest): ConformanceCase[] {
       await fixture.append(stream, ['a', 'b'], { expected: 0 });
       await fixture.append(stream, ['c'], { expected: 2 });
       const { added, version } = await fixture.append(stream, ['a', 'b'], { expected: 0 }, fixture.other);
-      same('added and version', [added, version], [0, 2]);
+      assertEqual('added and version', [added, version], [0, 2]);
       await fixture.assertIds(stream, ['a', 'b', 'c']);
     }),
     test('of appends that race for one version, one wins', async (fixture, stream) => {
@@ -82,10 +82,10 @@ export function versionCases(baseTest: StreamTest): ConformanceCase[] {
           fixture.tryAppend(stream, [`${id}a${expected}`, `${id}b${expected}`], { expected }, engineOf(i)),
         );
         const codes = (await Promise.all(offers)).map((result) => ('refused' in result ? result.refused.code : 'won'));
-        same('the answers', codes.sort(), [...Array<string>(5).fill('conflict'), 'won']);
+        assertEqual('the answers', codes.sort(), [...Array<string>(5).fill('conflict'), 'won']);
       }
       await Promise.all(numbered(6).map((id, i) => fixture.append(stream, [id], {}, engineOf(i))));
-      same(
+      assertEqual(
         'the versions',
         (await fixture.readAll(stream)).map(({ version }) => version),
         numbered(12).map((_, i) => i + 1),
@@ -101,7 +101,7 @@ export function keyCases(baseTest: StreamTest): ConformanceCase[] {
       const ids = numbered(1100);
       await fixture.append(stream, ids.slice(0, 1000), { expected: 0 });
       await fixture.append(stream, ids.slice(1000), { expected: 1000 });
-      same('the records of the key', idsOf(await readKey(fixture, stream, 'k')), ids);
+      assertEqual('the records of the key', idsOf(await readKey(fixture, stream, 'k')), ids);
       await fixture.assertIds(stream, ids);
     }),
     test('an erased key is gone and refused, and other records keep their offsets', async (fixture, stream) => {
@@ -110,10 +110,10 @@ export function keyCases(baseTest: StreamTest): ConformanceCase[] {
       const [kept, { start }] = [(await fixture.readAll(stream))[1], await fixture.bounds(stream)];
       await fixture.engine.erase(stream, 0, 'k');
       await fixture.engine.erase(stream, 0, 'k');
-      same('the records', await fixture.readAll(stream, 0, start), [kept]);
+      assertEqual('the records', await fixture.readAll(stream, 0, start), [kept]);
       await rejects('a read of the key', 'erased', () => readKey(fixture, stream, 'k', 4));
       for (const expected of [null, 0, 4]) await fixture.assertRefused('erased', stream, ['f'], { expected });
-      same('the version of another key', (await fixture.append(stream, [{ id: 'g', key: 'other' }])).version, 2);
+      assertEqual('the version of another key', (await fixture.append(stream, [{ id: 'g', key: 'other' }])).version, 2);
     }),
     baseTest(
       'a versioned stream refuses appends beyond maxBytes, and drops nothing',

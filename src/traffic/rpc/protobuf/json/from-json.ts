@@ -12,7 +12,7 @@ import { parseDuration, parseInteger, parseMask, parseTimestamp, type Time } fro
 
 /** Maps a ProtoJSON message to its fields by name, leaving the values as JSON. Unknown keys are skipped. */
 export function fieldsFromJson(layout: Layout, json: unknown): MessageValues {
-  const { special: wellKnownType, byId, byJsonKey } = layout;
+  const { wellKnownType, byId, byJsonKey } = layout;
   const text = typeof json === 'string' ? json : '_';
   if (wellKnownType === 'Timestamp')
     return timeOf(parseTimestamp(text) ?? refuse('must be a time such as "2030-01-31T12:00:00Z"'));
@@ -94,7 +94,10 @@ export function anyFromJson(
   const { '@type': url, value = null } = json as MessageValues;
   const type = typeof url === 'string' && isWellFormed(url) ? packedType(any, url) : undefined;
   if (type === undefined) refuse('must have a @type that is in the .proto file');
-  return { [any.fieldsById[1]!.name]: url, value: encode(type, layoutOf(type).special === undefined ? json : value) };
+  return {
+    [any.fieldsById[1]!.name]: url,
+    value: encode(type, layoutOf(type).wellKnownType === undefined ? json : value),
+  };
 }
 
 function objectOf(json: unknown): MessageValues {

@@ -8,7 +8,7 @@ import { formatDuration, formatMask, formatTimestamp, type Time } from './string
 
 /** Converts a message that was decoded with {@link LOSSLESS_DECODING} to ProtoJSON. @throws NotEncodableError */
 export function toJson(type: MessageType, values: MessageValues, path = ''): unknown {
-  const { special: wellKnownType, slots } = layoutOf(type);
+  const { wellKnownType, slots } = layoutOf(type);
   switch (wellKnownType) {
     case undefined:
       return fieldsToJson(slots, values, path);
@@ -74,7 +74,7 @@ function anyToJson(any: MessageType, values: MessageValues, path: string): unkno
   if (url === '' && bytes.length === 0) return {};
   const type = packedType(any, url) ?? refuse(path, 'has a type that is not in the .proto file');
   const packed = toJson(type, readMessage(type, bytes, LOSSLESS_DECODING), path);
-  return Object.assign({ '@type': url }, layoutOf(type).special === undefined ? packed : { value: packed });
+  return Object.assign({ '@type': url }, layoutOf(type).wellKnownType === undefined ? packed : { value: packed });
 }
 
 function refuse(path: string, problem: string): never {

@@ -1,16 +1,16 @@
 import { expect, it, vi } from 'vitest';
-import { pauseInBackground, WakeablePause } from '../../../src/base/waiting/index.js';
+import { sleepInBackground, WakeablePause } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 
 it('pauses that share a signal add only one listener, and all end on abort', async () => {
   const clock = new VirtualClock();
   const controller = new AbortController();
   const listening = vi.spyOn(controller.signal, 'addEventListener');
-  const pauses = Array.from({ length: 20 }, () => pauseInBackground(clock, 1000, controller.signal));
+  const pauses = Array.from({ length: 20 }, () => sleepInBackground(clock, 1000, controller.signal));
   expect(listening).toHaveBeenCalledTimes(1);
   controller.abort();
   await Promise.all(pauses);
-  await pauseInBackground(clock, 1000, controller.signal);
+  await sleepInBackground(clock, 1000, controller.signal);
   expect(clock.now()).toBe(0);
 });
 
@@ -20,7 +20,7 @@ it("a pause can exceed the platform's maximum timer delay", async () => {
   vi.spyOn(clock, 'after').mockImplementation((ms, callback) => after(Math.min(ms, 0x7fff_ffff), callback));
   const days = 24 * 3_600_000;
   const ended = vi.fn();
-  void pauseInBackground(clock, 60 * days).then(ended);
+  void sleepInBackground(clock, 60 * days).then(ended);
   await clock.run(59 * days);
   expect(ended).not.toHaveBeenCalled();
   await clock.run(days);

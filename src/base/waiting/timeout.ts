@@ -11,11 +11,11 @@ export interface WaitLimit {
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Whether the process may exit during the wait. @defaultValue false */
-  readonly letsProcessEnd?: boolean | undefined;
+  readonly letsProcessExit?: boolean | undefined;
 }
 
-/** Options of {@link withLimit}. */
-export interface ActionLimit extends WaitLimit {
+/** Options of {@link withTimeout}. */
+export interface TimeoutOptions extends WaitLimit {
   /** Names the operation or peer in the `TimeoutError`. */
   readonly what: string;
   /** The outcome of the `TimeoutError`. @defaultValue `'unknown'` */
@@ -47,7 +47,7 @@ export function deferred<Value = void>(): Deferred<Value> {
  *
  * @throws `signal.reason` if the signal is already aborted
  */
-export function watchLimit(limit: WaitLimit, onTimeout: () => void, onSignal: (reason: unknown) => void): Cancel {
+export function watchTimeout(limit: WaitLimit, onTimeout: () => void, onSignal: (reason: unknown) => void): Cancel {
   const { clock, timeoutMs = Infinity, signal } = limit;
   signal?.throwIfAborted();
   const end = (): void => {
@@ -57,7 +57,7 @@ export function watchLimit(limit: WaitLimit, onTimeout: () => void, onSignal: (r
   };
   const cancel = onDeadline(clock, timeoutMs, () => (end(), onTimeout()));
   const unwatch = signal && onAbort(signal, () => (end(), onSignal(signal.reason)));
-  const release = limit.letsProcessEnd === true ? undefined : holdProcess(clock);
+  const release = limit.letsProcessExit === true ? undefined : holdProcess(clock);
   return end;
 }
 
@@ -67,8 +67,8 @@ export function watchLimit(limit: WaitLimit, onTimeout: () => void, onSignal: (r
  *
  * @throws TimeoutError, whose cause is the last error passed to `recordLastError`; `signal.reason`; the action's error
  */
-export async function withLimit<Result>(
-  limit: ActionLimit,
+export async function withTimeout<Result>(
+  limit: TimeoutOptions,
   action: (signal: AbortSignal) => Result | PromiseLike<Result>,
 ): Promise<Result> {
   const { what, timeoutMs = Infinity, outcome = 'unknown', awaitsAction = false } = limit;
@@ -79,12 +79,12 @@ export async function withLimit<Result>(
     if (!awaitsAction) reject(reason); // reject before aborting, or the action's own rejection could win
     controller.abort(reason);
   };
-  const end = watchLimit(
+  const end = watchTimeout(
     limit,
     () => giveUp(new TimeoutError(what, timeoutMs, { outcome, cause: lastErrorHolder.error })),
     giveUp,
   );
-  const release = awaitsAction && limit.letsProcessEnd !== true ? holdProcess(limit.clock) : undefined;
+  const release = awaitsAction && limit.letsProcessExit !== true ? holdProcess(limit.clock) : undefined;
   try {
     Promise.resolve(action(controller.signal)).then(resolve, reject);
   } catch (error) {
@@ -107,7 +107,7 @@ export function waitAtMost<Value>(limit: WaitLimit, promise: Promise<Value>): Pr
   return new Promise((resolve, reject) => {
     let end: Cancel = () => {};
     promise.finally(() => end()).then(resolve, reject);
-    end = watchLimit(limit, () => resolve(undefined), reject);
+    end = watchTimeout(limit, () => resolve(undefined), reject);
   });
 }
 

@@ -4,8 +4,8 @@ import { onAbort } from './signals.js';
 import { after } from './timers.js';
 
 /** Waits for `ms` milliseconds, and keeps the process alive. @throws `signal.reason` if the signal aborts */
-export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
-  await holdProcessUntil(clock, pauseInBackground(clock, ms, signal));
+export async function sleep(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+  await holdProcessUntil(clock, sleepInBackground(clock, ms, signal));
   signal?.throwIfAborted();
 }
 
@@ -13,7 +13,7 @@ export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Pro
  * Resolves after `ms` milliseconds, or as soon as the signal aborts; it never rejects. Use it in background loops: it
  * does not keep the process alive.
  */
-export function pauseInBackground(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+export function sleepInBackground(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
   return new WakeablePause(clock).wait(ms, signal);
 }
 

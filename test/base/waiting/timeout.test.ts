@@ -6,7 +6,7 @@ import {
   recordLastError,
   unlessAborted,
   waitAtMost,
-  withLimit,
+  withTimeout,
 } from '../../../src/base/waiting/index.js';
 import { processHolds } from '../../../src/base/waiting/process-hold.js';
 import { systemClock } from '../../../src/entries/core.js';
@@ -17,11 +17,11 @@ const never = (): Promise<never> => new Promise(() => {});
 const errorOf = (call: Promise<unknown>): Promise<unknown> => call.catch((error: unknown) => error);
 const reason = new Error('given up');
 
-describe('withLimit', () => {
-  it("rejects on timeout, and aborts the action's signal with the timeout error", async () => {
+describe('withTimeout', () => {
+  it('rejects at the timeout without awaiting the action, and aborts it with the same error', async () => {
     const clock = new VirtualClock();
     const action = vi.fn((_: AbortSignal) => never());
-    const ended = errorOf(withLimit({ clock, timeoutMs: 100, what: 'the server' }, action));
+    const ended = errorOf(withTimeout({ clock, timeoutMs: 100, what: 'the server' }, action));
     await clock.run(99);
     expect(action.mock.calls[0]![0].aborted).toBe(false);
     await clock.run(1);
@@ -32,7 +32,7 @@ describe('withLimit', () => {
   it('accepts a result that arrived while the event loop was blocked', async () => {
     const [virtual, answer] = [new VirtualClock(), deferred<string>()];
     const clock = busyClock(virtual, () => answer.resolve('in time'));
-    const ended = withLimit({ clock, timeoutMs: 100, what: 'the server' }, () => answer.promise);
+    const ended = withTimeout({ clock, timeoutMs: 100, what: 'the server' }, () => answer.promise);
     virtual.advance(100);
     expect(await ended).toBe('in time');
   });
@@ -40,7 +40,7 @@ describe('withLimit', () => {
   it('does not start the action if the signal is already aborted', async () => {
     const action = vi.fn();
     const limit = { clock: systemClock, what: 'it', signal: AbortSignal.abort(reason) };
-    await expect(withLimit(limit, action)).rejects.toBe(reason);
+    await expect(withTimeout(limit, action)).rejects.toBe(reason);
     expect(action).not.toHaveBeenCalled();
   });
 
@@ -52,7 +52,7 @@ describe('withLimit', () => {
     const [holds, controller] = [processHolds(), new AbortController()];
     let during = 0;
     const limit = { clock: systemClock, what: 'it', signal: controller.signal };
-    const ended = errorOf(withLimit(limit, () => ((during = processHolds()), action())));
+    const ended = errorOf(withTimeout(limit, () => ((during = processHolds()), action())));
     if (action === never) controller.abort(reason);
     await ended;
     expect([during, processHolds()]).toEqual([holds + 1, holds]);
@@ -60,14 +60,14 @@ describe('withLimit', () => {
   });
 
   it('does not keep the process alive with `letsProcessEnd`', async () => {
-    const limit = { clock: systemClock, what: 'it', letsProcessEnd: true };
-    expect(processHolds()).toBe(await withLimit(limit, processHolds));
+    const limit = { clock: systemClock, what: 'it', letsProcessExit: true };
+    expect(processHolds()).toBe(await withTimeout(limit, processHolds));
   });
 
   it('with `awaitsAction`, waits for an aborted action to clean up, and returns its result', async () => {
     const [holds, controller, cleaned] = [processHolds(), new AbortController(), deferred<string>()];
     const limit = { clock: systemClock, what: 'it', signal: controller.signal, awaitsAction: true };
-    const ended = withLimit(limit, () => cleaned.promise);
+    const ended = withTimeout(limit, () => cleaned.promise);
     controller.abort(reason);
     expect(processHolds()).toBe(holds + 1);
     cleaned.resolve('clean');
@@ -79,7 +79,7 @@ describe('withLimit', () => {
     async function timeoutAfter(action: (signal: AbortSignal, clock: VirtualClock) => unknown): Promise<unknown> {
       const clock = new VirtualClock();
       const limit = { clock, timeoutMs: 100, what: 'the lock', outcome: 'failed' } as const;
-      const ended = errorOf(withLimit(limit, async (signal) => (await action(signal, clock), never())));
+      const ended = errorOf(withTimeout(limit, async (signal) => (await action(signal, clock), never())));
       await clock.run(100);
       return ended;
     }
@@ -103,9 +103,9 @@ describe('withLimit', () => {
       expect(error).toHaveProperty('cause', refused);
     });
 
-    it('includes an error recorded in a nested withLimit', async () => {
+    it('includes an error recorded in a nested withTimeout', async () => {
       const error = await timeoutAfter((signal, clock) =>
-        withLimit({ clock, signal, what: 'inner' }, (inner) => recordLastError(inner, refused)),
+        withTimeout({ clock, signal, what: 'inner' }, (inner) => recordLastError(inner, refused)),
       );
       expect(error).toHaveProperty('cause', refused);
     });
@@ -155,12 +155,12 @@ describe.each([
   });
 });
 
-it('withLimit leaves no unhandled rejection when the action aborts and then throws synchronously', async () => {
+it('withTimeout leaves no unhandled rejection when the action aborts and then throws synchronously', async () => {
   const controller = new AbortController();
   const action = (): never => {
     controller.abort(new Error('lost'));
     throw new Error('later');
   };
   const limit = { clock: new VirtualClock(), signal: controller.signal, what: 'it' };
-  await expect(withLimit(limit, action)).rejects.toThrow('lost');
+  await expect(withTimeout(limit, action)).rejects.toThrow('lost');
 });
