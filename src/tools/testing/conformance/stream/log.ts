@@ -36,11 +36,8 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
   return [
     test('a new stream is empty', async (fixture) => {
       const stream = await fixture.open();
-      assertEqual(
-        'its layout',
-        [stream.name, stream.partitions, stream.versioned],
-        [fixture.name, fixture.partitions, false],
-      );
+      const layout = [stream.name, stream.partitions, stream.versioned];
+      assertEqual('its layout', layout, [fixture.name, fixture.partitions, false]);
       assert(/^[\w-]{1,64}$/.test(stream.id), 'an id of up to 64 letters, digits and _-', stream.id);
       const { start, end } = await fixture.bounds(stream);
       assertEqual('its end', end, start);
@@ -95,11 +92,8 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
       const records = await fixture.readAll(stream);
       for (const [i, { offset }] of records.entries()) {
         assertEqual('a read from a record', idsOf(await fixture.readAll(stream, 0, offset)), idsOf(records.slice(i)));
-        assertEqual(
-          'a read after a record',
-          idsOf(await fixture.readAll(stream, 0, offset + 1)),
-          idsOf(records.slice(i + 1)),
-        );
+        const rest = await fixture.readAll(stream, 0, offset + 1);
+        assertEqual('a read after a record', idsOf(rest), idsOf(records.slice(i + 1)));
       }
       const { end } = await fixture.bounds(stream);
       const page = await fixture.other.read(stream, 0, end + 10_000);
