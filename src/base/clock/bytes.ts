@@ -1,3 +1,7 @@
+/**
+ * The binary format shared by version vectors and causal contexts: a version byte, followed by node ids and
+ * variable-length integers (counts).
+ */
 import { checkBytes } from '../core/bytes.js';
 import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../core/counts.js';
 import { InvalidOptionError, MalformedError } from '../core/errors.js';

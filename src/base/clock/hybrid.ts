@@ -1,3 +1,7 @@
+/**
+ * A hybrid logical clock, and functions that compare and encode its timestamps. A timestamp is a wall-clock time in
+ * milliseconds, plus a counter that orders the events within that millisecond.
+ */
 import { checkBytes } from '../core/bytes.js';
 import type { Clock } from '../core/clock.js';
 import { InvalidOptionError, MalformedError, QuorateError } from '../core/errors.js';

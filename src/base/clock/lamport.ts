@@ -15,9 +15,9 @@ export interface LamportClockOptions {
   /** The id of this node. Timestamps with the same time are ordered by id. */
   readonly id: NodeId;
   /**
-   * The time of the last timestamp that this node made or received in an earlier run.
+   * The time of the last timestamp that this node created or received before it restarted.
    *
-   * @defaultValue 0, for a node without an earlier run
+   * @defaultValue 0, for a node that starts for the first time
    */
   readonly after?: number;
 }

@@ -14,6 +14,7 @@ export class SteadyWallClock {
   readonly #clock: Clock;
   /** The accepted offset: wall-clock time minus monotonic time. */
   #offset: number;
+  /** A jump that is not accepted yet: the new offset, and the monotonic time when it was first seen. */
   #jump: { readonly offset: number; readonly since: number } | null = null;
 
   constructor(clock: Clock) {

@@ -1,10 +1,15 @@
+/**
+ * A writer and a reader for hand-written binary formats. Their methods come in pairs, named after the field type:
+ * `count` is a variable-length integer, `block` is a byte array with a four-byte length, and `piece` is a byte array
+ * with a variable-length prefix.
+ */
 import { checkBytes } from '../core/bytes.js';
 import { MAX_COUNT_BYTES, readCount, writeCount } from '../core/counts.js';
 import { InvalidOptionError, MalformedError } from '../core/errors.js';
 import { numberView } from './number-view.js';
 import { decodeText, encodeText, equalsAscii } from './utf8.js';
 
-/** `begin` releases a buffer larger than this, so that one huge message does not pin memory permanently. */
+/** `ByteWriter.begin` releases a buffer larger than this, so that one huge message does not pin memory permanently. */
 const MAX_RETAINED_BYTES = 4 << 20;
 
 const INITIAL_BYTES = 4096;

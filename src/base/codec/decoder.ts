@@ -69,6 +69,7 @@ export class Decoder {
     return this.#readLongValue(head, depth);
   }
 
+  /** Reads a value whose type byte (0xc0 to 0xdf) has no integer or length embedded in it. */
   #readLongValue(head: number, depth: number): unknown {
     switch (head) {
       case 0xc0:

@@ -1,3 +1,4 @@
+/** The MessagePack encoder. The hexadecimal constants are type bytes from the MessagePack specification. */
 import { isBytes } from '../core/bytes.js';
 import { isPlain } from '../core/is-plain.js';
 import type { CodecLimits } from './decoder.js';

@@ -1,3 +1,7 @@
+/**
+ * Fast UTF-8 encoding and decoding for the codecs. Short ASCII strings are converted in a loop, and all others by the
+ * native TextEncoder and TextDecoder.
+ */
 import { warnOnce } from '../core/report.js';
 import { createDecoder, encoder } from '../core/utf8.js';
 
@@ -18,6 +22,7 @@ const LONE_SURROGATE = /\p{Surrogate}/u;
 const SURROGATE_WARNING =
   'a lone surrogate was encoded as U+FFFD; cut strings between characters, or send them as bytes';
 
+/** The first of the three bytes that encode a lone surrogate. */
 const SURROGATE_LEAD = 0xed;
 
 const KEY_SLOTS = 256;

@@ -6,7 +6,8 @@
  * @group Inner
  */
 export class EventQueue<T> {
-  // The heap is stored in three parallel arrays, to avoid allocating an object per event.
+  // The heap is stored in three parallel arrays, to avoid allocating an object per event. The sequence numbers record
+  // the insertion order, which breaks ties.
   readonly #times: number[] = [];
   readonly #orders: number[] = [];
   readonly #events: T[] = [];

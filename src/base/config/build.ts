@@ -1,3 +1,7 @@
+/**
+ * Turns the raw values of the configuration sources into validated settings, and produces the errors and warnings for
+ * the user. A layer holds the values of one source, and a group is an object of nested settings.
+ */
 import { isWithinEditDistance } from '../core/options.js';
 import type { StandardSchema } from '../core/standard-schema.js';
 import { ConfigError, formatProblem, type ConfigProblem } from './config-error.js';
@@ -33,9 +37,9 @@ export async function buildSettings<Value>(
   throwIfAny(problems);
   const names = new SchemaNames();
   await names.learn(schema, mergeLayers(copies));
-  // Setting names are discovered by watching which properties the schema reads. A union may read further properties
-  // once references are resolved and strings are coerced (`draft.read` is that input), so rebuild until no new name
-  // appears.
+  // Setting names are discovered by watching which properties the schema reads. `draft.read` is the schema's input
+  // after references are resolved and strings are coerced. A union may read further properties from that input, so
+  // rebuild until no new name appears.
   let draft = await buildDraft(copies, schema, names);
   while (await names.learn(schema, draft.read)) draft = await buildDraft(copies, schema, names);
   const { layers, result, read: input, references, suspicions: likelyMistakes } = draft;

@@ -1,3 +1,8 @@
+/**
+ * Converts settings that arrive as strings, such as environment variables, to the types that the schema expects. A
+ * Standard Schema does not expose its types, so this works by trial and error: each rejected string is replaced by its
+ * candidate values (`readings`) in turn, until the schema accepts one.
+ */
 import type { SchemaIssue, SchemaResult, StandardSchema } from '../core/standard-schema.js';
 import type { ConfigValues } from './source.js';
 import { isGroup, createReplacer, valueAt, type Path } from './tree.js';
@@ -44,9 +49,9 @@ export function coercionsOf(value: unknown): unknown[] {
 }
 
 /**
- * Picks the candidate whose error to report after the schema has rejected all of them. If the first (the raw string)
- * and the last (a list) got similar messages, both probably have the wrong type. The error for the coerced value ("too
- * large") then helps more than "expected a number".
+ * Picks the candidate whose error to report after the schema has rejected all of them. The first candidate is the raw
+ * string and the last is a list. If their messages are similar, both probably say that the type is wrong ("expected a
+ * number"). The error for the second candidate ("too large") is then more helpful.
  */
 function bestForError({ readings: candidates, errorMessages }: CoercionAttempts): unknown {
   const [first = '', last = ''] = [errorMessages[0], errorMessages.at(-1)];

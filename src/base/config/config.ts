@@ -1,3 +1,7 @@
+/**
+ * `openConfig` and the `Config` that it returns. A `Config` reads all sources, validates the merged settings, and
+ * repeats this whenever a source changes. `ReloadScheduler` decides when those reloads run.
+ */
 import type { Cancel, Clock } from '../core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../core/errors.js';
 import { Listeners } from '../core/listeners.js';

@@ -1,3 +1,8 @@
+/**
+ * Handles schemas that silently replace an invalid value with a fallback. Such a schema never rejects a string such as
+ * `"9000"`, so normal coercion would not convert it to a number, and the user's setting would be lost. This file
+ * detects those strings and tries their coercions.
+ */
 import type { StandardSchema } from '../core/standard-schema.js';
 import { tryValidate, pathOf, coercionsOf, stringsIn } from './coercion.js';
 import { isDeepEqual, pathKey, createReplacer, valueAt, type Path } from './tree.js';

@@ -1,4 +1,7 @@
-/** The parsed text between `${` and `}`. */
+/**
+ * A parsed reference in a setting: the text between `${` and `}`. Both `${name:default}` and shell forms such as
+ * `${NAME:-default}` are supported, so the parser uses heuristics for ambiguous input.
+ */
 export interface ParsedReference {
   readonly name: string;
   /**

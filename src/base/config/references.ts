@@ -1,3 +1,7 @@
+/**
+ * Expands `${...}` references in the merged settings. A reference names another setting or an environment variable, and
+ * may have a default or a shell operator. A layer holds the values of one configuration source.
+ */
 import type { ReportProblem } from './schema-names.js';
 import { parseReference, isVariableName, type ParsedReference } from './reference-syntax.js';
 import type { ConfigLayer, ConfigValues, Definition } from './source.js';
@@ -54,6 +58,7 @@ export class ReferenceResolver {
   readonly #layers: readonly ConfigLayer[];
   readonly #reportProblem: ReportProblem;
   readonly #warn: ReportProblem;
+  /** The expanded value of each setting, by path. `'open'` marks an expansion in progress, to detect cycles. */
   readonly #resolved = new Map<string, Expansion | 'open'>();
   /** Caches the expanded value of each variable definition. */
   readonly #expanded = new Map<Definition, Expansion>();

@@ -1,3 +1,4 @@
+/** Helpers that look up, merge and compare values in a tree of nested settings. */
 import { isDate } from '../core/date.js';
 import { isPlain } from '../core/is-plain.js';
 import { Secret } from './secret.js';

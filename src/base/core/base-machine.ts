@@ -1,3 +1,7 @@
+/**
+ * The base class of protocol state machines. A machine does no I/O: it collects effects (disk writes, messages and
+ * outputs), which its host fetches with `take()` and performs.
+ */
 import { addEffect, NOTHING, type Decision, type Effects, type Input, type Machine, type Outgoing } from './machine.js';
 import type { NodeId } from './node-id.js';
 

@@ -1,3 +1,4 @@
+/** Conversions between bytes, base64 and binary strings, which hold one byte per character. */
 import { decoder, encoder } from './utf8.js';
 
 /** The number of arguments that is safe to pass in one call on all engines. */

@@ -1,3 +1,4 @@
+/** Helpers for reading the body of an HTTP request or response. */
 import { QuorateError } from './errors.js';
 
 const NO_BYTES = new Uint8Array(0);

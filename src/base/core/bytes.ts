@@ -1,3 +1,4 @@
+/** Helpers for byte arrays, including a pooled allocator for small arrays. */
 import { InvalidOptionError } from './errors.js';
 
 /**

@@ -1,3 +1,7 @@
+/**
+ * Guards against mistakes in user-supplied callbacks, such as an async function or a generator where a plain function
+ * is required.
+ */
 import { InvalidOptionError } from './errors.js';
 import { checkFunction } from './options.js';
 

@@ -1,16 +1,23 @@
+/**
+ * Detects user callbacks that return a failure instead of throwing it. This is an easy mistake with `fetch`, which
+ * resolves even if the HTTP status is an error.
+ */
 import { QuorateError } from './errors.js';
 import { warnOnce as warnProcessOnce, type WarnOnce } from './report.js';
 import { IS_FAILURE_STATUS, isErrorResponse } from './response.js';
 
-/** The statuses that a healthy replica returns for a missing key, an unchanged value or an outdated write. */
+/**
+ * The statuses that a healthy replica returns for a missing key, an unchanged value or an outdated write. They cause no
+ * warning in callbacks that talk to a replica.
+ */
 const REPLICA_STATUSES: readonly number[] = [304, 404, 409, 410, 412];
 
 /**
- * Detects a user's callback that returned a failure instead of throwing it. Throws if the result is an HTTP response
- * whose status is a failure for `component` (see `IS_FAILURE_STATUS`). A returned Error, or another unexpected error
- * status, still counts as a success, and only causes a warning.
+ * Throws if a callback's result is an HTTP response with a failure status. A returned Error, or any other unexpected
+ * error status, counts as a success and only causes a warning.
  *
  * @param name - the name of the callback, for messages
+ * @param component - the part of the library that ran the callback; it determines which statuses are failures
  * @throws QuorateError with code `not-received`, whose `cause` is the response
  */
 export function checkResponse(

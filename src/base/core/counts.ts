@@ -1,4 +1,7 @@
-/** How many bytes the largest count takes: 53 bits, seven in each. */
+/**
+ * The maximum encoded size of a count, which is a non-negative integer in variable-length encoding. A safe integer has
+ * 53 bits, and each byte holds seven.
+ */
 export const MAX_COUNT_BYTES = 8;
 
 /** A read position in a byte array. @group Inner */
@@ -13,7 +16,8 @@ export interface Cursor {
 export function writeCount(bytes: Uint8Array, at: number, count: number): number {
   let rest = count;
   while (rest >= 0x80) {
-    // Stores the low seven bits; `%` would be a slow division for large values such as timestamps.
+    // Sets the continuation bit. The array keeps only the low byte, so `% 0x80` is not needed; it would be slow for
+    // large values such as timestamps.
     bytes[at++] = rest | 0x80;
     rest = Math.floor(rest / 0x80);
   }

@@ -1,6 +1,6 @@
 /**
- * The upper limits of the duration buckets in `MethodMetrics.within`, in milliseconds: the default limits of
- * Prometheus, and some shorter ones.
+ * The upper limits of the histogram buckets for call durations (`MethodMetrics.within`), in milliseconds: the default
+ * limits of Prometheus, and some shorter ones.
  *
  * @group Inner
  */

@@ -1,3 +1,8 @@
+/**
+ * Classifies errors for retries and health checks. The `ErrorMeaning` of an error says whether the call may have taken
+ * effect (`outcome`), whether the error is temporary (`duration`), and which side caused it (`fault`). The kind
+ * `not-taken` means that no server accepted the call.
+ */
 import { ERRORS, OTHER, type ErrorCode, type ErrorMeaning } from './error-table.js';
 import { hasBrand, isQuorateError, QuorateError } from './errors.js';
 import { causesOf, isResourceExhausted } from './reason.js';

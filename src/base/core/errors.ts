@@ -1,6 +1,7 @@
 import type { ErrorCode } from './error-table.js';
 import { isError } from './reason.js';
 
+/** Marks every error of this library. A registered symbol is shared by all loaded copies of the package. */
 const BRAND = Symbol.for('quorate.error');
 const CLASS = /* @__PURE__ */ Symbol.for('quorate.error.class');
 

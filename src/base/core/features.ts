@@ -7,7 +7,7 @@
  * - `state-updates`: the node understands state logs whose entries hold the changes that commands made.
  * - `leader-news`: the node tells clients about a new leader.
  * - `streams-2`: the node understands encrypted records of streams, and more than 1,000 streams.
- * - `migration-turns`: the node tries its migration of a state after that of another member has failed.
+ * - `migration-turns`: if another member fails to migrate a replicated state, this node tries its own migration.
  */
 export const FEATURES: readonly string[] = [
   'first-command',

@@ -94,7 +94,7 @@ export interface CheckpointOptions {
    */
   readonly keepFrom: number;
   /**
-   * Records with index 0 to keep with the checkpoint. Use them for data, such as a vote, that is in the replaced
+   * Records with index 0 to carry over past the checkpoint. Use them for data, such as a vote, that is in the replaced
    * records but not in the checkpoint.
    */
   readonly carry: readonly JournalRecord[];

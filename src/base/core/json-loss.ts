@@ -1,3 +1,4 @@
+/** Warnings for values that do not survive a round trip through JSON. */
 import { warnerOf, type LogOptions } from './report.js';
 
 /**

@@ -1,3 +1,4 @@
+/** Adapts the user's logger (pino, winston, `console` or a function) to the `Log` function that the library calls. */
 import { InvalidOptionError } from './errors.js';
 import { isError } from './reason.js';
 

@@ -41,7 +41,10 @@ export type Input<Message, Command> =
   | { readonly type: 'message'; readonly from: NodeId; readonly message: Message }
   /** The local host asks for something, or answers an output. */
   | { readonly type: 'command'; readonly command: Command }
-  /** All writes with numbers up to `upTo` are durable. A write number, never a log index. */
+  /**
+   * All writes with numbers up to `upTo` are durable. Writes have their own numbering, which is unrelated to log
+   * indexes.
+   */
   | { readonly type: 'stored'; readonly upTo: number }
   /** The transport noticed that a peer connected or disconnected. This is only a hint. */
   | { readonly type: 'peer'; readonly id: NodeId; readonly up: boolean }
@@ -58,7 +61,7 @@ export interface Effects<Message, Output, Write> {
   readonly writes: readonly Write[];
   /** Messages to send. */
   readonly messages: readonly Outgoing<Message>[];
-  /** Decisions for the host. */
+  /** Outputs for the host to act on. */
   readonly outputs: readonly Decision<Output>[];
 }
 

@@ -1,3 +1,4 @@
+/** Validation of user options: checks of values, and detection of unknown or misspelled option names. */
 import { InvalidOptionError, QuorateError } from './errors.js';
 import { warn, createWarnOnce, warnerOf, warnOnce, type LogOptions, type WarningOwner } from './report.js';
 
@@ -153,7 +154,8 @@ export function parseKeys(keys: string): ReadonlySet<string> {
  *
  * @param call - the name of the public function or class that accepts the options
  * @param keys - all keys of `Options`, separated by whitespace; the compiler checks the list
- * @param owner - the object whose method is called. It gets each warning once, unless the call has its own `log`.
+ * @param owner - the object whose method is called. Each warning is emitted once per owner, unless the options include
+ *   their own `log`.
  * @returns the options
  */
 export function checkOptionKeys<Options extends object | undefined, const Keys extends string>(

@@ -1,4 +1,4 @@
-/** The longest identity of a journal, in characters. */
+/** The maximum length of a journal identity, the id that distinguishes one journal from another. */
 const MAX_IDENTITY_LENGTH = 64;
 
 /** Whether an untrusted value is a non-negative integer, such as a count or an index. */

@@ -22,8 +22,8 @@ export function seedRandom(seed: number, stream = 0): RandomState {
 }
 
 /**
- * Hashes a node id (FNV-1a) into a `stream` for {@link seedRandom}, so that nodes with the same seed get different
- * random numbers.
+ * Hashes a node id (FNV-1a) for the `stream` argument of {@link seedRandom}, which selects one of many sequences for a
+ * seed. Nodes with the same seed then get different random numbers.
  */
 export function streamOf(id: string): number {
   let hash = 0x811c_9dc5;

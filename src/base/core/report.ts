@@ -1,3 +1,7 @@
+/**
+ * Delivers warnings and background failures to the user's `onError` or `log`. Without those options they become process
+ * warnings, which are throttled so that a recurring problem does not flood the output.
+ */
 import { callListeners } from './call-listener.js';
 import type { Clock } from './clock.js';
 import { isLogger, ALLOWED_LOGGERS, toLog, type Log, type Logger } from './log.js';

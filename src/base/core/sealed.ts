@@ -1,6 +1,6 @@
 /**
- * The prefix of encrypted records and checkpoints: a byte that neither MessagePack nor any format of this library
- * starts with, then the format version.
+ * The prefix of sealed (encrypted) journal records and checkpoints. Its first byte is unused by MessagePack and by all
+ * other formats of this library. Its second byte is the format version.
  *
  * @internal
  */

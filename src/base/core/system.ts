@@ -1,3 +1,4 @@
+/** Portable access to the platform's clock, timers, random numbers and hash functions. */
 import type { Clock } from './clock.js';
 import { InvalidOptionError } from './errors.js';
 import { parseWaitMs } from './reason.js';

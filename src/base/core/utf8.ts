@@ -1,6 +1,7 @@
 /**
- * Text to UTF-8 and back. Uses `TextEncoder` and `TextDecoder`. Where these are missing, as in jsdom, it uses the
- * percent-encoding of URIs, which is UTF-8 too: slow, but little code in every bundle.
+ * Converts strings to UTF-8 and back, with `TextEncoder` and `TextDecoder`. Where these are missing, as in jsdom, it
+ * falls back to URI percent-encoding, which is also based on UTF-8. The fallback is slow, but adds very little to the
+ * bundle size.
  */
 
 /** The part of `TextEncoder` that we use. A lone surrogate becomes U+FFFD. */

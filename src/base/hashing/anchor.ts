@@ -1,6 +1,7 @@
 /**
- * The base class maps buckets to nodes: `checked` validates the node list, and `name` and `nameAll` assign buckets to
- * nodes.
+ * AnchorHash maps keys to a fixed range of numbered buckets, and rehashes a key whose bucket has been removed. The base
+ * class `BucketHash` maps buckets to nodes: its method `checked` validates the node list, and its methods `name` and
+ * `nameAll` assign buckets to nodes.
  */
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
@@ -42,7 +43,7 @@ export class AnchorHash extends BucketHash {
   // - A[b] is 0 while b is in use. Otherwise it is the number of buckets in use just after b was removed.
   // - K[b] is the bucket that replaced b, or b itself while it is in use.
   // - W lists the buckets in use first, and L[b] is the index of b in W.
-  // - R is the stack of removed buckets, with its top at R[used]. Removing R[n] left n buckets in use.
+  // - R is the stack of removed buckets, with its top at R[workingCount]. Removing R[n] left n buckets in use.
   //
   // W and L only keep the chains in K short. MementoHash omits them, and follows longer chains.
   readonly #A: Uint32Array;

@@ -10,8 +10,8 @@ const NINE = 0x39;
 const SPARE_BYTES = 24;
 
 /**
- * Computes `hashKey32(prefix + i)` for each i from 0 to `count - 1`. Much faster than separate calls: the prefix is
- * hashed once, and the digits are incremented in place.
+ * Computes the MurmurHash3 value `hashKey32(prefix + i)` for each i from 0 to `count - 1`. Much faster than separate
+ * calls: the prefix is hashed once, and the digits are incremented in place.
  */
 export function hashSequence(prefix: string, count: number): Uint32Array {
   const hashes = new Uint32Array(count);

@@ -31,12 +31,17 @@ export class JumpHash extends LaidOut {
     this.addAll(nodes);
   }
 
-  /** Rejects weights other than 1. @internal */
+  /** Validates a node before it is added: rejects weights other than 1. @internal */
   protected override admit(node: string, weight: number): void {
     checkEqualWeight(node, weight, 'JumpHash');
   }
 
-  /** @internal */
+  /**
+   * Builds the lookup functions for the base class `LaidOut`, which manages the node list: `first` returns the index of
+   * the node that owns a hash, and `preferred` ranks several nodes for it.
+   *
+   * @internal
+   */
   protected layOut({ length }: readonly string[]): Layout {
     const first = (hash: number): number => jumpOfHash(hash, length);
     const all = (): number[] => Array.from({ length }, (_, bucket) => bucket);

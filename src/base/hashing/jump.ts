@@ -1,3 +1,7 @@
+/**
+ * Jump consistent hashing. The algorithm runs a 64-bit linear congruential generator, seeded with the key. For speed,
+ * the generator is emulated with 32-bit integers.
+ */
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber } from '../core/options.js';
 import { mix32 } from './mix.js';

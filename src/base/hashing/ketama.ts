@@ -45,7 +45,7 @@ export class KetamaRing extends Ring {
     this.#md5 = md5;
   }
 
-  /** Throws if adding this node would exceed the maximum number of nodes. @internal */
+  /** Throws if the node count including this node, which `takenWith` returns, would exceed the maximum. @internal */
   protected override admit(node: string, weight: number): void {
     checkNumber('number of nodes', this.takenWith(node, weight), { min: 0, max: MAX_NODES });
   }
@@ -60,7 +60,7 @@ export class KetamaRing extends Ring {
     });
   }
 
-  /** @internal */
+  /** Adds the virtual nodes (points on the ring) of all nodes. @internal */
   protected addPoints(nodes: readonly string[], digests: readonly number[], points: PointList): void {
     nodes.forEach((node, index) => {
       for (let i = 0; i < digests[index]!; i++) this.#add(points, `${node}-${i}`, index);

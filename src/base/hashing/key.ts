@@ -1,3 +1,4 @@
+/** Key types, and the default hash functions for keys (MurmurHash3). */
 import library from 'murmurhash3js-revisited';
 import { isBytes } from '../core/bytes.js';
 import { InvalidOptionError } from '../core/errors.js';

@@ -20,9 +20,12 @@ export interface Layout {
 const EMPTY: Layout = { first: () => 0, preferred: () => [] };
 
 /**
- * The base class of algorithms whose placement depends only on names and weights. The layout is computed from the
- * sorted nodes at the first lookup after a change, so consecutive changes share one rebuild. Nodes of weight 0 are left
- * out.
+ * The base class of consistent hashes that precompute a {@link Layout} from the names and weights of their nodes. The
+ * layout is rebuilt at the first lookup after a change, so consecutive changes share one rebuild. Nodes of weight 0 are
+ * left out.
+ *
+ * A subclass implements `layOut`. To enforce a size limit, it overrides the validation hook `admit`, and calls
+ * `takenWith` for the size after the change; `room` gives the size of one node.
  */
 export abstract class LaidOut implements ConsistentHash {
   /** The weight of each node. Not a `#private` field, so that `console.log` shows it. @internal */

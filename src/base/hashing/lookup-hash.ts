@@ -25,9 +25,10 @@ export function lookupHash(hash: KeyHash): LookupHash {
 }
 
 /**
- * Adapts a custom hash function to numeric keys, which are normally converted to strings first. Compatibility: if the
- * function returns differing hashes for the numeric samples, it gets the raw number (and the string only if it throws),
- * so that keys stored by earlier versions stay on their nodes.
+ * Adapts a custom hash function to numeric keys, which are normally converted to strings first.
+ *
+ * Compatibility: earlier versions passed numbers unchanged, and keys must stay on their nodes. So a function that can
+ * hash numbers, judging by `samples`, still receives the number. It receives the string only if it throws.
  */
 function numericHash(hash: KeyHash, samples: readonly KeyLike[]): LookupHash {
   const hashAsString: LookupHash = (key) => toUint32(hash(toKey(key)));

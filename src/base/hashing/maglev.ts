@@ -1,3 +1,7 @@
+/**
+ * Maglev hashing: a key's hash selects a slot in a lookup table, and each slot holds a node. The base class `LaidOut`
+ * manages the node list, and calls `layOut` to rebuild the table after a change.
+ */
 import { InvalidOptionError } from '../core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { checkSync } from '../core/callback-results.js';
@@ -68,7 +72,8 @@ export class Maglev extends LaidOut {
   }
 
   /**
-   * Throws if there would be more nodes than table slots, or if the node's permutation is invalid.
+   * Throws if there would be more nodes than table slots, or if the node's permutation is invalid. `takenWith` returns
+   * the node count including this node.
    *
    * @internal
    */

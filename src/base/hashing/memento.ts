@@ -1,6 +1,7 @@
 /**
- * The base class maps buckets to nodes: `checked` validates the node list, and `name` and `nameAll` assign buckets to
- * nodes.
+ * MementoHash maps keys to numbered buckets with jump hashing, and rehashes a key whose bucket has been removed. The
+ * base class `BucketHash` maps buckets to nodes: its method `checked` validates the node list, and its methods `name`
+ * and `nameAll` assign buckets to nodes.
  */
 import { checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.js';

@@ -44,12 +44,17 @@ export class MultiProbe extends LaidOut {
     this.addAll(nodes);
   }
 
-  /** Rejects weights other than 1. @internal */
+  /** Validates a node before it is added: rejects weights other than 1. @internal */
   protected override admit(node: string, weight: number): void {
     checkEqualWeight(node, weight, 'MultiProbe');
   }
 
-  /** @internal */
+  /**
+   * Builds the lookup structure: a ring with one point per node. The base class `LaidOut` calls this after the nodes
+   * change.
+   *
+   * @internal
+   */
   protected layOut(names: readonly string[], weights: readonly number[]): Layout {
     const points = this.#pointCache.update(names, weights, (nodes, _, list) =>
       nodes.forEach((name, node) => list.add(refuseBigint(this.#nodeHash(name)), node)),

@@ -47,7 +47,7 @@ export class NginxRing extends Ring {
     return weight;
   }
 
-  /** Throws if the node's weight, or the resulting total weight of all nodes, is too high. @internal */
+  /** Throws if the node's weight, or the resulting total weight of all nodes (`takenWith`), is too high. @internal */
   protected override admit(node: string, weight: number): void {
     checkNumber(`weight of ${node}`, weight, { min: 0, max: MAX_WEIGHT });
     const total = this.takenWith(node, weight);
@@ -57,12 +57,16 @@ export class NginxRing extends Ring {
     throw new InvalidOptionError(`weight of ${node}`, weight, `${allowed}; ${remedy}`);
   }
 
-  /** @internal */
+  /** Enables caching of virtual nodes, since they depend only on a node's name and weight. @internal */
   protected override sizes(weights: readonly number[]): readonly number[] {
     return weights;
   }
 
-  /** @internal */
+  /**
+   * Adds the virtual nodes (points) of each node. As in nginx, each hash is derived from the previous hash.
+   *
+   * @internal
+   */
   protected addPoints(nodes: readonly string[], weights: readonly number[], points: PointList): void {
     nodes.forEach((node, index) => {
       const base = baseHashOf(node);

@@ -1,4 +1,7 @@
-/** Collects the points (virtual nodes) of a ring while it is built. @group Inner */
+/**
+ * Collects the points (virtual nodes) of a hash ring while it is built. A point is a hash together with a node number,
+ * which is the node's index in the sorted node list. @group Inner
+ */
 export class PointList {
   #hashes: Uint32Array = new Uint32Array(256);
   #nodes: Uint32Array = new Uint32Array(256);
@@ -72,7 +75,7 @@ function radixSort(keys: Uint32Array, values: Uint32Array): [Uint32Array, Uint32
   return [keys, values];
 }
 
-/** The node index that marks a removed node in {@link Points.changed}. */
+/** Marks a removed node in the table from old to new node indexes that is passed to {@link Points.changed}. */
 const REMOVED = 0xffff_ffff;
 
 /** Splits values of the form `hash * 2^20 + node` into hashes and node numbers. */

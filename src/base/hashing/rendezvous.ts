@@ -34,7 +34,11 @@ export class RendezvousHash extends LaidOut {
     this.addAll(nodes);
   }
 
-  /** @internal */
+  /**
+   * Precomputes the hashes of the node names for lookups. The base class `LaidOut` calls this after the nodes change.
+   *
+   * @internal
+   */
   protected layOut(names: readonly string[], weights: readonly number[]): Layout {
     const hashes = Uint32Array.from(names, (name) => refuseBigint(this.#nodeHash(name, 0)));
     // A second hash separates nodes whose first hashes collide. Otherwise one of them would get no keys.
@@ -147,7 +151,7 @@ export function minusLog(bits: number): number {
     fraction *= 2;
     exponent++;
   }
-  // ln f = 2 artanh s with |s| < 0.172: the first term left out is below 10^-16.
+  // Use the series for ln(fraction) = 2 artanh(s). Since |s| < 0.172, the first omitted term is below 10^-16.
   const s = (fraction - 1) / (fraction + 1);
   const z = s * s;
   const tail = z * (1 / 11 + z * (1 / 13 + z * (1 / 15 + z * (1 / 17 + z * (1 / 19)))));

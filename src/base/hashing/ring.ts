@@ -1,3 +1,7 @@
+/**
+ * Hash rings. The base class `LaidOut` manages the node list. It calls `admit` to validate each new node, and `layOut`
+ * to rebuild the ring after a change.
+ */
 import { sum } from '../core/arithmetic.js';
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
@@ -150,7 +154,12 @@ export class HashRing extends Ring {
     this.addAll(nodes);
   }
 
-  /** Throws if adding this node would exceed the maximum number of virtual nodes. @internal */
+  /**
+   * Throws if adding this node would exceed the maximum number of virtual nodes. `takenWith` returns the node count
+   * including this node.
+   *
+   * @internal
+   */
   protected override admit(node: string, weight: number): void {
     const count = this.takenWith(node, weight);
     const max = Math.floor(MAX_POINTS / count);

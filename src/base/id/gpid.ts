@@ -1,3 +1,7 @@
+/**
+ * Formats, parses and compares gpids (global process ids). A gpid identifies one run of a process, from its start to
+ * its exit, so a restarted process has a new gpid.
+ */
 import { InvalidOptionError, MalformedError } from '../core/errors.js';
 import { checkNumber, checkOptions } from '../core/options.js';
 import { canonicalIp } from './ip.js';

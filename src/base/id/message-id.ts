@@ -8,7 +8,7 @@ import { compareGpids, formatGpid, parseGpid, parseOption, type Gpid } from './g
 export interface MessageId {
   /** The gpid of the process that made the id. */
   readonly gpid: Gpid;
-  /** The sequence number of the id among the ids of one run of the process, from 1. */
+  /** The sequence number of the id. It starts at 1 when the process starts. */
   readonly counter: number;
 }
 
@@ -24,7 +24,7 @@ export type MessageIdLike =
       readonly counter: number;
     };
 
-/** Makes the message ids of one run of a process. See {@link messageIds}. */
+/** Generates message ids for one gpid. See {@link messageIds}. */
 export interface MessageIds {
   /**
    * The next id: `gpid/counter`. O(1), no clock, no randomness.

@@ -1,3 +1,7 @@
+/**
+ * Determines the gpid (global process id) of the current Node.js process, from its IP address, port, start time and
+ * pid.
+ */
 import { randomBytes } from 'node:crypto';
 import { networkInterfaces } from 'node:os';
 import { performance } from 'node:perf_hooks';

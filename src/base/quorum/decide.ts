@@ -8,6 +8,10 @@ import { checkSystem, type QuorumSystem } from './system.js';
 /** The result of a vote. `won`: a quorum said yes. `lost`: no quorum can say yes any more. `pending`: still open. */
 export type VoteResult = 'won' | 'lost' | 'pending';
 
+/**
+ * Each member's vote as a number: 1 for yes, 0 for no vote yet, -1 for no. A vote is won if a quorum is at 1, and can
+ * still be won if a quorum is at 0 or above. Reused to avoid allocation.
+ */
 const scratchVotes: number[] = [];
 
 /**

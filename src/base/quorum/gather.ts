@@ -1,3 +1,7 @@
+/**
+ * `gather` sends a request to the members of a quorum system, and collects their answers until a quorum has accepted or
+ * none is possible. It can start with a few members, and add more when these fail or are slow.
+ */
 import type { Cancel, Clock } from '../core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';

@@ -1,3 +1,6 @@
+/**
+ * Hinted handoff: while a member is down, another member keeps its writes as hints, and delivers them when it is back.
+ */
 import { OverloadedError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';

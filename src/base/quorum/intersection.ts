@@ -1,3 +1,4 @@
+/** Checks that the quorums of two systems always intersect, by searching for a counterexample. */
 import { QuorateError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
 import { hasReached } from './reached.js';

@@ -1,3 +1,7 @@
+/**
+ * Incremental evaluation of a quorum system, for searches that include or exclude one member at a time. A system is a
+ * tree: each node has a threshold and weighted parts, which are members or nested systems.
+ */
 import type { NodeId } from '../core/node-id.js';
 import { isSystem, type QuorumSystem } from './system.js';
 

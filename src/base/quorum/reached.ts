@@ -5,8 +5,8 @@
 import { InvalidOptionError } from '../core/errors.js';
 import { checkSystem, MAX_QUORUM_PARTS, type QuorumSystem } from './system.js';
 
-// A scratch stack, reused by all evaluations to avoid allocation. It is not a Float64Array, because integers read from
-// one become heap-allocated doubles, and stay so in the log entries and messages that they are copied to.
+// A scratch stack, reused by all evaluations to avoid allocation. A Float64Array would be slower overall: V8 boxes the
+// integers read from it as doubles, and the boxed values would spread into log entries and messages.
 const values = Array.from({ length: MAX_QUORUM_PARTS }, () => 0);
 const weights = /* @__PURE__ */ values.slice();
 

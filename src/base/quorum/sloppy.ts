@@ -1,3 +1,7 @@
+/**
+ * Sloppy quorums, as in Dynamo. The homes of a key are the members that should store it. If a home does not respond, a
+ * fallback member stores the value in its place, and counts towards the quorum.
+ */
 import type { NodeId } from '../core/node-id.js';
 import { checkFunction, checkList, checkOptionKeys, checkOptions, pickOptions } from '../core/options.js';
 import { gather, QUORUM_KEYS, type Gathered, type GatherOptions, type WithAsyncAccepts } from './gather.js';

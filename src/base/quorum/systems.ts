@@ -1,3 +1,6 @@
+/**
+ * Constructors for well-known quorum systems: weighted voting, grids, trees, walls, hierarchies and Byzantine systems.
+ */
 import { InvalidOptionError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkList, checkNumber, checkRecord } from '../core/options.js';

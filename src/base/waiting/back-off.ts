@@ -49,8 +49,8 @@ export function backOffMs(backOff: BackOff, failures: number, random: () => numb
  * Waits for the backoff after a failure, unless `wakeUp` or `options.signal` aborts first. Does not keep the process
  * alive.
  *
- * @param wakeUp - aborts when an immediate retry may succeed, as after an election. Get it from `options.news` before
- *   the attempt
+ * @param wakeUp - aborts when an immediate retry may succeed, as after an election. Get it from `options.retrySignal`
+ *   before the attempt
  * @returns the new failure count, which is 0 after a wake-up
  */
 export async function backOffUntilWoken(options: RetryOptions, failures: number, wakeUp: AbortSignal): Promise<number> {

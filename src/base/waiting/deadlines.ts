@@ -2,7 +2,7 @@ import { EventQueue } from '../collections/event-queue.js';
 import type { Cancel, Clock } from '../core/clock.js';
 import { onDeadline } from './timers.js';
 
-/** The queue is compacted when finished calls outnumber open calls by more than this. */
+/** {@link Deadlines} removes finished calls from its queue once they outnumber the open calls by more than this. */
 const COMPACTION_SLACK = 64;
 
 /** Options of {@link Deadlines}. */
@@ -31,7 +31,8 @@ export class Deadlines<Call> {
   /** Adds an open call. */
   add(call: Call, deadline: number): void {
     const { count, isOpen } = this.#options;
-    // Drop finished calls early. Otherwise the garbage collector must copy them, and everything they reference.
+    // Drop finished calls from the front of the queue, so that they can be garbage-collected while they are still
+    // young, which is cheap.
     while (this.#calls.size > 0 && !isOpen(this.#calls.next!, this.#calls.nextAt)) this.#calls.take();
     if (this.#calls.size > 2 * count() + COMPACTION_SLACK) this.#calls.retain(isOpen);
     this.#calls.add(deadline, call);

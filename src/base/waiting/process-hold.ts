@@ -1,3 +1,7 @@
+/**
+ * Keeps the Node.js process alive while a caller awaits a result. The library's own timers are unreferenced, so the
+ * process could otherwise exit in the middle of a call. Each open wait takes one hold.
+ */
 import type { Cancel, Clock } from '../core/clock.js';
 import { systemClock } from '../core/system.js';
 import type { SimulatedClock } from './simulated.js';

@@ -1,3 +1,7 @@
+/**
+ * Decides whether and when a failed handler is retried, and defines the errors with which a handler controls that
+ * decision.
+ */
 import { InvalidOptionError, isQuorateError, QuorateError, type QuorateErrorOptions } from '../core/errors.js';
 import { checkNumber, checkOptions } from '../core/options.js';
 import { causesOf, retryAfterOf } from '../core/reason.js';

@@ -1,3 +1,8 @@
+/**
+ * Runs user handlers, such as those of jobs and stream records, with a timeout and an abort signal. JavaScript cannot
+ * stop a handler that ignores its signal, so the runner reports such a handler, waits for it for a limited time, and
+ * then abandons it.
+ */
 import { warnIfErrorReturned } from '../core/check-response.js';
 import type { Cancel, Clock } from '../core/clock.js';
 import { QuorateError, TimeoutError } from '../core/errors.js';
@@ -98,8 +103,8 @@ export class Attempt {
   }
 
   /**
-   * Whether the handler has accessed `signal`. Compatibility: a handler that has not cannot have cut its work short on
-   * an abort, so its result may still count as a success.
+   * Whether the handler has accessed `signal`. Compatibility: without the signal, a handler cannot have stopped early
+   * because of an abort, so its result may still count as a success.
    */
   get hasSignal(): boolean {
     return this.#abortController !== undefined;
@@ -270,7 +275,7 @@ export class Runner {
     return () => ended.abort();
   }
 
-  /** Waits up to `holdMs` for a stuck handler, and reports it periodically. */
+  /** Waits up to `stuckWaitMs` for a stuck handler, and reports it periodically. */
   async #awaitStuck({ what, holdMs, onStuck }: AttemptOptions, attempt: Attempt, signal: AbortSignal): Promise<void> {
     const { clock, report } = this.#options;
     this.#stuckCount++;

@@ -1,3 +1,7 @@
+/**
+ * Graceful shutdown on SIGINT and SIGTERM. The registered stop functions run one at a time, in reverse order of
+ * registration. The process then exits, or first gives the program's own signal handler time to end it.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { constants } from 'node:os';
 import type { Cancel } from '../core/clock.js';
@@ -104,6 +108,9 @@ function onSignal(signal: NodeJS.Signals): void {
   if (isOnlyHandler) void stopped.then(() => setImmediate(exit, signal)); // let pending warnings print first
 }
 
+/**
+ * Periodically restarts the workers that the shutdown has paused, in case a stop function is waiting for one of them.
+ */
 async function resumeUntilStopped(): Promise<void> {
   const limit = { clock: systemClock, timeoutMs: RESUME_EVERY_MS };
   const hasStopped = stopped.then(() => true);

@@ -1,3 +1,7 @@
+/**
+ * Helpers that watch and combine abort signals without leaking listeners. A signal can also carry the latest error of a
+ * retry loop, so that a timeout can report why the attempts failed.
+ */
 import type { Cancel } from '../core/clock.js';
 import { InvalidOptionError } from '../core/errors.js';
 
@@ -65,8 +69,8 @@ export function linkAbort(controller: AbortController, signals: readonly (AbortS
 }
 
 /**
- * Keeps the abort chain of `keepLinked` from being garbage-collected while a result is in use. Maps a result to its
- * signal, and a signal to its controller and its parent signal.
+ * Keeps the abort chain of `linkAbortToBody` from being garbage-collected while a result is in use. Maps a result to
+ * its signal, and a signal to its controller and its parent signal.
  */
 const retained = new WeakMap<object, object>();
 /* eslint-disable no-restricted-globals -- only links that nobody can observe any more are collected */

@@ -1,3 +1,6 @@
+/**
+ * Hooks through which the test simulator observes waits and calls of user code. With a real clock they have no effect.
+ */
 import type { Cancel, Clock } from '../core/clock.js';
 
 /** One call of the user's code. */
@@ -9,7 +12,8 @@ export interface Activity {
 }
 
 /**
- * The extra hooks of a simulated app's clock. A simulation skips idle time, and `now` does not count the skipped time.
+ * The extra hooks of a simulated app's clock. A simulation leaps over idle time, and `now` does not count the skipped
+ * time.
  */
 export interface SimulatedClock extends Clock {
   /** The same clock, but its `now` counts skipped time. */

@@ -1,3 +1,7 @@
+/**
+ * A process-wide registry of the components that run user code, such as job workers. A graceful shutdown uses it to
+ * drain those components, which lets running code finish, before the storage backends (engines) close.
+ */
 import type { Cancel, Clock } from '../core/clock.js';
 import { waitAtMost } from './timeout.js';
 

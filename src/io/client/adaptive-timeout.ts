@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 
-/** How long the timeout stays raised after the last slow request. */
+/** How long an {@link AdaptiveTimeout} stays raised after the last slow request. */
 const RAISED_FOR_MS = 60_000;
 
 /** A timeout that grows to twice the duration of a slow request, so that large requests get through a slow link. */

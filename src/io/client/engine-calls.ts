@@ -4,7 +4,7 @@ import { deferred, watchTimeout } from '../../base/waiting/index.js';
 
 /** Options of {@link EngineCalls}. */
 export interface EngineCallsOptions {
-  /** The name of the engine, for error messages. */
+  /** The name of the engine (the storage backend, such as Redis or etcd), for error messages. */
   readonly engine: string;
   readonly clock: Clock;
   /** How long a call may take, in milliseconds. */

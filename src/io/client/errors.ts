@@ -1,3 +1,4 @@
+/** Errors shared by the clients of all engines (storage backends, such as Redis or etcd). */
 import type { Clock } from '../../base/core/clock.js';
 import type { ErrorCode } from '../../base/core/error-table.js';
 import { isQuorateError, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';

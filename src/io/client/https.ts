@@ -1,3 +1,4 @@
+/** A minimal HTTP(S) client with a connection pool, built on `node:https` or `node:http`. */
 import type { Agent, IncomingMessage } from 'node:http';
 import type * as Https from 'node:https';
 import { isBackgroundSignal, onAbort } from '../../base/waiting/index.js';

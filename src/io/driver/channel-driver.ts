@@ -1,3 +1,7 @@
+/**
+ * Connects a protocol's state machine to a transport channel, which makes it a node of a cluster. Incoming messages are
+ * validated and passed to the machine, and the machine's messages are sent over the channel.
+ */
 import { ClosedError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { trySend, type Channel, type DropReason } from '../../base/core/transport.js';
@@ -20,14 +24,20 @@ export interface ChannelDriverOptions<Message, Command, Output, Write, State> ex
    */
   readonly dropped?: (to: NodeId, message: Message, reason: DropReason) => void;
   /**
-   * Returns `true` to keep a message from the channel. The node then sends it itself, or not at all. Default: never.
+   * Returns `true` to hold a message back from the channel. The caller may then send the message later, or drop it.
+   * Default: no message is held.
    */
   readonly holds?: (to: NodeId, message: Message) => boolean;
-  /** Adds fields to each outgoing message, and filters incoming messages before they reach the machine. @internal */
+  /**
+   * A hook on all traffic: `stamp` adds fields to each outgoing message, and `admits` decides whether an incoming
+   * message reaches the machine.
+   *
+   * @internal
+   */
   readonly gate?: {
     stamp(to: NodeId, message: NoInfer<Message>): unknown;
     admits(from: NodeId, message: NoInfer<Message>, received: unknown): boolean;
-    /** Called when a peer connects or disconnects. */
+    /** Called when a peer connects or disconnects, so that the gate can discard its state for that peer. */
     forget?(id: NodeId): void;
   };
   /** Called when a message is handed to the channel. Default: none. */

@@ -1,3 +1,7 @@
+/**
+ * Helpers for writing and reading checkpoints. A checkpoint is a snapshot that replaces the older records of one group,
+ * which is one of the logs that share a journal.
+ */
 import { QuorateError } from '../../base/core/errors.js';
 import type { CheckpointOptions, CheckpointPiece, Journal } from '../../base/core/journal.js';
 import { checkWrite } from './check-methods.js';

@@ -1,3 +1,8 @@
+/**
+ * Runs a protocol's state machine, which does no I/O itself. The driver passes inputs to the machine, and performs the
+ * resulting writes, messages and outputs. Writes are numbered, and a message or output is held until the write numbered
+ * in its `after` field is durable.
+ */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import {
   NOTHING,

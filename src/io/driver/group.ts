@@ -1,3 +1,7 @@
+/**
+ * Helpers for opening a node of a group (one cluster among those that share a transport and a journal): the group's
+ * name, the identity that ties a journal to its member, and message size limits.
+ */
 import { crc32 } from '../../base/core/crc32.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';

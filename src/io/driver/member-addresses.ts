@@ -1,3 +1,7 @@
+/**
+ * Passes the addresses of cluster members to a transport. Several groups (clusters) can share a transport, so an
+ * address is removed only when no group needs it.
+ */
 import { isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';

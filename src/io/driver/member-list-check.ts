@@ -18,9 +18,9 @@ export interface OptionCheck {
 }
 
 /**
- * Warns once if a peer, or an earlier run of this node, had a different `members` option. Messages and records carry a
- * checksum of the ids, in a field that versions up to 0.2.0 ignore. Nothing is refused, since the quorums may still
- * overlap.
+ * Warns once if the `members` option of a peer differs from this node's, or if this node's option has changed across a
+ * restart. To detect this, messages and records carry a checksum of the member ids in the field `$members`, which
+ * versions up to 0.2.0 ignore. A mismatch is not an error, since the quorums may still overlap.
  */
 export class MemberListCheck {
   readonly #node: MemberListCheckOptions;

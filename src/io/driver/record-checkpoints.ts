@@ -36,7 +36,10 @@ export interface RecordCheckpointsOptions {
   readonly report?: Report;
 }
 
-/** Compacts the journal of a group that has no log, by periodically replacing its records with a checkpoint. */
+/**
+ * Compacts the journal records of a protocol that stores plain state instead of log entries, by periodically replacing
+ * the records with a checkpoint.
+ */
 export class RecordCheckpoints {
   readonly #options: RecordCheckpointsOptions;
   readonly #report: Report;

@@ -3,7 +3,8 @@ import { decoder, encoder } from '../../base/core/utf8.js';
 import { mix32, mixWord, wordAt } from '../../base/hashing/mix.js';
 
 /*
- * Verifies the record files stored next to a journal, for members and for backups. Needs no encryption key.
+ * Finds damage in record files, which are stored next to a journal and hold the records of a stream partition. Running
+ * members and backups both use this check, which needs no encryption key.
  *
  * A file is a sequence of frames. A frame has a header and a body, and each begins with its checksum (u32). The second
  * header field is the size of the body (u32).
@@ -32,6 +33,7 @@ export interface RecordFile extends FrameRange {
   readonly start: number;
   /** The checksum seed of the file's partition. */
   readonly seed: number;
+  /** The size of a frame's header. */
   readonly headBytes: number;
 }
 
@@ -108,7 +110,10 @@ function checkBlock(file: RecordFile, bytes: Uint8Array, position: number) {
   return { runs, next: position + offset, needed: 0 };
 }
 
-/** The name of the manifest, which lists the files of the snapshot at an index. It is never encrypted. */
+/**
+ * The file name of the manifest, which lists the record files that belong to the snapshot at log index `index`. A
+ * manifest is never encrypted.
+ */
 export function manifestName(index: number): string {
   return `synced-${index}.records`;
 }

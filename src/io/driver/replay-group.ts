@@ -5,8 +5,8 @@ import { isSealed } from '../../base/core/sealed.js';
 import { pendingCheckpoint } from './checkpoint.js';
 
 /**
- * Replays a group from the journal: first its checkpoint, if any, then the later records. Before reading, waits for any
- * checkpoint that a closed node left in progress.
+ * Replays a group (one of the logs that share a journal): first its checkpoint, if any, then the later records. Before
+ * reading, waits for any checkpoint that a closed node left in progress.
  */
 export async function replayGroup(
   journal: Journal,

@@ -1,3 +1,4 @@
+/** Finds the node of a Redis Cluster that holds a store's keys, and parses the cluster's redirections. */
 import { hostOf, type RedisAddress } from './address.js';
 import { withScopedSignal, type Dial } from './connection.js';
 import { allFailedError, redisError, rawMessageOf } from './errors.js';

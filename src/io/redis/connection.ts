@@ -1,3 +1,7 @@
+/**
+ * Single connections to Redis through `ioredis`: dialing, running calls, and pub/sub subscriptions. An engine is a
+ * component that stores its data in Redis, such as a job queue's backend.
+ */
 import type { Redis } from 'ioredis';
 import type { Clock } from '../../base/core/clock.js';
 import { isQuorateError } from '../../base/core/errors.js';

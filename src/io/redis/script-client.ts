@@ -73,7 +73,7 @@ export class ScriptClient {
    * Runs the script with these arguments, and returns its reply.
    *
    * @throws QuorateError as documented on `CoordinationStore`; with code `unauthorized` if the script replies
-   *   `NORIGHT <command>;`
+   *   `NORIGHT <command>;`, its way of reporting that the user lacks permission for a command
    */
   async run(args: readonly ScriptArgument[], signal?: AbortSignal, moreKeys?: readonly string[]): Promise<unknown> {
     const values = args.map((arg) => arg ?? NONE);

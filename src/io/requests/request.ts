@@ -1,3 +1,7 @@
+/**
+ * Request-response calls on top of a transport channel, which itself only carries one-way messages. This file has the
+ * public API and the requesting side; `RequestServer` is the serving side.
+ */
 import { NumberMap } from '../../base/collections/number-map.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { ERRORS } from '../../base/core/error-table.js';
@@ -67,7 +71,8 @@ export interface RequestsOptions extends LogOptions {
    */
   readonly maxServingPerPeer?: number;
   /**
-   * Returns a uniform random number in [0, 1). Used for the id that tells this run of the node from its other runs.
+   * Returns a uniform random number in [0, 1). Used for the id that distinguishes this node's requests from those that
+   * it sent before a restart.
    *
    * @defaultValue `systemRandom`
    */
@@ -100,7 +105,7 @@ export interface RequestsStatus {
   readonly duplicates: number;
   /** Answers that could not be sent. */
   readonly repliesDropped: number;
-  /** Answers that nobody waited for: late, repeated, or meant for an earlier run. */
+  /** Answers that no request was waiting for: late, repeated, or for a request from before a restart. */
   readonly lateReplies: number;
   /** Messages that were not a valid request or answer. */
   readonly malformed: number;
@@ -221,8 +226,8 @@ export class ChannelRequests implements Requests {
   /** Listeners called on close. */
   readonly onClose = new Set<() => void>();
   /**
-   * Set by the clients and members of a replicated log, so that no request crosses to another cluster. A server's
-   * `told` returns the cluster id for its replies, and a client's `told` receives that id.
+   * `calledCluster` and `servedCluster` supply the cluster ids that messages carry. The clients and members of a
+   * replicated log set them, so that no request is served by another cluster.
    */
   calledCluster: CalledCluster | null = null;
   servedCluster: ServedCluster | null = null;
@@ -316,7 +321,7 @@ export class ChannelRequests implements Requests {
     this.#add(signal === undefined ? pending : this.#watchSignal(pending, signal));
   }
 
-  /** Runs `ask`. Requests that it makes synchronously do not keep the process alive. */
+  /** Runs `action`. Requests that it makes synchronously do not keep the process alive. */
   inBackground<Result>(ask: () => Result): Result {
     this.#isInBackground = true;
     try {

@@ -1,3 +1,7 @@
+/**
+ * Serves incoming requests. A request is identified by its sender, its `id`, and `run`: a random incarnation id that
+ * changes when the sender restarts.
+ */
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';

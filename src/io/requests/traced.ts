@@ -1,3 +1,7 @@
+/**
+ * Publishes requests and proposals on the tracing channels of `node:diagnostics_channel`, where a tracer can subscribe
+ * to them.
+ */
 import type { NodeId } from '../../base/core/node-id.js';
 
 /** The fields that the contexts of all tracing channels of this library share. */

@@ -1,3 +1,7 @@
+/**
+ * Creates the library's tables, indexes and columns on PostgreSQL, MySQL and SQLite. It first checks what exists, and
+ * runs only the DDL statements that are needed.
+ */
 import { reporter } from '../../base/core/report.js';
 import { systemRandom } from '../../base/core/system.js';
 import { retryTemporary } from '../../base/waiting/index.js';

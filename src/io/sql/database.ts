@@ -1,3 +1,7 @@
+/**
+ * `Database` runs transactions on any SQL driver, and retries them after conflicts. A transaction is not retried if it
+ * was split (`isSplit`), which means that one of the user's statements has already committed part of it.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
@@ -109,7 +113,7 @@ export class Database {
    * @internal
    */
   qualifier = '';
-  /** The timeout for BEGIN. Set only for an app's own pool. @internal */
+  /** The timeout for BEGIN. It is set only if the library opened the pool itself. @internal */
   beginTimeoutMs: number | undefined;
   /** Records the driver's pool that this database was created from. Set by `registerPool`. @internal */
   declare readonly poolOrigin?: { readonly pool: object; readonly database: Database };
@@ -215,7 +219,7 @@ export class Database {
     return this.#withConnection((connection) => work(connection.query, () => void (connection.isBroken = true)));
   }
 
-  /** The same database and settings, with another source of connections. @internal */
+  /** Returns a copy of this database that gets its connections from `connect`. @internal */
   through(connect: DatabaseOptions['connect']): Database {
     const { dialect, clock } = this;
     const copy = new Database({ dialect, connect, clock, maxRetries: this.#maxRetries, random: this.#random });

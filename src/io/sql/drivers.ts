@@ -1,3 +1,4 @@
+/** Adapts the pools and handles of the supported SQL drivers to a `Database`. */
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, pickOptions } from '../../base/core/options.js';
 import type { WarnOnce } from '../../base/core/report.js';

@@ -1,3 +1,4 @@
+/** Classifies the errors of PostgreSQL, MySQL, MariaDB and SQLite, whichever driver or ORM reports them. */
 import { isQuorateError } from '../../base/core/errors.js';
 import { causesOf, reasonOf } from '../../base/core/reason.js';
 import { isRefusedByPooler } from './postgres-errors.js';

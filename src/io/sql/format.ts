@@ -1,3 +1,4 @@
+/** Versions the library's SQL tables, so that an older release refuses tables whose layout it does not know. */
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { LogOptions } from '../../base/core/report.js';
 import { autocommitWrite } from './autocommit.js';

@@ -2,9 +2,9 @@ import type { SqlConnection, SqlDialect } from './database.js';
 import { rowsOf } from './query.js';
 
 /**
- * Kills the server session that is running the statement with this tag. Closing the connection is not enough: the
- * server notices only when it tries to reply. This works through poolers, and needs no permission because the session
- * belongs to the same user.
+ * Kills the server session whose current statement contains `tag`, a marker that we add to statements as a SQL comment.
+ * Closing the connection is not enough: the server notices only when it tries to reply. This works through poolers, and
+ * needs no permission because the session belongs to the same user.
  *
  * A commit is never killed: if it is waiting for a standby, it would become visible without being replicated.
  *

@@ -1,3 +1,7 @@
+/**
+ * Decides which database schema holds the library's tables if the user has not named one. Different connections can
+ * have different default schemas, for example one per tenant, and all processes must still agree on the table.
+ */
 import { warn, type LogOptions } from '../../base/core/report.js';
 import type { Database, SqlDialect } from './database.js';
 import { isForbidden } from './errors.js';
@@ -36,8 +40,14 @@ const IS_ISOLATED = `(${PATH_SOURCE} IN ('client', 'session')
   OR ${PATH_SOURCE} IN ('user', 'database user') AND pg_get_userbyid(relowner) <> current_user AND current_schema() <> current_user)`;
 
 /**
- * Finds the schemas that have a table named `$1`, and how they relate to the search path. See {@link locate} for the
- * rules.
+ * Finds the schemas that have a table named `$1`. The columns are:
+ *
+ * - `first`: the first schema in the search path, and `writable`: whether the role may create tables there.
+ * - `switched`: whether the path comes from `SET search_path`.
+ * - `apart`: whether `IS_ISOLATED` holds for all such tables.
+ * - `visible`: the schema to which the unqualified name resolves.
+ * - `other`: any schema besides the first that has the table.
+ * - `inherited`: a later schema in the path whose table this connection should share.
  */
 const POSTGRES_LOOKUP = `SELECT current_schema()::text AS first, has_schema_privilege(current_schema(), 'CREATE') AS writable,
     ${PATH_SOURCE} = 'session' AS switched, bool_and(${IS_ISOLATED}) AS apart,

@@ -1,3 +1,4 @@
+/** Detects old versions of the drivers `postgres` and `mysql2`, and warns about or works around their bugs. */
 import { warnOnce as warnProcessOnce } from '../../base/core/report.js';
 import { rowsOf, type DriverQuery } from './query.js';
 

@@ -1,3 +1,7 @@
+/**
+ * Lets an ORM take part in a transaction of this library. The ORM gets a proxy of the driver's connection, which routes
+ * its statements through the transaction's queue (`Statements`) and rejects them once the transaction has ended.
+ */
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { transactionControlOf } from './transaction-state.js';
 import type { DriverQuery } from './query.js';

@@ -1,3 +1,9 @@
+/**
+ * Limits how many connections of the application's pool the engines (the library's SQL backends) may hold, and cleans
+ * up after aborted calls. Each connection occupies a slot, whose tag is added to its statements so that they can be
+ * found and killed on the server. `database.through(connect)` is a copy of the database that gets its connections from
+ * `connect`.
+ */
 import { isQuorateError } from '../../base/core/errors.js';
 import {
   backOffMs,

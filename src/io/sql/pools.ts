@@ -1,3 +1,7 @@
+/**
+ * Records which driver pool is behind each `Database`, and reads driver internals. The engines (the library's SQL
+ * backends) need these to share the application's pool without exhausting it.
+ */
 import type { Database, SqlConnection } from './database.js';
 
 /** Acquires a connection. */

@@ -1,3 +1,7 @@
+/**
+ * The library's own PostgreSQL client, for users who pass a URL instead of a pool. It is built on version 3 or 4 of the
+ * package `postgres`, and reconnects after a failover.
+ */
 import type postgres from 'postgres';
 import { isBytes } from '../../base/core/bytes.js';
 import { isQuorateError } from '../../base/core/errors.js';

@@ -22,7 +22,7 @@ const NO_REPLICA_IDENTITY: ErrorRule = {
   remedy: 'as the owner of the table store, run ALTER TABLE on it with REPLICA IDENTITY FULL',
 };
 
-/** Poolers use the same code for all of their errors. */
+/** The SQLSTATE that connection poolers, such as PgBouncer, use for all of their errors. */
 const POOLER = /^08P01/;
 
 const POOLER_LOGIN: ErrorRule = {

@@ -1,3 +1,8 @@
+/**
+ * Server-side prepared statements on PostgreSQL. They belong to one server session, so they break behind a pooler such
+ * as PgBouncer, which switches sessions. Only marked statements are prepared, and only while no pooler has been
+ * detected.
+ */
 import { crc32 } from '../../base/core/crc32.js';
 import { encoder } from '../../base/core/utf8.js';
 

@@ -1,3 +1,4 @@
+/** Wraps a pooled connection so that it can be taken away from a call that has timed out or been aborted. */
 import { deferred } from '../../base/waiting/index.js';
 import type { SqlConnection, SqlDialect } from './database.js';
 import { databaseUnavailable } from './leased-connection.js';
@@ -7,8 +8,8 @@ import { isUnconfirmedNotice, unconfirmedError } from './postgres-errors.js';
 type NoticeSource = Partial<Record<'on' | 'off', (event: 'notice', listener: (notice: object) => void) => unknown>>;
 
 /**
- * Matches a statement's first word, which the tag follows. MySQL commits stay untagged, so that they are never killed
- * while waiting for a replica.
+ * Matches a statement's first word, after which the identifying tag is inserted as a comment. MySQL commits stay
+ * untagged, so that they are never killed while waiting for a replica.
  */
 const FIRST_WORD = { postgres: /^\s*\w+/, mysql: /^\s*(?!COMMIT|ROLLBACK)\w+/ };
 
@@ -26,6 +27,7 @@ export class RevocableConnection implements SqlConnection {
   readonly #released = deferred<true>();
   readonly #rejections = new Set<(reason: unknown) => void>();
   #isReleased = false;
+  /** Whether PostgreSQL has reported a commit that its synchronous standby did not confirm. */
   #isUnconfirmed = false;
 
   constructor(connection: SqlConnection, dialect: SqlDialect, tag: string) {

@@ -34,7 +34,7 @@ export class SqlSession<Table extends string> {
     return sql(parts, ...values).run(this.dialect, this.#query);
   }
 
-  /** Milliseconds since the Unix epoch. */
+  /** A SQL expression for the current time, in milliseconds since the Unix epoch. */
   get now(): Sql {
     return raw(`(${MICROS[this.dialect]} ${this.dialect === 'mysql' ? 'DIV' : '/'} 1000)`);
   }
@@ -53,9 +53,11 @@ export class SqlSession<Table extends string> {
   }
 
   /**
-   * Limits a query that is ordered by an index. If PostgreSQL expects fewer rows than the limit, as after a bulk
-   * insert, it reads and sorts them all. So the inner limit is hidden from the planner, and the outer limit prevents
-   * JIT compilation.
+   * Selects the first `limit` rows of a query that is ordered by an index.
+   *
+   * If PostgreSQL expects fewer rows than the limit, as after a bulk insert, it ignores the index and sorts all rows.
+   * So the inner LIMIT is a subquery, whose value the planner cannot see. The constant outer LIMIT keeps the estimated
+   * cost low, which prevents JIT compilation.
    *
    * @param hiddenLimit - for PostgreSQL, a subquery that returns a smaller limit
    */

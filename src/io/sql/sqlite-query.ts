@@ -3,9 +3,12 @@ import { classifySqlError } from './errors.js';
 import type { DriverQuery, Row } from './query.js';
 
 /*
- * libsql does not reset a prepared statement that found the database busy, and has no method for that. While it stays
- * active, its connection cannot commit, and never releases its next read lock, which blocks all other processes. So
- * transactions begin and commit through `exec`, and any other busy statement is finished before the next one runs.
+ * Runs statements on a SQLite handle, with a workaround for libsql.
+ *
+ * When a prepared statement finds the database busy, libsql leaves it active and offers no way to reset it. The
+ * connection can then neither commit nor release its next read lock, which blocks all other processes. So BEGIN and
+ * COMMIT use `exec`, which prepares nothing. Any other such statement is finished in read-only mode before the next
+ * statement runs.
  */
 
 /** A database from `better-sqlite3`, `libsql` or `node:sqlite`. */

@@ -1,3 +1,7 @@
+/**
+ * The statement queue of one SQL transaction. It also detects when the transaction ends early: either an error aborts
+ * it, or a user statement such as COMMIT splits it into several transactions.
+ */
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { causesOf } from '../../base/core/reason.js';
 import type { WarnOnce } from '../../base/core/report.js';

@@ -1,3 +1,8 @@
+/**
+ * The database access that the SQL engines (the backends of jobs and streams) share: finding and creating their tables,
+ * transaction settings, and error translation. A qualifier is the schema prefix of a table name. `TransactionBounds`
+ * are the statements that begin, commit (`end`) and roll back (`undo`) a transaction.
+ */
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
 import type { LogOptions } from '../../base/core/report.js';

@@ -1,3 +1,4 @@
+/** Defines, creates and cleans up a single table that the library keeps in the user's database, such as an outbox. */
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { autocommitWrite } from './autocommit.js';

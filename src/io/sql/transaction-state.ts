@@ -1,3 +1,7 @@
+/**
+ * Determines whether a SQL statement has ended the current transaction: first from the statement's text or error, and
+ * if that is inconclusive, by probing the server.
+ */
 import type { SqlDialect } from './database.js';
 import { hasCode } from './errors.js';
 import type { Query } from './query.js';

@@ -1,3 +1,7 @@
+/**
+ * Turns the TLS parameters of a database URL, such as `sslmode`, into options for the drivers `pg`, `postgres` and
+ * `mysql2`.
+ */
 import { QuorateError } from '../../base/core/errors.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { EngineTls } from '../client/tls.js';

@@ -1,3 +1,7 @@
+/**
+ * Tells idle workers and readers (watchers) that a table has new rows for them, so that they need not wait for their
+ * next poll.
+ */
 import { callListeners } from '../../base/core/call-listener.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { systemRandomId } from '../../base/core/system.js';

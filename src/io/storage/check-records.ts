@@ -1,3 +1,7 @@
+/**
+ * Argument validation shared by all journal implementations. A group is one of the logs in a journal. Its entries have
+ * consecutive indexes from 1; other records have index 0.
+ */
 import { checkBytes } from '../../base/core/bytes.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import type { CheckpointOptions, JournalRecord, ReadOptions, ReplayOptions } from '../../base/core/journal.js';

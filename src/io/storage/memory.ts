@@ -1,3 +1,7 @@
+/**
+ * An in-memory journal. Like the file journal, it holds several groups (logs), each with its entries, its other records
+ * and at most one checkpoint.
+ */
 import { checkBytes, copyBytes, joinBytes } from '../../base/core/bytes.js';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import type {
@@ -33,6 +37,7 @@ interface MemoryGroup {
   unindexed: StoredRecord[];
   /** The highest index allowed for the next entry. */
   next: number;
+  /** The tentative value of `next` while an append is being validated. */
   proposedNext: number;
   checkpoint: MemoryCheckpoint | undefined;
   checkpointing: boolean;

@@ -13,8 +13,8 @@ const MAX_LISTENING = 65_536;
 const MAX_IDLE = 255;
 
 /**
- * A transport's channels by name. A channel without a listener may be evicted, but its holder can still send on it and
- * listen again.
+ * A transport's channels by name; `Port` is the class that implements a channel. A channel without a listener may be
+ * evicted, but its holder can still send on it and listen again.
  */
 export class Channels<Channel extends Port> {
   readonly #create: (name: string) => Channel;

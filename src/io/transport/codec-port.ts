@@ -10,7 +10,7 @@ export interface Codecs {
   readonly codecs: Readonly<Record<string, Codec>>;
 }
 
-/** A channel with the codec of its messages. */
+/** A transport channel (`Port`) with the codec of its messages. */
 export class CodecPort extends Port {
   readonly #defaultCodec: Codec;
   #channelCodec: Codec | null;
@@ -32,9 +32,9 @@ export class CodecPort extends Port {
   }
 
   /**
-   * Ignores the `codec` option of a channel, and warns unless that codec is only an optimization. Some transports
-   * ignored the option in earlier releases. They must keep ignoring it, or peers on those releases could not decode the
-   * messages.
+   * Ignores the `codec` option of a channel, and warns unless that codec is only an optimization (`onlySavesTime`).
+   * Some transports ignored the option in earlier releases. They must keep ignoring it, or peers on those releases
+   * could not decode the messages.
    */
   ignoreCodec(codec: Codec | undefined, options: LogOptions): void {
     if (this.#hasWarned || this.#channelCodec !== null || (codec ?? this.#defaultCodec) === this.#defaultCodec) return;

@@ -2,7 +2,10 @@ import { callListeners } from '../../base/core/call-listener.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Channel, ChannelListener, ChannelSupport, DropReason } from '../../base/core/transport.js';
 
-/** What a {@link Port} needs from the transport that it belongs to. */
+/**
+ * What a {@link Port} needs from the transport that it belongs to. A port is the local end of a named channel, and is
+ * unrelated to network ports.
+ */
 export interface PortHost {
   /** The registry of channels that have a listener. See `Channels`. */
   readonly channels: {

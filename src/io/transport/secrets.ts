@@ -1,3 +1,4 @@
+/** Validates and normalizes the shared secrets with which transports authenticate their peers. */
 import { isLoopback } from '../../base/core/address.js';
 import { isBytes } from '../../base/core/bytes.js';
 import { InvalidOptionError } from '../../base/core/errors.js';

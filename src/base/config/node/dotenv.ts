@@ -1,3 +1,4 @@
+/** A parser for `.env` files. */
 import { LineError } from './lines.js';
 
 /** Matches `NAME=`, with an optional `export`. */
@@ -39,8 +40,8 @@ export function parseDotenv(text: string): DotenvVariable[] {
 }
 
 /**
- * Converts a variable's value to the reference syntax of settings. Single-quoted values are literal. Elsewhere `$NAME`
- * expands only if that variable is set, because it may be part of a password.
+ * Converts a variable's value to a template in which references are written as `${NAME}`. Single-quoted values are
+ * literal. Elsewhere `$NAME` expands only if that variable is set, because it may be part of a password.
  */
 export function templateOf({ text, isLiteral }: DotenvVariable): string {
   if (isLiteral) return text.replaceAll('${', () => '$${');

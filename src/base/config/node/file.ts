@@ -1,3 +1,7 @@
+/**
+ * The `file()` configuration source. It reads and parses a settings file, and watches it for changes. The `place` of a
+ * setting or problem is its location for error messages, such as `config.yaml:3`.
+ */
 import { watch as watchFolder, type FSWatcher } from 'node:fs';
 import { lstat, readlink, stat } from 'node:fs/promises';
 import { basename, dirname, extname, join, parse, resolve, sep } from 'node:path';
@@ -257,7 +261,10 @@ async function foldersOf(path: string): Promise<ReadonlyMap<string, string>> {
   return folders;
 }
 
-/** Walks a path up to its first symbolic link, its first missing component, or its end. */
+/**
+ * Walks a path up to its first symbolic link, its first missing component, or its end. Returns the path where it
+ * stopped (`at`) and, for a link, the whole path with that link resolved (`target`).
+ */
 async function walkToLink(path: string): Promise<{ readonly at: string; readonly target: string | null }> {
   const { root } = parse(path);
   const names = path.slice(root.length).split(sep);

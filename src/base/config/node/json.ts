@@ -1,3 +1,7 @@
+/**
+ * A JSON parser for settings files. Unlike `JSON.parse`, it records the line of each setting, and its errors never
+ * quote the file.
+ */
 import type { Path } from '../tree.js';
 import { checkNumberLiteral, LineError, LineIndex, type ParsedFile } from './lines.js';
 

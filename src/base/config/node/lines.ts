@@ -1,3 +1,4 @@
+/** Line numbers and syntax errors, shared by the parsers of settings files. */
 import { pathKey, type Path } from '../tree.js';
 
 /** A syntax error in a settings file. The message never quotes the file, which may contain secrets. */

@@ -1,3 +1,7 @@
+/**
+ * Converts environment variables to settings, for the `environment()` source and for `.env` files. In error messages,
+ * the location (`place`) of such a setting is the name of its variable.
+ */
 import { InvalidOptionError } from '../../core/errors.js';
 import { checkOptionKeys, checkOptions, checkRecord } from '../../core/options.js';
 import { ConfigError } from '../config-error.js';

@@ -1,3 +1,4 @@
+/** Guards against outdated shard maps. The epoch is the version number of a map, and grows with each change. */
 import { MalformedError, QuorateError } from '../../core/errors.js';
 import { checkNumber } from '../../core/options.js';
 import { checkMap, type ShardMap } from './shard-map.js';

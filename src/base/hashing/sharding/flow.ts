@@ -1,4 +1,7 @@
-/** The level of a vertex that is not in the level graph. */
+/**
+ * The level of a vertex that is not in the level graph, the breadth-first layering that Dinic's max-flow algorithm uses
+ * in {@link FlowNetwork}.
+ */
 const NO_LEVEL = -1;
 
 // Each arc takes four consecutive array elements, and is identified by its offset. REVERSE holds the offset of the

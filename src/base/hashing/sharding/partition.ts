@@ -1,3 +1,4 @@
+/** The two ways in which a shard map divides keys among shards: by hash and by key range. */
 import { countWhile } from '../../collections/search.js';
 import { compareBytes } from '../../core/bytes.js';
 import { InvalidOptionError } from '../../core/errors.js';

@@ -1,3 +1,8 @@
+/**
+ * Plans which shard replicas to move so that every node holds its fair share. It first computes each node's share from
+ * weights and zones, then finds the placement with the fewest copies as a minimum-cost flow. In the flow network,
+ * vertex 0 is the source and vertex 1 the sink.
+ */
 import { groupBy } from '../../collections/grouped.js';
 import { commonDivisor, sum } from '../../core/arithmetic.js';
 import { InvalidOptionError } from '../../core/errors.js';

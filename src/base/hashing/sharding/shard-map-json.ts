@@ -1,3 +1,7 @@
+/**
+ * Converts a shard map to JSON and back. A map's `epoch` is its version number, and `by` says whether keys are divided
+ * by hash or by range.
+ */
 import { MalformedError } from '../../core/errors.js';
 import { compareKeys, HashPartition, isSplitKey, MAX_SHARDS, RangePartition, type Partition } from './partition.js';
 

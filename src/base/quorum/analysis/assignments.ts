@@ -1,3 +1,8 @@
+/**
+ * Aggregates a quantity, such as a probability, over all assignments of "up" or "down" to the members of a quorum
+ * system, without enumerating all 2^n of them. Failure probability and resilience are computed this way. A part of a
+ * system is a member or a nested system.
+ */
 import { QuorateError } from '../../core/errors.js';
 import type { NodeId } from '../../core/node-id.js';
 import { PartialEvaluator, type PartialState } from '../partial-evaluator.js';
@@ -66,6 +71,10 @@ interface Budget {
   left: number;
 }
 
+/**
+ * The fast case, in which no member appears twice. Measures each part alone, then combines the parts by the sum of
+ * their weights.
+ */
 function measureParts(part: Part, measure: SetMeasure, budget: Budget): MeasureTotals {
   if (!isSystem(part)) return { quorum: measure.of(part, true), none: measure.of(part, false) };
   const { threshold, parts, weights } = part;
@@ -121,6 +130,10 @@ function forEachSum(
   }
 }
 
+/**
+ * The general case. Assigns one member at a time, and merges the states that have the same `remainder` (the partially
+ * evaluated system). The keys `+` and `-` mean that a quorum is certain or impossible.
+ */
 function measureAssignments(system: QuorumSystem, measure: SetMeasure): MeasureTotals {
   const evaluator = new PartialEvaluator(system);
   const decided = new Map([

@@ -1,6 +1,7 @@
 /**
- * `measureSets` combines a number over all ways in which members can be up or down. The `none` field of its result
- * covers the cases that leave no quorum.
+ * How well a quorum system tolerates failures. Both functions use `measureSets`, which aggregates a number over all
+ * combinations of members being up or down. The `none` field of its result covers the combinations that leave no
+ * quorum.
  */
 import type { NodeId } from '../../core/node-id.js';
 import { checkNumber, checkRecord } from '../../core/options.js';

@@ -1,3 +1,7 @@
+/**
+ * Solves the linear programs behind optimal quorum strategies, and verifies the solver's results against rounding
+ * errors. A column is a variable, and a row is a constraint.
+ */
 import { QuorateError } from '../../core/errors.js';
 import { loadYalps, type Yalps } from './load-yalps.js';
 

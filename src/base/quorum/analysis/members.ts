@@ -1,3 +1,7 @@
+/**
+ * The performance figures of quorum members (capacity and latency), and the latency of a quorum. `reached` returns the
+ * highest value that a whole quorum reaches, so it is given negated latencies to find the fastest quorum.
+ */
 import type { NodeId } from '../../core/node-id.js';
 import { checkList, checkNumber } from '../../core/options.js';
 import { reached } from '../reached.js';

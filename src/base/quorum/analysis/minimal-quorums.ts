@@ -1,3 +1,8 @@
+/**
+ * Enumerates the minimal quorums of a quorum system. A system is a weighted threshold over parts, each a member or a
+ * nested system. To test a set, its members get the value 1, and `hasReached` checks that those members form a quorum.
+ * That costs about `program.length` steps, the size of the compiled system.
+ */
 import type { NodeId } from '../../core/node-id.js';
 import { checkNumber, checkOptionKeys } from '../../core/options.js';
 import { minimize } from '../intersection.js';

@@ -1,3 +1,7 @@
+/**
+ * Finds the optimal strategy for a quorum system by linear programming. A strategy gives the probability with which
+ * each quorum is picked for a request.
+ */
 import { InvalidOptionError } from '../../core/errors.js';
 import type { NodeId } from '../../core/node-id.js';
 import { checkNumber, checkOptionKeys, checkRecord } from '../../core/options.js';

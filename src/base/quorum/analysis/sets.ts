@@ -1,7 +1,7 @@
 import { QuorateError } from '../../core/errors.js';
 import type { NodeId } from '../../core/node-id.js';
 
-/** A set of members: their positions in `members`, ascending. */
+/** A set of members of a quorum system, as ascending indexes into the system's `members`. */
 export type Positions = readonly number[];
 
 /** The default maximum number of quorums to list. */

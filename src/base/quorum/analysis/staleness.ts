@@ -1,3 +1,7 @@
+/**
+ * Estimates how stale reads can be if read and write quorums need not overlap (probabilistically bounded staleness,
+ * Bailis et al. 2012). The WARS model is named after the four message delays: write, acknowledge, read and respond.
+ */
 import { countWhile } from '../../collections/search.js';
 import { InvalidOptionError } from '../../core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../core/options.js';

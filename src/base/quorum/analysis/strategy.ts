@@ -1,3 +1,7 @@
+/**
+ * A strategy gives the probability with which each quorum is picked for a request. This file computes the load and
+ * latency that follow from a strategy.
+ */
 import { InvalidOptionError } from '../../core/errors.js';
 import type { NodeId } from '../../core/node-id.js';
 import { checkNumber, checkOptionKeys, checkRecord } from '../../core/options.js';

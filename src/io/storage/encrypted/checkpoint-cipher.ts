@@ -1,3 +1,7 @@
+/**
+ * Encrypts (`seal`) and decrypts (`open`) journal checkpoints with AES-256-GCM. `SEALED` is the prefix that marks
+ * encrypted data.
+ */
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { checkBytes, copyBytes, joinBytes } from '../../../base/core/bytes.js';
 import { QuorateError } from '../../../base/core/errors.js';

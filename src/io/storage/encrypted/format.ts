@@ -1,3 +1,4 @@
+/** Helpers for the format of encrypted journal data, which begins with the marker `SEALED`, a key id and a salt. */
 import { QuorateError } from '../../../base/core/errors.js';
 import { isSealed, SEALED } from '../../../base/core/sealed.js';
 import { KEY_ID_BYTES, SALT_BYTES, type Keyring } from './keyring.js';

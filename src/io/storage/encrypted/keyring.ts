@@ -1,3 +1,7 @@
+/**
+ * Holds the user's encryption keys. Data is never encrypted with these directly: HKDF derives a working key from a
+ * user's key, a random salt and a purpose (records or checkpoints).
+ */
 import { hkdfSync, randomBytes } from 'node:crypto';
 import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';

@@ -1,3 +1,7 @@
+/**
+ * Encrypts (`seal`) and decrypts (`open`) journal records with AES-256-GCM. `SEALED` is the prefix that marks encrypted
+ * data, and `head` is the key id followed by the salt.
+ */
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { allocateBytes } from '../../../base/core/bytes.js';
 import type { JournalRecord } from '../../../base/core/journal.js';

@@ -1,3 +1,7 @@
+/**
+ * Opens and verifies a journal's attached files, for backups and inspection. These files hold stream records, and are
+ * stored in the journal's directory.
+ */
 import { join } from 'node:path';
 import { decodeManifest, findDamage, manifestsIn, type RecordFile } from '../../driver/record-files.js';
 import { JournalError } from './errors.js';
@@ -15,10 +19,7 @@ export interface SourceFile extends Pick<OpenFile, 'read'> {
   readonly bytes: number;
 }
 
-/**
- * Opens the attached files in a point-in-time view of a journal. These hold stream records, and are stored next to the
- * journal's own files.
- */
+/** Opens the attached files in a point-in-time view of a journal. */
 export async function openAttachedFiles({ layer, directory }: JournalState): Promise<SourceFile[]> {
   const openFile = async (name: string): Promise<SourceFile> => {
     const file = await layer.open(join(directory, name), 'read');

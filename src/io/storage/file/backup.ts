@@ -1,3 +1,7 @@
+/**
+ * Backups of a file journal. A backup is copied from a frozen journal, which is a read-only, point-in-time view, so the
+ * journal can stay in use. All file access goes through a `FileLayer`, which tests can replace.
+ */
 import { rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { ReplayItem } from '../../../base/core/journal.js';
@@ -74,7 +78,10 @@ export interface BackupSource {
   readonly files: readonly SourceFile[];
 }
 
-/** Collects the files to back up from a journal whose segments have been verified. */
+/**
+ * Collects the files to back up from a journal whose segments have been verified. This includes stubs, the placeholder
+ * files for freed segments.
+ */
 export async function backupSourceOf(store: JournalState): Promise<BackupSource> {
   const fileOf = (path: string, file: OpenFile, bytes: number): SourceFile => ({
     name: basename(path),

@@ -1,3 +1,7 @@
+/**
+ * Appends records to the segment files of a file journal. A position is a byte offset in the journal as a whole, across
+ * segments. A stub is a placeholder file for freed segments, and is never appended to.
+ */
 import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
 import { doubling, Histogram } from '../../../base/core/histogram.js';
 import type { JournalRecord } from '../../../base/core/journal.js';

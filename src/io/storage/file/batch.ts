@@ -1,3 +1,7 @@
+/**
+ * The write buffer of the file journal. A frame is one encoded record, and its position is its byte offset in the
+ * journal as a whole.
+ */
 import type { JournalRecord } from '../../../base/core/journal.js';
 import { deferred } from '../../../base/waiting/index.js';
 import type { GroupState } from './group-state.js';

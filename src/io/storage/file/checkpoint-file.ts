@@ -1,3 +1,7 @@
+/**
+ * Reads and writes checkpoint files. A checkpoint is a snapshot that replaces the older records of one group (one of
+ * the logs in a journal).
+ */
 import { dirname, join } from 'node:path';
 import type { CheckpointPiece, ReplayItem } from '../../../base/core/journal.js';
 import { systemClock } from '../../../base/core/system.js';

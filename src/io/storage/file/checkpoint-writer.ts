@@ -1,3 +1,7 @@
+/**
+ * Writes a checkpoint to a temporary file, renames it into place, and then frees the files that it replaces. The
+ * boundary of a checkpoint is the journal position up to which it replaces records.
+ */
 import { join } from 'node:path';
 import { checkBytes } from '../../../base/core/bytes.js';
 import type { CheckpointOptions } from '../../../base/core/journal.js';

@@ -1,3 +1,7 @@
+/**
+ * Tells a torn write from corruption when recovery finds invalid bytes in the journal's last segment file. Records are
+ * stored as frames, and are written in batches with one fsync each. Every frame records where its batch starts.
+ */
 import { claimedDistance, claimedSize, FRAME_HEADER_BYTES, type Frame } from './record-format.js';
 import { RecordScanner, type ScanRange } from './record-scanner.js';
 import type { Segment } from './segment.js';

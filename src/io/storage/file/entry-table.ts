@@ -1,3 +1,4 @@
+/** The in-memory index of the file journal. */
 import { countWhile } from '../../../base/collections/search.js';
 
 const MISSING = -1;

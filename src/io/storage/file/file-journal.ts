@@ -146,7 +146,10 @@ export class FileJournal implements Journal {
     }
   }
 
-  /** Asks for a checkpoint of a group whose few records keep at least four segments on the disk. O(1). */
+  /**
+   * Returns a request for an early checkpoint if a few records of this group keep at least four segments on the disk;
+   * otherwise `null`. O(1).
+   */
   wantedCheckpoint(group: string): Pick<CheckpointOptions, 'keepFrom'> | null {
     return this.#store.groups.get(group)?.wantedCheckpoint ?? null;
   }

@@ -1,3 +1,7 @@
+/**
+ * Freezes a journal's directory: takes a read-only, point-in-time view of its files, for backups and inspection, while
+ * another process may still be writing. Attached files are the stream record files in the same directory.
+ */
 import { constants, open, readdir, stat, type FileHandle } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { parseCheckpointName } from './checkpoint-file.js';
@@ -44,6 +48,7 @@ interface FrozenFile {
 export interface FrozenFiles {
   /** The names of the journal's files, including the metadata file and attached stream record files. */
   readonly names: readonly string[];
+  /** A file system interface that reads from the frozen view, and ignores writes. */
   readonly layer: FileLayer;
   /** The ranges that recovery would truncate, left by a crash or by a write in progress. */
   readonly truncations: readonly { readonly path: string; readonly offset: number; readonly bytes: number }[];

@@ -1,12 +1,18 @@
 import type { CheckpointFile } from './checkpoint-file.js';
 import { EntryTable } from './entry-table.js';
 
-/** The in-memory state of one group. */
+/**
+ * The in-memory state of one group, which is one of the logs that share a file journal. Positions are byte offsets in
+ * the journal.
+ */
 export class GroupState {
   readonly name: string;
   /** The durable log entries. */
   readonly entries = new EntryTable();
-  /** The durable records with index 0 that no checkpoint has superseded, numbered in append order. */
+  /**
+   * The durable records that are not log entries (index 0, such as votes) and that no checkpoint has superseded,
+   * numbered in append order.
+   */
   readonly unindexed = new EntryTable();
   /** The highest index allowed for the next entry, counting appends in flight; Infinity if any index is allowed. */
   next = 1;

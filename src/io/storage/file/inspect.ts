@@ -1,3 +1,7 @@
+/**
+ * Verifies a journal or backup and summarizes its contents. It runs the normal recovery on a frozen (read-only,
+ * point-in-time) view of the files, so nothing on disk changes.
+ */
 import { join } from 'node:path';
 import { openAttachedFiles, verifyAttached } from './attached.js';
 import { freeze, type FrozenFiles } from './frozen-files.js';

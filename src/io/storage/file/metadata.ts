@@ -1,3 +1,4 @@
+/** Reads and writes `journal.json`, the metadata file of a file journal. */
 import { isQuorateError } from '../../../base/core/errors.js';
 import { systemSeed } from '../../../base/core/system.js';
 import { readText } from '../../../base/core/text.js';

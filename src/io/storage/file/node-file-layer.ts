@@ -1,3 +1,4 @@
+/** The real file system, behind the `FileLayer` interface that the file journal uses. */
 import { constants, fstatSync, readlinkSync, write } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, type FileHandle } from 'node:fs/promises';
 import type { FileLayer, OpenFile, OpenMode } from './file-layer.js';
@@ -111,8 +112,8 @@ class NodeFile implements OpenFile {
     return (await this.#handle.stat()).size;
   }
 
-  // Uses synchronous calls: they read kernel memory in a few microseconds, while the thread pool would add 50 to each
-  // commit.
+  // Uses synchronous calls: they read kernel memory in a few microseconds, while the thread pool would add 50
+  // microseconds to each commit.
   async isLinked(): Promise<boolean> {
     const { fd } = this.#handle;
     return isLinkedInProc(fd) || fstatSync(fd).nlink > 0;

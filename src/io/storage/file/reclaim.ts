@@ -1,3 +1,7 @@
+/**
+ * Frees disk space after a checkpoint. All groups (logs) of a journal share its segment files, so a segment can be
+ * removed only when no group has live records in it.
+ */
 import type { GroupState } from './group-state.js';
 import { TEMPORARY_SUFFIX } from './metadata.js';
 import { encodeSegmentHeader, Segment } from './segment.js';

@@ -1,3 +1,7 @@
+/**
+ * Random reads from the file journal. Nearby records are merged into spans, each fetched with one read, and a window of
+ * spans is read concurrently. `salt` is the seed of the journal's checksums.
+ */
 import { countWhile } from '../../../base/collections/search.js';
 import type { JournalRecord } from '../../../base/core/journal.js';
 import { corruption } from './errors.js';

@@ -1,3 +1,4 @@
+/** A sequential reader for the frames (encoded records) in a segment file of the journal. */
 import type { JournalRecord } from '../../../base/core/journal.js';
 import { claimedSize, decodeFrame, FRAME_HEADER_BYTES, recordOf, type Frame } from './record-format.js';
 import type { Segment } from './segment.js';
@@ -10,6 +11,7 @@ export interface ScanRange {
   readonly from: number;
   /** The position to end at. */
   readonly end: number;
+  /** The seed of the journal's checksums. */
   readonly salt: number;
 }
 

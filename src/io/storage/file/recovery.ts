@@ -1,3 +1,8 @@
+/**
+ * Recovery, which runs each time a file journal is opened. It loads the newest checkpoint of each group (log), then
+ * scans the segment files and indexes their frames (encoded records). A checkpoint's boundary is the position up to
+ * which it replaces records.
+ */
 import { basename, join } from 'node:path';
 import { checkpointPath, openCheckpoint, parseCheckpointName } from './checkpoint-file.js';
 import { isTornWrite, hasUnwrittenBytes } from './damage.js';
@@ -188,10 +193,12 @@ async function loadFrames(store: JournalState, segment: Segment, isLast: boolean
 }
 
 /**
- * Indexes a frame. Frames arrive in append order, but with holes: from stubs, and from entries that were overwritten
- * while a checkpoint was being written. Every missing entry was dead, either dropped by a checkpoint or overwritten by
- * an entry at the same or a lower index. So an entry without its predecessor is dead too. Before a checkpoint's
- * boundary, the last frame for each kept index is the live one.
+ * Adds a frame to its group's index.
+ *
+ * Frames arrive in append order, but some are missing because their segments were freed, or because they were
+ * overwritten while a checkpoint was being written. A missing entry was always obsolete: dropped by a checkpoint, or
+ * overwritten by an entry at the same or a lower index. So an entry whose predecessor is missing is obsolete too, and
+ * is skipped. Before a checkpoint's boundary, the last frame for each kept index wins.
  */
 function indexFrame(store: JournalState, segment: Segment, frame: Frame): void {
   const { index, position, size } = frame;

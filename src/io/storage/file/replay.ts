@@ -1,3 +1,8 @@
+/**
+ * Replays a file journal: yields each group's checkpoint, then the records that are still live, in append order.
+ * Records before a group's `boundary` position are replaced by its checkpoint, except for the log entries that it
+ * keeps. Stub segments stand in for freed data, and hold no records.
+ */
 import type { ReplayItem } from '../../../base/core/journal.js';
 import type { EntryTable } from './entry-table.js';
 import { corruption } from './errors.js';

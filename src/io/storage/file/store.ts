@@ -7,13 +7,19 @@ import type { Segment } from './segment.js';
 import type { SharedFile } from './shared-file.js';
 import { alreadyFailedError, writeFailure } from './system-failure.js';
 
-/** The state shared by the components of an open file journal. */
+/**
+ * The state shared by the components of an open file journal: its segment files, which hold the encoded records
+ * (frames), and its groups, the separate logs that share those files.
+ */
 export class JournalState {
   readonly layer: FileLayer;
   readonly directory: string;
   /** The contents of the metadata file, including the journal's owner. */
   readonly metadata: Metadata;
-  /** The segments, in order and contiguous. Frames are added to the last one unless that is a stub. */
+  /**
+   * The segments, in order and contiguous. Frames are added to the last one unless that is a stub, a placeholder for
+   * freed segments.
+   */
   readonly segments: Segment[] = [];
   readonly groups = new Map<string, GroupState>();
   #failure: JournalError | undefined;

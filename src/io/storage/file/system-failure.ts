@@ -1,3 +1,4 @@
+/** Converts operating system errors, such as `ENOSPC`, into journal errors that name a cause and a remedy. */
 import { constants } from 'node:os';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';

@@ -1,3 +1,7 @@
+/**
+ * Explains why a custom transport drops incoming packets. The explanations appear in the transport's status and in
+ * error reports.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Report } from '../../../base/core/report.js';
@@ -21,7 +25,7 @@ export type DropKind = keyof typeof CODES;
 
 /**
  * Tracks why incoming packets were recently dropped. A drop is reported only if there was none of its kind within
- * `REMEMBERED_MS`.
+ * `PROBLEM_RETENTION_MS`.
  */
 export class DroppedPackets {
   readonly #report: Report;

@@ -18,8 +18,8 @@ export interface Packet {
 const UNNAMED = 1;
 
 /**
- * The first byte of a packet with a cluster name. It differs from `UNNAMED` so that quorate 0.2, which cannot check
- * cluster names, drops these packets.
+ * The first byte of a packet with a cluster name. It differs from `FORMAT_WITHOUT_CLUSTER` so that quorate 0.2, which
+ * cannot check cluster names, drops these packets.
  */
 const NAMED = 2;
 

@@ -1,11 +1,15 @@
+/**
+ * The per-peer state of a custom transport. Such a transport has no connections, so it infers from the results of the
+ * user's `send` function whether a peer is reachable, and how large its messages may be.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { PeerProblem } from '../../../base/core/transport.js';
 import { RECENT_MS, REMEMBERED_MS } from './dropped-packets.js';
 import type { SendFailure } from './send-failure.js';
 
 /**
- * When a peer rejects a message with HTTP 413 (Content Too Large), later batches shrink to as little as half its size.
- * A 413 for a message below this size sets no limit, because the batches would be too small for log entries.
+ * The smallest message size for which HTTP 413 (Content Too Large) sets a size limit. Later batches shrink to as little
+ * as half of the rejected size, and below this they would be too small for log entries.
  */
 const MIN_REFUSED_BYTES = 10_000;
 

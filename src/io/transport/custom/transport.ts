@@ -134,7 +134,8 @@ export class CustomNode implements CustomTransport, PortHost {
   }
 
   #statusOf({ id, counts, isDown, problem }: Peer): PeerStatus {
-    // The peer's HTTP handler may have passed the packet on despite replying 404.
+    // A peer that answers with an HTTP error counts as connected: its handler may have delivered the packet and still
+    // replied 404.
     const isReached = !isDown || problem?.reason === 'refused';
     return {
       id,

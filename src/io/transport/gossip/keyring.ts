@@ -1,3 +1,4 @@
+/** The encryption keys of the gossip transport, which can be rotated while the cluster runs. */
 import { createHmac } from 'node:crypto';
 import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
 import { trimSecret, checkSecret, checkSecrets } from '../secrets.js';

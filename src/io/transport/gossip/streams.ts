@@ -1,3 +1,7 @@
+/**
+ * The TCP side of the gossip transport. It carries messages that are too large for a datagram, or whose channel
+ * requires a connection.
+ */
 import { connect, type Server, type Socket } from 'node:net';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { DropReason } from '../../../base/core/transport.js';

@@ -1,3 +1,8 @@
+/**
+ * The gossip transport: UDP for small messages and TCP for large ones, on the same port. A `question` packet asks a
+ * node for its id, and a `greeting` packet starts each connection. `Port` classes implement channels, and are unrelated
+ * to network ports.
+ */
 import type { RemoteInfo } from 'node:dgram';
 import { isIP, type Server } from 'node:net';
 import { parseAddress } from '../../../base/core/address.js';

@@ -1,3 +1,7 @@
+/**
+ * On a connection, a frame identifies its channel by a one-byte number instead of by name. This file assigns those
+ * numbers. A port is the local end of a channel.
+ */
 import { CodecPort } from '../codec-port.js';
 
 /** The highest channel number. A number takes one byte, and 0 is reserved for control frames. */

@@ -1,3 +1,8 @@
+/**
+ * One connection between two nodes, over TCP or WebSocket. It starts with a handshake, in which each side identifies
+ * itself with a hello frame. After that it is open, and carries messages. The first byte of each frame is a channel
+ * number, or 0 for a control frame.
+ */
 import type { Cancel } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { systemClock } from '../../../base/core/system.js';

@@ -1,3 +1,7 @@
+/**
+ * The handshake that starts each connection between two nodes. The dialer is the side that connected, and the acceptor
+ * is the side that listened.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { CertificateNames, PeerCertificate, StreamRefusal } from './byte-stream.js';
 import {

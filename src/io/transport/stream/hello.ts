@@ -1,3 +1,4 @@
+/** Encodes and parses the frames of the connection handshake. */
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import { FEATURES } from '../../../base/core/features.js';

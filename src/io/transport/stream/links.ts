@@ -1,3 +1,8 @@
+/**
+ * Manages the connections of a TCP or WebSocket transport. It dials and redials peers, accepts incoming connections,
+ * and picks one connection if both sides dial at once. If a peer stops responding (is silent), a second connection is
+ * dialed, and replaces the first once it proves to work.
+ */
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';

@@ -1,3 +1,4 @@
+/** Detects dead connections. Time is measured in ticks of a timer that all connections share, each `TICK_MS` long. */
 import { TICK_MS, type TickListener, type Ticker } from './ticker.js';
 
 /** The number of ticks without incoming data before the peer is pinged. */

@@ -114,7 +114,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksListener {
     return this.#links.peers.get(to)?.connection?.maxMessageBytes ?? undefined;
   }
 
-  // The LinksListener methods.
+  // The PeerConnectionsListener methods.
 
   message(peer: Peer, inbound: InboundChannel, body: Uint8Array): void {
     const port = inbound.port?.hasListener === true ? inbound.port : this.channels.listening(inbound.name);

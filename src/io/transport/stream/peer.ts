@@ -1,3 +1,7 @@
+/**
+ * The per-peer state of a TCP or WebSocket transport, and the rules for choosing between two connections to the same
+ * peer. An incarnation is an id that changes each time the peer restarts.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { PeerProblem, PeerStatus } from '../../../base/core/transport.js';
 import type { Connection } from './connection.js';

@@ -1,3 +1,6 @@
+/**
+ * Turns failed dials and refused connections into the problem and remedy that the transport's status shows for a peer.
+ */
 import { reasonOf } from '../../../base/core/reason.js';
 import type { PeerProblem, PeerProblemReason } from '../../../base/core/transport.js';
 import type { ConnectionRefusedError, RefusalReason } from './refusal.js';

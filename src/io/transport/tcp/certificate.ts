@@ -1,3 +1,4 @@
+/** Reads node names from TLS certificates, and turns TLS errors into reasons for refusing a connection. */
 import type { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';

@@ -1,3 +1,4 @@
+/** Authenticates UDP datagrams with the cluster's shared secret. */
 import { createHmac, createSecretKey, timingSafeEqual, type KeyObject } from 'node:crypto';
 import { systemNow } from '../../../base/core/system.js';
 import { secretVariants } from '../secrets.js';

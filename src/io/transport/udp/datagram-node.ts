@@ -12,7 +12,10 @@ import { PeerTable, type UdpPeer } from './peers.js';
 import type { BoundSocket } from './socket.js';
 import type { Endpoint, AddressResolver } from './target.js';
 
-/** The base class of the UDP and gossip transports: the channels and peers of one node, and a socket for datagrams. */
+/**
+ * The base class of the UDP and gossip transports: the channels and peers of one node, and a socket for datagrams.
+ * `NodePort` is the class that implements the subclass's channels; it is unrelated to UDP ports.
+ */
 export abstract class DatagramNode<NodePort extends CodecPort> implements Transport, PortHost {
   readonly id: NodeId;
   readonly address: string;

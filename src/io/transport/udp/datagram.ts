@@ -1,3 +1,4 @@
+/** The wire format of the UDP transport. The gossip transport reuses its routing fields. */
 import { isUtf8 } from 'node:buffer';
 import { isNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.js';
 import { isChannelName, MAX_CHANNEL_NAME_LENGTH } from '../port.js';

@@ -115,6 +115,7 @@ export interface CheckedOptions extends Codecs, Reports, LogOptions {
   readonly maxLearnedPeers: number;
   readonly receiveBufferBytes: number | null;
   readonly resolveEveryMs: number;
+  /** How long after its last datagram a peer counts as connected. */
   readonly heardWithinMs: number;
 }
 

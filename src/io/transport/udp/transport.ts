@@ -37,7 +37,10 @@ export type DatagramRefusal =
   /** It is for a channel that has no listener. */
   | 'no-listener';
 
-/** Sends each message as one datagram. */
+/**
+ * The UDP transport, which sends each message as one datagram. The base class owns the socket: its `post` sends a
+ * datagram, and its `accept` delivers a received message to its channel (a `CodecPort`).
+ */
 export class UdpNode extends DatagramNode<CodecPort> implements UdpTransport {
   readonly #options: CheckedOptions;
   readonly #authenticator: Authenticator | null;

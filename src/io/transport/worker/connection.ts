@@ -1,3 +1,8 @@
+/**
+ * A connection to another thread over a message port. Both sides first identify themselves with a hello packet.
+ * Messages are then batched into packets, which the receiver acknowledges, because ports have no backpressure of their
+ * own.
+ */
 import { FEATURES } from '../../../base/core/features.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { DropReason, PeerStatus } from '../../../base/core/transport.js';

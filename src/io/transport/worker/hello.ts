@@ -1,3 +1,4 @@
+/** The handshake of the transport over message ports, which connects worker threads. */
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';

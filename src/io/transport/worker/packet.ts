@@ -1,3 +1,4 @@
+/** The packet format of the transport over message ports. */
 import { MalformedError } from '../../../base/core/errors.js';
 import { readLength, writeLength } from '../stream/frame.js';
 

@@ -34,7 +34,10 @@ export interface PortTransport extends Transport {
   connected(id: NodeId, options?: { readonly signal?: AbortSignal }): Promise<void>;
 }
 
-/** The channels of one node, and the ports to its peers. */
+/**
+ * The transport over message ports, with one connection per peer. The types `Port`, `CodecPort` and `PortHost` refer to
+ * channels, not to message ports.
+ */
 export class PortNode implements PortTransport, PortHost, ConnectionOwner {
   readonly id: NodeId;
   readonly #options: CheckedOptions;

@@ -1,3 +1,7 @@
+/**
+ * Lets WebSocket transports listen on an HTTP server that the user owns, each on its own path, without disturbing the
+ * server's other traffic.
+ */
 import type { IncomingMessage, Server } from 'node:http';
 import { Server as SecureServer } from 'node:https';
 import type { Duplex } from 'node:stream';
