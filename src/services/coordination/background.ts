@@ -1,3 +1,7 @@
+/**
+ * Keeps each store's settings for error reporting and retries. The code that runs in the background on a store
+ * (sessions, watches and locks) looks them up here, because they are not part of the public store interface.
+ */
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { checkFunction } from '../../base/core/options.js';
@@ -62,7 +66,7 @@ export function loggingOf(store: CoordinationStore, { log }: LogOptions = {}): L
 
 /**
  * Registers a function whose signal aborts when the route to the leader changes, so that the store's retries can skip
- * the rest of their backoff. It is passed on as `RetryOptions.news`.
+ * the rest of their backoff.
  */
 export function setRouteSignal(store: CoordinationStore, routeSignal: (() => AbortSignal) | undefined): void {
   settingsByStore.get(store)!.retrySignal = routeSignal;

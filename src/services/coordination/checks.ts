@@ -1,3 +1,4 @@
+/** Validates the arguments of store calls against the limits and capabilities (`caps`) of the store's engine. */
 import { checkBytes } from '../../base/core/bytes.js';
 import { describeValue, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { byteLength } from '../../base/core/utf8.js';

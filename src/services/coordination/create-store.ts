@@ -53,12 +53,15 @@ export function createStore(engine: StoreEngine, options: StoreOptions = {}): Co
   return store;
 }
 
-/** Returns the approximate number of keys under a flat prefix, or `undefined` if the engine would have to list them. */
+/**
+ * Returns the approximate number of keys under a prefix that has no nested prefixes, or `undefined` if the engine
+ * cannot count keys without listing them.
+ */
 export async function countKeys(store: CoordinationStore, prefix: string): Promise<number | undefined> {
   return store instanceof EngineStore ? EngineStore.count(store, prefix) : undefined;
 }
 
-/** The engine of a store that `createStore` made. */
+/** Returns the engine of a store that `createStore` created, or `undefined` for any other store. */
 export function engineOf(store: CoordinationStore): StoreEngine | undefined {
   return store instanceof EngineStore ? EngineStore.engineOf(store) : undefined;
 }

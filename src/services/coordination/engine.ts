@@ -1,3 +1,4 @@
+/** The interface that a backend (etcd, Consul, Redis and others) implements to become a coordination store. */
 import type { Clock } from '../../base/core/clock.js';
 import type { Entry } from './entry.js';
 import type { Enqueued, Guard, Listing, StoreCapabilities } from './store.js';

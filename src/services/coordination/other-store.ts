@@ -1,3 +1,6 @@
+/**
+ * Warns if one PostgreSQL database holds stores of both `connectPostgres` and `sqlStore`, which share no data or locks.
+ */
 import { warn, type LogOptions } from '../../base/core/report.js';
 import { isForbidden } from '../../io/sql/errors.js';
 import type { Row } from '../../io/sql/query.js';
@@ -12,9 +15,13 @@ export interface StoreTarget extends LogOptions {
   readonly query: (text: string) => Promise<readonly Row[]>;
 }
 
+/**
+ * Returns an SQL condition that tests whether a table with this name exists in the same schema as the catalog row `c`.
+ */
 const hasSibling = (name: string): string =>
   `EXISTS (SELECT FROM pg_class s WHERE s.relnamespace = c.relnamespace AND s.relname = (${name})::name)`;
 
+/** An SQL expression for the table prefix of an `sqlStore`, derived from the name of its `_head` table. */
 const PREFIX = "left(c.relname, -length('_head'))";
 
 /**

@@ -10,6 +10,7 @@ export interface RevisionPollerOptions {
   readonly readRevision: () => Promise<bigint>;
 }
 
+/** A best-effort notification that a key changed at a revision. */
 interface Hint {
   readonly key: string;
   readonly revision: bigint;

@@ -158,7 +158,8 @@ export class RenewingSession implements Session {
   }
 
   /**
-   * Sends a renewal and schedules the next. Repeating is safe: the engine counts from the last renewal that it
+   * Sends a renewal and schedules the next. The TTL restarts from the send time, unless the engine's `countedAt` gives
+   * the last renewal that certainly took effect. Repeating is safe: the engine counts from the last renewal that it
    * received.
    */
   async #renew(): Promise<void> {

@@ -1,3 +1,4 @@
+/** Timeout, retry and backoff helpers for calls on a store. */
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { isQuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
@@ -84,7 +85,7 @@ function throwAsBusy(what: string, error: unknown): never {
 }
 
 /**
- * Retries a call after temporary errors, with the store's clock and backoff. The `news` signal ends a backoff early
+ * Retries a call after temporary errors, with the store's clock and backoff. The `retrySignal` ends a backoff early
  * when the route to the leader changes.
  */
 export function retryCall<Result>(

@@ -1,3 +1,4 @@
+/** Implements `store.watch` on top of what an engine offers: a change history, pushed changes, or polling. */
 import type { Clock } from '../../base/core/clock.js';
 import type { Report } from '../../base/core/report.js';
 import { WakeablePause } from '../../base/waiting/index.js';

@@ -1,3 +1,8 @@
+/**
+ * The interface of a transaction branch. The weak sets and maps below let the coordinator and the built-in branches
+ * exchange facts that the public interface does not expose. They are keyed by object identity, so a user's copy of a
+ * branch is treated as a custom branch unless noted otherwise.
+ */
 import type { Query } from '../../io/sql/query.js';
 import type { BranchFence } from './fence.js';
 
@@ -74,8 +79,8 @@ export interface JointWork {
   /**
    * Does the work.
    *
-   * @param end - called with the result just before the commit. The work and `end` are both retried after a conflict
-   *   with another transaction
+   * @param end - called with the result just before the commit. The work and this callback are both retried after a
+   *   conflict with another transaction
    */
   run(context: BranchContext, end: (query: Query, result: unknown) => Promise<void>): Promise<void>;
 }

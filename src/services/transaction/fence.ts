@@ -1,3 +1,8 @@
+/**
+ * Deduplicates the operations of transaction branches with one database row per operation. A compensation that arrives
+ * first inserts the row of the operation that it undoes, which blocks that operation. The `inserted_by` column tells
+ * the two cases apart.
+ */
 import { InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
 import { warnOfJsonLoss } from '../../base/core/json-loss.js';
 import { reasonOf } from '../../base/core/reason.js';

@@ -1,3 +1,8 @@
+/**
+ * Runs, commits and rolls back the branches whose work waits for the decision in an open or prepared database
+ * transaction. The fence table has a row for each operation of a branch, and so shows how a branch ended after its
+ * transaction is gone.
+ */
 import { QuorateError } from '../../base/core/errors.js';
 import { backOffMs, sleep } from '../../base/waiting/index.js';
 import { classifySqlError, isLockTimeout } from '../../io/sql/errors.js';

@@ -4,7 +4,10 @@ import { dateAt } from '../../base/core/system.js';
 /** The keys that lead from a value to one of its parts. */
 type Path = readonly string[];
 
-/** A value in a form that JSON can hold. Parts of other types are strings in `value`, and are listed by their paths. */
+/**
+ * A value in a form that JSON can hold. Bigints and dates are written as strings inside `value`, and their paths are
+ * listed so that they can be restored.
+ */
 export interface StoredValue {
   readonly value?: unknown;
   readonly bigints?: readonly Path[];

@@ -5,8 +5,9 @@ import type { ConsulClient } from './client.js';
 import { isLiteral, KeyCodec } from './keys.js';
 
 /**
- * Chooses how to store the prefix. By default it is encoded, like keys. But operators write ACL policies for the
- * literal prefix, so the literal form is used if the ACL token has more permissions on that form.
+ * Chooses whether the store's key prefix is escaped in Consul, and returns the matching codec. By default the prefix is
+ * escaped, like keys. But operators write ACL policies for the literal prefix, so the literal form is used if the ACL
+ * token has more permissions on that form.
  */
 export async function chooseKeys(client: ConsulClient, prefix: string, report: Report): Promise<KeyCodec> {
   const [encoded, literal] = [new KeyCodec(prefix, true), new KeyCodec(prefix, false)];

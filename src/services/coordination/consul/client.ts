@@ -18,7 +18,9 @@ export interface ConsulSettings extends HttpSettings {
    * form on which the ACL token has more permissions.
    */
   readonly encodePrefix: boolean | undefined;
-  /** Receives warnings about missing token permissions. Unlike `report`, it filters nothing out. */
+  /**
+   * Receives warnings about missing token permissions. Unlike the inherited `report` callback, it filters nothing out.
+   */
   readonly warn: Report;
 }
 
@@ -84,7 +86,11 @@ export class ConsulClient {
     this.#blockingCalls = new EngineCalls({ engine: 'Consul', clock, timeoutMs: callTimeoutMs + MAX_WAIT_MS });
   }
 
-  /** @throws QuorateError; the reason of the signal */
+  /**
+   * Sends a request, after queueing it if its `kind` requires that, and decodes the response.
+   *
+   * @throws QuorateError; the reason of the signal
+   */
   ask<Result>(request: ConsulRequest<Result>): Promise<Result> {
     const { kind = request.body === undefined ? 'read' : 'write' } = request;
     if (kind === 'wait' || kind === 'upkeep') return this.#send(request, true);

@@ -1,3 +1,7 @@
+/**
+ * Implements the coordination store on Consul's key-value API. Each write is one Consul transaction, which checks the
+ * write's conditions and then changes the key.
+ */
 import { toBase64 } from '../../../base/core/binary-text.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { unavailableError } from '../../../io/client/errors.js';
@@ -27,6 +31,10 @@ const CAPS: StoreCapabilities = {
   maxValueBytes: 375_000, // a transaction is limited to 512 KiB, with values in base64
 };
 
+/**
+ * The capabilities when sessions are attached to a Consul agent's node. Such a session ends when the agent stops, even
+ * before its TTL is over.
+ */
 const CAPS_ON_AGENT: StoreCapabilities = { ...CAPS, keepsTtl: false };
 
 /** A sentinel error that tells `delete` that the key did not exist. It never reaches the user. */

@@ -1,3 +1,4 @@
+/** Converts Consul's error responses to `QuorateError`s. */
 import { QuorateError } from '../../../base/core/errors.js';
 import { tagRefusal, unavailableError } from '../../../io/client/errors.js';
 import { SessionLostError } from '../errors.js';

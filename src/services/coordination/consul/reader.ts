@@ -26,7 +26,7 @@ export class ConsulReader {
   /**
    * Reads one key.
    *
-   * @param after - blocks until the index exceeds this value, for up to a minute
+   * @param after - blocks until Consul's modification index exceeds this value, for up to a minute
    */
   key(key: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
     return this.#listing(key, '', signal, after);

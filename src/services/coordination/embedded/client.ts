@@ -42,7 +42,7 @@ export function openStoreClient(options: StoreClientOptions): StoreClient {
 
 /**
  * Wraps a client of the replicated store state in a `StoreClient`. It forwards the client's payload limit (`roomBytes`)
- * and its signal for leader changes (`news`). The `left` request asks for the remaining time of leases.
+ * and its signal for leader changes (`retrySignal`). The `left` request asks for the remaining time of leases.
  */
 export function toStoreClient(
   client: StateClient<typeof storeState>,

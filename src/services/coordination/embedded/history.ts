@@ -1,3 +1,7 @@
+/**
+ * The change history of the embedded store. For each recent revision it records which keys changed and their previous
+ * rows, so that watches can catch up and reads can see an earlier revision.
+ */
 import { NumberMap } from '../../../base/collections/number-map.js';
 import type { CollectionKind } from '../../../replication/state/collections/collection.js';
 import type { Row } from './rows.js';
@@ -142,6 +146,7 @@ function bytesOf(changes: Changes): number {
  */
 type StoredChanges = readonly (string | number | null)[];
 
+/** The number of fields in a row. */
 const ROW_PARTS = 5;
 const NO_ROW = [null, 0, 0, 0, ''] as const;
 

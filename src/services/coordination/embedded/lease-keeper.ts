@@ -141,7 +141,8 @@ export class LeaseKeeper {
    * @throws NotLeaderError; any error of `node.read`
    */
   async renew(ids: readonly string[]): Promise<number[]> {
-    // Read before confirming leadership, so that the renewed lease cannot outlast the TTL that a later leader starts.
+    // Read the clock before confirming leadership, so that the renewed lease cannot outlast the TTL that a later leader
+    // starts.
     const now = this.#clock.now();
     await this.#confirmLeadership();
     return this.#replica.local.ttls(ids).map((ttlMs, index) => {

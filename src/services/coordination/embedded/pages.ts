@@ -1,3 +1,7 @@
+/**
+ * Splits large listings and watch responses into pages that fit in one message. Members produce the pages, and clients
+ * fetch and reassemble them.
+ */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { WithPayloadLimit } from '../../../replication/state/client.js';
 import { ROW_BYTES } from './history.js';
@@ -57,7 +61,7 @@ type FetchPage = (request: PageRequest) => Promise<Page>;
 /**
  * Reads a range page by page, all at one revision.
  *
- * @throws QuorateError with code `unavailable` if that revision keeps being compacted; any error of `ask`
+ * @throws QuorateError with code `unavailable` if that revision keeps being compacted; any error of `fetchPage`
  */
 export async function readRowsPaged(query: RowQuery, ask: FetchPage): Promise<Omit<Page, 'more'>> {
   for (let attempt = 1; ; attempt++) {

@@ -1,3 +1,7 @@
+/**
+ * Enforces the size limit of an embedded store. Before the leader proposes a command, it estimates how many bytes the
+ * command adds, and reserves them until the command completes. A command that does not fit is rejected.
+ */
 import { OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { parseSessionCommand } from '../../../replication/sessions/session-command.js';
@@ -43,10 +47,12 @@ const MAX_GROWTH_FACTOR = 6;
  */
 const WINDOW_BYTES = 8 * 1024 ** 2;
 
+/** A store without rows, against which every put counts as a new key. */
 const EMPTY_STORE: RowReader = { get: () => null };
 
 /** Options of {@link StoreQuota}. */
 export interface StoreQuotaOptions {
+  /** Queries on this member's local copy of the store. */
   readonly local: LocalQueries<typeof storeState>;
   readonly limit: SizeLimit;
   readonly isLeader: () => boolean;

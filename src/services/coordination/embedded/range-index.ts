@@ -1,6 +1,7 @@
 import { isInRange, type KeyRange } from './read.js';
 import { afterPrefix } from './rows.js';
 
+/** A tuple that starts with a key, such as a change of the store. */
 type Keyed = readonly [key: string, ...unknown[]];
 
 /**

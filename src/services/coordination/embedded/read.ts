@@ -1,3 +1,7 @@
+/**
+ * Reads the embedded store's state: ranges of keys at the current or an earlier revision, and the changes that watches
+ * report. A row is the record under a key: its value, revisions and lease.
+ */
 import type { Changes } from './history.js';
 import { headOf, ROW_FIELDS, type ReadableStore, type Row } from './rows.js';
 import { refusal } from './write.js';
@@ -122,11 +126,14 @@ export interface RangeRequest extends KeyRange {
   readonly revision?: number;
   /** The maximum number of rows. @defaultValue all */
   readonly limit?: number;
-  /** @defaultValue `'key'` */
+  /** The field to sort by. @defaultValue `'key'` */
   readonly sortBy?: 'key' | 'value' | NumericField;
   /** @defaultValue `false` */
   readonly descending?: boolean;
-  /** Inclusive bounds on the revisions of the returned rows. @defaultValue no bounds */
+  /**
+   * Inclusive bounds on the revisions of the returned rows. `number` selects the creation or the modification
+   * revision. @defaultValue no bounds
+   */
   readonly within?: readonly { readonly number: 'created' | 'modified'; readonly min: number; readonly max: number }[];
   /** Leaves the values out. @defaultValue `false` */
   readonly keysOnly?: boolean;

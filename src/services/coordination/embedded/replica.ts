@@ -1,3 +1,7 @@
+/**
+ * Opens a member of an embedded store: a replica of the store's state, together with the service that handles watches,
+ * lease expiry and the size limit.
+ */
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.js';
 import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
@@ -143,8 +147,8 @@ export async function openStoreMember<Node extends ReplicaNode>(
 }
 
 /**
- * Serves a store on the replica that `open` returns. In the returned `access`, `news` signals leader changes, and
- * `left` returns the remaining time of leases.
+ * Serves a store on the replica that `open` returns. Lease renewals (`renew`) and queries for a lease's remaining time
+ * (`left`) are sent to the leader, which alone tracks expiry.
  */
 export async function serveStore<Node extends ReplicaNode>(
   options: ServeOptions,

@@ -1,5 +1,6 @@
 /**
- * Returns a lower bound on a value's encoded size: the total length of its strings. Stops counting above `maxBytes`.
+ * Returns a lower bound on a value's encoded size: the total length of its strings, plus `bytesPerField` for each
+ * primitive value. Stops counting above `maxBytes`.
  */
 export function minBytesOf(value: unknown, maxBytes: number, bytesPerField = 0): number {
   if (typeof value === 'string') return bytesPerField + value.length;

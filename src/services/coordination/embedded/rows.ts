@@ -5,8 +5,8 @@ import type { CommandState, QueryState } from '../../../replication/state/define
 import { history } from './history.js';
 
 /*
- * Keys and values are binary strings, with one byte per character. They therefore sort bytewise, as in etcd, and all
- * parts of the state can share a value without a copy.
+ * The data model of the embedded store. Keys and values are binary strings, with one byte per character. They therefore
+ * sort bytewise, as in etcd, and all parts of the state can share a value without a copy.
  */
 
 /**
@@ -48,7 +48,7 @@ export const collections = {
   historyBytes: /* @__PURE__ */ counter(),
   /** How many leases were granted. */
   grants: /* @__PURE__ */ counter(),
-  /** See {@link Head.keeper}. */
+  /** The lease epoch, which identifies the leader that may expire leases. See {@link Head.keeper}. */
   keeper: /* @__PURE__ */ counter(),
   rows: /* @__PURE__ */ orderedMap<string, Row>(),
   /** The changes of recent revisions, indexed by revision, without gaps. */

@@ -194,7 +194,8 @@ export class StoreService {
 
   /** Waits for changes that this member applies. */
   async watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer> {
-    // This read throws, so the watch fails instead of waiting on a member that receives no more changes.
+    // On a failed node this read throws, so the watch fails instead of waiting on a member that receives no more
+    // changes.
     if (this.#hasFailed) await this.#replica.node.read();
     // If the watch is ahead of this member, catch up first. If it is still ahead afterwards, the store has lost data.
     if (request.after > this.#replica.local.head().revision) await this.#replica.node.read({ signal });

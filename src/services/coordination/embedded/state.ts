@@ -1,3 +1,7 @@
+/**
+ * The replicated state machine of the embedded store: its commands, followed by its queries. Each key holds a row, the
+ * tuple `[value, created, modified, version, lease]`.
+ */
 import { defineState } from '../../../replication/state/define.js';
 import { readPage, type PageRequest } from './pages.js';
 import {
@@ -74,11 +78,11 @@ export const storeState = defineState(
     /** Revokes a lease and deletes its keys; returns whether the lease existed. */
     revoke: (state, id: string): boolean => revoke(state, [id]) === 1,
     /**
-     * Starts a new leader's lease epoch, and returns it. From now on, `expire` commands from former leaders are
-     * ignored.
+     * Starts a new leader's lease epoch, and returns it. The epoch is this command's log index, and is stored in the
+     * `keeper` counter. From now on, `expire` commands from former leaders are ignored.
      */
     keep: ({ keeper, context }): number => keeper.add(context.index - keeper.value),
-    /** Revokes expired leases, provided `keeper` is the current lease epoch. */
+    /** Revokes expired leases, provided `epoch` is the current lease epoch. */
     expire: (state, keeper: number, ids: readonly string[]): number => {
       return headOf(state).keeper === keeper ? revoke(state, ids) : 0;
     },

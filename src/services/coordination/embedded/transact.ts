@@ -1,3 +1,7 @@
+/**
+ * The public API for multi-key transactions and historical reads, which only embedded stores support. Historical
+ * listings are fetched in pages that fit the client's payload limit (`roomBytes`).
+ */
 import { toBinary } from '../../../base/core/binary-text.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
@@ -80,6 +84,7 @@ export async function transact(
   return { succeeded, revision: BigInt(revision), entries };
 }
 
+/** Converts a condition to the state machine's format: a field (`what`), an operator (`is`) and an operand (`than`). */
 function toComparison(store: CoordinationStore, condition: StoreCondition): Comparison {
   const key = toBinary(checkKey(store, condition.key));
   const range = { from: key, to: `${key}\0`, is: '=' } as const;

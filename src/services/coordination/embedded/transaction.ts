@@ -1,3 +1,7 @@
+/**
+ * Executes etcd-style transactions (compare, then run one of two branches) inside the store's state machine. Each key
+ * holds a row, the tuple `[value, created, modified, version, lease]`.
+ */
 import { boundsOf, readRange, type KeyRange, type KeyRow, type RangeRequest, type RangeResult } from './read.js';
 import { ROW_FIELDS, type Row, type WritableStore } from './rows.js';
 import { refusal, RevisionWriter } from './write.js';

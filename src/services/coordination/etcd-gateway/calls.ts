@@ -50,7 +50,10 @@ export class EtcdCalls {
   readonly feed: WatchFeed;
   readonly #store: CoordinationStore;
   readonly #access: StoreAccess;
-  /** The store's calls with linearizable reads. Cached, because creating this object costs more than a call. */
+  /**
+   * The store's commands and queries, with linearizable reads. Cached, because creating this object costs more than a
+   * call.
+   */
   readonly #linearizable: StoreCalls;
   readonly #local: StoreCalls;
   /**
@@ -70,7 +73,7 @@ export class EtcdCalls {
   }
 
   /**
-   * Queues a request in the lane for its size, then calls `answer`. While it waits, the request stays in a single
+   * Queues a request in the lane for its size, then calls `handle`. While it waits, the request stays in a single
    * buffer outside the JavaScript heap.
    */
   runInLane<Result>(

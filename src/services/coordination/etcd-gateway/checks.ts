@@ -1,3 +1,6 @@
+/**
+ * Applies etcd's limits to the transactions that the gateway receives, so that it rejects the same requests as etcd.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { isInRange, type KeyRange } from '../embedded/read.js';
 import { MAX_OPERATIONS, type Operation, type Transaction } from '../embedded/transaction.js';
@@ -56,6 +59,7 @@ function collectWrites(steps: readonly Operation[]): Writes {
   return { puts, deletes };
 }
 
+/** Returns the total size of a transaction's keys, values and comparison operands (`than`). */
 function bytesOf({ compare, success, failure }: Transaction): number {
   let bytes = 0;
   for (const comparison of compare) bytes += rangeBytes(comparison) + `${comparison.than}`.length;

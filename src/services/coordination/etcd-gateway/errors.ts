@@ -1,3 +1,4 @@
+/** Creates the errors of the etcd gateway, and maps the store's errors to etcd's gRPC status codes and messages. */
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { QuorateError } from '../../../base/core/errors.js';
 

@@ -1,3 +1,7 @@
+/**
+ * Serves etcd's JSON API over HTTP from an embedded store: checks each request, routes it by path, and converts errors
+ * to etcd's format.
+ */
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { decoder } from '../../../base/core/utf8.js';
@@ -76,7 +80,7 @@ export function jsonGateway(parts: GatewayParts, memory = new MessageMemory(part
   return (request) => route(request).catch(errorResponse);
 }
 
-/** Handles a POST request. `caller.room` is the call object, which reserves memory for the response and sends it. */
+/** Handles a POST request. `caller.quota` is the call object, which reserves memory for the response and sends it. */
 async function answerPost(
   parts: GatewayParts,
   { answer }: Method,
@@ -119,7 +123,7 @@ function toWatchRequests(objects: readonly Fields[]): WatchStreamRequest[] {
   return requests;
 }
 
-/** etcd's mapping from gRPC codes to HTTP statuses. @defaultValue 400 */
+/** etcd's mapping from gRPC codes to HTTP statuses. @defaultValue 400, for all other codes */
 const statuses: Readonly<Record<number, number | undefined>> = {
   5: 404,
   7: 403,

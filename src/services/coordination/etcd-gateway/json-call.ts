@@ -29,7 +29,7 @@ export class JsonCall {
     this.#clock = clock;
   }
 
-  /** Reads the body and calls `answer`. The body's memory stays reserved until there is a response. */
+  /** Reads the body and calls `handle`. The body's memory stays reserved until there is a response. */
   async serve(maxBytes: number, answer: (body: Uint8Array) => Promise<Response>): Promise<Response> {
     const request = this.#request;
     const quota = new InputQuota(this.#memory, this, (error) => input.fail(error));
@@ -59,8 +59,8 @@ export class JsonCall {
   }
 
   /**
-   * Responds with JSON objects, each followed by `end`. A large response is encoded incrementally, as the client reads
-   * it.
+   * Responds with JSON objects, each followed by `terminator`. A large response is encoded incrementally, as the client
+   * reads it.
    */
   respond(objects: readonly object[], end = ''): Response {
     const { sending } = this.#memory;

@@ -1,3 +1,4 @@
+/** The table of etcd's API methods and their handlers, which the JSON gateway and the gRPC server share. */
 import type { EtcdResponse } from './responses.js';
 import type { ResponseQuota, EtcdCalls, UnaryCall } from './calls.js';
 import { unimplemented } from './errors.js';

@@ -16,8 +16,8 @@ interface ReadContext {
 }
 
 /**
- * Reads a range. A large read gets its own event loop turn, so that many concurrent reads do not block the member. A
- * read that must wait for memory drops its rows and is repeated afterwards.
+ * Reads a range. A large read yields to the event loop, so that many concurrent reads do not block the member. A read
+ * that must wait for memory drops its rows and is repeated afterwards.
  */
 export async function readThrottled(
   request: RangeRequest,

@@ -1,3 +1,4 @@
+/** Converts the fields of etcd requests to the embedded store's range reads, transactions and watches. */
 import type { KeyRange, RangeRequest } from '../embedded/read.js';
 import { MAX_OPERATIONS, type Comparison, type Operation, type Transaction } from '../embedded/transaction.js';
 import { malformed } from './errors.js';
@@ -23,6 +24,7 @@ function toRange(fields: Fields, from = keyOf(fields)): KeyRange {
 const targets = ['KEY', 'VERSION', 'CREATE', 'MOD', 'VALUE'] as const;
 const sortedBy = { KEY: 'key', VERSION: 'version', CREATE: 'created', MOD: 'modified', VALUE: 'value' } as const;
 
+/** Parses a range request. Its bounds on the creation and modification revisions become the `within` filters. */
 export function toRangeRequest(fields: Fields): RangeRequest {
   const [revision, limit] = [fields.number('revision'), fields.number('limit')];
   const within = (['created', 'modified'] as const).flatMap((number) => {

@@ -1,3 +1,4 @@
+/** Converts the embedded store's results to etcd's response messages. */
 import type { KeyRow, RangeResult } from '../embedded/read.js';
 import { minBytesOf } from '../embedded/result-size.js';
 import type { OperationResult, TransactionResult } from '../embedded/transaction.js';

@@ -17,9 +17,9 @@ import { backOffAfter } from '../waits.js';
 import { checkTransaction } from './checks.js';
 
 /*
- * Transactions in the store's log differ from etcd's in three ways, which cannot change because members of all versions
- * must apply the log identically. Nested comparisons see the transaction's earlier writes, and so do reads at a
- * revision. Lease ids are compared as strings.
+ * Runs etcd transactions on the embedded store. Transactions in the store's log differ from etcd's in three ways, which
+ * cannot change because members of all versions must apply the log identically. Nested comparisons see the
+ * transaction's earlier writes, and so do reads at a revision. Lease ids are compared as strings.
  *
  * For an affected transaction, the gateway first reads to find which branches it takes (its path). It then submits
  * those steps on the condition that the path is unchanged.
@@ -108,6 +108,10 @@ async function resolvePath(calls: StoreCalls, transaction: Transaction, conditio
   return { succeeded, steps };
 }
 
+/**
+ * Evaluates a comparison on the current rows, and adds conditions that fail if its result changes. In a comparison,
+ * `what` is the field, `is` the operator, and `than` the operand.
+ */
 async function holds(calls: StoreCalls, comparison: Comparison, conditions: Comparison[]): Promise<boolean> {
   const { from, to, what } = comparison;
   const range = { from, ...(to !== undefined && { to }) };
@@ -180,6 +184,7 @@ function buildGuarded(conditions: readonly Comparison[], steps: readonly Operati
   return { compare, success: [...steps.slice(0, size), rest], failure: [] };
 }
 
+/** Flattens the nested results of a transaction from `buildGuarded`. Returns `null` if a condition failed. */
 function resultsOf({ succeeded, results }: TransactionResult): readonly OperationResult[] | null {
   if (!succeeded) return null;
   const last = results.at(-1);

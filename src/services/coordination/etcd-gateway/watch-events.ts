@@ -1,3 +1,4 @@
+/** Filters the store's changes for one etcd watch, and splits them into responses of limited size. */
 import { ROW_BYTES } from '../embedded/history.js';
 import { PAGE_BYTES } from '../embedded/pages.js';
 import { isInRange } from '../embedded/read.js';

@@ -1,3 +1,7 @@
+/**
+ * Implements etcd's Watch stream, on which one client creates and cancels many watches. Watches that are caught up
+ * receive events from the server's shared `WatchFeed`; lagging watches read the store's history.
+ */
 import { linkAbort, onAbort, WakeablePause } from '../../../base/waiting/index.js';
 import { ROW_BYTES } from '../embedded/history.js';
 import { PAGE_BYTES } from '../embedded/pages.js';

@@ -1,3 +1,4 @@
+/** The errors that the etcd gRPC server sends to its clients. */
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { isQuorateError, type Outcome } from '../../../base/core/errors.js';
 import { RequestError } from '../../../io/requests/request.js';

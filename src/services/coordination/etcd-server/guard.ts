@@ -1,3 +1,4 @@
+/** Access checks for calls to the etcd gRPC server. */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { CallContext } from '../../../traffic/rpc/call-context.js';
 import type { Metadata } from '../../../traffic/rpc/metadata.js';
@@ -31,6 +32,7 @@ export function guardMiddleware(guard: RequestGuard, hasLeader: () => boolean): 
   };
 }
 
+/** Rejects calls that name a disallowed host or come from a web page. */
 function checkSender(guard: RequestGuard, metadata: Metadata): void {
   try {
     guard.checkHost(metadata['host'] ?? '', false);

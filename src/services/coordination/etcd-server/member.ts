@@ -41,7 +41,10 @@ export class EtcdMember implements MemberHandlers {
     this.#id = etcdIdOf(store.transport.id);
   }
 
-  /** The node's status. It is cached for one event loop turn, because computing it costs a tenth as much as a put. */
+  /**
+   * The node's status. It is cached for one event loop turn, because computing it for every response would add a tenth
+   * to the cost of a put.
+   */
   get #status(): ReplicatedLogStatus {
     if (this.#cachedStatus === undefined) soon(this.#store.clock, () => (this.#cachedStatus = undefined));
     return (this.#cachedStatus ??= this.#store.node.status());

@@ -41,7 +41,7 @@ export class ProtobufFields extends Fields {
 export const toBytes = (text: string): Uint8Array | string => (text.length > 64 ? Buffer.from(text, 'latin1') : text);
 
 /**
- * Reads requests as {@link ProtobufFields}, and writes answers.
+ * Creates the codec that decodes requests to {@link ProtobufFields} and encodes responses.
  *
  * @param headerAt - builds the full header for a revision
  */

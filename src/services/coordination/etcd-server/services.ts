@@ -40,7 +40,8 @@ export function etcdServices(parts: ServiceParts): Implementation[] {
 }
 
 /**
- * Adapts an etcd method to a gRPC handler. The call's context also serves as `room`, the memory quota for the response.
+ * Adapts an etcd method to a gRPC handler. The call's context also serves as `quota`, the memory quota for the
+ * response.
  */
 function toHandler(
   { store, calls, streams, needsToken }: ServiceParts,

@@ -1,3 +1,7 @@
+/**
+ * Sends requests to etcd over HTTP. It handles login, failover between endpoints and streaming responses, and reports
+ * data loss if etcd's revision goes backwards.
+ */
 import { isQuorateError } from '../../../base/core/errors.js';
 import { linkAbort, onAbort } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
@@ -11,7 +15,7 @@ import { readAnswer, type Header } from './responses.js';
 
 /** The settings of a store on etcd. */
 export interface EtcdSettings extends HttpSettings {
-  /** `null` for a cluster without authentication. */
+  /** The login credentials, or `null` for a cluster without authentication. */
   readonly user: EngineCredentials | null;
 }
 

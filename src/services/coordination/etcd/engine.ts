@@ -16,7 +16,10 @@ const PAGE_SIZE = 10_000;
 
 const revisionOf = ({ revision = '0' }: Header): bigint => BigInt(revision);
 
-/** A store on etcd. */
+/**
+ * Implements the coordination store on etcd's JSON API. Sessions are leases, and each write is an etcd transaction that
+ * checks the write's conditions.
+ */
 export class EtcdEngine implements StoreEngine {
   readonly name = 'etcd';
   readonly caps: StoreCapabilities = {

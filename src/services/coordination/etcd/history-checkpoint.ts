@@ -1,3 +1,6 @@
+/**
+ * Lets a reconnecting watch detect that etcd was rebuilt or restored from a backup while the watch was disconnected.
+ */
 import { toBase64 } from '../../../base/core/binary-text.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { isRefusal } from '../../../io/client/errors.js';
@@ -50,7 +53,7 @@ export function checkpointOf({ keys }: WatchTarget, change: StoreChange): Histor
 /**
  * Repeats a checkpoint's read. Resolves with the same checkpoint, or a new one if it was compacted.
  *
- * @throws QuorateError with code `went-back`
+ * @throws QuorateError with code `went-back` if the result differs, which means that etcd's history was replaced
  */
 export async function verifyCheckpoint(
   target: WatchTarget,

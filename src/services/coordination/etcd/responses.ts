@@ -1,3 +1,4 @@
+/** The JSON responses of etcd, and the conversion of its failures to `QuorateError`s. */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { tagRefusal, unavailableError } from '../../../io/client/errors.js';
 import { SessionLostError } from '../errors.js';
@@ -50,7 +51,10 @@ export interface WatchAnswer {
 const CODES = { InvalidArgument: 3, NotFound: 5, PermissionDenied: 7, OutOfRange: 11, Unauthenticated: 16 };
 /** The gRPC codes that are reported as `unavailable` but guarantee that the request had no effect. */
 const NO_EFFECT_CODES: readonly number[] = [8, 9, 11, 12];
-/** Errors that only their message distinguishes from other failures with the same code. */
+/**
+ * Pairs of a phrase in etcd's error message and the tag that the resulting error gets. These failures share their gRPC
+ * code with others, so callers recognize them by the tag.
+ */
 const TAGGED_MESSAGES = [
   ['compacted', 'compacted'],
   ['future revision', 'future-revision'],

@@ -1,3 +1,7 @@
+/**
+ * Watches a key prefix on etcd. When the stream breaks, it is reopened from the last revision seen. If changes may have
+ * been missed, the watch reports a gap instead.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import type { Report } from '../../../base/core/report.js';
@@ -20,6 +24,7 @@ export interface RangeWatch {
   /** Receives the errors of prolonged outages. */
   readonly report: Report;
   readonly prefix: string;
+  /** Receives each change, in revision order. */
   push(change: StoreChange): void;
   /** Called if changes were missed. The watch then ends. */
   gap(): void;
@@ -56,6 +61,10 @@ export async function followRange(watch: RangeWatch): Promise<() => void> {
   return () => controller.abort();
 }
 
+/**
+ * Delivers the changes of a stream, and of each stream that replaces it. A stream's `first` message confirms the watch,
+ * and the `others` carry the changes.
+ */
 async function follow(
   watch: RangeWatch,
   initialStream: Stream,

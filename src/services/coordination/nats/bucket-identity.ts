@@ -1,3 +1,7 @@
+/**
+ * Detects that the NATS bucket of a store has lost data, because it was recreated or its sequence numbers went
+ * backwards. The loss is reported as a `went-back` error.
+ */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { unavailableError } from '../../../io/client/errors.js';

@@ -1,3 +1,4 @@
+/** Reads and writes a NATS key-value bucket directly through its JetStream stream. */
 import type { PubAck, StoredMsg, StreamConfig, StreamInfo } from '@nats-io/jetstream';
 import type { MsgHdrs, ServerInfo } from '@nats-io/transport-node';
 import { compactBytes } from '../../../base/core/bytes.js';

@@ -117,6 +117,7 @@ export interface OpenLink extends Pick<typeof Transport, 'headers' | 'createInbo
 
 /**
  * Loads the NATS packages and connects. `purpose` names the feature in the error message if a package is not installed.
+ * `hints` is the subject on which clients notify each other of their writes.
  */
 export async function openLink(
   options: NatsOptions,

@@ -25,7 +25,7 @@ export async function dial(
     ...(tls !== null && { tls: withIdentityCheck(tls, servers) as Transport.TlsOptions }),
     timeout: callTimeoutMs,
     maxReconnectAttempts: -1,
-    noAsyncTraces: true, // or the client captures a stack trace for each request
+    noAsyncTraces: true, // otherwise the client captures a stack trace for each request
     ignoreAuthErrorAbort: true, // a server that just started may not know its users yet
     reconnectTimeWait: RECONNECT_BACKOFF.backoffMs / 2,
     reconnectDelayHandler: () => backOffMs(RECONNECT_BACKOFF, 1, random),

@@ -44,7 +44,10 @@ interface Waiter {
   readonly wake: () => void;
 }
 
-/** A store in a bucket of NATS. Revisions are the sequences of its stream. */
+/**
+ * Implements the coordination store on a NATS key-value bucket. Revisions are the sequence numbers of the bucket's
+ * stream. Watches poll the last sequence number, and are woken sooner by hints, which clients publish after each write.
+ */
 export class NatsEngine implements StoreEngine {
   readonly name = 'NATS';
   caps: StoreCapabilities = {

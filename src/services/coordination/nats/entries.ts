@@ -1,3 +1,7 @@
+/**
+ * Reads, writes and lists a store's entries in a NATS bucket. Deleting a key writes a tombstone message, which is then
+ * removed in the background.
+ */
 import type { MsgHdrs } from '@nats-io/transport-node';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';

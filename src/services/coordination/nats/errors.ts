@@ -1,3 +1,4 @@
+/** Classifies the errors of the NATS client, and converts them to store errors. */
 import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
 import { causesOf, reasonOf } from '../../../base/core/reason.js';
 

@@ -1,3 +1,4 @@
+/** Makes listings with a `limit` cheap on NATS, by caching the first keys of large prefixes. */
 import { evictOldest } from '../../../base/collections/evict.js';
 import type { Bucket, BucketState } from './bucket.js';
 import { decodeKey, filterOf } from './keys.js';

@@ -1,3 +1,4 @@
+/** Maps store keys to NATS subjects and back. */
 import { encoder } from '../../../base/core/utf8.js';
 import { decoder } from '../entry.js';
 /** The characters that need no escaping in a subject token. */

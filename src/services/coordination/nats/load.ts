@@ -2,7 +2,12 @@ import type { jetstream } from '@nats-io/jetstream';
 import type * as Transport from '@nats-io/transport-node';
 import { exportsOf, missingPackageError } from '../../../base/core/optional-package.js';
 
-/** Loads the two packages of NATS, which are optional peers. @throws QuorateError with code `missing-package` */
+/**
+ * Loads the two NATS client packages, which are optional peer dependencies. `purpose` names the feature that needs
+ * them, for the error message.
+ *
+ * @throws QuorateError with code `missing-package`
+ */
 export async function loadNats(purpose: string): Promise<{ transport: typeof Transport; jetstream: typeof jetstream }> {
   let name = '@nats-io/transport-node';
   try {

@@ -33,6 +33,9 @@ export function loginOf({ credsAuthenticator, nkeyAuthenticator }: typeof Transp
   };
 }
 
+/**
+ * Creates an authenticator from a secret, and signs a test string so that an invalid secret fails before connecting.
+ */
 function signerOf(
   option: string,
   secret: string | Uint8Array,

@@ -22,7 +22,10 @@ export interface OpenSession {
   readonly config: StreamConfig;
 }
 
-/** The sessions of a store: keys in buckets whose messages expire. */
+/**
+ * Manages a store's sessions on NATS. Each session is a key in a bucket whose messages expire after the session's TTL.
+ * Renewing the session writes the key again.
+ */
 export class NatsSessions {
   readonly #link: NatsLink;
   readonly #name: string;

@@ -1,3 +1,4 @@
+/** Derives the size limit of an embedded store from the size of the V8 heap. */
 import { getHeapStatistics } from 'node:v8';
 import {
   oldSpaceOf,

@@ -11,9 +11,12 @@ import { StoreTables } from './tables.js';
 import { WriteBatcher } from './writes.js';
 
 /**
- * A store in PostgreSQL tables. It calls the SQL functions in `schema.ts`, where `look` reads the revision and `lock`
- * also ends a session. In the result of a write, `refusal` names a failed condition, and `place` is the revision of an
- * enqueued key.
+ * Implements the coordination store on PostgreSQL, by calling the SQL functions that `schema.ts` creates. The function
+ * `look` returns the current revision. The function `lock` takes the write lock and, if it is given a session id, ends
+ * that session.
+ *
+ * A write returns one row. Its `refusal` column names the condition that failed, if any. For an enqueue, its `place`
+ * column holds the revision of the new key.
  */
 export class PostgresEngine implements StoreEngine {
   readonly name = 'PostgreSQL';

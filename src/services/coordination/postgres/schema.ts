@@ -1,3 +1,4 @@
+/** The SQL that creates and upgrades the tables and functions of a store on PostgreSQL. */
 import { MICROS } from '../../../io/sql/time.js';
 
 /**
@@ -72,6 +73,10 @@ function tablesSql(schema: string): string {
   CREATE INDEX ON "${schema}".entries (session) WHERE session IS NOT NULL;`;
 }
 
+/**
+ * Creates `next_revision`, which increments the revision and notifies listeners of the changed keys, and `lock`, which
+ * takes the global write lock. `lock` also deletes expired sessions and the session passed as `ended`, with their keys.
+ */
 function revisionFunctions(schema: string): string {
   return `
   CREATE FUNCTION "${schema}".next_revision(VARIADIC changed text[]) RETURNS bigint LANGUAGE plpgsql AS $$

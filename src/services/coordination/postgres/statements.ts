@@ -1,3 +1,7 @@
+/**
+ * Runs the SQL statements of a PostgreSQL store on a connection pool, with timeouts, retries after transaction
+ * conflicts, and detection of stuck writes.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { LogOptions } from '../../../base/core/report.js';
 import { onAbort, retryTemporary } from '../../../base/waiting/index.js';
@@ -74,8 +78,8 @@ export type Send = (text: string, values?: LazyValues) => Promise<readonly Postg
 const COLLISION_BACKOFF = { backoffMs: 2, maxBackoffMs: 50 };
 
 /**
- * Fractions of the call timeout. The server ends lock waits at `LOCK_SHARE`, so a statement still running at
- * `STUCK_SHARE` is stuck.
+ * Fractions of the call timeout. The server ends lock waits at `LOCK_TIMEOUT_FRACTION`, so a statement still running at
+ * `STUCK_FRACTION` is stuck.
  */
 const [LOCK_SHARE, STUCK_SHARE] = [0.8, 0.9];
 

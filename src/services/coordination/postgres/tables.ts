@@ -1,3 +1,7 @@
+/**
+ * Sets up the tables of a PostgreSQL store, and wraps its statements so that commits are durable and data loss on the
+ * server is detected.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { warn } from '../../../base/core/report.js';
 import type { EngineCalls } from '../../../io/client/engine-calls.js';
@@ -85,7 +89,7 @@ export class StoreTables {
     );
   }
 
-  /** Like `select` with `count` parameters, for calls that have already started and have their own timeout. */
+  /** Like `select` with `parameterCount` parameters, for calls that have already started and have their own timeout. */
   selectWithin(
     kind: StatementKind,
     select: string,

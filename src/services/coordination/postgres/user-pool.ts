@@ -16,7 +16,7 @@ export function wrapUserQuery(query: PostgresQuery): Pool {
 }
 
 /**
- * Wraps a `Database` as a pool. Its `lateQuery` computes parameters only once it has a connection.
+ * Wraps a `Database` as a pool. Its `lazyQuery` computes parameters only once it has a connection.
  *
  * @throws InvalidOptionError
  */

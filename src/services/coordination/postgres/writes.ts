@@ -42,8 +42,9 @@ export class WriteBatcher {
   }
 
   /**
-   * Resolves with a row that has `refusal` and the new `revision`. For an enqueue, the new revision is in `place`, and
-   * the other columns describe the previous entry.
+   * Queues a write, and resolves with its result row. The `refusal` column names the condition that failed, if any, and
+   * `revision` holds the new revision. For an enqueue, the new revision is in `place` instead, and the other columns
+   * describe the previous entry.
    */
   run(write: KeyWrite, callerSignal: AbortSignal | undefined): Promise<PostgresRow> {
     return this.#tables.calls.run(callerSignal, (signal) => {

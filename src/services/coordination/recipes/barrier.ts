@@ -72,6 +72,9 @@ export class Barrier {
     }
   }
 
+  /**
+   * Waits until the gate admits this process's queue entry (`place`). Opens the gate if enough processes have arrived.
+   */
   async #waitAtGate({ place: ticket, signal }: QueuePosition): Promise<void> {
     const store = this.#store;
     for (;;) {
@@ -96,7 +99,7 @@ export class Barrier {
   }
 }
 
-/** Waits until a key's revision differs from `known`, where `0n` means that the key does not exist. */
+/** Waits until a key's revision differs from `knownRevision`, where `0n` means that the key does not exist. */
 async function untilChanged(store: CoordinationStore, key: string, known: bigint, options: CallOptions): Promise<void> {
   for await (const event of store.watch(key, options)) {
     if (event.type !== 'resync') return;

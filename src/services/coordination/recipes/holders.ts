@@ -49,8 +49,8 @@ export class LockHolders implements LockSupervisor {
   }
 
   /**
-   * Waits for the running callbacks. First aborts the signals that are in use, since those callbacks may never end
-   * otherwise.
+   * Waits for the running callbacks until the deadline, and then for another `CLOSE_MS`. Before each wait it aborts the
+   * signals of their locks, because a callback that runs until its signal aborts would otherwise never end.
    */
   async drain(clock: Clock, deadline: number): Promise<void> {
     this.#isDraining = true;

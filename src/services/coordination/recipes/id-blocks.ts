@@ -1,3 +1,7 @@
+/**
+ * Issues unique ids in blocks, by advancing a counter in the store with compare-and-set. If the counter may have lost
+ * updates, as after a restore from backup, it can skip ahead so that ids do not repeat.
+ */
 import { describeValue, MalformedError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
@@ -52,7 +56,7 @@ const MIN_CLOCK_BASED = 1e15;
 /** If this many revisions have passed since a counter was written, the store was probably restored in between. */
 const RESTORE_GAP = 1e7;
 
-/** The first free id of a counter, as stored; `null` for any other key. */
+/** Returns the first free id that a counter's entry holds, or `null` if the entry is not an id counter. */
 export function parseCounter({ key, text }: Entry): number | null {
   return key.startsWith('ids/') && /^\d{1,16}$/.test(text) ? Number(text) : null;
 }

@@ -9,7 +9,10 @@ interface ParsedEntry extends RawEntry {
   readonly instance: RegisteredInstance;
 }
 
-/** The instances of a service. Each change takes constant time, and each value is parsed only once. */
+/**
+ * Tracks the registered instances of a service from the store's watch events. Each change takes constant time, and each
+ * value is parsed only once.
+ */
 export class Instances {
   #byKey = new Map<string, ParsedEntry>();
   /** An address can have several registrations: a restarted process may overlap with its predecessor's. */

@@ -1,3 +1,4 @@
+/** JSON helpers for the values that recipes, such as settings and the registry, keep in a store. */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
 import { tryParseJson } from '../../../base/core/json.js';

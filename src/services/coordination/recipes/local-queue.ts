@@ -47,7 +47,11 @@ export class LocalLockQueue {
     return queue;
   }
 
-  /** Runs `wait` when it is the turn of this call. @throws OverloadedError; the reason of the signal */
+  /**
+   * Waits until this call is admitted from the local queue, then runs `wait`, which queues for the lock in the store.
+   *
+   * @throws OverloadedError; the reason of the signal
+   */
   async enter<Result>(isShared: boolean, signal: AbortSignal, wait: () => Promise<Result>): Promise<Result> {
     if (this.#waiters.size === 0 && this.#canAdmit(isShared)) this.#markAdmitted(isShared);
     else await this.#untilAdmitted(isShared, signal);

@@ -134,7 +134,7 @@ function startTimeOf(processId: string): bigint {
   return BigInt(/:(\d+):[^:]*$/.exec(processId)?.[1] ?? 0);
 }
 
-/** An entry in the metadata of a member. */
+/** A service registration, stored as one entry in this member's metadata. */
 class MemberRegistration implements ServiceRegistration {
   readonly #membership: Membership;
   readonly #service: string;

@@ -30,7 +30,10 @@ export interface NodeNumber extends Grant {
   readonly number: number;
 }
 
-/** The name prefix of waiters' tickets. They are stored next to the numbers, so that one listing returns both. */
+/**
+ * The name prefix of tickets, the keys by which competing processes queue for a number. They are stored next to the
+ * numbers, so that one listing returns both.
+ */
 const WAITER_PREFIX = 'wait-';
 
 /**

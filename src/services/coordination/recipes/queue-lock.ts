@@ -1,3 +1,8 @@
+/**
+ * The fair lock behind mutexes, read-write locks and elections. Each call adds a ticket (a key) to a queue in the
+ * store, and waits until no conflicting ticket is ahead of it. A call's own ticket is the `place` of its
+ * `QueuePosition`.
+ */
 import { warnerOf } from '../../../base/core/report.js';
 import { after } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';

@@ -1,3 +1,7 @@
+/**
+ * Creates tickets, the keys that represent waiters in a lock's queue. If a request gets no response, the key that it
+ * may have created is recovered or deleted, so that it cannot block the queue.
+ */
 import { isTemporary, meaningOf } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import { backOffMs, linkAbort, sleepInBackground } from '../../../base/waiting/index.js';

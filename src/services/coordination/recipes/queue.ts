@@ -84,8 +84,8 @@ interface JoinOptions extends TicketKind {
 }
 
 /**
- * A queue of waiters in a store. Each waiter has a ticket. Tickets are ordered by creation, and last as long as their
- * owners live.
+ * A queue of waiters in a store. Each waiter has a ticket, which is a key attached to the waiter's session. Tickets are
+ * ordered by creation, and last as long as their owners live.
  */
 export class Queue {
   readonly store: CoordinationStore;

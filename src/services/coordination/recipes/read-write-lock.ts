@@ -3,6 +3,10 @@ import type { CoordinationStore } from '../store.js';
 import { QueueLock, READERS } from './queue-lock.js';
 import { checkOwnerOptions, Queue, type OwnerOptions } from './queue.js';
 
+/**
+ * The key prefix of the writers' queue entries. A reader waits only for earlier writers (its `rivals`), while a writer
+ * waits for all earlier entries.
+ */
 const WRITERS = 'writers/';
 
 /**

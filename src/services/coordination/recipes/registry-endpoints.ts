@@ -8,6 +8,7 @@ import { hasMoreInBatch } from '../watches.js';
 import { byAddress, Instances } from './instances.js';
 import type { RegisteredInstance } from './service-instance.js';
 
+/** An instance whose registration has disappeared, but which stays listed for a grace period. */
 interface MissingInstance {
   readonly instance: RegisteredInstance;
   /** When the instance's grace period ends. */

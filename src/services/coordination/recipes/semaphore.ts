@@ -8,6 +8,10 @@ import { runSupervised, type Grant } from './grant.js';
 import { QueueLock } from './queue-lock.js';
 import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from './queue.js';
 
+/**
+ * Permits are shared tickets (queue entries), since several processes hold them at once. A call's own ticket is the
+ * `place` of its `QueuePosition`.
+ */
 const SHARED = { isShared: true };
 
 /**

@@ -1,3 +1,4 @@
+/** Lets all locks with the same TTL share one session of a store, and tracks the keys that they hold through it. */
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';

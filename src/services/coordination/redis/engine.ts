@@ -68,12 +68,13 @@ export class RedisEngine implements StoreEngine {
     const reply = (await this.#calls.run(signal, (callSignal) =>
       this.#connections.run(args, 'bytes', callSignal),
     )) as RedisReply;
-    // The script appends two revisions to every reply, so that a rollback of the server is detected.
+    // The script appends the revisions before and after the call to every reply, so that a rollback of the server is
+    // detected.
     for (const revision of reply.slice(-2)) checkRevision(BigInt(textOf(revision)));
     return reply.slice(0, -2);
   }
 
-  /** The revision of the last change. */
+  /** Reads the revision of the last change, with the script's `look` operation. */
   async readRevision(): Promise<bigint> {
     const [revision] = await this.#run(undefined, 'look');
     return BigInt(textOf(revision));

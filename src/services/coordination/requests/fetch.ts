@@ -1,3 +1,7 @@
+/**
+ * HTTP helpers for the etcd and Consul clients: they classify network errors, and read response bodies up to a size
+ * limit.
+ */
 import { readChunks, readBody } from '../../../base/core/body.js';
 import { wasNotSent } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';

@@ -1,3 +1,4 @@
+/** Validates the options that the HTTP-based stores (etcd and Consul) share. */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList } from '../../../base/core/options.js';
 import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.js';
@@ -13,7 +14,7 @@ interface HttpOptions extends ServerStoreOptions {
   readonly fetch?: Fetch;
 }
 
-/** The settings of an engine that is reached by HTTP. Its `close` must call `closeConnections`. */
+/** The settings of an engine that is reached by HTTP. The engine's `close` must call `closeConnections`. */
 export interface HttpSettings extends ServerSettings, Requester {
   /** The base URLs, without trailing slashes. */
   readonly endpoints: readonly string[];

@@ -30,11 +30,13 @@ const MAX_WRITE_BYTES = 2 * 1024 ** 2;
 interface SqlEngineOptions {
   readonly prefix: string;
   readonly clock: Clock;
-  /** @defaultValue 250 */
+  /** The polling interval for watches, in milliseconds. @defaultValue 250 */
   readonly pollMs?: number;
-  /** @defaultValue 5000 */
+  /** The timeout of each call, in milliseconds. @defaultValue 5000 */
   readonly callTimeoutMs?: number;
-  /** Receives `went-back` errors. @defaultValue none: lost writes are not reported */
+  /**
+   * Receives a `went-back` error when the database has lost writes. @defaultValue none: lost writes are not reported
+   */
   readonly report?: Report;
   /** Wraps the creation of missing tables. */
   readonly aroundCreation?: (create: () => Promise<void>) => Promise<void>;
@@ -86,7 +88,7 @@ export class SqlStoreEngine implements StoreEngine {
       pollMs,
       readRevision: async () => (await this.#list(['', ''], 0)).revision,
     });
-    // Reads do not wait for earlier ones.
+    // The batch is not awaited, so that reads do not wait for earlier reads.
     this.#reads = new Batch(MAX_READS, async (calls) => void sendBatch(calls, this.#listAll.bind(this)), { clock });
     this.#sessionChanges = new Batch(MAX_SESSIONS, (calls) => sendBatch(calls, this.#changeAll.bind(this)), {
       clock,
@@ -134,7 +136,8 @@ export class SqlStoreEngine implements StoreEngine {
 
   /**
    * Runs a transaction with `count` new revisions. It first checks the stored revision for a rollback. Checking the new
-   * revisions would not be enough: they come from the clock, so they rise even after a data loss.
+   * revisions would not be enough: they come from the clock, so they rise even after a data loss. The transaction
+   * returns its check function as `note`, so that the last new revision is recorded only after the commit.
    */
   async #change<Result>(
     count: number,

@@ -9,7 +9,11 @@ import { StoredEntry } from '../entry.js';
 import type { KeyRange } from '../key-range.js';
 import { DEFAULT_CAPS, type Listing } from '../store.js';
 
-/** The statements that create the tables of a store. The entries table is created last. */
+/**
+ * Returns the statements that create the tables of a store. The entries table is created last, and is tuned for
+ * frequent inserts and deletes (`isBusy`). In it, `path` is the key, `owner` the id of the key's session, and `base64`
+ * the value.
+ */
 export function storeSchemaOf(dialect: SqlDialect, prefix: string): readonly string[] {
   const { name, text } = exactTextTypes(dialect, DEFAULT_CAPS.maxKeyBytes);
   return [

@@ -1,3 +1,4 @@
+/** Wraps a client of the `node-zookeeper-client` package in a promise API with abort signals. */
 import { Buffer } from 'node:buffer';
 import { once } from 'node:events';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';

@@ -1,3 +1,4 @@
+/** Patches the connection handling of the `node-zookeeper-client` package. */
 import { Buffer } from 'node:buffer';
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';

@@ -1,3 +1,7 @@
+/**
+ * Implements the coordination store on ZooKeeper. Each key is a znode inside a folder (its parent znode). Each store
+ * session has its own connection, and its keys are ephemeral znodes; all other calls share one connection.
+ */
 import { Buffer } from 'node:buffer';
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../../base/core/errors.js';
@@ -103,7 +107,10 @@ export class ZooKeeperEngine implements StoreEngine {
     return connection;
   }
 
-  /** Runs an action on `owner`, or else on the shared connection, which is replaced when its session expires. */
+  /**
+   * Runs an action on a session's own connection if one is given, or else on the shared connection, which is replaced
+   * when its session expires.
+   */
   #run<Result>(
     callerSignal: AbortSignal | undefined,
     action: (nodes: ZnodeRequests) => Promise<Result>,

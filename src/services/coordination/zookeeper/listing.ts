@@ -1,3 +1,4 @@
+/** Reads and lists a store's keys in the ZooKeeper tree, where each `/` of a key starts a nested folder znode. */
 import { StoredEntry, type Entry } from '../entry.js';
 import type { Listing } from '../store.js';
 import { cleanUpFolder } from './empty-folders.js';

@@ -1,3 +1,7 @@
+/**
+ * AT (automatic transaction) branches. A branch commits its SQL at once, while triggers record each changed row and
+ * lock it. Confirming the branch discards those records; cancelling it restores the rows from them.
+ */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { resolveLogOption, type LogOptions } from '../../../base/core/report.js';
@@ -159,8 +163,8 @@ export class AtBranches {
   }
 
   /**
-   * Undoes the branch's changes, trying one strategy after another. Each runs in its own database transaction, so a
-   * failed attempt changes nothing.
+   * Undoes the branch's changes, trying one `UndoStrategy` after another, starting with the newest change first
+   * (`backward`). Each runs in its own database transaction, so a failed attempt changes nothing.
    */
   async #cancel(context: BranchContext): Promise<void> {
     if ((await this.#undo(context, 'backward')) === null) return;

@@ -1,3 +1,8 @@
+/**
+ * SQL fragments that the dialects of automatic undo share. Each tracked table has a lock table, and an undo table that
+ * holds the old and new values (images) of changed rows. `column.old` and `column.new` name a column's two image
+ * columns.
+ */
 import { columnTypes } from '../../../io/sql/table.js';
 import type { Column, Dialect, RestoreStep, Side, TrackedTable } from './dialect.js';
 
@@ -26,7 +31,10 @@ export const isLockOf = ({ key }: TrackedTable, row: string): string =>
 export const lockColumns = ({ key }: TrackedTable): string =>
   `${joinColumns(key, (column) => column.new)}, transaction_id, branch`;
 
-/** The undo table columns that a trigger fills for an event, and their values. */
+/**
+ * The undo table columns that a trigger fills for an event, and their values. They include the marker (`had`) of each
+ * column that was added while branches were open.
+ */
 export function imagesOf(
   { columns }: TrackedTable,
   sides: readonly Side[],

@@ -1,6 +1,7 @@
 /**
- * An undo table stores row images: for each column of the user's table, its value before (`old_`) and after (`new_`) a
- * change. A column that was added while branches were open also gets a `had_` marker, which is null in earlier changes.
+ * Creates and migrates undo tables. An undo table stores row images: for each column of the user's table, its value
+ * before (`old_`) and after (`new_`) a change. A column that was added while branches were open also gets a `had_`
+ * marker, which is null in earlier changes.
  */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Query } from '../../../io/sql/query.js';

@@ -1,3 +1,7 @@
+/**
+ * Prepares a user's table for automatic undo (AT). Installing a table creates an undo table for the old and new values
+ * (images) of changed rows, a lock table, and the triggers that fill both.
+ */
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import type { Database } from '../../../io/sql/database.js';
@@ -112,9 +116,7 @@ export class Installer {
     warn(this.#options, 'inexact-undo', message);
   }
 
-  /**
-   * Collects a table and all installable tables that its changes cascade to (`family`), with their warnings (`doubts`).
-   */
+  /** Collects a table and all installable tables that its changes cascade to (`family`), with their warnings. */
   async #collectCascade(query: Query, name: TableName): Promise<{ family: TableName[]; warnings: string[] }> {
     const dialect = this.#dialect;
     const [cascadeTables, warnings]: [TableName[], string[]] = [[name], []];
@@ -136,7 +138,7 @@ export class Installer {
 
   /**
    * Lists the tables that must be reinstalled for all changes to an installed table to be recorded, and the warnings
-   * (`doubts`) that reinstalling would not fix.
+   * that reinstalling would not fix.
    */
   async review(query: Query, name: TableName): Promise<{ outdated: TableName[]; warnings: string[] }> {
     const dialect = this.#dialect;
@@ -263,7 +265,7 @@ export class Installer {
     );
   }
 
-  /** @returns the dropped triggers */
+  /** Drops the triggers that an installation created on a table. @returns the dropped triggers */
   async #dropTriggers(query: Query, name: TableName): Promise<Trigger[]> {
     const triggers = (await this.#dialect.triggers(query, name)).filter(isOurs);
     for (const trigger of triggers) await query(this.#dialect.dropTrigger(name, trigger.name));

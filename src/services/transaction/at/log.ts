@@ -1,3 +1,8 @@
+/**
+ * Reads and cleans up the log of automatic undo. The log has one row, with a sequence number (`seq`), for each row
+ * change of a transaction branch. The row's old and new values (images) are in its table's undo table, under the same
+ * number.
+ */
 import type { Query } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
 import type { BranchNames } from '../finish.js';

@@ -1,3 +1,6 @@
+/**
+ * The names of the helper tables that automatic undo (AT) creates, and the parsing and quoting of users' table names.
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
 import type { SqlDialect } from '../../../io/sql/database.js';

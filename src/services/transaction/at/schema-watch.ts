@@ -1,3 +1,7 @@
+/**
+ * Keeps automatic undo working across schema migrations. Installing a table creates triggers for its current columns,
+ * so a migrated table must be installed again, or some of its changes would not be recorded.
+ */
 import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import type { Database } from '../../../io/sql/database.js';
@@ -68,8 +72,8 @@ export class SchemaWatch {
   }
 
   /**
-   * Checks that the tables a branch wrote to are up to date, and reports each table's warning (`doubt`). Call it after
-   * the branch's work, in its transaction, within {@link withCurrentTables}.
+   * Checks that the tables a branch wrote to are up to date, and reports each table's `undoWarning`. Call it after the
+   * branch's work, in its transaction, within {@link withCurrentTables}.
    */
   async check(query: Query, names: BranchNames): Promise<void> {
     for (const touchedTable of await this.#dialect.touchedTables(query, names)) {

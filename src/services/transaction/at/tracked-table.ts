@@ -1,3 +1,7 @@
+/**
+ * Compares a user's table with the undo and lock tables that were created to record its changes, to find added, dropped
+ * and renamed columns.
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { encoder } from '../../../base/core/utf8.js';
 import type { Query } from '../../../io/sql/query.js';

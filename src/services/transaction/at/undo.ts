@@ -1,3 +1,7 @@
+/**
+ * Rolls back a committed transaction branch, from the old and new row values (images) that triggers recorded for each
+ * of its changes.
+ */
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
@@ -100,7 +104,8 @@ export class Undo {
   }
 
   /**
-   * Loads a table's definition, limited to the recorded columns, and prepares the table for restoring rows.
+   * Loads a table's definition, limited to the recorded columns, and prepares the table for restoring rows. A column
+   * that was added later counts as recorded only if its marker column (`had`) is set in the branch's first change.
    *
    * @returns `null` if an operator has deleted all of the branch's row images
    */

@@ -2,8 +2,9 @@ import type { Query } from '../../../io/sql/query.js';
 import { isOurs, type Dialect, type Trigger } from './dialect.js';
 import { parseName, type TableName } from './names.js';
 
-// The checks in this file scan a trigger's body, so they miss anything done in functions that it calls. An undo does
-// not depend on them, because it verifies its result.
+// Predicts whether a user's own triggers will interfere when a transaction branch is undone. A table is installed if
+// its changes are recorded for undo. The checks scan a trigger's body, so they miss anything done in functions that it
+// calls. An undo does not depend on them, because it verifies its result.
 
 const NAME = '(?:"[^"]+"|`[^`]+`|[a-z_]\\w*)';
 const WRITE = `\\b(?:INTO|(?<!(?:BEFORE|AFTER|KEY|DO|FOR)\\s+)UPDATE(?:\\s+OR\\s+\\w+)?|DELETE\\s+FROM)\\s+(?:ONLY\\s+)?(${NAME}(?:\\.${NAME})?)`;

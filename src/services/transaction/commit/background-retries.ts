@@ -3,7 +3,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { retryForever } from '../../../base/waiting/index.js';
 import type { CommitCommand } from './protocol.js';
 
-/** Passes the result of a call to the protocol machine. */
+/** Passes the result of a call to the state machine of the commit protocol. */
 export type SubmitCommand = (command: CommitCommand) => void;
 
 /** Reports a failure. The error's message names the operation, and its `cause` is the original error. */

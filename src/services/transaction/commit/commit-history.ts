@@ -5,7 +5,8 @@
 const GENERATION_SIZE = 10_000;
 
 /**
- * A bounded, two-generation map of the most recently finished commits, as plain data.
+ * A bounded, two-generation map of the most recently finished commits, as plain data. It lets a node answer late or
+ * repeated requests about them.
  *
  * @inline
  */

@@ -1,3 +1,4 @@
+/** Persists the state of a commit node in its journal, and restores it after a restart. */
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import type { Journal } from '../../../base/core/journal.js';

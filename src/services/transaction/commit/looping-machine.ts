@@ -1,3 +1,7 @@
+/**
+ * The base classes of the commit protocols' state machines. Each node has two roles, coordinator and participant, and
+ * both resend unanswered messages in periodic retry rounds.
+ */
 import { BaseMachine } from '../../../base/core/base-machine.js';
 import type { Input } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
@@ -24,7 +28,11 @@ export interface RoundOptions {
   readonly maxTransactions: number;
 }
 
-/** @throws InvalidOptionError */
+/**
+ * Validates the timing options, and converts the prepare timeout to a number of retry rounds.
+ *
+ * @throws InvalidOptionError
+ */
 export function resolveRoundOptions(
   options: Readonly<Partial<Record<'prepareTimeoutMs' | 'retryMs' | 'maxTransactions', number>>>,
 ): RoundOptions {

@@ -1,3 +1,7 @@
+/**
+ * Validators and parsers for the values that all commit protocols share: transaction names, participant lists, votes
+ * and decisions.
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNodeId, isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkList } from '../../../base/core/options.js';
@@ -57,7 +61,10 @@ export function withOptional<Value extends object>(
   return parsed;
 }
 
-/** Each kind of message or record, without its optional fields. */
+/**
+ * A message or record type without the optional fields that were added after version 0.2.0, which {@link withOptional}
+ * parses.
+ */
 export type WithoutOptionalFields<Value> = Value extends unknown
   ? Omit<Value, 'journal' | 'journals' | 'usedLog' | 'asks' | 'aborted'>
   : never;

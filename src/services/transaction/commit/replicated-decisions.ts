@@ -1,3 +1,7 @@
+/**
+ * A decision log for commit protocols, kept on a replicated log so that another coordinator can take over after a
+ * crash.
+ */
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { decodeBlocks } from '../../../io/driver/blocks.js';
 import { recordChunks } from '../../../io/driver/record-checkpoints.js';
@@ -100,6 +104,7 @@ export class DecisionTable implements StateMachine<DecisionAnswer> {
   }
 }
 
+/** Encodes the records of a snapshot. The first `finishedCount` are flagged as finished (`isOver`). */
 function* encodeRecords(records: readonly DecisionRecord[], finishedCount: number): Generator<Uint8Array> {
   for (const [i, record] of records.entries()) yield codec.encode({ isOver: i < finishedCount, record });
 }

@@ -116,6 +116,7 @@ export class ResourceManager {
   }
 }
 
+/** Returns the participant's actual outcome if it differs from the decision, otherwise `null`. */
 function heuristicOf(ending: Ending, decision: CommitDecision): HeuristicOutcome | null {
   return ending === undefined || ending === decision ? null : ending;
 }

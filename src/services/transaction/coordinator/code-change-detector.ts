@@ -2,9 +2,10 @@ import type { SagaLedger } from './ledger.js';
 import { causesOf, type ExecutedStep } from './step.js';
 
 /**
- * Compatibility: detects two ways in which a saga function can differ from the version that wrote its history. A saga
- * that branches on `step.version` needs neither check, so do not add further checks. Each method returns the problem,
- * if there is one.
+ * Detects that a saga function has changed since it wrote a transaction's history, in one of two ways: it reorders
+ * steps, or it skips a stored wait. Each method returns a description of the problem, if there is one.
+ *
+ * Compatibility: a saga that branches on `step.version` needs neither check, so do not add further checks.
  */
 export class CodeChangeDetector {
   readonly #ledger: SagaLedger;

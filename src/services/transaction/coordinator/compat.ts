@@ -27,7 +27,8 @@ export function recordSagaStart(registration: Registration | undefined, definiti
 
 /**
  * Whether a transaction of this age may be running before the program is ready. Transactions created since the program
- * first started this saga itself are safe.
+ * first started this saga itself are safe. `listedAt` is when the saga was registered through an option, and
+ * `startedAt` is when the program first started it.
  */
 export function mayBeStarting(
   { listedAt = -Infinity, startedAt = Infinity }: Registration,

@@ -1,3 +1,7 @@
+/**
+ * Implements `continueAsNew`, which keeps a long-lived saga's history small by restarting the saga function with a new
+ * input and an empty history.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { PAUSE, RUN, storedName } from '../records.js';
 import type { StepRecord, TransactionStore } from '../store/store.js';
@@ -43,7 +47,10 @@ export async function continueAsNew(
   }
 }
 
-/** The initial records of the next run: all unread events, and only the keys of events already read. */
+/**
+ * Builds the initial records of the next run. Unread events are carried over with new slot numbers. Of events already
+ * read, only the keys are kept, to detect redeliveries.
+ */
 function nextRunRecords(
   previous: readonly StepRecord[],
   { history, token }: SagaLedger,

@@ -1,3 +1,7 @@
+/**
+ * The saga coordinator. It stores new transactions, polls the store to claim due transactions under a lease, runs their
+ * saga functions, and delivers the results to waiting callers.
+ */
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';

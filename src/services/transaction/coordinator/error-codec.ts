@@ -1,3 +1,8 @@
+/**
+ * Stores the errors that saga steps throw, so that a replay can throw an equivalent error and the saga function takes
+ * the same path. Size is limited, and fields that may hold credentials are left out, unless the saga lists the error's
+ * class in its `errors` option.
+ */
 import { isDate } from '../../../base/core/date.js';
 import {
   ClosedError,
@@ -16,7 +21,10 @@ import { storedValue, stringifyValue, valueOf, type StoredValue } from '../store
 import { TransactionAbortedError } from './errors.js';
 import { errorKeys, type AnySaga } from './saga.js';
 
-/** The stored form of a value that a step threw. `bigints` and `dates` refer to `data`. */
+/**
+ * The stored form of a value that a step threw. The inherited `bigints` and `dates` list where `data` holds values of
+ * those types.
+ */
 export interface SerializedStepError extends Omit<StoredValue, 'value'> {
   /** The names of the error's class and its superclasses, excluding `Error`. Absent if the value is not an `Error`. */
   readonly classes?: readonly string[];

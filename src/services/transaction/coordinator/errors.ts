@@ -1,3 +1,7 @@
+/**
+ * Classifies the errors of saga steps (whether to retry, and whether the step may have taken effect), and converts
+ * errors to and from their stored form.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
@@ -72,7 +76,8 @@ export function isFinal(error: unknown): boolean {
 const refusals = new WeakSet<object>();
 
 /**
- * Infers from an attempt's error whether the attempt took effect.
+ * Infers from an attempt's error whether the attempt took effect: it did not (`none`), the service rejected it
+ * (`refused`), it got no response (`unanswered`), or it failed with an unknown outcome (`possible`).
  *
  * @param isRefusal - whether the error is final, so that the step is not retried
  */
@@ -117,7 +122,7 @@ export function setErrorStep(error: unknown, step: string): void {
   if (error instanceof Error) origins.set(error, step);
 }
 
-/** An error as it is stored. `bigints` refers to `details`. */
+/** An error as it is stored. The inherited `bigints` lists where `details` holds bigints. */
 export interface StoredError extends Pick<StoredValue, 'bigints'> {
   /** The step that threw the error. */
   readonly step?: string;

@@ -1,6 +1,6 @@
 /**
- * Why the saga function was stopped before it returned. `overdue`: the saga timed out. `lost`: this process lost its
- * claim on the transaction. `stop`: the coordinator is closing.
+ * Why the saga function was stopped before it returned. `threw`: it threw an error. `overdue`: the saga timed out.
+ * `lost`: this process lost its claim on the transaction. `stop`: the coordinator is closing.
  */
 export type Interruption =
   /** A step must be retried, and either its backoff is too long to wait in memory or it needs attention. */

@@ -41,8 +41,9 @@ const HELD_BRANCH_MS = 60_000;
 const ignore = (): void => {};
 
 /**
- * Runs a saga function once. Stored outcomes are replayed in their original order, followed by the outcomes of newly
- * run steps. After an interruption, pending steps never settle, as if the process had exited.
+ * Runs a saga function once. Stored outcomes are replayed in their original order, then new steps run. After an
+ * interruption, pending steps never settle, as if the process had exited. A wait is a sleep or an event. A step's
+ * `duties` say whether it has a confirmation or a compensation, or is a pivot, which cannot be undone.
  */
 export class Execution {
   /** The steps in call order. Excludes waits, which have no side effects. */

@@ -1,3 +1,7 @@
+/**
+ * The last phase of a saga: once the decision to commit or abort is made, runs the confirmations and compensations of
+ * its steps.
+ */
 import { runObserved, sleepInBackground } from '../../../base/waiting/index.js';
 import { FinalError } from '../../../base/waiting/retry-decision.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';

@@ -1,27 +1,37 @@
+/**
+ * The records that make up a saga's stored history, and an index over them for replay. A step stores a begin record
+ * before it runs, and an outcome when it ends.
+ *
+ * A coordinator works on a transaction under a claim (a lease), whose token increases each time the transaction is
+ * claimed. A coordinator that releases its claim stores a pause record; one that crashes does not.
+ */
 import type { BranchKind } from '../branch.js';
 import { BEGIN, EVENT, finishedMark, MARK, parseStoredName, PAUSE, RETRY, RUN } from '../records.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { StoredResult } from './results.js';
 import type { StepDuty, Effect, StepProgress } from './step.js';
 
-/** Metadata stored in both a step's begin record and its outcome. */
+/** The fields that are stored twice for each step: when it begins, and again with its outcome. */
 export interface StepMetadata {
-  /**
-   * The token of the claim that wrote the record. Each time a coordinator claims a transaction, the token increases.
-   */
+  /** The token of the claim under which the record was written. */
   readonly claim?: number;
+  /** Whether the step has a confirmation (`confirm`) or a compensation (`cancel`), or cannot be undone (`pivot`). */
   readonly duties?: readonly StepDuty[];
+  /** The kind of built-in branch that ran the step. Absent for a custom step. */
   readonly kind?: BranchKind | undefined;
 }
 
 /** The record stored before a step begins. */
 export interface StepBeginRecord extends StepMetadata {
-  /** The step whose outcome led to this one, if other steps were running then. */
+  /**
+   * The label of the step whose outcome led the saga function to call this step. Stored only if other steps were
+   * running at the time.
+   */
   readonly after?: string;
   readonly wait?: StoredWait;
   /** The label of an earlier wait for the same event, which lost its race and is replaced by this wait. */
   readonly replaces?: string | undefined;
-  /** The age of the transaction at which a step with `timeoutMs` fails. */
+  /** The deadline of a step with `timeoutMs`, in milliseconds since the transaction was created. */
   readonly untilAgeMs?: number | undefined;
 }
 
@@ -29,7 +39,7 @@ export interface StepBeginRecord extends StepMetadata {
 export interface StoredWait {
   readonly type: 'sleep' | 'event';
   readonly name: string;
-  /** The age of the transaction at which the wait ends; `null` for an event without a timeout. */
+  /** When the wait ends, in milliseconds since the transaction was created; `null` for an event without a timeout. */
   readonly untilAgeMs: number | null;
 }
 
@@ -39,9 +49,9 @@ export interface StoredEvent {
   readonly ageMs: number;
   /** The JSON of a {@link StoredResult}; absent if the wait timed out first, and empty if compaction dropped it. */
   readonly result?: string;
-  /** Replaces a dropped `result` in an event that has no `id`. */
+  /** The checksum of a `result` that compaction dropped. Events without an `id` need it to detect duplicates. */
   readonly resultChecksum?: string;
-  /** The option `id` of `send`. */
+  /** The id that the sender passed to `send`, for deduplication. */
   readonly id?: string | undefined;
   /** Orders the events of all names within one millisecond. Absent for the first. */
   readonly sequence?: number | undefined;
@@ -54,9 +64,9 @@ export interface StoredRun {
   readonly number: number;
   /** The fencing token of this run's first claim. Records with lower tokens belong to earlier runs. */
   readonly firstToken: number;
-  /** Replaces the input of the transaction. */
+  /** The input passed to `continueAsNew`, which replaces the transaction's original input. */
   readonly input?: string;
-  /** The keys of the last events that earlier runs have read. */
+  /** The deduplication keys of the latest events that earlier runs have read. */
   readonly received: readonly string[];
 }
 
@@ -74,7 +84,7 @@ export interface StoredStepOutcome extends StoredResult, StepMetadata {
 /** The record stored when a coordinator releases a transaction. */
 export interface PauseRecord {
   readonly attempts: number;
-  /** The steps that have no outcome. */
+  /** The progress of each step that has no outcome yet. */
   readonly steps: readonly (readonly [label: string, progress: StepProgress])[];
 }
 
@@ -84,10 +94,7 @@ export interface PauseRecord {
  */
 const MAX_PAUSES = 100;
 
-/**
- * A saga's stored records, parsed and indexed for replay. A claim is one period in which a coordinator holds the
- * transaction's lease; a pause is the orderly release of a claim.
- */
+/** A saga's stored records, parsed and indexed for replay. */
 export class History {
   readonly run: StoredRun = { number: 1, firstToken: 1, received: [] };
   /** The version of the saga that began this run. */

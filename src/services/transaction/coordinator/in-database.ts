@@ -44,7 +44,7 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
   checkOptionKeys('inDatabase', work, 'run confirm cancel alwaysCancel');
   checkFunction('run', work.run);
   const runAndCheck = (context: BranchContext) => async (query: Query) => {
-    firstCalls.delete(context); // from now on the fence may have a row of this call
+    firstCalls.delete(context); // from now on the fence table may hold a row from this call, so a repeat no longer indicates a reused id
     const result = await work.run(query);
     checkResult(context.branch, result, 'failed');
     return result;
@@ -76,6 +76,10 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
   return branch;
 }
 
+/**
+ * The error for a compensation whose step ran, but has no row in the fence (the table that deduplicates a branch's
+ * operations).
+ */
 function missingFenceRowError({ table }: BranchFence): FinalError {
   const remedy = 'if the step has changed, run the earlier function; if the fence was cleaned, undo it yourself';
   return new FinalError(`the step was done, but the fence ${table} has no row for it; ${remedy}`);

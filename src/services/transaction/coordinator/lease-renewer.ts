@@ -48,6 +48,7 @@ export class SagaLeaseRenewer {
     this.#renewedAt = now;
   }
 
+  /** Notifies each running saga for which one of the event records that it awaits (`wakeOn`) has been stored. */
   async #checkEventsIfDue(): Promise<void> {
     const { store, clock, pollMs } = this.#settings;
     // Throttled, because polls run back to back during a backlog.

@@ -1,3 +1,7 @@
+/**
+ * Writes a running saga's progress to the store. A coordinator may write only while it holds the transaction's claim: a
+ * lease with a fencing token, which the store checks on every write.
+ */
 import { expectWork, retryTemporary } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
@@ -122,7 +126,9 @@ export class SagaLedger {
     this.#mustWriteState = true;
   }
 
-  /** Records that a pivot step has succeeded, which commits a transaction that is still open. */
+  /**
+   * Records that a pivot (a step that cannot be undone) has succeeded, which commits a transaction that is still open.
+   */
   passPivot(): void {
     if (this.#state !== 'open') return;
     this.#state = 'committing';
@@ -169,7 +175,8 @@ export class SagaLedger {
       await this.#enqueue({ ...change, dueInMs }, suspend);
       return dueInMs;
     }
-    // Use plain updates, because 0.2.0 members cannot apply `suspend`. A crash between them only delays the retry.
+    // Use plain updates, because members running version 0.2.0 cannot apply `suspend`. A crash between them only delays
+    // the retry.
     await this.#enqueue({ ...change, dueInMs });
     if ((await this.#callStore(() => wokenIn(store, [{ id, wakeOn }]))).length === 0) return dueInMs;
     await this.#callStore(() => store.update(id, token, { dueInMs: 0 }));

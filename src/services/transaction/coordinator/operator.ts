@@ -13,6 +13,7 @@ import { History } from './history.js';
 import { changeTransaction, requestRetry } from './requests.js';
 import type { StoredResult } from './results.js';
 
+/** Returns the sleeps and events that an unfinished saga is waiting for, with their remaining time. */
 function waitsOf(history: TransactionHistory): Pick<TransactionRecord, 'waits'> {
   const { state, steps, ageMs } = history;
   // Other users of a store write records that History cannot parse.

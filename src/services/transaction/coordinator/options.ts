@@ -57,6 +57,10 @@ type ReportProblem = (id: string | null, message: string, error: unknown) => voi
 
 /** {@link CoordinatorOptions}, validated and with defaults. */
 export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, 'onProblem' | keyof ReportOptions>> {
+  /**
+   * A reporter for each kind of problem: a store outage, a failed write, a stuck transaction, a missing saga
+   * definition, a lost claim, a changed saga function, and a failure during startup (`early`).
+   */
   readonly report: Readonly<
     Record<'store' | 'write' | 'attention' | 'missing' | 'lost' | 'changed' | 'early', ReportProblem>
   >;

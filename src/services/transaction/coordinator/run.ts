@@ -47,7 +47,8 @@ const GRACE_MS = 5000;
 
 /**
  * Advances a claimed transaction as far as possible: runs its function, records the decision, and then confirms or
- * undoes its steps. A pivot is a step that cannot be undone.
+ * undoes its steps. A pivot is a step that cannot be undone. A held step keeps its database transaction open until the
+ * decision. A step's `duties` say whether it has a confirmation or a compensation, or is a pivot.
  */
 export class SagaRun {
   readonly #definition: AnySaga;

@@ -1,3 +1,4 @@
+/** Builds the `step` function that a saga receives. It validates each call, and passes it to the saga's execution. */
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { LogOptions } from '../../../base/core/report.js';
 import { encodeResult } from './results.js';

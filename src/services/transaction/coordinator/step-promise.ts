@@ -1,3 +1,5 @@
+/** Tracks how a saga function uses the promises of its steps, to find out which waits have lost a `Promise.race`. */
+
 type Callback = (value: unknown) => unknown;
 
 /** One call of `then`. */

@@ -1,3 +1,8 @@
+/**
+ * Runs one step of a saga until it succeeds or fails permanently. After each attempt it updates the step's `effect`, an
+ * estimate of whether the step has taken effect, which later decides whether to compensate it. Times named `...AgeMs`
+ * count from the transaction's creation.
+ */
 import { isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { runObserved, sleepInBackground, withAnySignal, withTimeout } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
@@ -284,7 +289,8 @@ export class StepRunner {
     for (let attempt = 1; step.branch.recall !== undefined; attempt++) {
       try {
         const recalled = await step.branch.recall(this.#contextOf(step));
-        // A branch cannot know about a different kind of step that an earlier release ran under the same name.
+        // Compare the stored `duties` (confirm, cancel, pivot) with the step's own: a branch cannot know about a
+        // different kind of step that an earlier release ran under the same name.
         const isSameKind =
           this.#ledger.history.dutiesOf(step.label)?.every((duty) => step.duties.includes(duty)) ?? true;
         if (recalled !== null) this.#host.done(step, this.#encode(step, recalled[0]));

@@ -1,3 +1,4 @@
+/** The in-memory state of a saga step, and helpers for running steps. */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { backOffMs } from '../../../base/waiting/index.js';
 import { decideRetry } from '../../../base/waiting/retry-decision.js';
@@ -62,7 +63,7 @@ export interface ExecutedStep extends StepProgress {
   result?: unknown;
   /** Whether the saga function called another step in response to this step's outcome. */
   hasFollower: boolean;
-  /** See `StoredStepOutcome.slot`. */
+  /** For a `step.event` call: the position, in that event's queue, of the event that it consumed. */
   slot?: number | undefined;
 }
 

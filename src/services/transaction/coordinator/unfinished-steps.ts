@@ -1,3 +1,7 @@
+/**
+ * Decides which steps of a saga still need a confirmation or a compensation when it ends, and which of them need an
+ * operator because the saga function cannot provide one.
+ */
 import type { StoredError } from './errors.js';
 import type { History } from './history.js';
 import { hasTimeout, isPivot, mayHaveHappened, type ExecutedStep } from './step.js';
@@ -5,7 +9,7 @@ import { hasTimeout, isPivot, mayHaveHappened, type ExecutedStep } from './step.
 /** The steps of a transaction that is about to commit or abort. */
 export interface StepsToFinish {
   readonly steps: readonly ExecutedStep[];
-  /** Steps that have a record, and that the function has not called. */
+  /** The labels of steps that the history records, but that the saga function has not called. */
   readonly unseen: readonly string[];
   readonly history: History;
 }

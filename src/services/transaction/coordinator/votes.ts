@@ -1,3 +1,8 @@
+/**
+ * A held branch keeps its database transaction open until the saga's decision, so it can lose its work, for example by
+ * timing out. Before committing, the coordinator therefore asks each held branch to vote, which is a promise to keep
+ * its work.
+ */
 import { voters, type Voter } from '../branch.js';
 import type { ExecutedStep } from './step.js';
 

@@ -9,9 +9,7 @@ interface Waiter {
   readonly reject: (error: unknown) => void;
 }
 
-/**
- * Calls that wait for the end of transactions, wherever these run. Unlike `WaitingCalls`, it delivers results by id.
- */
+/** Tracks the callers that wait for transactions to end, by transaction id, whichever process runs them. */
 export class ResultWaiters {
   readonly #limit: number;
   readonly #waiters = new Map<string, Set<Waiter>>();

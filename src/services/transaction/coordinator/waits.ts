@@ -1,3 +1,7 @@
+/**
+ * Implements `step.sleep` and `step.event` for a running saga. Events are stored in one queue per name, whose positions
+ * are called slots. A wait that has lost a `Promise.race` leaves its event to the next wait for that name.
+ */
 import type { Cancel } from '../../../base/core/clock.js';
 import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
@@ -53,7 +57,10 @@ interface OpenWait extends WaitCall {
   readonly untilAgeMs: number;
 }
 
-/** Whether a wait lost its race, so that no code will ever receive its outcome. */
+/**
+ * Whether a wait lost its race, so that no code will ever receive its outcome. `hasFollower` means that the outcome
+ * already led the saga function to call another step.
+ */
 const isAbandoned = ({ promise, step }: WaitCall): boolean => promise.hasLost && !step.hasFollower;
 
 /**

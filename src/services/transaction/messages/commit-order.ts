@@ -1,3 +1,7 @@
+/**
+ * Keeps half messages in the order in which their local transactions committed, using timestamps (stamps) in the fence
+ * table.
+ */
 import type { SqlDialect } from '../../../io/sql/database.js';
 import { classifySqlError } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';

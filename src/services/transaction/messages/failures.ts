@@ -1,3 +1,7 @@
+/**
+ * Retry schedules and failure handling for messages that could not be sent. The options call the delays between retries
+ * pauses.
+ */
 import { callListeners } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber } from '../../../base/core/options.js';

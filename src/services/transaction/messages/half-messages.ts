@@ -1,3 +1,7 @@
+/**
+ * Half messages: a message is first stored as pending, then its local transaction runs, and the message moves to the
+ * outbox only if that transaction commits. A background check settles the messages of senders that died in between.
+ */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';

@@ -23,7 +23,7 @@ export class HalfTable extends MessageTable {
     await this.#adjustRefCount(id, -1);
   }
 
-  /** @returns whether the message exists */
+  /** Adds `delta` to a message's reference count. `message.place` is its row id. @returns whether the message exists */
   #adjustRefCount(id: string, delta: 1 | -1): Promise<boolean> {
     return this.database.transaction(async (query) => {
       const message = await this.#lock(query, id);

@@ -1,3 +1,7 @@
+/**
+ * The SQL table behind the outbox, notifications and half messages. Relays (background senders) read due messages from
+ * it, and record each success or failure in it.
+ */
 import { wallForDueTimes } from '../../../base/clock/due-time.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
@@ -175,7 +179,7 @@ export class MessageTable {
     for (const listener of this.listeners) listener();
   };
 
-  /** Reads the next messages in `ranges`, skipping `busy` groups: up to `limit` of each requested kind. */
+  /** Reads the next messages in `ranges`, skipping `busyGroups`: up to `limit` of each requested kind. */
   async take(
     ranges: readonly number[],
     busy: readonly string[],
@@ -282,7 +286,7 @@ export class MessageTable {
   }
 
   /**
-   * Records a failure and schedules the retry after `pauseMs`, or never if that is `null`.
+   * Records a failure and schedules the retry after `delayMs`, or never if that is `null`.
    *
    * @returns the updated message
    */

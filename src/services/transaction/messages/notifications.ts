@@ -95,6 +95,7 @@ export interface NotificationRelayOptions extends RelayOptions {
  */
 export type SendNotice<Body = unknown> = (notice: Notice<Body>, options: { readonly signal: AbortSignal }) => unknown;
 
+/** The default delays between retries, which add up to about three days. */
 const THREE_DAYS: Pauses = [
   ...[10 * SECOND, 30 * SECOND, 2 * MINUTE, 10 * MINUTE, 30 * MINUTE, HOUR, 2 * HOUR, 4 * HOUR],
   ...Array.from({ length: 8 }, () => 8 * HOUR),

@@ -1,3 +1,7 @@
+/**
+ * The transactional outbox. A relay deletes each message once it is sent, so all relays of a table must have the same
+ * target; the `rivals` guard detects a relay that has a different one.
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { createWarnOnce } from '../../../base/core/report.js';

@@ -1,3 +1,7 @@
+/**
+ * Shares a message table among relays (the background senders of all processes). Message keys are hashed into a fixed
+ * number of ranges, and each range is leased to one relay.
+ */
 import { crc32 } from '../../../base/core/crc32.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { autocommitWrite } from '../../../io/sql/autocommit.js';

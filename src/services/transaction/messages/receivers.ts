@@ -9,7 +9,10 @@ interface LastCall {
   readonly hasTimedOut: boolean;
 }
 
-/** Tracks the receivers of a relay, so that a slow one cannot take the slots of all others. */
+/**
+ * Tracks how fast the receivers of a message relay respond, so that a slow receiver cannot occupy all of the relay's
+ * concurrency slots.
+ */
 export class ReceiverTracker {
   readonly #concurrency: number;
   readonly #timeoutMs: number;

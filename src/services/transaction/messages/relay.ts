@@ -1,3 +1,8 @@
+/**
+ * The background loop that sends stored messages. It leases ranges of keys, reads their due messages, and sends each
+ * key's messages as a group. A group is suspect if it is likely to fail, for example because it is a retry; suspect
+ * groups get only part of the concurrency.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../../base/core/options.js';

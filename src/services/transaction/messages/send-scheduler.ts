@@ -1,3 +1,4 @@
+/** Decides which messages a relay sends next, within its concurrency limit. */
 import type { StoredMessage } from './message-table.js';
 
 /** Messages in memory that are sent one after another. */
@@ -30,7 +31,7 @@ export class SendScheduler {
     this.#maxSuspects = Math.max(Math.floor(concurrency / 2), 1);
   }
 
-  /** Whether each queue can accept more groups. */
+  /** Whether the queue of healthy groups (`fresh`) and the queue of suspect groups (`retries`) can accept more. */
   get capacity(): { readonly fresh: boolean; readonly retries: boolean } {
     return { fresh: this.#fresh.length < this.#concurrency, retries: this.#suspects.length < this.#maxSuspects };
   }

@@ -1,3 +1,7 @@
+/**
+ * Detects relays that read the same outbox but send to different destinations (targets). Each message goes to only one
+ * relay, so each destination would silently miss some messages.
+ */
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { encoder } from '../../../base/core/utf8.js';

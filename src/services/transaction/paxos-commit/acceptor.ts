@@ -1,3 +1,7 @@
+/**
+ * The acceptor role of Paxos Commit. Acceptors store the participants' votes, so that the decision survives the failure
+ * of the leader. Ballot 0, written as `null`, is the first round, in which each participant proposes its own vote.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.js';
 import type { Vote } from '../commit/participant.js';

@@ -29,7 +29,10 @@ export function watchJournals(pc: PaxosCommit, identity: number): void {
   for (const to of options.acceptors) sendIdentity(pc, to, true);
 }
 
-/** Sends this journal's identity, which `sendDurably` attaches, to a node. */
+/**
+ * Sends this journal's identity to a node, in an `ended` message that names no real transaction. `sendDurably` attaches
+ * the identity, and `asks` requests the receiver's identity in return.
+ */
 function sendIdentity(pc: PaxosCommit, to: NodeId, wantsReply: boolean): void {
   sendDurably(pc, to, { type: 'ended', transaction: NO_TRANSACTION, heuristic: null, asks: wantsReply });
 }

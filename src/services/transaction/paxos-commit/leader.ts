@@ -78,8 +78,8 @@ function sendRequests(pc: PaxosCommit, tx: Transaction): void {
 }
 
 /**
- * Picks a minimal majority of acceptors. Prefers reachable ones, especially this node and the participants, which need
- * fewer messages.
+ * Picks a minimal majority of acceptors. Prefers reachable acceptors (those not in `state.away`), especially this node
+ * and the participants, which need fewer messages.
  */
 function nearestMajority({ id, options, state }: PaxosCommit, { roles }: Transaction): readonly NodeId[] {
   const distance = (acceptor: NodeId): number => {

@@ -1,3 +1,4 @@
+/** The messages and journal records of Paxos Commit. Phase numbers are those of classic Paxos. */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Ballot } from '../../../replication/paxos/ballot.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.js';

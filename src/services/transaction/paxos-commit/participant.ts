@@ -1,3 +1,4 @@
+/** The participant role of Paxos Commit: prepares the local resource, and sends its vote to the acceptors. */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Vote } from '../commit/participant.js';
 import {

@@ -1,3 +1,7 @@
+/**
+ * Defines Paxos Commit as a commit protocol, with the parsers that validate its messages and journal records. Most
+ * parsers are named after the field that they parse.
+ */
 import { checkOptionKeys } from '../../../base/core/options.js';
 import {
   count,

@@ -1,3 +1,4 @@
+/** The state of a Paxos Commit node, and its conversion to and from journal records. */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { seedRandom, streamOf, type RandomState } from '../../../base/core/random.js';
 import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.js';

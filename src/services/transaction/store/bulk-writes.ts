@@ -1,3 +1,7 @@
+/**
+ * Builds the batched SQL writes of the transaction table. A row's `due` column holds the time at which the transaction
+ * can be claimed or, once it has ended, its negated end time; so `due > 0` selects unfinished transactions.
+ */
 import type { SqlDialect } from '../../../io/sql/database.js';
 import { classifySqlError } from '../../../io/sql/errors.js';
 import type { Query, Row } from '../../../io/sql/query.js';
@@ -26,7 +30,7 @@ export interface Update {
   readonly id: string;
   readonly token: number;
   readonly change: TransactionChange;
-  /** See `TransactionStore.suspend`. */
+  /** For `suspend`: the names of the records that make the transaction due at once if any of them is stored. */
   readonly wakeOn?: readonly string[];
 }
 

@@ -1,3 +1,4 @@
+/** Emulates the optional methods of `TransactionStore` with the required ones, for stores that lack them. */
 import type { AwaitedRecords, TransactionChange, TransactionStore } from './store.js';
 
 /** How long an event can stay unseen after a crash in {@link suspendByUpdates}. */

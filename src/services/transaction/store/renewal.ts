@@ -1,3 +1,7 @@
+/**
+ * Renews the leases that a coordinator holds on rows of the SQL transaction table. A lease lasts until the row's `due`
+ * time.
+ */
 import { withTimeout } from '../../../base/waiting/index.js';
 import { markAsMaintenance } from '../../../io/client/engine-calls.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';

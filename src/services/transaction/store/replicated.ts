@@ -1,3 +1,7 @@
+/**
+ * Implements `TransactionStore` on a replicated state. Each newer call has a fallback, for members that still run an
+ * older release.
+ */
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import { checkName } from '../../../io/sql/table.js';

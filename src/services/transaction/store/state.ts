@@ -1,3 +1,4 @@
+/** The replicated state machine that stores transactions and their step records, as an alternative to SQL tables. */
 import { map } from '../../../replication/state/collections/map.js';
 import { orderedMap } from '../../../replication/state/collections/ordered-map.js';
 import { defineState, type CommandState, type QueryState } from '../../../replication/state/define.js';
@@ -19,6 +20,7 @@ import {
 
 /** A stored transaction, with timestamps from the replicated log's clock. */
 interface StoredTransaction extends Omit<TransactionRecord, 'id' | 'ageMs' | 'dueInMs'> {
+  /** When the transaction was created. */
   readonly began: number;
   /** When the transaction can be claimed or, once it has ended, when it ended. */
   readonly at: number;

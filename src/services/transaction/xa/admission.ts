@@ -1,3 +1,7 @@
+/**
+ * Decides when an XA branch may take a connection from the pool, so that branches which wait for row locks cannot
+ * starve the transaction that holds those locks.
+ */
 import { isQuorateError } from '../../../base/core/errors.js';
 import {
   backOffMs,
@@ -73,7 +77,8 @@ export class Admission {
    * Prepares a branch once it is admitted. On the last connection it waits only briefly for a lock, and then queues
    * again.
    *
-   * @param boundsFor - returns the transaction bounds for a given lock timeout
+   * @param boundsFor - returns the functions that begin, prepare and roll back the branch's transaction, for a given
+   *   lock timeout
    */
   async run<Result>(
     { transaction, signal }: BranchContext,

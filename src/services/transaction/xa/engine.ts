@@ -1,3 +1,7 @@
+/**
+ * The interface to a database's two-phase commit (XA), with the helpers that its PostgreSQL and MySQL implementations
+ * share.
+ */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import type { Query } from '../../../io/sql/query.js';

@@ -1,3 +1,7 @@
+/**
+ * Prepared transaction branches on MariaDB and MySQL, using their `XA` statements. Each branch also inserts a row into
+ * the fence table, which reveals its age and whether it has committed.
+ */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import { warn } from '../../../base/core/report.js';

@@ -1,3 +1,7 @@
+/**
+ * Lets a prepared XA branch on MariaDB or MySQL keep its connection for a short time, so that it can usually be
+ * committed on that same connection.
+ */
 import { onDeadline, sleepInBackground, holdProcessUntil } from '../../../base/waiting/index.js';
 import type { Database, TransactionBounds } from '../../../io/sql/database.js';
 import type { Query } from '../../../io/sql/query.js';

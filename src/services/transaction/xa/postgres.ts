@@ -1,3 +1,7 @@
+/**
+ * Prepared transaction branches on PostgreSQL, using `PREPARE TRANSACTION`. Each is named
+ * `quorate:COORDINATOR:TRANSACTION:BRANCH`, so that recovery can find it.
+ */
 import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import type { TransactionBounds } from '../../../io/sql/database.js';
 import { preparedFaultOf } from '../../../io/sql/errors.js';
@@ -5,6 +9,7 @@ import { commandOf, type Row } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
 import { alreadyPrepared, decode, encode, IN_XA, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
 
+/** The longest name that PostgreSQL allows for a prepared transaction. */
 const MAX_BYTES = 199;
 
 const NAME_PATTERN = /^quorate:([\w-]+):([^:]+):([^:]+)$/;

@@ -1,3 +1,7 @@
+/**
+ * Keeps tasks in the order in which they were added. The task queue's index is sorted by due time, so tasks that are
+ * due in the same millisecond also get a rank.
+ */
 import { evictOldest } from '../../../../base/collections/evict.js';
 import type { CoordinationStore } from '../../store.js';
 
@@ -61,6 +65,10 @@ export class PositionAllocator {
     return this.#taken.get(ms) ?? 0;
   }
 
+  /**
+   * Records that all positions are taken from millisecond `from` through the first `countAtEnd` ranks of millisecond
+   * `to`.
+   */
   #mark(from: number, to: number, takenThere: number): void {
     this.#taken.set(to, takenThere);
     this.#taken.delete(from); // reinsert, so that it is evicted last

@@ -1,6 +1,7 @@
 /**
- * A reminder is an entry in the due-time index that tells workers when to start or check a task. A task can be split
- * into parts (subtasks), and `partsOver` counts the leading parts that have finished.
+ * The life cycle of a task: claiming, retrying, finishing, splitting and removal. A reminder is an entry in the
+ * due-time index that tells workers when to start or check a task. A task can be split into parts (subtasks), and
+ * `partsOver` counts the leading parts that have finished.
  */
 import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import { reasonOf } from '../../../../base/core/reason.js';
@@ -135,7 +136,8 @@ export class TaskRules {
   }
 
   /**
-   * Claims a task for a worker. Fails it permanently if the worker's name makes the record too large.
+   * Claims a task for a worker. The first claim also sets `run`, which distinguishes the task from earlier tasks with
+   * the same id. Fails it permanently if the worker's name makes the record too large.
    *
    * @returns null when another worker was faster
    */

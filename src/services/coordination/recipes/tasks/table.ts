@@ -1,3 +1,7 @@
+/**
+ * The storage layer of the task queue. Under the queue's prefix, `tasks/` holds the tasks, `due/` an index by due time,
+ * `workers/` the live workers, and `late/` and `failed/` the markers of overdue and failed tasks.
+ */
 import { wallForDueTimes } from '../../../../base/clock/due-time.js';
 import { isQuorateError } from '../../../../base/core/errors.js';
 import type { Report } from '../../../../base/core/report.js';
@@ -54,6 +58,7 @@ type PutTask = (guard?: Guard) => Promise<bigint>;
  */
 export class TaskTable {
   readonly store: CoordinationStore;
+  /** Names the queue in warnings, and sets where they are logged. */
   readonly owner: JsonOwner;
   readonly #report: Report;
   readonly #prefix: string;
@@ -264,7 +269,7 @@ export class TaskTable {
   }
 
   /**
-   * Deletes a reminder that the `seen` version of a task no longer needs. Keeps it if the task has changed since and
+   * Deletes a reminder that the task no longer needed when it was last read. Keeps it if the task has changed since and
    * may need it.
    */
   async deleteReminder({ key, name }: Reminder, seen: StoredTask | null, signal: AbortSignal): Promise<void> {

@@ -66,6 +66,7 @@ export interface WorkerIdentity {
   readonly ended: AbortSignal;
 }
 
+/** The maximum number of parts (subtasks) into which a task can be split. */
 const MAX_PARTS = 10_000;
 const BATCH = 32;
 
@@ -127,7 +128,7 @@ export class RunningTask implements Task {
   }
 
   async checkpoint(value: unknown): Promise<void> {
-    // Snapshot the current value.
+    // Copy the value now, because the handler may change it before the write starts.
     const checkpoint: unknown = JSON.parse(toJson('checkpoint', value, this.#table.owner));
     const writing = this.#writing.then(() => this.#write(checkpoint));
     this.#writing = writing.catch(() => {});

@@ -1,3 +1,7 @@
+/**
+ * The worker loop of the task queue. It reads due reminders (entries of the queue's due-time index), claims their
+ * tasks, runs the handler, and stores each result or failure.
+ */
 import { isTemporary } from '../../../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import type { Report, WarnOnce } from '../../../../base/core/report.js';
@@ -125,7 +129,7 @@ export class TaskWorker {
     }
   }
 
-  /** Checks the workers of late tasks once in each `ttlMs`. */
+  /** Once per `ttlMs`, checks that the workers of tasks marked as overdue are still alive. */
   async #checkLateLoop(): Promise<void> {
     const { table, rules, ttlMs, stop, report } = this.#options;
     for (;;) {

@@ -1,3 +1,11 @@
+/**
+ * Automatic undo (AT) on MariaDB and MySQL: the catalog queries, the triggers that lock rows and record their old and
+ * new images, and the statements that restore rows.
+ *
+ * Triggers communicate through session variables. `@quorate_transaction` and `@quorate_branch` name the running branch,
+ * and `@quorate_home` is its default database. Triggers add their table to `@quorate_tables`, and set
+ * `@quorate_elsewhere` if they log to another database.
+ */
 import { QuorateError } from '../../../../base/core/errors.js';
 import { systemRandom } from '../../../../base/core/system.js';
 import { encoder } from '../../../../base/core/utf8.js';
@@ -319,6 +327,7 @@ async function withoutTriggers(query: Query, schema: string | null): Promise<Tab
   return tables.filter(({ table, suffix }) => existingTables.has(`quorate_lock_${suffix}`) && !recorded.has(table));
 }
 
+/** Finds out from the bodies of a table's triggers whether they write to this connection's log table. */
 const logOf: Dialect['logOf'] = async (query, name) => {
   const database = await defaultDatabase(query);
   const bodies = (await mysql.triggers(query, name))

@@ -1,3 +1,8 @@
+/**
+ * Automatic undo (AT) on PostgreSQL: the catalog queries, the triggers that lock rows and record their old and new
+ * values (images), and the statements that restore rows. Triggers read the running transaction branch from the settings
+ * `quorate.transaction` and `quorate.branch`.
+ */
 import { LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
 import type { Query } from '../../../../io/sql/query.js';
 import { statement } from '../../../../io/sql/statement.js';
@@ -93,6 +98,7 @@ const TOUCHED_WARNINGS = {
   is_truncated: 'a branch has truncated or altered one of its partitions, which is not undone; use DELETE',
 };
 
+/** Lists the log tables of all schemas. `is_own` marks the table that this connection uses. */
 const LOGS = `
   SELECT (pg_identify_object('pg_class'::regclass, oid, 0)).identity AS name, oid = to_regclass('${LOG}') AS is_own
   FROM pg_class WHERE relname = '${LOG}'`;
@@ -123,6 +129,7 @@ const QUALIFIED_NAMES = `
     (SELECT string_agg(DISTINCT typnamespace::regnamespace::text, ', ') FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
       WHERE attrelid = to_regclass($3) AND attnum > 0) AS operators`;
 
+/** A setting that is non-empty only during an undo. It holds the sequence numbers of the changes being restored. */
 const UNDOING = "current_setting('quorate.undoing', true)";
 
 /** The body of the trigger that locks a row and records its change. */

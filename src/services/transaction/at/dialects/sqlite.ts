@@ -1,3 +1,8 @@
+/**
+ * Automatic undo (AT) on SQLite: the catalog queries, the triggers that lock rows and record their old and new values
+ * (images), and the statements that restore rows. SQLite has no session variables, so triggers read the running
+ * transaction branch from the `CURRENT_BRANCH` table.
+ */
 import { LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
 import type { Query } from '../../../../io/sql/query.js';
 import { statement } from '../../../../io/sql/statement.js';

@@ -7,7 +7,8 @@ import type { ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState } from './sta
 
 /**
  * The coordinator of three-phase commit. It persists nothing, because the participants can end a transaction without
- * it. An entry's `reached` lists the participants that have acknowledged the current phase.
+ * it. An entry's `reached` lists the participants that have acknowledged the current phase, and a `pre` message asks a
+ * participant to pre-commit.
  */
 export class ThreePhaseCoordinator extends Role<
   ThreePhaseState,

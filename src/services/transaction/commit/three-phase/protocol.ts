@@ -77,6 +77,10 @@ function protocolOf(options: ResolvedThreePhaseOptions): ThreePhaseCommit {
   };
 }
 
+/**
+ * Yields the transactions that wait for other nodes: those that this node coordinates, where `reached` lists the
+ * participants that have answered, and those in which it participates (`joined`).
+ */
 function* waitingTransactions({ id, coordinated, joined }: ThreePhaseState): Generator<WaitingTransaction> {
   for (const [transaction, { participants, reached }] of Object.entries(coordinated)) {
     yield { transaction, role: 'coordinator', waitsFor: participants.filter((node) => !reached.includes(node)) };

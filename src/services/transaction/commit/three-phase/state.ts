@@ -1,3 +1,7 @@
+/**
+ * The messages, journal records and node state of three-phase commit. A node tracks the transactions that it
+ * coordinates (`coordinated`) separately from those in which it is a participant (`joined`).
+ */
 import type { NodeId } from '../../../../base/core/node-id.js';
 import type { CommitDecision } from '../participant.js';
 import { emptyHistory, findInHistory, historyEntries, addToHistory, type CommitHistory } from '../commit-history.js';
@@ -42,6 +46,7 @@ export interface ThreePhaseCoordinatorEntry {
   phase: 'voting' | 'pre-committing';
   /** The participants that have voted yes or, while `pre-committing`, have pre-committed. */
   reached: readonly NodeId[];
+  /** The number of retry rounds since the phase began. */
   rounds: number;
 }
 
@@ -54,6 +59,7 @@ export interface ThreePhaseParticipantEntry {
   phase: Phase;
   /** Whether the resource was told to commit or abort, and has not answered. */
   isEnding: boolean;
+  /** The number of retry rounds since the phase began, up to a cap. */
   rounds: number;
   /** The last phase that each other participant reported. */
   standings: Record<NodeId, ReportedPhase>;

@@ -17,6 +17,8 @@ import {
 /**
  * The coordinator of two-phase commit with presumed abort (Mohan, Lindsay, Obermarck 1986). It persists only commit
  * decisions, and presumes that an unknown transaction was aborted.
+ *
+ * The effects `send` and `output` wait until earlier journal writes are durable; their `AtOnce` variants do not.
  */
 export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, TwoPhaseMessage, TwoPhaseRecord> {
   #openCount = Object.keys(this.state.coordinated).length;

@@ -2,15 +2,18 @@ import type { TwoPhaseRecord } from './messages.js';
 
 /*
  * A coordinator presumes that an unknown transaction was aborted, which may be wrong if it has lost its journal. To
- * notice that, it marks each attempt with the identity of its journal, in the 21 bits above the 32 random ones.
- * Participants of every version store the attempt, and send it back when they ask. Attempts that version 0.2.0 began
- * have no mark.
+ * detect that, it embeds its journal's random id in each attempt number, in the 21 bits above the 32 random bits.
+ * Participants of every version store the attempt number, and send it back when they ask for the decision. Attempts
+ * begun by version 0.2.0 carry no journal id.
  */
 
 const ATTEMPT_RANGE = 2 ** 32;
 const MARK_COUNT = 2 ** 21 - 1;
 
-/** The record that stores the identity of a journal. Version 0.2.0 ignores it. */
+/**
+ * Creates the record that stores a journal's id. It is a `forgotten` record without transactions, so that version 0.2.0
+ * ignores it.
+ */
 export function identityRecord(journal: number): TwoPhaseRecord {
   return { type: 'forgotten', transactions: [], journal };
 }
@@ -31,7 +34,7 @@ export function isMarked(attempt: number): boolean {
   return attempt >= ATTEMPT_RANGE;
 }
 
-/** Whether an attempt number embeds the id of a journal other than `journal`. */
+/** Whether an attempt number embeds the id of a journal other than `journalId`. */
 export function isOfAnotherJournal(attempt: number, journal: number | undefined): boolean {
   return isMarked(attempt) && attempt !== markAttempt(attempt, journal);
 }

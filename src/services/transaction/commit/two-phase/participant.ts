@@ -19,6 +19,8 @@ export const MAX_SETTLED = 1000;
  * A read-only voter writes nothing and forgets the transaction. It therefore cannot know later whether it voted, and
  * must not refuse when a peer asks, because others may have committed. A single journal record marks the node as a
  * possible read-only voter.
+ *
+ * `state.joined` holds the transactions in which this node participates.
  */
 export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, TwoPhaseMessage, TwoPhaseRecord> {
   #openCount = Object.keys(this.state.joined).length;

@@ -1,3 +1,7 @@
+/**
+ * Assembles two-phase commit: the parsers for its messages and journal records, and the state machine that routes
+ * messages to the coordinator and participant roles.
+ */
 import type { Input } from '../../../../base/core/machine.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../../base/core/options.js';

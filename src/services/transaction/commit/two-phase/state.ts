@@ -1,3 +1,4 @@
+/** The state of a two-phase commit node, and its conversion to and from journal records. */
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { emptyHistory, findInHistory, historyEntries, addToHistory, type CommitHistory } from '../commit-history.js';
 import { identityRecord, isMarked, USED_LOG } from './identity.js';
