@@ -123,7 +123,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     this.#driver.close();
   }
 
-  /** Closes it: for `await using`. */
+  /** Calls {@link close}, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

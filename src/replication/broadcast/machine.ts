@@ -1,8 +1,8 @@
 /**
- * A "run" is one incarnation of a member, from its start until it restarts. Members exchange `seen` messages, which
- * carry their version vectors. The first exchange in a run is the handshake: each side announces the sequence number
- * (`first`) from which the other should receive its values. Values that arrive out of order are buffered in `early`,
- * and delivered values stay in `kept` for retransmission.
+ * The causal broadcast protocol, without I/O. A "run" is one incarnation of a member, from its start until it restarts.
+ * Members exchange `seen` messages, which carry their version vectors. The first exchange in a run is the handshake:
+ * each side announces the sequence number (`first`) from which the other should receive its values. Values that arrive
+ * out of order are buffered in `early`, and delivered values stay in `kept` for retransmission.
  */
 import { mergeVectors, pruneVector, type VersionVector } from '../../base/clock/vector.js';
 import { BaseMachine } from '../../base/core/base-machine.js';
@@ -147,6 +147,10 @@ export class CausalBroadcastMachine extends BaseMachine<
     this.send(to, { type: 'seen', seen: { ...seen }, run, knows: knownRun, first, asks: wantsReply });
   }
 
+  /**
+   * Handles a peer's `seen` message: detects a restart, and merges its version vector into `peer.known`. The handshake
+   * is complete once the peer echoes this member's current run.
+   */
   #onSeen(from: NodeId, { seen, run, knows: knownRun, first, asks: wantsReply }: BroadcastSeen, now: number): void {
     const state = this.state();
     const peer = state.peers[from]!;
@@ -187,9 +191,9 @@ export class CausalBroadcastMachine extends BaseMachine<
   }
 
   /**
-   * Records where delivery starts for the senders that have not completed a handshake. The first version vector
-   * received is a consistent cut. Starting later than that cut could deliver a reply without the value that it replies
-   * to.
+   * Records where delivery starts for each sender that has not completed its handshake. The first version vector
+   * received from any member is used, because it is a consistent cut: it includes the causes of every value in it.
+   * Starting later could deliver a reply without the value that it replies to.
    */
   #recordStart(cut: VersionVector, now: number): void {
     const { peers, seen } = this.state();
@@ -211,7 +215,10 @@ export class CausalBroadcastMachine extends BaseMachine<
     this.output({ type: 'resumed', sender });
   }
 
-  /** Handles a sender's handshake: `first` is its first value that is meant for this member. */
+  /**
+   * Handles a sender's handshake. `first` is the sequence number of its first value that is meant for this member.
+   * `peer.offered` is the highest `first` received so far, so a repeated handshake is ignored.
+   */
   #acceptHandshake(sender: NodeId, first: number): void {
     const { peers, seen } = this.state();
     const peer = peers[sender]!;
@@ -222,7 +229,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     delete peer.start;
     const skipped = seen[sender] === undefined ? 0 : start.after + 1 - first;
     if (skipped > 0) this.output({ type: 'lost', sender, count: skipped });
-    // The sender has restarted; this makes `#beginAt` emit `resumed`.
+    // The recorded start is from before the sender's restart. Setting `seen` makes `#beginAt` emit `resumed`.
     if (start.after < run!) seen[sender] ??= start.after;
     this.#beginAt(sender, Math.min(first, Math.max(start.after, run!) + 1));
   }

@@ -65,7 +65,7 @@ export interface BroadcastPeer {
   start?: { readonly after: number; readonly since: number };
 }
 
-/** All that a {@link CausalBroadcastMachine} knows. Plain data. @group Machine */
+/** The complete state of a {@link CausalBroadcastMachine}, as plain data. @group Machine */
 export interface BroadcastState {
   readonly id: NodeId;
   /** This member's incarnation number, which is higher after each restart. */

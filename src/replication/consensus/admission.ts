@@ -41,8 +41,8 @@ export interface Identities {
    */
   introductions: Record<NodeId, boolean>;
   /**
-   * The journal identities of the other members by id, and this member's metadata, such as its join position.
-   * Persistent.
+   * The journal identities of the other members, by member id. Reserved keys in the same table hold this member's own
+   * metadata, such as the log position at which it joined. Persistent.
    */
   acquaintances: Record<NodeId, string>;
 }

@@ -13,7 +13,10 @@ export interface ApplyProtocol<Node, Entry> {
   readonly output: (node: Node, value: { type: 'apply'; entries: readonly Entry[] }) => void;
 }
 
-/** Passes committed entries to the state machine, in order and without gaps, one batch at a time. */
+/**
+ * Passes committed entries to the state machine, in order and without gaps, one batch at a time. `state.applying` is
+ * the last index passed to the state machine, and `state.lastApplied` the last index that it has finished applying.
+ */
 export class ApplyRules<Node extends { readonly state: LogMachineState }, Entry extends { readonly index: number }> {
   readonly #protocol: ApplyProtocol<Node, Entry>;
 

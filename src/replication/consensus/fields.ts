@@ -1,3 +1,4 @@
+/** Small parsers from which the consensus protocols build the validation of their incoming messages. */
 import { isBytes } from '../../base/core/bytes.js';
 import { isNodeId, type NodeId } from '../../base/core/node-id.js';
 import { isCount, isIdentity } from '../../base/core/parsing.js';

@@ -39,8 +39,9 @@ export function existedAtJoin(state: MarkerState, id: NodeId, entry: Position): 
 }
 
 /**
- * Records the position of a leader that contacts a member with an empty log, if that position is later than the
- * recorded position. `save` makes the position durable.
+ * Records the leader's log position as this member's join position, unless a later one is already recorded. Called when
+ * a leader contacts a member whose log is empty. `save` persists the encoded position, which the marker record carries
+ * in its `identity` field.
  */
 export function recordJoinPosition(
   state: MarkerState,

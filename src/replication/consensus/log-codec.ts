@@ -1,3 +1,7 @@
+/**
+ * The parts of the wire format that all consensus protocols share: the choice between binary and MessagePack, the
+ * cluster id prefix, and the encoding of entries.
+ */
 import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 import { copyBytes } from '../../base/core/bytes.js';
@@ -55,7 +59,8 @@ export class LogCodec<Message> implements Codec {
 
   /**
    * Writes a message in the binary format, or returns false to fall back to MessagePack. Older versions can read a
-   * cluster id only from MessagePack, so a message with a cluster id is binary only if `$compact` is set.
+   * cluster id only from MessagePack, so a message with a cluster id is binary only if `$compact` is set, which says
+   * that the receiver supports the prefix.
    */
   #writeBinary(message: Stamped): boolean {
     const { $clusterId, $compact } = message;

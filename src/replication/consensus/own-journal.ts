@@ -1,3 +1,7 @@
+/**
+ * Keeps a node from running on a log that a different consensus protocol wrote. A journal can hold several logs, each
+ * in a named group.
+ */
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 import { MalformedError, QuorateError } from '../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
@@ -74,7 +78,11 @@ async function writerOf(journal: Journal, group: string): Promise<LogProtocol | 
   return undefined;
 }
 
-/** Identifies the protocol by the record's format. See `record-codec.ts` in `leader-log` and in `multi-paxos`. */
+/**
+ * Identifies the protocol by the record's format. Raft, Zab and primary-backup write a 9-byte header, whose first byte
+ * has the protocol in its upper four bits and the kind in its lower four (0, 4 or 5 for metadata). Multi-Paxos writes
+ * MessagePack maps, which start at 0x80. See `record-codec.ts` in `leader-log` and in `multi-paxos`.
+ */
 function writerOfRecord(data: Uint8Array): LogProtocol | undefined {
   const [first = 0] = data;
   if (first < 0x80) return data.length > 9 && [0, 4, 5].includes(first % 16) ? PROTOCOLS[first >> 4] : undefined;

@@ -2,6 +2,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { extendLease } from './lease.js';
 import type { PendingRead, ReadContext } from './reading.js';
 
+/** A follower's request for the log index from which its reads are linearizable. */
 interface ReadIndexRequest {
   readonly incarnation: number;
   /** The sequence number of the request within the sender's incarnation. */
@@ -21,7 +22,9 @@ export interface ReadProtocol<Node> {
   readonly changed: (node: Node) => void;
   readonly refuse: (node: Node, id: number, reason?: 'overloaded') => void;
   readonly output: (node: Node, value: { type: 'readable'; id: number; index: number }) => void;
+  /** Sends a request for a read index to the leader. */
   readonly ask: (node: Node, leader: NodeId, request: ReadIndexRequest) => void;
+  /** Sends the leader's reply to such a request. */
   readonly answer: (node: Node, to: NodeId, answer: ReadIndexRequest & { readonly index: number }) => void;
 }
 

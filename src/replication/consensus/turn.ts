@@ -1,3 +1,7 @@
+/**
+ * A turn is a batch of inputs to a protocol machine, after which the host collects the effects with `take`. These
+ * helpers dispatch the inputs and accumulate the effects.
+ */
 import { NOTHING, type Decision, type Effects, type Input, type Outgoing } from '../../base/core/machine.js';
 import type { NodeId } from '../../base/core/node-id.js';
 

@@ -1,3 +1,7 @@
+/**
+ * Connects a consensus protocol to the application's state machine: applies committed entries in batches, and resolves
+ * the proposals and reads that wait for them.
+ */
 import { checkBytes, compactBytes } from '../../base/core/bytes.js';
 import type { Clock } from '../../base/core/clock.js';
 import type { QuorateError } from '../../base/core/errors.js';

@@ -1,3 +1,8 @@
+/**
+ * Keeps nodes of different clusters apart. Each message carries a stamp: the sender's cluster id, negated while the id
+ * is only proposed, or 0 if it has none yet. An `introduction` is the message that initial members exchange during
+ * bootstrap.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
@@ -35,7 +40,7 @@ interface GatedNode<Message> extends MemberListCheckOptions {
   readonly identity: string;
   readonly electionTimeoutMs: number;
   readonly machine: { state(): ClusterIdOptions['state'] };
-  /** `reign` returns the term or ballot in which this member leads, or 0. */
+  /** `leaderTerm` returns the term or ballot in which this member leads, or 0. */
   readonly divergenceChecks: Pick<ClusterIdOptions, 'leaderTerm'>;
   readonly senders: SenderChecks<Message>;
   readonly currentMembers: () => readonly Member[];

@@ -1,3 +1,7 @@
+/**
+ * Cluster id checks for requests and responses, so that a caller never talks to a different cluster that reuses the
+ * same addresses.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';

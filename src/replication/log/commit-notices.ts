@@ -1,3 +1,7 @@
+/**
+ * Saves messages on a busy leader, by briefly holding back commit index updates that the next append would carry
+ * anyway.
+ */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { soon } from '../../base/waiting/index.js';

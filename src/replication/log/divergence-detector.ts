@@ -3,8 +3,9 @@ import { rejoinRemedy } from './log-errors.js';
 import type { MemberProblem } from './problems.js';
 
 /*
- * The protocols assume that a journal never loses acknowledged entries, but messages can prove that a journal did. The
- * detector only observes the messages, and changes none of the machine's rules.
+ * The consensus protocols assume that a journal never loses acknowledged entries. That fails if, for example, a member
+ * is restored from an old copy of its data. This detector watches a node's messages for proof of such a loss. It does
+ * not change the protocol's behaviour.
  */
 
 /** The log position that a member has acknowledged to this leader. */

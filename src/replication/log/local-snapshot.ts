@@ -1,3 +1,7 @@
+/**
+ * Takes a snapshot of the local state machine. A snapshot that later commands could change is copied into a buffer
+ * while commands wait, and the journal reads from that buffer. A frozen snapshot is streamed directly.
+ */
 import { copyBytes } from '../../base/core/bytes.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';

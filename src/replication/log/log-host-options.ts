@@ -19,7 +19,10 @@ interface Emitter {
   emit(event: 'snapshotFailed' | 'failed', error: unknown): boolean;
 }
 
-/** Options of a `LogHost`: the node's resolved options, the protocol-specific hooks, and the node's callbacks. */
+/**
+ * Options of a `LogHost`, which performs the I/O for a consensus machine: the node's resolved options, the
+ * protocol-specific hooks, and the node's callbacks.
+ */
 export interface LogHostOptions<Message, Command, Output, Write, State, Entry, Result>
   extends
     ResolvedLogNodeOptions<Result>,
@@ -47,6 +50,7 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
   readonly commitRoleOf: (message: Message) => CommitRole;
   /** The checks that detect from messages that a journal has lost entries. */
   readonly divergenceChecks: DivergenceChecks<Message>;
+  /** Classifies messages by the sender's role, for the cluster id check. */
   readonly senders: SenderChecks<Message>;
   /** Called with each message before the machine gets it. */
   readonly received?: (from: NodeId, message: Message) => void;

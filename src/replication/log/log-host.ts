@@ -68,6 +68,7 @@ interface LogState extends AdmissionState {
  * calls, takes snapshots, reads the log from the journal, and gives the members' addresses to the transport.
  */
 export class LogHost<Message, Command, Output, Write, State extends LogState, Entry extends AnyEntry, Result> {
+  /** Feeds the machine and performs its effects. `driver.over` is the reason why it closed, or `null` while open. */
   readonly driver: ChannelDriver<Message, Command | LogMachineCommand<Entry>, Output, Write, State>;
   readonly log: AppliedLog<Command, Entry, Result>;
   readonly snapshots: SnapshotTaking;
@@ -332,7 +333,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     return sleepInBackground(this.#options.clock, this.#options.heartbeatIntervalMs, signal);
   }
 
-  /** Stores the snapshot that was taken, and keeps the log entries from `firstIndex` on. */
+  /** Stores the snapshot that was taken. The records in `carry` and the entries from `firstIndex` on are kept. */
   storeSnapshot(snapshot: Omit<StoredSnapshot, 'carry'>, firstIndex: number, carry: readonly Write[]): void {
     const { encode, group, events } = this.#options;
     this.snapshots.store({ ...snapshot, carry: encode(group, carry) }, ({ index }) => {

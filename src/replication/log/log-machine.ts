@@ -1,3 +1,7 @@
+/**
+ * The commands and outputs that all replicated logs share. The machine is the consensus protocol without I/O. Its host
+ * does the I/O: it submits commands, and acts on the outputs.
+ */
 import type { NodeId } from '../../base/core/node-id.js';
 import type { MembershipChange } from './replicated-log.js';
 
@@ -25,7 +29,7 @@ export type LogMachineCommand<Entry> =
   /** Store the encoded cluster id (`note`) durably, among the journal identities. */
   | { readonly type: 'noteCluster'; readonly note: string }
   /**
-   * Lead without waiting for an election timeout, if this node is the only voter. Give it after the first wake and
+   * Lead without waiting for an election timeout, if this node is the only voter. Submit it after the first wake and
    * `firstCommand`.
    */
   | { readonly type: 'leadIfAlone' }

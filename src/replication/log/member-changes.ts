@@ -1,3 +1,7 @@
+/**
+ * Checks a membership change before the protocol runs it. The leader probes which members are alive, and refuses a
+ * change that would leave the cluster without a quorum.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';

@@ -1,3 +1,4 @@
+/** Validates membership changes, and computes the steps from the current members to the requested ones. */
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkList, checkOptions } from '../../base/core/options.js';

@@ -1,3 +1,4 @@
+/** Keeps a leader's messages within the size that each member's transport can carry. */
 import { isBytes } from '../../base/core/bytes.js';
 import type { Clock } from '../../base/core/clock.js';
 import type { QuorateError } from '../../base/core/errors.js';
@@ -17,7 +18,8 @@ const REFUSAL_TTL_MS = 60_000;
 
 /**
  * An oversized command can stall replication until a new leader overwrites it. If an overwritten command has at least
- * this many bytes, its error names the size as a possible cause. Almost every transport can carry smaller messages.
+ * this many bytes, its error names the size as a possible cause. Smaller commands are not suspected, since almost every
+ * transport can carry them.
  */
 const SUSPECT_BYTES = 7000;
 

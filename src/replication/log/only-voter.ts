@@ -2,8 +2,8 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { ProtocolDiagnostics } from './problems.js';
 
 /**
- * The number of microtasks to wait so that all nested async `open` calls have returned. `VirtualClock.run` waits twice
- * as many.
+ * The number of microtasks to wait so that all nested async `open` calls have returned. It must stay below the number
+ * that `VirtualClock.run` drains, which is twice this.
  */
 const OPENING_MICROTASKS = 16;
 

@@ -1,3 +1,4 @@
+/** Produces the `problems` list of a log node's status, and detects followers that are stuck. */
 import type { Clock } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
@@ -73,6 +74,9 @@ export class ProblemWatch {
     }
   }
 
+  /**
+   * Returns the node's current problems. `diskSilentMs` is how long pending writes have waited without any completing.
+   */
   find(diskSilentMs: number): MemberProblem[] {
     const { transport, machine, currentMembers, stalledWriteMs, electionTimeoutMs } = this.#node;
     const diagnostics = this.#node.diagnostics(electionTimeoutMs);

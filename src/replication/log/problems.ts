@@ -1,3 +1,4 @@
+/** Diagnoses why a node or its cluster does not work, and words each problem with a remedy for the operator. */
 import { isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { PeerProblemReason, PeerStatus, TransportStatus } from '../../base/core/transport.js';

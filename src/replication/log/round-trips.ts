@@ -1,3 +1,7 @@
+/**
+ * Latency metrics for a leader's heartbeats. The leader numbers each round of heartbeats, and followers echo that
+ * number in their replies.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import { doubling, Histogram, type HistogramStatus } from '../../base/core/histogram.js';
 import type { NodeId } from '../../base/core/node-id.js';

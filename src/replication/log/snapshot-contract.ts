@@ -5,7 +5,10 @@ import { isGenerator, isPromise } from '../../base/core/callback-results.js';
 import { invalidReturnError, type AnyStateMachine } from './state-machine.js';
 import { returnsPlaceholder, ignoresArgument } from './stubs.js';
 
-/* All calls of a user's `snapshot` and `restore` go through this file. */
+/*
+ * Calls the `snapshot` and `restore` methods of a user's state machine, and detects mistakes in them that would lose
+ * data. All such calls go through this file.
+ */
 
 /** The data of a snapshot. */
 export type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
@@ -219,7 +222,8 @@ export async function restoreWhole(
       pendingRead ??= source.next();
       const next = await pendingRead;
       if (next.done === true) return;
-      // Suspend a late reader forever. Throwing would cause an unhandled rejection in user code.
+      // `restore` has already resolved, so it must get no more data. Suspend its reader forever, since throwing would
+      // cause an unhandled rejection in user code.
       if (hasReturned) await new Promise(() => {});
       pendingRead = undefined;
       isWaiting = false;

@@ -1,3 +1,7 @@
+/**
+ * A stored snapshot is a length-prefixed header, followed by the state machine's data. This file writes and reads that
+ * format, and recovers a log from its snapshot and records at startup.
+ */
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 import { joinBytes } from '../../base/core/bytes.js';
 import { MalformedError } from '../../base/core/errors.js';

@@ -1,3 +1,7 @@
+/**
+ * Decides when a node takes a snapshot, and stores it as a journal checkpoint. Here "the machine" is the consensus
+ * protocol, and "the state machine" is the application's.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
 import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
@@ -56,7 +60,7 @@ export interface StoredSnapshot {
   readonly header: Uint8Array;
   /** The journal index of the first entry to keep; see `Journal.checkpoint`. */
   readonly keepFrom: number;
-  /** The records with index 0 to keep with the checkpoint; see `Journal.checkpoint`. */
+  /** The metadata records (index 0) that must survive the checkpoint; see `Journal.checkpoint`. */
   readonly carry: readonly JournalRecord[];
 }
 

@@ -11,6 +11,7 @@ type Method = (...parameters: never[]) => unknown;
 const NO_PARAMETER = /^[\w$]*\(\)/;
 const SIGNATURE = /^[\w$*]*(\([\w$]*\)(=>)?|=>)/;
 const EMPTY_BODY = /^(|undefined|void0|null|Promise\.resolve\(\))$/;
+/** Matches a body that only returns or yields constant bytes, such as `[Buffer.from('{}')]`. */
 const LITERAL_BYTES =
   /^(yield|\[)?(newUint8Array|Uint8Array\.of|Buffer\.(from|alloc)|newTextEncoder\(\)\.encode)\((\d+|\[\d+\]|'[^']+'|"[^"]+")\)\]?$/;
 

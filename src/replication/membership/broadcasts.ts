@@ -1,3 +1,7 @@
+/**
+ * Messages that an application sends to all members by gossip. A broadcast is one-way, and a query collects an answer
+ * from each member. The membership machine calls both "events".
+ */
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, OverloadedError } from '../../base/core/errors.js';

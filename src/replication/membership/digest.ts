@@ -1,3 +1,7 @@
+/**
+ * A compact hash of a member list. Two members compare their digests during a sync, and exchange only the members in
+ * the buckets that differ.
+ */
 import { hashAscii } from '../../base/hashing/ascii.js';
 import type { Member } from './member.js';
 
@@ -62,7 +66,10 @@ export class Digest {
     return this.#buckets[index]!;
   }
 
-  /** XORs a member's hash into its bucket, which adds or removes the member. Returns the bucket. */
+  /**
+   * XORs a member's hash into its bucket, which adds or removes the member. The hash covers the name, the process id
+   * (`run`) and the incarnation. Returns the bucket.
+   */
   toggle(member: Member): number {
     const nameHash = nameHashOf(member);
     const bucket = nameHash & (MAX_BUCKETS - 1);

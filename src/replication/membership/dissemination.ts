@@ -113,8 +113,8 @@ export class Dissemination {
   }
 
   /**
-   * Called when this member's status (`status`) becomes `leaving`: from now on it gossips only departures and its own
-   * updates and events.
+   * Called when this member's status becomes `leaving`: from now on it gossips only departures and its own updates and
+   * events.
    */
   beginLeave(now: number): void {
     this.#relayRounds = 0;

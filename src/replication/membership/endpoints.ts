@@ -1,3 +1,4 @@
+/** Adapts a gossip membership for load balancers, as a source of endpoints and of health information. */
 import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { ignoreRejection } from '../../base/core/callback-results.js';
 import { checkSignal, Feed, onAbort } from '../../base/waiting/index.js';
@@ -19,7 +20,7 @@ export interface MemberEndpointsOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The events that can change a member's health. */
+/** The membership events that can change a member's health. */
 const HEALTH_EVENTS = ['joined', 'recovered', 'failed', 'left', 'restarted'] as const;
 
 /** The events that can change the set of live members or their metadata. */
@@ -60,7 +61,8 @@ export function memberEndpoints(
   for (const name of MEMBER_CHANGE_EVENTS) membership.on(name, changed);
   const unwatch = onAbort(membership.ended, () => feed.end());
   if (membership.ended.aborted) feed.end();
-  // For `followEndpoints`: a member that names an invalid server must not hide the others.
+  // Makes `followEndpoints` skip an invalid endpoint, so that one misconfigured member does not invalidate the whole
+  // list.
   return Object.assign(feed, { skipInvalid: true });
 }
 

@@ -1,3 +1,7 @@
+/**
+ * Repairs what gossip has missed, by periodically comparing whole member lists with a peer. Also joins the group
+ * through its seeds.
+ */
 import type { NodeId } from '../../base/core/node-id.js';
 import { nextRandom } from '../../base/core/random.js';
 import { BYTES_PER_BUCKET, bucketCountFor } from './digest.js';
@@ -23,7 +27,7 @@ const LARGE_BACKLOG = 128;
 
 /**
  * Anti-entropy: the `sync` timer syncs the member list with a random member, and the `heal` timer retries failed
- * members and missing seeds. This member's status (`status`) is `displaced` while a newer process has its name.
+ * members and missing seeds. This member's status is `displaced` while a newer process has its name.
  */
 export class Exchange {
   readonly #group: Group;
@@ -145,7 +149,10 @@ export class Exchange {
     return this.#digest(theirs.length / BYTES_PER_BUCKET);
   }
 
-  /** Sends member records, split over as many messages as needed. The last message has the digest. */
+  /**
+   * Sends member records, split over as many messages as needed. The last message has the digest. If a reply is wanted,
+   * the first message has `ask` set.
+   */
   #send(to: NodeId, ask: boolean, members: readonly Member[], digest?: Uint8Array): void {
     const { time } = this.#group;
     const capacity = this.#payloadBytes;

@@ -1,3 +1,7 @@
+/**
+ * Deduplicates the broadcasts and queries that arrive by gossip. An event is identified by its sender's `run`, an id
+ * that changes at each restart, and by its logical time.
+ */
 import { LinkedMap } from '../../base/collections/linked-map.js';
 import type { Dissemination } from './dissemination.js';
 import type { Group } from './group.js';

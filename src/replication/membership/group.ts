@@ -18,7 +18,10 @@ export class Group {
   readonly random: RandomState;
   readonly counters: MembershipCounters;
   self: Member;
-  /** This member's status: in the group, leaving, left, or displaced by a newer process with its name. */
+  /**
+   * This member's status: in the group, leaving, left, or displaced by a newer process with its name. The saved state
+   * calls it `standing`.
+   */
   status: Standing;
   /** The logical clock of events. */
   time: number;

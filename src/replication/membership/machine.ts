@@ -134,7 +134,7 @@ export class MembershipMachine implements Machine<
     return this.#gossip.waiting;
   }
 
-  /** Whether the gossip queue can accept another event, given that `coming` events are already about to be queued. */
+  /** Whether the gossip queue can accept another event, given that `incoming` events are already about to be queued. */
   takesEvent(coming: number): boolean {
     return this.#gossip.takesEvent(coming);
   }
@@ -173,6 +173,7 @@ export class MembershipMachine implements Machine<
     this.#exchange.wait(now);
   }
 
+  /** Runs a host command: `describe` sets the metadata, `tell` broadcasts, and `locate` sets the network coordinate. */
   #command(command: MembershipCommand, now: number): void {
     switch (command.type) {
       case 'join':
@@ -224,6 +225,10 @@ export class MembershipMachine implements Machine<
     this.#group.output({ type: 'departed' });
   }
 
+  /**
+   * Handles a message. A ping names the process that it is meant for (`run`); if that is a predecessor of this process,
+   * the reply is this member's current record instead of an ack.
+   */
   #receive(from: NodeId, message: MembershipMessage, now: number): void {
     if (message.type === 'sync') return this.#onSync(from, message, now);
     if (message.type === 'nack') return this.#probing.nack(from, message.sequence);

@@ -1,3 +1,7 @@
+/**
+ * One member's table of all other members: the live ones in probe order, the suspected ones with their deadlines, and
+ * the ones that failed or left.
+ */
 import { EventQueue } from '../../base/collections/event-queue.js';
 import { LinkedMap } from '../../base/collections/linked-map.js';
 import type { NodeId } from '../../base/core/node-id.js';

@@ -40,6 +40,7 @@ export const MAX_METADATA_BYTES = 512;
  */
 export const MAX_INCARNATION = 2 ** 40;
 
+/** The precedence of states between two records of the same version: the higher rank wins. */
 const RANKS: Readonly<Record<MemberState, number>> = { alive: 0, suspect: 1, failed: 2, left: 3 };
 
 /** Whether a member is alive or suspected. */

@@ -68,7 +68,7 @@ export interface MembershipEvents {
   failed: [member: Member];
   /** A member announced that it is leaving. */
   left: [member: Member];
-  /** A member restarted: a new run replaced the old one, whose in-memory state is gone. */
+  /** A member restarted: a new process replaced the old one, whose in-memory state is gone. */
   restarted: [member: Member];
   /** A member has another address or other metadata. */
   updated: [member: Member];
@@ -338,7 +338,7 @@ export class Membership extends Emitter<MembershipEvents> {
     this.#end(new ClosedError('this Membership'));
   }
 
-  /** Closes it: for `await using`. */
+  /** Calls {@link close}, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

@@ -1,3 +1,7 @@
+/**
+ * The messages of the SWIM membership protocol, and their wire format. A "run" is one lifetime of a member's process: a
+ * restarted member keeps its name, but has a new `run` id.
+ */
 import { isBytes } from '../../base/core/bytes.js';
 import { isNodeId, type NodeId } from '../../base/core/node-id.js';
 import { isCount } from '../../base/core/parsing.js';

@@ -4,7 +4,7 @@ import { checkBoolean, checkNumber, checkOptions } from '../../base/core/options
 import { formatGpid, type Gpid, type WithGpidOrText } from '../../base/id/gpid.js';
 import { checkMetadata, type MemberMetadata } from './member.js';
 
-/** Options of the protocol. Times are in milliseconds. All members should use the same values. */
+/** Options of the SWIM membership protocol. Times are in milliseconds. All members should use the same values. */
 export interface MembershipProtocolOptions {
   /** The global process id, which identifies this run of the process. Use `localGpid()` from `quorate/id/node`. */
   readonly gpid: Gpid;

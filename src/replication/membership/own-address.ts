@@ -2,7 +2,10 @@ import { formatAddress, parseAddress } from '../../base/core/address.js';
 import type { Transport } from '../../base/core/transport.js';
 import { parseGpid, parseOption, type Gpid } from '../../base/id/gpid.js';
 
-/** The address to advertise: the transport's listen address, with a wildcard host replaced by the gpid's IP address. */
+/**
+ * The address to advertise: the transport's listen address, with a wildcard host replaced by the IP address in the
+ * global process id (`gpid`).
+ */
 export function addressOf(transport: Transport, gpid: Gpid | string): string | null {
   const { address } = transport.status();
   if (address === null || !/^(0\.0\.0\.0|\[::\]):\d+$/.test(address)) return address;

@@ -1,3 +1,7 @@
+/**
+ * Failure detection by SWIM. A member pings one other member per interval. If no ack arrives before the `help` timer
+ * fires, it asks a few helpers to ping the target too. If that also fails, it suspects the target.
+ */
 import { LinkedMap } from '../../base/collections/linked-map.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Dissemination } from './dissemination.js';

@@ -20,6 +20,7 @@ export interface MembershipState {
   readonly random: RandomState;
   /** This member's own record. */
   readonly self: Member;
+  /** This member's status in the group. */
   readonly standing: Standing;
   /** The members to contact whenever they are not in the group. */
   readonly seeds: readonly NodeId[];
@@ -67,7 +68,7 @@ export interface MembershipCounters {
   accused: number;
   /** How often this process was paused for longer than an interval. */
   pauses: number;
-  /** How many received updates had an invalid gpid. */
+  /** How many received updates had an invalid process id in their `run` field. */
   badRuns: number;
   /** How often a member was ignored because of `maxMembers`. */
   refused: number;

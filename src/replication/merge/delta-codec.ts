@@ -7,10 +7,12 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { Delta, DeltaEntry } from './store.js';
 
 /*
- * The format of a delta or a full state: the version, the causal context, then a section per actor in id order. A
- * section has the actor's id, its entry count, and its entries by ascending event number. An entry has the difference
- * from the previous number, the length of the prefix shared with the previous path, the remaining keys, and the value.
- * Equal deltas have equal bytes.
+ * The binary format of CRDT deltas and full states. Every write is an event, identified by the replica that made it
+ * (`actor`) and a sequence number (`count`). Equal deltas have equal bytes.
+ *
+ * A delta has this version byte, the causal context, then a section per actor in id order. A section has the actor's
+ * id, its entry count, and its entries by ascending event number. An entry has the difference from the previous number,
+ * the length of the prefix shared with the previous path, the remaining keys, and the value.
  */
 const VERSION = 1;
 
@@ -20,6 +22,7 @@ const VERSION = 1;
  */
 export const MAX_DEPTH = 16;
 
+/** The type tags of a path's keys: a short Latin-1 string, any string, a non-negative integer, any number. */
 const KEY_SHORT_TEXT = 1;
 const KEY_TEXT = 2;
 const KEY_COUNT = 3;

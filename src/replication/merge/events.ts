@@ -1,6 +1,7 @@
 /**
- * Set operations on causal contexts. For each actor, `vector` counts its events up to the first gap, and `beyond` lists
- * the ranges after that gap.
+ * Set operations on causal contexts. A causal context is a set of events (also called dots), each an actor's id with a
+ * sequence number. For each actor, `vector` counts its events up to the first gap, and `beyond` lists the ranges after
+ * that gap.
  */
 import { addDots, emptyContext, type CausalContext } from '../../base/clock/context.js';
 import type { NodeId } from '../../base/core/node-id.js';

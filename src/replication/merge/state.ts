@@ -25,7 +25,10 @@ export interface MergeStateOptions {
   readonly id: NodeId;
   /** Supplies the timestamps of writes to registers. @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Random source for the name of this run. Two runs must not get the same name. @defaultValue `Math.random` */
+  /**
+   * Random source for the suffix of {@link MergeState.actor}, which must differ on every start. @defaultValue
+   * `Math.random`
+   */
   readonly random?: () => number;
   /**
    * How large a value may be, in bytes. @defaultValue 1 MiB: so that a change fits into one TCP or WebSocket message
@@ -33,7 +36,7 @@ export interface MergeStateOptions {
   readonly maxValueBytes?: number;
 }
 
-/** The length of the random suffix that distinguishes the incarnations ("runs") of a replica: 41 bits. */
+/** The length of the random suffix that distinguishes the incarnations of a replica: 41 bits in base 36. */
 const RUN_LENGTH = 8;
 
 /**
@@ -52,7 +55,7 @@ export class MergeState<Shape extends MergeShape> {
   readonly data: MergedData<Shape>;
   /** @internal */
   readonly store = new MergeStore();
-  /** The name under which this object writes: the id of the replica, and a random suffix that is new in each run. */
+  /** The name under which this object writes: the id of the replica, and a random suffix that is new on every start. */
   readonly actor: NodeId;
   /** @internal */
   readonly replica: Replica;

@@ -1,3 +1,7 @@
+/**
+ * The storage under all CRDT types: a tree of entries, addressed by path. Each write is an event (a "dot"), identified
+ * by an actor and a sequence number. An actor is one run of a replica, from its start to its exit.
+ */
 import {
   addDots,
   emptyContext,

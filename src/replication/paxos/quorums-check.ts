@@ -1,3 +1,4 @@
+/** Detects Paxos members whose `quorums` options differ, by attaching checksums of the option to some messages. */
 import type { NodeId } from '../../base/core/node-id.js';
 import { warn } from '../../base/core/report.js';
 import type { FlexibleSystem } from '../../base/quorum/pairs.js';

@@ -1,3 +1,7 @@
+/**
+ * Leader election in Raft, with pre-votes. Figures and sections refer to the Raft paper, and "thesis" to Diego Ongaro's
+ * dissertation.
+ */
 import type { NodeId } from '../../base/core/node-id.js';
 import { tally, type VoteResult } from '../../base/quorum/decide.js';
 import {

@@ -1,3 +1,6 @@
+/**
+ * The messages of Raft's leader election. Figures refer to the Raft paper, and "thesis" to Diego Ongaro's dissertation.
+ */
 import type { LeaderLogMessage } from '../consensus/leader-log/messages.js';
 
 /**

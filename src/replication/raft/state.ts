@@ -1,7 +1,9 @@
 import { blankState, type LeaderLogState } from '../consensus/leader-log/state.js';
 import { resolveOptions, type RaftOptions } from './options.js';
 
-/** The current role of a server (figure 4 of the paper, and the pre-candidate of section 9.6 of the thesis). */
+/**
+ * The current role of a server. See figure 4 of the Raft paper, and section 9.6 of the Raft thesis for `preCandidate`.
+ */
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
 /** Everything that a Raft server knows: plain data. @group Machine */

@@ -1,3 +1,7 @@
+/**
+ * Session guarantees on replicas, such as read-your-writes. A client sends a token with the positions that it has seen,
+ * and the replica delays the call until it has caught up with them.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, OverloadedError, QuorateError, type Outcome } from '../../base/core/errors.js';
 import { isPlain } from '../../base/core/is-plain.js';

@@ -1,3 +1,7 @@
+/**
+ * Session tokens and their string form, such as `1:orders=2.50;users=1.900`: a format version, and then
+ * `shard=epoch.index` for each shard that the client has used.
+ */
 import { InvalidOptionError, MalformedError, OverloadedError } from '../../base/core/errors.js';
 import { wellFormed } from '../../base/core/key.js';
 import { checkList, checkRecord } from '../../base/core/options.js';

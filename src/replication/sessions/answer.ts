@@ -1,3 +1,7 @@
+/**
+ * The answers of a state machine with client sessions, which deduplicate retried commands, and their conversion to
+ * errors.
+ */
 import { ERRORS } from '../../base/core/error-table.js';
 import { MalformedError, QuorateError, type Outcome } from '../../base/core/errors.js';
 import { isCount } from '../../base/core/parsing.js';

@@ -1,3 +1,4 @@
+/** A client session caches each command's result, so that a retry gets the same result without being applied again. */
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 
 /** The result of a command that returned nothing. */

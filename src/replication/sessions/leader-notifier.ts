@@ -1,3 +1,6 @@
+/**
+ * Lets clients learn of a leader change at once, by long-polling a member instead of waiting for a request to time out.
+ */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { OverloadedError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';

@@ -1,3 +1,7 @@
+/**
+ * Both ends of the connection between a replicated log and its remote clients. `serveClients` answers clients on a
+ * member. `LeaderRoute` sends a client's requests to the presumed leader, and fails over when that fails.
+ */
 import { isBytes } from '../../base/core/bytes.js';
 import type { Clock } from '../../base/core/clock.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
@@ -132,7 +136,7 @@ export function inBatches<Result>(route: LeaderRoute<Result>, _options: InBatche
  * members belong to another one.
  */
 export class LeaderRoute<Result = unknown> implements Proposer<Result> {
-  /** @internal */
+  /** Pins this route to one cluster id. @internal */
   readonly cluster: ClientCluster;
   readonly #options: LeaderRouteOptions;
   /**

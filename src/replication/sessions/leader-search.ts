@@ -1,3 +1,7 @@
+/**
+ * Speeds up a client's failover. When requests to the leader are late or fail, the client long-polls the other members,
+ * and so learns of a new leader as soon as it is elected.
+ */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { isTemporary, meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
@@ -15,7 +19,7 @@ export interface SearchingRoute {
   readonly isConfirmed: (id: NodeId) => boolean;
   /** `false` for a member whose version does not support leader polls. */
   readonly supportsPolls: (id: NodeId) => boolean;
-  /** A signal that aborts when a retry may succeed; see `LeaderRoute.news`. */
+  /** Returns a signal that aborts when a retry may succeed: a leader was found, or a member has connected. */
   readonly retrySignal: () => AbortSignal;
   /** Called with the member addresses that a member has reported. */
   readonly learn: (addresses: unknown) => void;

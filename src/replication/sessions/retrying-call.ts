@@ -1,3 +1,7 @@
+/**
+ * Retries one session command with exponential backoff, and tracks whether any attempt may have been applied. The
+ * proposer's optional `news` signal ends a backoff early, for example after an election.
+ */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { isTemporary, withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { isQuorateError, TimeoutError, type Outcome, type QuorateError } from '../../base/core/errors.js';

@@ -1,3 +1,7 @@
+/**
+ * A client may know two addresses for a member: one from the user, and one that the cluster reports. Only one of them
+ * may be reachable, for example behind port forwarding, so this file chooses between them.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { PeerProblem, PeerStatus, Transport } from '../../base/core/transport.js';

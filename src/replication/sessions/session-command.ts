@@ -1,3 +1,7 @@
+/**
+ * The binary envelope around each log command of a state machine with client sessions. It adds the session and sequence
+ * numbers by which retries are deduplicated.
+ */
 import { allocateBytes, checkBytes, joinBytes } from '../../base/core/bytes.js';
 import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../base/core/counts.js';
 import { checkOptions } from '../../base/core/options.js';

@@ -1,3 +1,7 @@
+/**
+ * The client's side of a session. It numbers each command and retries it, and the log drops the duplicates. The
+ * proposer's `news` signal ends a retry's backoff early.
+ */
 import { LinkedMap } from '../../base/collections/linked-map.js';
 import { NumberMap } from '../../base/collections/number-map.js';
 import { checkBytes, copyBytes } from '../../base/core/bytes.js';

@@ -17,9 +17,10 @@ import { newSession, SessionTable, type SessionState } from './table.js';
  * - Each result: sequence minus the lowest sequence, length plus 2, bytes. In the length field, 0 means that the result
  *   was too large or could not be encoded, and 1 that the command returned nothing.
  *
- * From version 2 on, the header ends with `cappedAtMs` and the shared clock of refused clients, and each id is followed
- * by the client's clock and `isEvictable`. A clock is stored as its reading at the time of last use, then its highest
- * offset minus its current offset.
+ * From version 2 on, the header ends with the rest of the `LogTime` state: `cappedAtMs` and `refusedClock`. Each id is
+ * then followed by the estimate of the client's clock, and by `isEvictable`. A clock is stored as two counts: its
+ * reading at the time of last use, and its highest offset from the log time (`furthestMs`) minus its current offset
+ * (`aheadMs`).
  */
 const MAGIC = Uint8Array.of(0x51, 0x53, 0x45, 0x53);
 const NOT_KEPT = 0;

@@ -1,3 +1,8 @@
+/**
+ * The replicated table of client sessions. Sessions expire by log time, a clock derived from the timestamps on
+ * commands. The expiry rules are versioned: when the table is full, `FIRST_RULES` evict the least recently used
+ * session, and later rules refuse the new one.
+ */
 import { LinkedMap } from '../../base/collections/linked-map.js';
 import { NumberMap } from '../../base/collections/number-map.js';
 import { DEFAULT_LIMITS, type SessionLimits } from './limits.js';

@@ -1,3 +1,7 @@
+/**
+ * The server's side of client sessions: a wrapper around a state machine that applies each session command once, and
+ * answers a retry from its cached result.
+ */
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 import { checkBytes } from '../../base/core/bytes.js';
 import type { Codec } from '../../base/core/codec.js';

@@ -1,3 +1,7 @@
+/**
+ * The results of calls to a replicated state's commands and queries. An error that a function throws is converted to
+ * plain data (a `Refusal`), so that it can be stored and sent, and is rebuilt for the caller.
+ */
 import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
 import { tryOrUndefined } from '../../base/core/callback-results.js';
 import { RequestError } from '../../io/requests/request.js';

@@ -1,3 +1,4 @@
+/** The client side of a replicated state: turns method calls into requests to the leader. */
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkOptions } from '../../base/core/options.js';
@@ -108,8 +109,8 @@ export class Caller {
   }
 
   /**
-   * Returns a caller for one part of the state. It has its own session, so it never queues behind the commands of other
-   * parts.
+   * Returns a caller for one part of a state that was built with `combineStates`. It has its own session, so it never
+   * queues behind the commands of other parts.
    */
   partOf(name: string): Caller {
     const definition = this.#options.definition.parts![name]!;
@@ -268,7 +269,10 @@ export class Caller {
     return openCall(clock.now() + callTimeoutMs, signal && { signal }, begin, clock);
   }
 
-  /** Retries while the query is pending. A timeout rejects the call without waiting for the attempt in flight. */
+  /**
+   * Retries while the query is pending. A timeout rejects the call without waiting for the attempt in flight. The
+   * signal from `route.news()` ends the backoff early, for example when a leader is found.
+   */
   async #retry<Value>(
     query: PendingQuery,
     ask: (lastFailure?: QuorateError) => Promise<Value>,

@@ -1,3 +1,7 @@
+/**
+ * Records the changes that commands make to a replicated state's collections, so that they can be rolled back if a
+ * command throws, or applied on other members.
+ */
 import { QuorateError } from '../../base/core/errors.js';
 import { warnOnce } from '../../base/core/report.js';
 import type { Collection } from './collections/collection.js';

@@ -95,7 +95,7 @@ export interface WithRouteSignal {
 
 /** An internal extension of clients and members, for services that size their batches and pages. */
 export interface WithPayloadLimit {
-  /** How many bytes fit into a request or an answer. */
+  /** The maximum payload of a request or an answer, in bytes. */
   readonly roomBytes?: number | undefined;
 }
 
@@ -159,7 +159,8 @@ export function openClient<State extends AnyState>(options: ClientOptions<State>
 }
 
 /**
- * As {@link openClient}, with further calls for operators.
+ * As {@link openClient}, with further administrative calls from `extraCalls`. Retries use `route.news`, which returns a
+ * signal that aborts when the route changes.
  *
  * @param sibling - the route of another client of the same log, whose view of the cluster this one shares
  */

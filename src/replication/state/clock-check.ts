@@ -1,3 +1,7 @@
+/**
+ * Protects the time that commands see (`context.time`) from one wrong clock. Members poll each other's clocks, and
+ * follow the majority. A difference above `JUMP_MS` counts as a clock error.
+ */
 import { JUMP_MS } from '../../base/clock/steady.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';

@@ -1,3 +1,4 @@
+/** The path of a client's command on a member, from the request to its proposal in the replicated log. */
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { trace, tracingChannel, type TracedProposal } from '../../io/requests/traced.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
@@ -20,8 +21,13 @@ import { READ } from './watches/protocol.js';
 export interface CommandServiceOptions {
   readonly log: ReplicatedLog<CommandAnswer>;
   readonly machine: CollectionMachine;
+  /** Runs commands on the primary, when the log holds updates. */
   readonly dispatcher: Dispatcher;
   readonly versions: Versions;
+  /**
+   * Decides whether the log should hold calls or updates. `announced` lists the members that have announced their
+   * program.
+   */
   readonly kind: LogKind;
   readonly peers: Peers;
   /** Waits until the other members have confirmed this member's clock. Returns `null` if no wait is needed. */

@@ -45,7 +45,11 @@ export class StateContents {
     this.store.scheduler.isAvailable = chain !== null;
   }
 
-  /** Hides the primary's uncommitted changes. Does nothing inside a command, which may query its own member. */
+  /**
+   * Hides the primary's uncommitted changes. Does nothing inside a command, which may query its own member.
+   *
+   * @param only - limits this to the given collections
+   */
   showCommitted(only?: readonly Collection[]): void {
     if (this.store.changes.isOpen) return;
     if (only !== undefined) return this.speculation.hideOnly(only);

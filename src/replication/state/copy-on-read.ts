@@ -1,3 +1,7 @@
+/**
+ * Stored values are frozen, but JavaScript cannot freeze a byte array. So a command gets copies of the bytes that it
+ * reads, and any changes to the copies are stored when it ends.
+ */
 import { equalBytes, isBytes } from '../../base/core/bytes.js';
 import { copyForStorage } from './collections/stored-value.js';
 import { copyOf } from './seal.js';
@@ -8,7 +12,7 @@ import { copyOf } from './seal.js';
  */
 export interface ValueOwner<Place = unknown, V = unknown> {
   storedAt(place: Place): V | undefined;
-  /** Stores new sealed values, and records the changes. Order and expiry are preserved. */
+  /** Stores new deep-frozen values, and records the changes. Order and expiry are preserved. */
   replace(values: ReadonlyMap<Place, V>): void;
 }
 

@@ -71,13 +71,13 @@ export interface StateDefinition<
   readonly queries: Queries;
   /** See `StateMachine.restoredFromBackup`. @internal */
   restoredFromBackup?(this: void, state: CommandState<C>, index: number): void;
-  /** Set if a part of this package keeps its data in the state. @internal */
+  /** The built-in component, such as the job queues, that keeps its data in this state, if any. @internal */
   readonly part?: Part;
-  /** See `SessionTraits.leastBytes`. @internal */
+  /** Returns a cheap lower bound of a result's encoded size. See `SessionTraits.minResultBytes`. @internal */
   readonly leastResultBytes?: (result: unknown, mostBytes: number) => number;
-  /** See `combineStates`. @internal */
+  /** The built-in states that `combineStates` has added to this one, by name. @internal */
   readonly parts?: Readonly<Record<string, AnyState>>;
-  /** Set in the part that `context.addJob` writes to. @internal */
+  /** Implements `context.addJob`. Set only in the built-in state that holds the job queues. @internal */
   addJob?(this: void, state: CommandState<C>, ...args: readonly unknown[]): string;
   /**
    * For queries that run after nearly every command: all collections that the query reads, which must be counters or

@@ -1,3 +1,7 @@
+/**
+ * The internal commands that a member of a replicated state proposes by itself. One of them switches the log's format:
+ * from calls, which every member runs, to updates, which are the changes that the primary computed.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import type { Report } from '../../base/core/report.js';
 import { WakeablePause } from '../../base/waiting/index.js';
@@ -16,6 +20,7 @@ export interface HousekeepingOptions {
   readonly log: ReplicatedLog;
   readonly machine: CollectionMachine;
   readonly versions: Versions;
+  /** Decides which format the log should have. */
   readonly kind: LogKind;
   readonly commands: CommandService;
   readonly clock: Clock;
@@ -37,8 +42,7 @@ const SESSION_LIMITS = { maxSessions: 4096, sessionTimeoutMs: 600_000 };
 
 /**
  * Announces this member's program (its command names and state version) in the log. On the leader it also sets the
- * session limits, removes departed members, and performs the changeover: the switch of the log format from calls to
- * updates.
+ * session limits, removes departed members, and switches the log to updates once that "changeover" is due.
  */
 export class Housekeeping {
   readonly #options: HousekeepingOptions;

@@ -1,3 +1,7 @@
+/**
+ * Assembles one member of a replicated state around an open consensus node: it serves clients, makes the member's own
+ * calls and watches, and runs the background maintenance.
+ */
 import { isBytes } from '../../base/core/bytes.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { Journal } from '../../base/core/journal.js';
@@ -72,7 +76,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly journal: Journal;
   /** Returns a signal that aborts when the route to the leader changes, so that a retry can skip its backoff. */
   readonly retrySignal: () => AbortSignal;
-  /** How many bytes fit into a request or an answer. */
+  /** The maximum payload of a request or an answer, in bytes. */
   readonly roomBytes: number;
   /** Tracks this member's quotas, heap and disk. */
   readonly capacity: CapacityMonitor;

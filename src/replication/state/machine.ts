@@ -1,3 +1,4 @@
+/** Applies a replicated log to the collections of a user-defined state, and runs queries on them. */
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 import type { Clock } from '../../base/core/clock.js';
 import { createWarnOnce, type LogOptions } from '../../base/core/report.js';
@@ -182,6 +183,9 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
     this.changeover = beginChangeover(contents, index, this.#calls.hasRun);
   }
 
+  /**
+   * Applies an entry once the log holds updates: the start of a primary's epoch, a part of an update, or a late call.
+   */
   #applyToChain(entry: CommittedCommand): CommandAnswer {
     if (!isEpochStart(entry.data) && !isPart(entry.data)) return this.#answerCalls(entry.data);
     const answer = this.#updates.apply(entry);

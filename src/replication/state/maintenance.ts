@@ -1,3 +1,4 @@
+/** Creates and connects the components that keep a member of a replicated state in step with its cluster. */
 import type { Cancel } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
@@ -38,9 +39,10 @@ export interface MaintenanceOptions {
 const POLL_MS = 1000;
 
 /**
- * A member's duties in the cluster: proposes commands, announces its program, compares clocks, and reports problems. It
- * also completes a changeover: a switch of the log format between calls (every member runs each command) and updates
- * (the primary replicates the changes).
+ * A member's background work: it announces its program (its commands and state version), compares clocks with the other
+ * members, and reports problems. It also completes a changeover: a switch of the log format between calls (every member
+ * runs each command) and updates (the primary replicates the changes). `contents.chain` is `null` while the log holds
+ * calls.
  */
 export class ReplicaMaintenance {
   readonly peers: Peers;
@@ -121,8 +123,8 @@ export class ReplicaMaintenance {
   }
 
   /**
-   * Asks a member whether it still wants the version that it announced. The answer of quorate 0.2 only shows that the
-   * member is running.
+   * Asks a member whether it still wants the state version that it announced. A member on quorate 0.2 answers `null`,
+   * which only shows that it is running.
    */
   async #confirmsAnnouncedVersion(member: NodeId): Promise<boolean> {
     const answer = (await this.peers.ask(member, READ, { timeoutMs: POLL_MS })) as ReadAnswer;

@@ -1,3 +1,8 @@
+/**
+ * During a rolling upgrade, members run different application code ("programs"), so each announces its commands and
+ * versions in the log. The log holds either calls, which every member runs, or updates, which are the changes that the
+ * primary computed.
+ */
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Refusal } from './call-result.js';
 import type { StateCall } from './command.js';

@@ -276,7 +276,13 @@ function usageQueries({ part, parts = {} }: AnyState): string[] {
   );
 }
 
-/** Whether the log must hold calls. @throws InvalidOptionError */
+/**
+ * Validates `replicate`, and returns whether the log must hold the commands themselves ("calls") instead of their
+ * changes.
+ *
+ * @param canRedo - whether all collections can apply replicated changes
+ * @throws InvalidOptionError
+ */
 function checkReplicate({ replicate = 'updates', state }: LogReplicaOptions, canRedo: boolean): boolean {
   if (replicate !== 'updates' && replicate !== 'calls')
     throw new InvalidOptionError('replicate', replicate, "'updates' or 'calls'");

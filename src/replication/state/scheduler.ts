@@ -1,3 +1,7 @@
+/**
+ * TTLs and scheduled commands of a replicated state. Each has a slot in the timetable: its due time, followed by two
+ * tiebreakers that keep the order deterministic.
+ */
 import { QuorateError } from '../../base/core/errors.js';
 import type { Collection } from './collections/collection.js';
 import { ExpiredEntries } from './collections/expired.js';
@@ -30,7 +34,10 @@ export interface StateSchedulerOptions {
  * replicated and restored like user data.
  */
 export class StateScheduler {
-  /** Whether the log format supports expiries and schedules. A log of calls does not. */
+  /**
+   * Whether the log format supports expiries and schedules. The format in which every member runs each command
+   * (`replicate: 'calls'`) does not.
+   */
   isAvailable = false;
   /** Set during a migration, so that rewriting an entry keeps its expiry. */
   keepsExpiries = false;
@@ -85,7 +92,10 @@ export class StateScheduler {
     return call && { ...call, id: key as string, postpone: (ttlMs) => map.set(key, call, { ttlMs }) };
   }
 
-  /** The expiries of a map. */
+  /**
+   * Returns the object through which a map sets and reads its entries' expiries. Each expiry is stored twice: by key in
+   * a hidden `$expiry` map, and by time in the timetable. `redo` writes an entry, or deletes it for `undefined`.
+   */
   expiriesOf(name: string, kind: string): Expiries {
     const { context, hasCommand } = this.#options;
     let slotMap: MapCollection<StateKey, ExpirySlot> | undefined;
@@ -125,6 +135,7 @@ export class StateScheduler {
     return this.#options.collection(name, kind) as MapCollection<StateKey, V>;
   }
 
+  /** Returns the next value of a counter that restarts with each command. */
   #nextCount(): number {
     const { index } = this.#options.context;
     if (index !== this.#command) this.#count = 0;

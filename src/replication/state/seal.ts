@@ -1,3 +1,4 @@
+/** Sealing a value validates it as plain data, and makes a deep-frozen copy that a replicated state can store. */
 import { NotEncodableError } from '../../base/codec/encode-error.js';
 import { isBytes } from '../../base/core/bytes.js';
 import { isPlain } from '../../base/core/is-plain.js';

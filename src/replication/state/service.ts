@@ -1,3 +1,7 @@
+/**
+ * The request handler of a member of a replicated state. It classifies each request as a command, a query, a watch, or
+ * an administrative or internal request, and passes it to the right component.
+ */
 import { isBytes } from '../../base/core/bytes.js';
 import type { Clock } from '../../base/core/clock.js';
 import { MalformedError, QuorateError } from '../../base/core/errors.js';
@@ -33,7 +37,7 @@ export interface QueryRequest {
 /** Asks a member for its wall clock. */
 export const TIME_OF_DAY = '$time';
 
-/** Asks a member for the effects of its recent commands, in a log of calls. */
+/** Asks a member for checksums of its recent commands' effects, to detect commands that are not deterministic. */
 export const EFFECTS = '$effects';
 
 /** The dependencies of a {@link StateService}. */
@@ -75,6 +79,7 @@ export function payloadLimitOf(transport: Transport, group: string): number {
 /** Serves the requests of clients, of other members, and of this member itself. */
 export class StateService {
   readonly #options: StateServiceOptions;
+  /** The watch long polls ("rounds") that are open for each client, so that a client can detect a lost poll. */
   readonly #rounds = new HeldRounds();
   readonly #forwarders = new Map<NodeId, WatchForwarder>();
   #forwarded = 0;
@@ -200,6 +205,10 @@ function parseReadRequest(body: unknown): ReadRequest | null {
   };
 }
 
+/**
+ * Parses a request between members: `$run` has commands to run, `$propose` an entry for the leader to propose, and
+ * `$slow` a notice about a slow command.
+ */
 function parseMemberRequest(body: unknown): MemberRequest | null {
   const { $run, $propose, $slow, run } = Object(body) as Record<string, unknown>;
   if (Array.isArray($run) && $run.every(isBytes)) return { $run };

@@ -1,3 +1,7 @@
+/**
+ * The snapshot format of a replicated state. It depends on what the state's log holds: calls, which every member runs,
+ * or updates, which are the changes that the primary computed.
+ */
 import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
 import { MalformedError } from '../../base/core/errors.js';
 import { decodeBlocks, encodeBlock } from '../../io/driver/blocks.js';

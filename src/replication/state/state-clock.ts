@@ -1,3 +1,7 @@
+/**
+ * The source of `context.time` in a replicated state. The log's time is that of the last applied command. A difference
+ * above `JUMP_MS` between two clocks means that one of them is wrong.
+ */
 import { JUMP_MS, SteadyWallClock } from '../../base/clock/steady.js';
 import type { Clock } from '../../base/core/clock.js';
 import { withSkippedTime } from '../../base/waiting/index.js';
@@ -54,7 +58,7 @@ export class StateClock {
   /**
    * Adopts the latest time that the clocks of most members have reached. If all have answered, that is the median.
    *
-   * @param aheadMs - how far each member that answered is ahead of {@link local}
+   * @param aheadMs - how far each member that answered is ahead of {@link localTime}
    * @param members - how many members there are, including this one
    */
   agree(aheadMs: readonly number[], members = aheadMs.length + 1): void {

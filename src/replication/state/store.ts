@@ -1,3 +1,7 @@
+/**
+ * Holds the collections of a replicated state, and runs its commands, queries and migrations on them. A command's
+ * writes are recorded in `changes`, where `takeBack` rolls them back and `keep` commits them.
+ */
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import { StateScheduler } from './scheduler.js';
@@ -29,7 +33,7 @@ interface BoundFunction {
   readonly functions: Readonly<Record<string, StateFunction>>;
   readonly key: string;
   readonly state: object;
-  /** See `StateDefinition.narrowQueries`. */
+  /** The only collections that this query reads, if the definition lists them in `narrowQueries`. */
   readonly reads?: Collection[] | undefined;
 }
 

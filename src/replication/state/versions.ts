@@ -1,3 +1,7 @@
+/**
+ * Rolling upgrades of a state's data format. Each member announces the version of its program (the application's code)
+ * in the log, and the data is migrated or reverted to the version that most voters want.
+ */
 import { QuorateError } from '../../base/core/errors.js';
 import { wellFormed } from '../../base/core/key.js';
 import type { NodeId } from '../../base/core/node-id.js';
@@ -71,8 +75,8 @@ export class Versions {
     const [announced, current] = [machine.programs.factsOf(id), this.facts];
     const isSame = (name: string): boolean =>
       announced?.[name as keyof ProgramFacts] === current[name as keyof ProgramFacts];
-    // Compare the version information only in a log of updates. A log of calls does not need it, and may lose it,
-    // because members of version 0.1 omit it from snapshots.
+    // Compare the version information only if the log replicates changes (`chain` is set). A log in which every member
+    // runs each command does not need it, and may lose it, because members of version 0.1 omit it from snapshots.
     return (
       machine.programs.has(id, this.commands) && (machine.contents.chain === null || Object.keys(current).every(isSame))
     );
@@ -80,7 +84,7 @@ export class Versions {
 
   /** Records that this member's migration threw. It is retried after a restart. */
   recordFailure(message: string): void {
-    // well-formed, so that it still compares equal after encoding.
+    // Make the string well-formed, so that it still compares equal after encoding.
     this.#failure = wellFormed(message.slice(0, MAX_FAILURE_LENGTH));
   }
 

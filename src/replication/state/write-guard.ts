@@ -1,7 +1,8 @@
 import { isBytes } from '../../base/core/bytes.js';
 
 /**
- * The budget of guarded fields per command. Each costs about a microsecond, so only a command's first runs are guarded.
+ * How many fields of stored values are guarded against writes, per command. Each costs about a microsecond, so only a
+ * command's first runs are guarded.
  */
 const GUARDED_FIELDS = 2000;
 

@@ -9,9 +9,10 @@ import type { AckEpoch, FollowerInfo, LeaderInfo, Vote } from './messages.js';
 import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.js';
 
 /*
- * Discovery, the phase on which safety depends. A server leads an epoch once a majority has promised it that epoch, and
- * no server of that majority has a more recent history. The leader then appends NEWLEADER, an empty entry of the epoch.
- * A follower accepts that entry only after the leader's whole history, and the journal keeps this order. So no server
+ * Discovery, the phase of Zab on which safety depends. Step numbers refer to the Zab paper, and `currentTerm` is the
+ * last epoch that this server has promised. A server leads an epoch once a majority has promised it that epoch, and no
+ * server of that majority has a more recent history. The leader then appends NEWLEADER, an empty entry of the epoch. A
+ * follower accepts that entry only after the leader's whole history, and the journal keeps this order. So no server
  * ever has the new `currentEpoch` without the history.
  */
 

@@ -10,9 +10,9 @@ import type { Notification, Vote } from './messages.js';
 import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.js';
 
 /*
- * Fast leader election. Safety does not depend on it, and it persists nothing. It only makes it likely that a single,
- * up-to-date server starts the next phase (discovery), and succeeds there. `state.votes` is true for the servers that
- * vote as this server does.
+ * Zab's fast leader election. Safety does not depend on it, and it persists nothing. It only makes it likely that a
+ * single, up-to-date server starts the next phase (discovery), and succeeds there. `state.votes` is true for the
+ * servers that vote as this server does.
  */
 
 /** Whether this server takes part in elections. A server that was notified of its removal has no election timer. */

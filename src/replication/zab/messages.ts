@@ -1,3 +1,4 @@
+/** The election and discovery messages of Zab, ZooKeeper's atomic broadcast protocol. They keep ZooKeeper's names. */
 import type { NodeId } from '../../base/core/node-id.js';
 import { count, nodeId, bool, type ParsersByType } from '../consensus/fields.js';
 import type { LeaderLogMessage } from '../consensus/leader-log/messages.js';

@@ -49,7 +49,7 @@ export interface Election {
   decideAt: number;
 }
 
-/** One Zab server, as the rules see it. */
+/** The context passed to every function of the Zab protocol: one server's options and state, and the current time. */
 export type Zab = Server<ZabState, ResolvedZabOptions>;
 
 /** The initial state of an election round. */

@@ -2,7 +2,7 @@
  * Admission keeps a member that has lost its journal from voting again. Each journal has a random identity, which an
  * initial member announces to the other voters in an `introduction` message. They store it in `state.acquaintances`,
  * and the member collects their replies in `state.introductions`. The member takes part once enough replies confirm its
- * identity.
+ * identity. `state.admitted` says that it takes part, and `state.introduced` that it needs no more replies.
  */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { majoritySize } from '../../../base/quorum/majority.js';
@@ -57,8 +57,8 @@ export function handleIntroduction(server: Server, from: NodeId, { identity }: I
 /**
  * Whether a member that lost its journal may rejoin with a new one, as far as this server knows. That is safe only for
  * a learner that has acknowledged no entries, since no decision depends on its lost journal. Only the leader can check
- * this, so a follower returns true and stays silent. The exception is a leader that joined the cluster later: it
- * receives no introductions, so the follower must reply.
+ * this, so a follower returns true, sends no reply, and leaves the decision to the leader. The exception is a leader
+ * that is not an initial member: it receives no introductions, so the follower returns false and replies itself.
  */
 function mayRejoin(server: Server, id: NodeId): boolean {
   const { state } = server;
@@ -70,7 +70,8 @@ function mayRejoin(server: Server, id: NodeId): boolean {
 /**
  * Leaders: lets a learner rejoin with a new journal, and sends it the log position at which it joins. The leader first
  * confirms its leadership, as for a linearizable read: a quorum must answer a heartbeat sent after the introduction
- * arrived. A deposed leader would not know if its successor had made the learner a voter.
+ * arrived. `peer.returning` records the heartbeat round at that arrival. Without this check, a deposed leader would not
+ * know if its successor had made the learner a voter.
  */
 function allowRejoin(server: Server, id: NodeId, identity: string): void {
   const { currentTerm: term, commitIndex: index, termStartIndex, round } = server.state;
@@ -122,7 +123,9 @@ export function hasAlwaysLedAlone({ state }: { readonly state: LeaderLogState })
   );
 }
 
-/** Persists the encoded cluster id that the host provides. */
+/**
+ * Persists the encoded cluster id that the host provides. It is stored like a member's identity, under a reserved key.
+ */
 export function saveClusterId(server: Server, encoded: string): void {
   server.state.acquaintances[CLUSTER_ID_KEY] = encoded;
   write(server, { type: 'introduced', member: CLUSTER_ID_KEY, identity: encoded });

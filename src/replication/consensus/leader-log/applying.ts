@@ -19,7 +19,7 @@ export function appliableIndex(server: Server): number {
   return server.protocol.appliableIndex?.(server) ?? server.state.commitIndex;
 }
 
-/** All servers: if commitIndex > lastApplied, apply the entries in between (figure 2). */
+/** All servers: if commitIndex > lastApplied, apply the entries in between (Raft paper, figure 2). */
 export const applyRules: ApplyRules<Server, Entry> = /* @__PURE__ */ new ApplyRules<Server, Entry>({
   committedIndex: appliableIndex,
   isInstalling: ({ state }) => state.install?.finishing === true,

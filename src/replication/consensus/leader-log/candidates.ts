@@ -66,8 +66,8 @@ export function endsBeforeJoin(
 }
 
 /**
- * Whether the candidate's log is at least as up-to-date as this server's log (section 5.4.1), and does not end before
- * this server joined.
+ * Whether the candidate's log is at least as up-to-date as this server's log (Raft paper, section 5.4.1), and does not
+ * end before this server joined.
  */
 export function isUpToDate(server: Server, message: LastEntry): boolean {
   const { log } = server.state;
@@ -77,8 +77,8 @@ export function isUpToDate(server: Server, message: LastEntry): boolean {
 }
 
 /**
- * Whether a leader was heard from so recently that no server should start an election (thesis, section 4.2.3). Always
- * false without `checkQuorum`: a leader that can send but not receive would then block elections for ever.
+ * Whether a leader was heard from so recently that no server should start an election (Raft thesis, section 4.2.3).
+ * Always false without `checkQuorum`: a leader that can send but not receive would then block elections for ever.
  */
 export function leaderIsAlive(server: Server): boolean {
   const { state, options } = server;

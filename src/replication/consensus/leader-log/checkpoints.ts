@@ -1,3 +1,7 @@
+/**
+ * Moves snapshots in and out of the journal, which stores them as checkpoints. The leader reads its checkpoint in
+ * chunks, and a follower writes the chunks that it receives.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Journal } from '../../../base/core/journal.js';
 import { checkpoint } from '../../../io/driver/checkpoint.js';
@@ -74,7 +78,8 @@ export class IncomingSnapshot {
     check: (header: SnapshotHeader) => void,
   ) {
     this.index = index;
-    // The local log does not contain the snapshot's last entry, so the whole log is discarded (figure 13, rule 7).
+    // The local log does not contain the snapshot's last entry, so the whole log is discarded (Raft paper, figure 13,
+    // rule 7).
     const options = { keepFrom: Infinity, carry: encodeRecords(group, retainedRecords, protocol) };
     this.stored = checkpoint(journal, group, this.#validatedChunks(check), options);
     // Avoids an unhandled rejection. The node attaches its handler after adding the first chunk.

@@ -1,3 +1,7 @@
+/**
+ * The interface between the consensus machine, which does no I/O, and its host, the node that owns the journal, the
+ * transport and the application's state machine.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { LogMachineCommand, LogMachineOutput } from '../../log/log-machine.js';
 

@@ -1,3 +1,7 @@
+/**
+ * Helpers for a cluster's configuration: its voters, its learners and, during a membership change, its previous
+ * (`outgoing`) voters.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { majority } from '../../../base/quorum/majority.js';
 import { joint } from '../../../base/quorum/systems.js';
@@ -17,7 +21,9 @@ export function configurationOf(voters: readonly Member[], learners: readonly Me
 
 /** Values derived from a configuration. Configurations are immutable, so the values are computed once. */
 interface MemberSummary {
-  /** A majority of the voters and, during joint consensus, also a majority of the old voters (section 6). */
+  /**
+   * A majority of the voters and, during joint consensus, also a majority of the old voters (Raft paper, section 6).
+   */
   readonly quorum: QuorumSystem;
   /** The ids of all members, ascending. */
   readonly ids: readonly NodeId[];

@@ -9,7 +9,10 @@ import type { ResolvedLeaderLogOptions } from './options.js';
 import type { Protocol } from './protocol.js';
 import { currentConfiguration, trackConfiguration, type LeaderLogState } from './state.js';
 
-/** The context that every rule receives: one server's protocol, options and state, and the current time. */
+/**
+ * The context passed to every function of the consensus protocol: one server's protocol hooks, options and state, and
+ * the current time.
+ */
 export interface Server<State extends LeaderLogState = LeaderLogState, Options = ResolvedLeaderLogOptions> {
   readonly protocol: Protocol;
   readonly options: Options;

@@ -9,8 +9,8 @@ export interface Configuration {
   /** The members that vote and are counted. */
   readonly voters: readonly Member[];
   /**
-   * During joint consensus (section 6): the previous voters. A majority of them is needed as well as a majority of
-   * `voters`. Otherwise empty.
+   * During joint consensus (Raft paper, section 6): the previous voters. A majority of them is needed as well as a
+   * majority of `voters`. Otherwise empty.
    */
   readonly outgoing: readonly Member[];
   /**
@@ -110,7 +110,7 @@ export function entryBytes({ type, data }: Entry): number {
 
 /**
  * The bytes of a configuration that count towards size limits. Every message already reserves 1 KiB, so only the excess
- * counts, which takes many members or long addresses.
+ * counts. A configuration exceeds 1 KiB only with many members or long addresses.
  */
 export function configurationBytes(configuration: Configuration): number {
   return Math.max(0, JSON.stringify(configuration).length - 1024);

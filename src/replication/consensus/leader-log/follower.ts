@@ -13,7 +13,10 @@ import { recordLeaderContact } from './roles.js';
 import { abandonInstall } from './snapshot-receiving.js';
 import { configurationIndex, containsEntry, truncateLog } from './state.js';
 
-/** AppendEntries RPC, receiver, rules 2 to 5 (figure 2). The caller has checked rule 1. */
+/**
+ * AppendEntries RPC, receiver, rules 2 to 5 (figure 2). The caller has checked rule 1 (the term). A heartbeat also
+ * makes this server resend its unanswered read requests.
+ */
 export function handleAppendEntries(server: Server, from: NodeId, message: AppendEntries): void {
   recordLeaderContact(server, from);
   if (message.round > 0) reads.askAgain(server, from);
@@ -37,7 +40,10 @@ export function handleAppendEntries(server: Server, from: NodeId, message: Appen
   acknowledge(server, from, message, lastNew);
 }
 
-/** Persists the leader's log position when this server joins with an empty log. */
+/**
+ * Persists the leader's log position when this server joins with an empty log. It reuses the `introduced` record, whose
+ * `identity` field can hold any string.
+ */
 function saveJoinPosition(server: Server, { term, leaderCommit: index }: AppendEntries): void {
   const { id: member } = server.options;
   recordJoinPosition(server.state, member, { term, index }, (identity) =>

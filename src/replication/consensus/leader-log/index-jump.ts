@@ -37,8 +37,9 @@ export interface JumpOptions extends LogOptions {
 }
 
 /**
- * Moves the log index of a restored cluster far ahead, at the first start of the cluster's first member. If the call
- * rejects, the journal is unchanged.
+ * Moves the log index of a restored cluster far ahead, at the first start of the cluster's first member. Does nothing
+ * for other members, or at later starts. The checkpoint replaces the whole log, so the term and the members' journal
+ * identities (`state.acquaintances`) are rewritten with it. If the call rejects, the journal is unchanged.
  *
  * @throws any error of the journal or the state machine
  */

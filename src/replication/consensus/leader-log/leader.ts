@@ -6,7 +6,7 @@ import { appendAsLeader } from './replication.js';
 import { becomeFollower } from './roles.js';
 import { transferTimeout } from './transfer.js';
 
-/** Makes the winner of an election the leader, which announces itself at once (figure 2, section 8). */
+/** Makes the winner of an election the leader, which announces itself at once (Raft paper, figure 2, section 8). */
 export function becomeLeader(server: Server): void {
   const { state } = server;
   const { id, electionTimeoutMs, heartbeatIntervalMs } = server.options;
@@ -24,11 +24,14 @@ export function becomeLeader(server: Server): void {
   state.timers.quorum = server.now + electionTimeoutMs;
   state.timers.heartbeat = server.now + heartbeatIntervalMs; // the no-op entry serves as the first heartbeat
   state.termStartIndex = state.log.lastIndex + 1;
-  appendAsLeader(server, 'noop', null); // gives the leader an entry of its own term to commit (section 8)
+  appendAsLeader(server, 'noop', null); // gives the leader an entry of its own term to commit (Raft paper, section 8)
   if (state.firstCommand && neverHadCommands(state.log)) appendAsLeader(server, 'command', state.firstCommand);
 }
 
-/** A leader that heard from no quorum for an election timeout steps down (thesis, section 6.2). */
+/**
+ * Makes the leader step down if a quorum has not replied for an election timeout (Raft thesis, section 6.2).
+ * `peer.heardAt` is the time of a follower's last reply.
+ */
 export function checkQuorum(server: Server): void {
   const { state, options } = server;
   state.timers.quorum = server.now + options.electionTimeoutMs;

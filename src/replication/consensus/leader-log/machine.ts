@@ -10,6 +10,7 @@ import type { Protocol } from './protocol.js';
 import { finishTurn, peerChanged, receive, runCommand, wake } from './rules.js';
 import type { LeaderLogState } from './state.js';
 
+/** The handler for each kind of input. A turn is the batch of inputs between two calls of `take`. */
 const RULES: TurnRules<Server, LeaderLogMessage, LeaderLogCommand> = {
   receive,
   runCommand,

@@ -16,8 +16,8 @@ import { configurationIndex, currentConfiguration, type PendingChange } from './
 import { bestSuccessor } from './transfer.js';
 
 /*
- * Cluster membership changes (section 6; thesis, chapter 4). A configuration takes effect as soon as it is in the log.
- * Three rules make that safe, and hold for every requested change:
+ * Cluster membership changes (Raft paper, section 6; Raft thesis, chapter 4). A configuration takes effect as soon as
+ * it is in the log. Three rules make that safe, and hold for every requested change:
  *
  * - Two consecutive configurations differ by at most one voter, or one of the two is joint. So their majorities always
  *   overlap (thesis, section 4.1; paper, section 6).
@@ -127,9 +127,9 @@ function measureCatchUp(server: Server, change: PendingChange): void {
 }
 
 /**
- * Leaders: called when the current configuration is committed. Stops replication to removed members. A leader that is
- * no longer a voter has led until now without counting itself (thesis, section 4.2.2). It steps down, and tells the
- * most up-to-date voter to start an election at once.
+ * Leaders: called when the current configuration is committed. Stops replication to removed members. A leader that
+ * removed or demoted itself has kept leading until this commit, without counting itself in quorums (thesis, section
+ * 4.2.2). It now steps down, and tells the most up-to-date voter to start an election at once.
  */
 export function configurationCommitted(server: Server): void {
   const { state } = server;

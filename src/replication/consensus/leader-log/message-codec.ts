@@ -21,7 +21,10 @@ const REJECTED = 3;
 
 const WITH_TERM = 8;
 
-/** The codec of a channel: entries are copied once and cost a few bytes each. All other messages are MessagePack. */
+/**
+ * Creates the codec for a log's channel. Appends and their replies use the binary format above, which copies each entry
+ * once and adds a few bytes to it. All other messages use MessagePack.
+ */
 export function leaderLogCodec(): Codec {
   return new LogCodec<LeaderLogMessage>(writeMessage, readMessage);
 }

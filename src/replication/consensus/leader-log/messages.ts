@@ -1,3 +1,7 @@
+/**
+ * The replication messages that Raft, Zab and primary-backup share. Figures refer to the Raft paper, and "thesis" to
+ * Diego Ongaro's dissertation.
+ */
 import type { Introduction, IntroductionReply } from '../admission.js';
 import type { Configuration, Entry } from './entry.js';
 

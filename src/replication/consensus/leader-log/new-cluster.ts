@@ -1,3 +1,7 @@
+/**
+ * Disaster recovery: builds the journal of each member of a new cluster from the backup of one old member. A journal
+ * can hold several logs, called groups.
+ */
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
@@ -128,7 +132,8 @@ class ClusterSeeder {
     replay(this.#stateOf(group), decoded);
     const { type } = decoded;
     if (type === 'command' || type === 'noop') await this.#append(record);
-    // The cluster keeps its id, so that connected clients can continue after a restore under the same name.
+    // Copy the cluster id, which is stored as an `introduced` record under a reserved key, so that connected clients
+    // can continue after a restore under the same name.
     if (type === 'introduced' && decoded.member === CLUSTER_ID_KEY) await this.#append(record);
     if (type === 'configuration') {
       await this.#append(this.#encode(group, { type: 'noop', index: decoded.index, term: decoded.term, data: null }));
@@ -157,9 +162,10 @@ class ClusterSeeder {
    * appended after the copied log. The term record must precede any entry of that term.
    *
    * The first member must lead first, because it alone decides at which index the log continues. So the other members
-   * get a configuration entry of an older term, which requires the first member's vote. The first member refuses to
-   * vote for their older logs, and replaces that entry once it leads. In primary-backup, a backup can take over without
-   * a vote, so there the other members start as learners.
+   * get a configuration entry of an older term. It is a joint configuration with the first member as the only outgoing
+   * voter, so no election succeeds without that member's vote. The first member refuses to vote for their older logs,
+   * and replaces that entry once it leads. In primary-backup, a backup can take over without a vote, so there the other
+   * members start as learners.
    */
   #bootstrapRecords(group: string, term: number, index: number): LeaderLogRecord[] {
     const data = this.#configuration;

@@ -1,3 +1,4 @@
+/** Validates the messages that arrive from other servers, before the protocol sees them. */
 import { isBytes } from '../../../base/core/bytes.js';
 import { isCount } from '../../../base/core/parsing.js';
 import { parseMembers } from '../../../io/driver/members.js';

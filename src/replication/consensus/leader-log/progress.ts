@@ -1,3 +1,7 @@
+/**
+ * The leader's record of each follower's replication progress. The leader first probes a follower, one append at a
+ * time, to find where their logs match. Then it pipelines appends, up to the in-flight limits.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { reached } from '../../../base/quorum/reached.js';
 import type { QuorumSystem } from '../../../base/quorum/system.js';
@@ -8,8 +12,8 @@ import { configurationBefore, currentConfiguration, type PeerState } from './sta
 
 /**
  * The initial replication state for a follower. A new leader assumes that the follower's log matches its own, until the
- * follower rejects an append (section 5.3). `skipped` and `lacks` are indexes of entries that are too large to send,
- * and `toldCommit` is the last commit index sent.
+ * follower rejects an append (Raft paper, section 5.3). `skipped` and `lacks` are indexes of entries that are too large
+ * to send, `toldCommit` is the last commit index sent, and `heardAt` is the time of the follower's last reply.
  */
 function newPeer(id: NodeId, nextIndex: number, now: number): PeerState {
   return {

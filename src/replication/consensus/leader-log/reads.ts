@@ -5,7 +5,11 @@ import { reachedByQuorum } from './progress.js';
 import { startRound } from './replication.js';
 import { refuse } from './roles.js';
 
-/** Linearizable reads that bypass the log (section 8; thesis, sections 6.4 and 6.4.1). */
+/**
+ * Linearizable reads that bypass the log (Raft paper, section 8; Raft thesis, sections 6.4 and 6.4.1). The leader
+ * confirms its leadership with a round of heartbeats, or relies on its lease. A follower requests the read index from
+ * the leader with `ask`, and the leader replies with `answer`.
+ */
 export const reads: ReadRules<Server> = /* @__PURE__ */ new ReadRules<Server>({
   // A leader does not know the latest commit index until it has committed an entry of its own term.
   committedIndex: ({ state }) => (state.commitIndex < state.termStartIndex ? null : state.commitIndex),

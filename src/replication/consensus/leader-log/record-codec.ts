@@ -15,9 +15,10 @@ import { PROTOCOLS, type ProtocolName } from './protocol.js';
 import type { SnapshotHeader } from './state.js';
 
 /*
- * A record has one byte for its kind, eight bytes for its term (a float64, big endian), and a body. The body is the raw
- * payload for a command, empty for a no-op, and MessagePack for other records. The upper four bits of the kind are the
- * protocol's number, so that no protocol runs on another protocol's journal.
+ * The binary format of the log's journal records. A record has one byte for its kind, eight bytes for its term (a
+ * float64, big endian), and a body. The body is the raw payload for a command, empty for a no-op, and MessagePack for
+ * other records. The upper four bits of the kind are the protocol's number, so that no protocol runs on another
+ * protocol's journal.
  */
 const HEADER_BYTES = 9;
 const HARD_STATE = 0; // kinds 1 to 3 are log entries

@@ -1,3 +1,8 @@
+/**
+ * The leader's side of log replication. Figures and sections refer to the Raft paper. `peer.flow` says how a follower
+ * is served: `probe` searches for the last matching entry, `replicate` pipelines appends, and `snapshot` sends a
+ * snapshot.
+ */
 import { entriesThatFit, payloadBytes } from '../entry-size.js';
 import { trackRound } from '../lease.js';
 import { addToBacklog, settleBacklog } from './backlog.js';
@@ -15,7 +20,7 @@ import { awaitSnapshot, skipOversized } from './too-large.js';
 
 const NO_ENTRIES: readonly Entry[] = [];
 
-/** Leaders: append the client's commands to the log, answer after they were applied (figure 2). */
+/** Appends a client's commands to the leader's log (figure 2). The client is answered once they are applied. */
 export function propose(server: Server, id: number, payloads: readonly Uint8Array[]): void {
   const { state, options } = server;
   if (state.role !== 'leader') return refuse(server, id);
@@ -109,6 +114,10 @@ function sendEntries(server: Server, peer: PeerState): void {
   }
 }
 
+/**
+ * Sends the entries that fit into one message to the follower. An entry that is too large is skipped once, in case the
+ * follower already has it. If it comes up again, the follower needs a snapshot.
+ */
 function sendWithinLimit(server: Server, peer: PeerState, entries: readonly Entry[]): void {
   const fitting = entriesThatFit(entries, peer.maxBytes ?? Infinity, entryBytes, peer.batchBytes);
   const { index } = entries[0]!;

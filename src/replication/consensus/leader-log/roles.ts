@@ -1,3 +1,7 @@
+/**
+ * A server's role in the cluster: whether it votes, its election timer, and its transition to follower. Sections refer
+ * to the Raft paper, and "thesis" to Diego Ongaro's dissertation.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';
 import type { Refusal } from './commands.js';
@@ -21,9 +25,9 @@ export function isVoter(server: Server): boolean {
 }
 
 /**
- * Whether this server may start an election: it is a voter, or a voter whose removal is not committed yet. The latter
- * may have the only copy of the new configuration. Its longer log then stops it from voting for other servers, so it
- * may be the only server that can win (thesis, section 4.2.2).
+ * Whether this server may start an election: it is a voter, or a voter whose removal is not committed yet. A voter that
+ * is being removed may have the only copy of the new configuration. Its log is then the longest, so it votes for no
+ * other server, and may be the only server that can win (thesis, section 4.2.2).
  */
 export function mayCampaign(server: Server): boolean {
   return isVoter(server) || voterIdsIn(configurationBefore(server.state)).includes(server.options.id);

@@ -85,7 +85,7 @@ export function receive(server: Server, from: NodeId, message: LeaderLogMessage)
   }
 }
 
-/** Rules for all servers (figure 2): first compare the terms, then handle the message. */
+/** Rules for all servers (Raft paper, figure 2): first compare the terms, then handle the message. */
 function receiveInTerm(server: Server, from: NodeId, message: TermMessage): void {
   const { state } = server;
   const { type, term } = message;
@@ -280,7 +280,10 @@ function finishLeaderTurn(server: Server, commitIndex: number): void {
   if (turn.blockedBySize && state.role === 'leader') stepDownIfBlocked(server);
 }
 
-/** Runs once after each batch of inputs: commits, replicates, acknowledges and applies entries for the whole batch. */
+/**
+ * Runs once after each batch of inputs: commits, replicates, acknowledges and applies entries for the whole batch. Also
+ * sends the leader the reads that wait in `state.asked`.
+ */
 export function finishTurn(server: Server): void {
   const { state, turn } = server;
   const { commitIndex } = state;

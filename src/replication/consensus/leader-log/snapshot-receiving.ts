@@ -1,3 +1,7 @@
+/**
+ * The follower's side of a snapshot transfer. `state.install` tracks the transfer: it is `busy` while the host stores a
+ * chunk, and `finishing` once the last chunk has arrived.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkpointRecords } from './admission.js';
 import { output, send, type Server } from './context.js';
@@ -6,7 +10,10 @@ import type { InstallSnapshot } from './messages.js';
 import { recordLeaderContact } from './roles.js';
 import { containsEntry, replaySnapshot, type InstallState } from './state.js';
 
-/** InstallSnapshot RPC, receiver (figure 13). Chunks arrive in order, one at a time, and the host stores them. */
+/**
+ * InstallSnapshot RPC, receiver (Raft paper, figure 13). Chunks arrive in order, one at a time, and the host stores
+ * them.
+ */
 export function handleInstallSnapshot(server: Server, from: NodeId, message: InstallSnapshot): void {
   recordLeaderContact(server, from);
   const { state } = server;
@@ -43,7 +50,8 @@ function currentInstall(server: Server, from: NodeId, message: InstallSnapshot):
 
 /**
  * Passes the received snapshot chunk to the host. Must run last in a batch of inputs: storing the snapshot discards all
- * earlier metadata records (term, vote, identities), so `carry` must hold their latest values.
+ * earlier metadata records (term, vote, identities), so `carry`, the records that are rewritten with the snapshot, must
+ * hold their latest values.
  */
 export function emitSnapshotChunk(server: Server, { offset, data, done }: InstallSnapshot): void {
   server.turn.snapshotChunk = null;

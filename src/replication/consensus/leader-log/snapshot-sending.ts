@@ -1,3 +1,7 @@
+/**
+ * The leader's side of a snapshot transfer. One chunk is in flight at a time, and it is resent if no reply arrives
+ * within the adaptive timeout `patienceMs`.
+ */
 import type { LeaderLogCommand } from './commands.js';
 import { output, send, type Server } from './context.js';
 import { configurationBytes } from './entry.js';
@@ -5,7 +9,7 @@ import type { InstallSnapshotReply } from './messages.js';
 import { clearInflight, startProbing } from './progress.js';
 import { configurationAt, type PeerState, type LeaderLogState } from './state.js';
 
-/** Leaders: starts sending the snapshot to a follower that needs compacted entries (section 7). */
+/** Leaders: starts sending the snapshot to a follower that needs compacted entries (Raft paper, section 7). */
 export function beginSnapshot(server: Server, peer: PeerState): void {
   const { snapshotIndex: index, snapshotTerm: term } = server.state.log;
   peer.flow = 'snapshot';
@@ -22,10 +26,7 @@ export function beginSnapshot(server: Server, peer: PeerState): void {
   readChunk(server, peer);
 }
 
-/**
- * On each heartbeat: retries a chunk that could not be read or sent, or has timed out. `patienceMs` is the chunk
- * timeout, which is at least an election timeout.
- */
+/** On each heartbeat: retries a chunk that could not be read or sent, or has timed out. */
 export function continueSnapshot(server: Server, peer: PeerState): void {
   const snapshot = peer.snapshot!;
   if (snapshot.step === 'reading') return;

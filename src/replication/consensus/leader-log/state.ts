@@ -345,6 +345,7 @@ export function replay(state: LeaderLogState, record: LeaderLogRecord): void {
   trackConfiguration(state, record);
 }
 
+/** Replays a record that is not a log entry. `acquaintances` holds the identities of the other members' journals. */
 function replayMetadata(state: LeaderLogState, record: Exclude<LeaderLogRecord, Entry>): void {
   switch (record.type) {
     case 'hardState':

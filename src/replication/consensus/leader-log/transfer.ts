@@ -5,8 +5,8 @@ import { refuse } from './roles.js';
 import { currentConfiguration, type PendingTransfer } from './state.js';
 
 /*
- * Leadership transfer (thesis, section 3.10): the leader stops accepting proposals, brings its successor's log up to
- * date, and tells the successor to start an election at once. If the successor has not taken over within an election
+ * Leadership transfer (Raft thesis, section 3.10): the leader stops accepting proposals, brings its successor's log up
+ * to date, and tells the successor to start an election at once. If the successor has not taken over within an election
  * timeout, the old leader resumes.
  */
 

@@ -1,5 +1,6 @@
 /**
- * The dimensions of the Euclidean space. More dimensions barely improve the estimates (Ledlie, Gardner & Seltzer 2007).
+ * The number of dimensions of the virtual space in which each process has a Vivaldi coordinate. More dimensions barely
+ * improve the round-trip estimates (Ledlie, Gardner & Seltzer 2007).
  */
 export const DIMENSIONS = 8;
 

@@ -57,11 +57,12 @@ export class Distances {
     this.#membership.off('answered', this.#onAnswered);
   }
 
-  /** Closes it: for `using`. */
+  /** Calls {@link close}, for `using`. */
   [Symbol.dispose](): void {
     this.close();
   }
 
+  /** Updates the local position from a ping's reply. `locate` publishes it in this member's own replies. */
   readonly #onAnswered = ({ peer, roundTripMs, coordinate }: PingAnswered): void => {
     if (coordinate === null || !this.#position.observe(peer, roundTripMs, coordinate)) return;
     this.#peers.set(peer, { name: peer, coordinate });

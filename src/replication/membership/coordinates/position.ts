@@ -1,3 +1,6 @@
+/**
+ * Maintains this process's Vivaldi coordinate: a point in a virtual space in which distances estimate round-trip times.
+ */
 import { LinkedMap } from '../../../base/collections/linked-map.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import {

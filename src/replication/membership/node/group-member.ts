@@ -83,6 +83,7 @@ export class GroupMember extends Membership {
     warn(this.#logging, 'no-seed', `${problem}; if others run, restart them with it`);
   }
 
+  /** Whether no seed has answered yet, and this member is the only live member that it knows. */
   get #isJoining(): boolean {
     return this.living === 1 && !this.#seeds.isReady;
   }

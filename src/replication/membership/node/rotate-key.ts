@@ -1,3 +1,7 @@
+/**
+ * Rotates the secret key of a running group in three steps, each a query to all members: add the new key, switch to it,
+ * and remove the old keys.
+ */
 import { isBytes } from '../../../base/core/bytes.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';

@@ -1,3 +1,7 @@
+/**
+ * Joins a group through its seeds: configured addresses at which members are expected to listen. `membership.living` is
+ * the number of live members, including this one.
+ */
 import { parseAddress } from '../../../base/core/address.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
@@ -37,7 +41,7 @@ const MAX_RECORDS = 32;
 /** How long to wait for seeds by default: long enough for seeds that start together with this member. */
 export const READY_MS = 10_000;
 
-/** The result of probing a seed's address. */
+/** What has answered at a seed's address so far, or the error that prevents joining it. */
 type SeedStatus = 'nothing' | 'this process' | 'a member' | QuorateError;
 
 /** A configured address. A DNS name has `resolve`, and may stand for many members. */

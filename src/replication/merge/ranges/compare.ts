@@ -1,3 +1,7 @@
+/**
+ * Range-based set reconciliation. Two replicas exchange checksums of key ranges. A range whose checksums differ is
+ * split and compared again, until it is short enough to list its entries. A `settled` range needs no further exchange.
+ */
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { MessageReader, MessageWriter, MIN_MESSAGE_BYTES, type Range } from './message.js';
 import type { RangeHash, RangeSum } from './page.js';

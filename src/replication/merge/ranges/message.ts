@@ -1,3 +1,7 @@
+/**
+ * The wire format of range-based set reconciliation, in which two replicas compare checksums of key ranges to find
+ * where they differ. A message covers the key space with consecutive ranges.
+ */
 import { checkBytes, joinBytes } from '../../../base/core/bytes.js';
 import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../../base/core/counts.js';
 import { MalformedError } from '../../../base/core/errors.js';
@@ -25,6 +29,7 @@ export type Range = RangeStatement & { readonly to: string | null };
 
 const TYPES = ['settled', 'sum', 'list', 'lacking'] as const;
 const HASH_BYTES = 8;
+/** The maximum encoded size of a range's upper bound. */
 const MAX_END_BYTES = 2 * MAX_COUNT_BYTES + 2 * MAX_KEY_LENGTH;
 
 /**

@@ -16,7 +16,7 @@ export interface RangeSum extends RangeHash {
   readonly count: number;
 }
 
-/** A block of consecutive entries, and the sum of their hashes. */
+/** A page of a `RangeSet`: consecutive entries in key order, and the cached sum of their hashes. */
 export class Page {
   readonly keys: string[] = [];
   readonly #highs: number[] = [];

@@ -10,7 +10,7 @@ import { IncomingTransfers } from './transfers.js';
 
 /**
  * Merges the changes of peers in causal order, and fetches missing dependencies. The `after` field of a message lists
- * the events that must be merged first.
+ * the events that must be merged first. A peer answers a fetch with a transfer, which may arrive in several parts.
  */
 export class DeltaCatchUp {
   readonly #node: MergeNode;

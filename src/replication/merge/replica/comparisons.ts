@@ -1,3 +1,7 @@
+/**
+ * Anti-entropy between CRDT replicas. Two replicas first compare their causal contexts (the sets of writes, or events,
+ * that they have seen) to find missed writes. Then they compare range hashes of their entries to find missed deletions.
+ */
 import { addDots, decodeContext, emptyContext, encodeContext } from '../../../base/clock/context.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { isEmpty, sizeOf, without } from '../events.js';
@@ -18,9 +22,9 @@ import { YoungRuns } from './young-runs.js';
 const MAX_LAG_EVENTS = 1000;
 
 /**
- * Anti-entropy: finds lost updates by comparing the events of two replicas, then the range hashes of their entries. A
- * run is one incarnation of a replica. A question is a sequence number that a peer echoes in `answers`, to show that
- * its report is recent.
+ * Runs this replica's side of the comparisons. A `compare` message names the sender's `run`, an id that changes at each
+ * restart. It may carry a sequence number in `question`, which the peer echoes in `answers` to prove that its own
+ * message is not a delayed one.
  */
 export class Comparisons {
   /** Whether any peer has reported receiving a change that this replica made since it started. */
@@ -114,6 +118,7 @@ export class Comparisons {
   }
 }
 
+/** The number of base-36 digits that hold any safe integer. */
 const COUNT_LENGTH = 11;
 
 /** A key that sorts by actor, then by event number. */
@@ -121,6 +126,7 @@ function keyOf({ actor, count }: Entry): string {
   return actor + count.toString(36).padStart(COUNT_LENGTH, '0');
 }
 
+/** The inverse of `keyOf`: the actor and the event number in a key. */
 function dotOf(key: string): [NodeId, number] {
   return [key.slice(0, -COUNT_LENGTH), parseInt(key.slice(-COUNT_LENGTH), 36)];
 }

@@ -1,10 +1,12 @@
+/**
+ * A session token lists the writes that a client has seen, by the run (one incarnation of a replica) that made them. A
+ * replica waits for those writes before it serves the client. This file detects when they will never arrive, because
+ * the run was garbage-collected ("forgotten") or the write was lost.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { MergeStore } from '../store.js';
 
-/**
- * The size limit of each of the two tables below, which track the replica incarnations and the events that sessions
- * have named but this replica has not seen.
- */
+/** The maximum number of unknown runs, and of missing events, that are tracked at a time. */
 const MAX_PENDING = 1000;
 
 /**
@@ -14,8 +16,7 @@ const MAX_PENDING = 1000;
 const REQUIRED_REPORTS = 4;
 
 /**
- * Decides whether a run (an incarnation of a replica) that a session token names was garbage-collected ("forgotten"),
- * or is just not known here yet.
+ * Decides whether a run in a session token was forgotten, or is just not known here yet.
  *
  * Runs forgotten since this replica opened are remembered. Any other run counts as forgotten if it is still unknown
  * after this replica has caught up with all peers, as of a time after the session named it. To rule out delayed

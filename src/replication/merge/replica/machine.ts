@@ -39,8 +39,9 @@ const MAX_FORMER_PEERS = 10_000;
  * differences that this leaves.
  *
  * A run is one incarnation of a replica. Older versions garbage-collect ("retire") ended runs, and replicas compare
- * their counts of retirements to detect a missed one. A fresh replica has no data from such a version, and a young run
- * is too recent to have been retired.
+ * their counts of retirements to detect a missed one. A replica that missed one may still continue if it holds nothing
+ * that could have been retired: either it has no data from an older version (`isFresh`), or its data is from runs that
+ * started too recently (`youngRuns`).
  */
 export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState> {
   readonly #store: MergeStore;

@@ -2,11 +2,14 @@ import { isBytes } from '../../../base/core/bytes.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { isCount } from '../../../base/core/parsing.js';
 
-/** A message between CRDT replicas. Event sets and deltas are in their encoded form. */
+/**
+ * A message between CRDT replicas. Each write is an event, and a delta is a set of events with the values that they
+ * wrote. Event sets and deltas are in their encoded form here.
+ */
 export type MergeMessage = MergeStatement & {
   /**
-   * The sender's count of retirements, in which older versions garbage-collect past incarnations of replicas. See
-   * `merge/retired.ts`. The oldest versions omit it.
+   * How many retirements the sender has seen. In a retirement, a replica on an older version garbage-collects the ids
+   * of processes that have exited. See `merge/retired.ts`. The oldest versions omit it.
    */
   readonly retirements?: number;
   /** Set if none of the sender's values has passed through a version that performs retirements. */
@@ -20,6 +23,7 @@ export type MergeMessage = MergeStatement & {
  */
 export type MergePhase = 'starting' | 'closing';
 
+/** The body of a message, without the fields that all messages share. */
 export type MergeStatement =
   /** Carries changes. `rest` lists the events that did not fit, so that the receiver can request them. */
   | {

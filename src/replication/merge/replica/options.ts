@@ -31,7 +31,10 @@ export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<Node
   readonly group?: string;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-  /** Random source for the name of this run, and for choosing the peer to compare with. @defaultValue `Math.random` */
+  /**
+   * Random source for the id under which this process writes, and for choosing the peer to compare with. @defaultValue
+   * `Math.random`
+   */
   readonly random?: () => number;
   /**
    * How often the replica compares its data with a peer, in milliseconds. A lost update may go unnoticed for this long.

@@ -14,11 +14,15 @@ import { RETIREMENTS } from '../retired.js';
 import type { MergeStatement } from './messages.js';
 import type { MergeNode } from './protocol.js';
 
-/** Sends deltas to peers, each with its causal dependencies. */
+/**
+ * Sends CRDT deltas to peers. Each message lists in `after` its causal dependencies: the writes (events) that the
+ * receiver must merge first.
+ */
 export class OutgoingDeltas {
   readonly #node: MergeNode;
   /**
-   * The number of the last event that this incarnation (`state.run`) published, and the events that were merged since.
+   * The sequence number of the last event that this process published, and the remote events that were merged since.
+   * `state.run` is this process's actor id.
    */
   #published: { readonly causes: CausalContext; readonly count: number };
 
@@ -59,7 +63,10 @@ export class OutgoingDeltas {
     return { type: 'delta', delta: encodeDelta(delta), rest: encodeContext(rest), after: all };
   }
 
-  /** The dependencies of a local change: the previous local change, and the events merged since. */
+  /**
+   * The dependencies of a local change: the previous local change, and the events merged since. `RETIREMENTS` is a
+   * reserved actor that counts garbage collections, and is left out.
+   */
   #takeDependencies(): CausalContext {
     const { context } = this.#node.store;
     const { run } = this.#node.state;

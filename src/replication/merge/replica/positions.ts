@@ -1,8 +1,13 @@
+/**
+ * Lets session tokens work with CRDT replicas. A token maps shards to positions. Here each run (one incarnation of a
+ * replica) acts as a shard, and its position is the number of its latest write.
+ */
 import type { VersionVector } from '../../../base/clock/vector.js';
 import { RETIREMENTS } from '../retired.js';
 import type { MergeStore } from '../store.js';
 import type { ForgottenRuns } from './forgotten-runs.js';
 
+/** Positions by shard. `isCovered`: another position implies this one. `isLost`: no replica has the required write. */
 type Token = Record<string, { epoch: number; index: number; isCovered?: true; isLost?: true }>;
 
 /**
@@ -12,15 +17,16 @@ type Token = Record<string, { epoch: number; index: number; isCovered?: true; is
 const MAX_TOKEN_BYTES = 1500;
 
 /**
- * Computes a replica's positions for session tokens. Each run (incarnation of a replica) appears as one shard, and a
- * retired run is one that was garbage-collected. Delivery is causal, so an event implies all events that its writer had
- * seen. When a token gets long, the replica writes an empty event, and omits the runs that this event covers.
+ * Computes a replica's positions for session tokens. Delivery is causal, so a write implies all writes that its author
+ * had seen. When a token gets long, the replica therefore makes an empty write, and omits the runs that this write
+ * covers.
  */
 export class Positions {
   readonly #store: MergeStore;
   readonly #prefix: string;
   readonly #forgottenRuns: ForgottenRuns;
   readonly #writeEvent: () => void;
+  /** The version vector at the last empty write. Runs that have not advanced since are left out of tokens. */
   #covered: VersionVector = {};
 
   constructor(store: MergeStore, group: string, forgottenRuns: ForgottenRuns, writeEvent: () => void) {
@@ -52,6 +58,7 @@ export class Positions {
     return positions;
   }
 
+  /** Whether the shard's run was garbage-collected, so that sessions can drop it from their tokens. */
   isRetired(shard: string): boolean {
     const run = shard.slice(this.#prefix.length);
     return shard.startsWith(this.#prefix) && this.#store.isForgotten(run) && !(run in this.#store.context.vector);

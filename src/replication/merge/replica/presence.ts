@@ -1,3 +1,7 @@
+/**
+ * The waits at both ends of a CRDT replica's life. At startup it waits to get the current values from a peer. At
+ * shutdown it waits until a peer confirms that it has this replica's writes (events).
+ */
 import { copyContext, newestCount, type CausalContext } from '../../../base/clock/context.js';
 import type { Clock } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';

@@ -1,3 +1,4 @@
+/** The errors that a CRDT replica reports. Each message states the problem, and then a remedy. */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 

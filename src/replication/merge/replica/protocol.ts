@@ -1,3 +1,7 @@
+/**
+ * The commands, outputs and state of `MergeMachine`, the I/O-free protocol that keeps CRDT replicas in sync. An event
+ * is one write. In a comparison, two replicas periodically check which events the other lacks.
+ */
 import type { CausalContext } from '../../../base/clock/context.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { RandomState } from '../../../base/core/random.js';

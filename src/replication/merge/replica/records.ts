@@ -3,9 +3,10 @@ import { decodeDelta, encodeDelta } from '../delta-codec.js';
 import type { Delta, MergeStore } from '../store.js';
 
 /*
- * Each journal record is a delta. The parts of a transfer must be replayed atomically, and a crash may leave only the
- * first few, so each part has a marker. A marker is encoded as an actor with no entries and a name that no real actor
- * can have, so older versions skip it.
+ * The journal records of a CRDT replica. Each record is a delta. A large catch-up from a peer (a transfer) is stored as
+ * several parts. These must be replayed atomically, and a crash may leave only the first few, so each part has a
+ * marker. A marker is encoded as an actor with no entries and a name that no real actor can have, so older versions
+ * skip it.
  */
 const FIRST_PART = '\u0001';
 const MIDDLE_PART = '\u0002';

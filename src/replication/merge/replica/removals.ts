@@ -1,3 +1,7 @@
+/**
+ * The CRDT store keeps no tombstones, so listing the deletions that a peer has missed takes a scan of all entries. This
+ * cache of recent deletions avoids the scan.
+ */
 import { addDots, emptyContext, mergeContext, newestCount, type CausalContext } from '../../../base/clock/context.js';
 import type { VersionVector } from '../../../base/clock/vector.js';
 import type { NodeId } from '../../../base/core/node-id.js';

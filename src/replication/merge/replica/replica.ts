@@ -88,6 +88,7 @@ const CHECKPOINT_BYTES = 16 * 1024 * 1024;
  * discovery and for draining processes.
  */
 const UNLISTED_MS = 45_000;
+/** The most replicas outside `members` that are tracked. */
 const MAX_UNLISTED = 1000;
 
 const READY_MS = 30_000;
@@ -310,15 +311,17 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#addresses.close();
   }
 
-  /** Closes it: for `await using`. */
+  /** Calls {@link close}, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
 
+  /** `driver.over` holds the reason why the driver stopped, or `null` while it runs. */
   get #isOpen(): boolean {
     return !this.#isClosing && this.#driver.over === null;
   }
 
+  /** Runs an internal write that changes no visible value. */
   #runHousekeeping(write: () => void): void {
     if (this.#isOpen) this.#joinLeave.runHousekeeping(write);
   }

@@ -7,8 +7,8 @@ import type { TransferPart, PartId } from './messages.js';
 import type { Removals } from './removals.js';
 
 /*
- * A transfer sends a peer a consistent snapshot of the entries and removals that it lacks, in one part per message. The
- * peer requests the parts in order, and merges them together once it has the last.
+ * Catch-up between CRDT replicas. A transfer sends a peer a consistent snapshot of the entries and removals that it
+ * lacks, in one part per message. The peer requests the parts in order, and merges them together once it has the last.
  */
 
 /** Both ends abandon a transfer after this many idle comparison rounds: ten rounds, and at least 20 seconds. */

@@ -24,7 +24,7 @@ export class YoungRuns {
     this.#runs = new Map([[replicaOf(ownRun), ownRun]]);
   }
 
-  /** Call it before each step. */
+  /** Forgets all young runs once this run's first half hour is over. Call it before each step of the machine. */
   tick(now: number): void {
     this.#until ??= now + YOUTH_MS;
     if (now >= this.#until && this.#runs.size > 0) this.#runs.clear();

@@ -7,11 +7,11 @@ import type { Entry } from '../store.js';
 import { valueOf, type MergeType, type Site } from './type.js';
 
 /*
- * Each replica has a share: the sum of its additions, and the number of the write that started the sum (`run`). Only
- * the owner changes a share, by replacing its entry. A replica that deletes the counter may race with additions by
- * other owners. So it leaves a mark (a tombstone) with the amount that it removed, which is subtracted from later
- * totals with the same `run`. An owner removes the marks on its share when it starts a new sum;
- * `replica/counter-marks.ts` removes the rest.
+ * A CRDT counter whose value is the sum of per-replica subtotals, called shares. A share holds the sum of its owner's
+ * additions, and the number of the write that started the sum (`run`). Only the owner changes a share, by replacing its
+ * entry. A replica that deletes the counter may race with additions by other owners. So it leaves a mark (a tombstone)
+ * with the amount that it removed, which is subtracted from later totals with the same `run`. An owner removes the
+ * marks on its share when it starts a new sum; `replica/counter-marks.ts` removes the rest.
  *
  * Compatibility: versions up to 0.3.0 absorb the shares of earlier processes, and list them in `taken`. This version
  * only reads such shares, because after a long partition both sides may have absorbed the same share.
@@ -167,6 +167,7 @@ class CounterParts {
   }
 }
 
+/** Decodes a share, `[total, run, taken?]`, or a mark, `[total, owner, count]`. Returns `null` for anything else. */
 function parse(entry: Entry): CounterPart | null {
   const parts = valueOf(entry);
   if (!Array.isArray(parts)) return null;
@@ -187,6 +188,7 @@ function isAbsorbedShare(value: unknown): value is AbsorbedShare {
   return isNodeId(owner) && isCount(count) && Number.isSafeInteger(total) && isCount(at);
 }
 
+/** Deletes the counter: removes this replica's share, and writes a mark for each other share. */
 function clear(site: Site): void {
   const { store, actor } = site.replica;
   const parts = new CounterParts(site.entries);

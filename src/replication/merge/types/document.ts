@@ -1,3 +1,7 @@
+/**
+ * A CRDT that stores another library's document as a list of opaque updates. Small updates are merged from time to
+ * time, to keep the list short.
+ */
 import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
 import { checkFunction } from '../../../base/core/options.js';
 import { checkSync } from '../../../base/core/callback-results.js';

@@ -1,3 +1,7 @@
+/**
+ * The building blocks of the CRDT types. Each type provides a view, such as a counter or a set, over the store's
+ * entries at one path. A `Site` is the handle to that path.
+ */
 import type { HybridClock } from '../../../base/clock/hybrid.js';
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { QuorateError } from '../../../base/core/errors.js';

@@ -7,8 +7,9 @@ import { accept, type Acceptor, type Proposal } from '../single-decree/acceptor.
 import type { Promises } from '../single-decree/proposer.js';
 
 /**
- * Phase 2 (b) of Fast Paxos, where proposers send values directly to the acceptors. In the fast round an acceptor
- * accepts only the first value that it receives ("Fast Paxos", section 2.2). Other ballots work as in classic Paxos.
+ * Phase 2 (b) of Fast Paxos, where proposers send values directly to the acceptors. In the fast round, whose ballot is
+ * `null`, an acceptor accepts only the first value that it receives ("Fast Paxos", section 2.2). Other ballots work as
+ * in classic Paxos.
  */
 export function acceptFast(acceptor: Acceptor, proposal: Proposal): Acceptor | null {
   const { accepted } = acceptor;

@@ -1,3 +1,7 @@
+/**
+ * The acceptor's side of Multi-Paxos: it promises ballots to candidates (phase 1b), and votes for a leader's entries
+ * (phase 2b).
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { isBeforeJoining, recordJoinPosition } from '../../consensus/joining.js';
 import { compareBallots, type Ballot } from '../ballot.js';
@@ -52,7 +56,10 @@ export function handlePrepare(node: Node, from: NodeId, message: Prepare): void 
   sendPromise(node, from, { type: 'promised', ballot, ...votesFrom(node, message.from) });
 }
 
-/** Whether `chosenIndex` is from before this node joined. A voter with this id at that index is a former member. */
+/**
+ * Whether `chosenIndex` is from before this node joined. If the log lists this node's id as a voter at that index, it
+ * means a former member with the same id, so this node must not vote.
+ */
 export function predatesJoin({ state, options }: Node, chosenIndex: number): boolean {
   return isBeforeJoining(state, options.id, { term: 0, index: chosenIndex });
 }

@@ -82,7 +82,10 @@ function admit(node: Node): void {
   write(node, { type: 'introduced' });
 }
 
-/** The records for all durable state other than votes. A checkpoint must carry them over. */
+/**
+ * The records for all durable state other than votes. A checkpoint must carry them over. `begun` is the highest ballot
+ * that this node has started.
+ */
 export function checkpointRecords({ state }: Node): MultiPaxosRecord[] {
   const { promised, begun, chosenIndex, identity, admitted, introduced, acquaintances } = state;
   const records: MultiPaxosRecord[] = [{ type: 'ballots', promised, begun, chosenIndex }];

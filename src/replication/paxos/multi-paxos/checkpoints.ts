@@ -1,3 +1,7 @@
+/**
+ * Snapshot transfer for Multi-Paxos. A lagging member pulls another member's checkpoint (its stored snapshot), by
+ * requesting one chunk at a time.
+ */
 import { isBytes } from '../../../base/core/bytes.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import type { CheckpointPiece } from '../../../base/core/journal.js';

@@ -1,3 +1,7 @@
+/**
+ * The interface between the Multi-Paxos machine, which does no I/O, and its host, which owns the journal, the transport
+ * and the state machine.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { TermHistory } from '../../consensus/history.js';
 import type { LogMachineCommand, LogMachineOutput, Refusal } from '../../log/log-machine.js';

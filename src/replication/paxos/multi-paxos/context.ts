@@ -1,3 +1,7 @@
+/**
+ * The context and the basic operations that all parts of Multi-Paxos share: writing records, sending messages and
+ * casting votes. Writes are numbered, so that a message can wait until a given write is durable.
+ */
 import { addEffect, NOTHING } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { FlexibleSystem } from '../../../base/quorum/pairs.js';

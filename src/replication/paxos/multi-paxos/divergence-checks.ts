@@ -1,3 +1,7 @@
+/**
+ * Sanity checks outside the Multi-Paxos protocol. They detect a member whose journal has lost or changed acknowledged
+ * data, for example after a restore from a stale copy.
+ */
 import { equalBytes } from '../../../base/core/bytes.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { idsOf } from '../../../io/driver/members.js';
@@ -18,7 +22,10 @@ function isCurrentReply({ role, ballot }: MultiPaxosState, message: MultiPaxosMe
   return message.type === 'accepted' && role === 'leader' && compareBallots(message.ballot, ballot) === 0;
 }
 
-/** The Multi-Paxos predicates with which the cluster gate classifies messages. */
+/**
+ * The predicates with which `ClusterGate`, which keeps different clusters apart, classifies Multi-Paxos messages.
+ * `provesLoss` detects a message which shows that this node has lost its journal.
+ */
 export function senderChecksOf<Result>(
   state: MultiPaxosState,
   options: ResolvedNodeOptions<Result>,
@@ -39,9 +46,9 @@ export function senderChecksOf<Result>(
 }
 
 /**
- * The checks that detect, from Multi-Paxos messages, that a journal has lost votes. `reign` is the round in which this
- * node leads, or 0. `confirms` returns the index that a reply acknowledges, and `lacks` detects that a member has lost
- * acknowledged votes.
+ * The checks that detect, from Multi-Paxos messages, that a journal has lost votes. `leaderTerm` is the round in which
+ * this node leads, or 0. `confirms` returns the index that a reply acknowledges, and `lacks` detects that a member has
+ * lost acknowledged votes.
  */
 export function divergenceChecksOf(state: MultiPaxosState): DivergenceChecks<MultiPaxosMessage> {
   return {
@@ -92,6 +99,7 @@ export function takeCommitMarker(state: MultiPaxosState): MultiPaxosRecord | nul
   return { type: 'ballots', promised: state.promised, begun: state.begun, chosenIndex };
 }
 
+/** A ballot as a string: the form in which the shared history code stores terms. */
 function termOf(ballot: Ballot): string {
   return `${ballot.round} ${ballot.proposer}`;
 }

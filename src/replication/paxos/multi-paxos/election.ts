@@ -1,3 +1,7 @@
+/**
+ * Leader election in Multi-Paxos, which is phase 1 for all undecided log indexes at once. A candidate collects
+ * promises, along with the acceptors' earlier votes (`state.reported`), and proposes those entries again once it leads.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { isQuorum } from '../../../base/quorum/decide.js';
 import { ballotAbove, compareBallots, type Ballot } from '../ballot.js';
@@ -158,6 +162,10 @@ function recoveredEntries({ state }: Node, ballot: Ballot): LogEntry[] {
   return entries;
 }
 
+/**
+ * The initial replication state for a member. It is not `known` until it replies in this ballot. `toldChosen` is the
+ * last chosen index sent to it, and `heardAt` the time of its last reply.
+ */
 function newPeer(id: NodeId, nextIndex: number, now: number): PeerState {
   return {
     id,

@@ -9,6 +9,7 @@ import { resolveOptions, type MultiPaxosOptions } from './options.js';
 import { finishTurn, peerChanged, receive, runCommand, wake } from './rules.js';
 import { currentMembership, finishReplay, type MultiPaxosState } from './state.js';
 
+/** The handler for each kind of input. A turn is the batch of inputs between two calls of `take`. */
 const RULES: TurnRules<Node, MultiPaxosMessage, MultiPaxosCommand> = {
   receive,
   runCommand,

@@ -101,8 +101,8 @@ export function quorumsStatus(
 }
 
 /**
- * The facts from the machine's state that the host needs to explain why the log makes no progress. `foundersNeeded` is
- * the number of initial members that must have started before a new cluster can bootstrap.
+ * The facts from the machine's state that the host needs to explain why the log makes no progress.
+ * `initialMembersNeeded` is the number of initial members that must have started before a new cluster can bootstrap.
  */
 export function diagnosticsOf(
   options: ResolvedMultiPaxosOptions,

@@ -113,8 +113,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   }
 
   /**
-   * Creates the protocol-independent host. `divergenceChecks` has the checks for diverged logs, and `diagnostics` returns the
-   * diagnostics for the status.
+   * Creates the protocol-independent host, which performs the machine's I/O. Most options are callbacks through which
+   * the host inspects Multi-Paxos messages and state.
    */
   #openHost(): Host<Result> {
     const [options, state] = [this.#options, this.#state];
@@ -260,6 +260,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     }
   }
 
+  /** Reads a vote from the journal and passes its entry to `onEntry`, unless the node has closed (`driver.over`). */
   #readVote(number: number, onEntry: (entry: LogEntry) => void): void {
     const { journal, group } = this.#options;
     journal
@@ -276,7 +277,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     this.#host.messageLimits.submitLimits(peer);
   }
 
-  /** Passes a new membership to the address list, the divergence detector (`witness`) and the listeners. */
+  /** Passes a new membership to the address list, the divergence detector and the listeners. */
   #useMembership(membership: Membership): void {
     const members = membersOf(membership);
     this.#host.addresses.add(members);

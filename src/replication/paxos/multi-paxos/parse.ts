@@ -1,3 +1,4 @@
+/** Validates the Multi-Paxos messages that arrive from other nodes, before the protocol sees them. */
 import { isBytes } from '../../../base/core/bytes.js';
 import { isCount } from '../../../base/core/parsing.js';
 import { count, identity, parseKind, parseList, type ParsersByType } from '../../consensus/fields.js';

@@ -1,3 +1,7 @@
+/**
+ * The leader's side of Multi-Paxos (phase 2): it proposes entries, replicates them, and counts the votes.
+ * `state.openBytes` is the size of the proposals that are not yet chosen, durable and applied.
+ */
 import { committedIndex, isQuorum } from '../../../base/quorum/decide.js';
 import type { QuorumSystem } from '../../../base/quorum/system.js';
 import { payloadBytes } from '../../consensus/entry-size.js';
@@ -134,7 +138,8 @@ function sendAccept(node: Node, peer: PeerState, entries: readonly LogEntry[], r
 
 /**
  * On leaders: sends each member a numbered heartbeat. A quorum of replies confirms that this node was leader when it
- * sent the heartbeat.
+ * sent the heartbeat. Entries are resent to a member that has made no progress since the previous heartbeat
+ * (`acceptedBefore`).
  */
 export function heartbeat(node: Node): void {
   const { state, options, now } = node;

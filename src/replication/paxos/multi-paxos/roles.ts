@@ -1,3 +1,4 @@
+/** A Multi-Paxos node's role in the cluster: whether it votes, its election timer, and its transition to follower. */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';
 import { idsOf } from '../../../io/driver/members.js';

@@ -181,7 +181,10 @@ function start(node: Node): void {
   honourOldLease(node);
 }
 
-/** Runs once after each batch of inputs: replicates, acknowledges and applies entries for the whole batch. */
+/**
+ * Runs once after each batch of inputs: replicates, acknowledges and applies entries for the whole batch. Also sends
+ * the leader the reads that wait in `state.asked`.
+ */
 export function finishTurn(node: Node): void {
   const { state, turn } = node;
   if (state.role === 'leader') finishLeaderTurn(node);
@@ -199,8 +202,8 @@ export function finishTurn(node: Node): void {
 }
 
 /**
- * The leader's work after a batch of inputs. `replicate` must announce the chosen index before `followMembership` runs,
- * because a chosen membership change restarts phase 1.
+ * The leader's work after a batch of inputs. `replicate` must announce the chosen index before
+ * `reelectIfMembersChanged` runs, because a chosen membership change restarts phase 1.
  */
 function finishLeaderTurn(node: Node): void {
   const { answered } = node.turn;

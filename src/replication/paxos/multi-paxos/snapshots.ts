@@ -1,3 +1,7 @@
+/**
+ * Log compaction in Multi-Paxos. A node stores its own snapshot as a journal checkpoint, or installs another member's
+ * checkpoint when it has fallen too far behind.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { firstToKeep } from '../../consensus/retention.js';
 import type { Membership } from '../../log/membership.js';

@@ -105,6 +105,7 @@ export function lastInBallot({ memoryFrom, entries, runs }: VoteLog, index: numb
   return next - 1;
 }
 
+/** The position in `runs` of the run that contains a log index; -1 if the index is before all runs. */
 function runAt(runs: readonly VoteRun[], index: number): number {
   let position = runs.length - 1;
   while (position >= 0 && runs[position]!.index > index) position--;
@@ -132,6 +133,7 @@ function extendsRun(run: VoteRun | undefined, index: number, number: number, bal
   return run !== undefined && numberIn(run, index) === number && compareBallots(run.ballot, ballot) === 0;
 }
 
+/** The journal sequence number of the vote for a log index within a run. */
 function numberIn(run: VoteRun, index: number): number {
   return run.number + index - run.index;
 }

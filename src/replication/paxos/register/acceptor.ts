@@ -30,7 +30,10 @@ export function handlePrepare(context: Context, from: NodeId, { key, ballot }: O
   report(context, from, key, ballot); // also for a repeated request: the first reply may have been lost
 }
 
-/** Phase 2: accepts the value, unless a higher ballot was promised. */
+/**
+ * Phase 2: accepts the value, unless a higher ballot was promised. The reply sets `undecided` if this node has
+ * proposals of its own for the register whose outcome it does not know yet.
+ */
 export function handleAccept(context: Context, from: NodeId, proposal: Proposal): void {
   const { state, options } = context;
   const { key, ballot, value, next } = proposal;

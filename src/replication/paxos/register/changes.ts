@@ -1,3 +1,4 @@
+/** Computes a CASPaxos register's next value, by running the requested change functions on its current value. */
 import { describeValue } from '../../../base/core/errors.js';
 import { isPromise } from '../../../base/core/callback-results.js';
 import type { Once, RegisterFailure } from './commands.js';

@@ -1,3 +1,7 @@
+/**
+ * The context and the basic operations that all parts of the CASPaxos machine share: writing records, sending, and
+ * picking ballots. An item is one request or reply about one register, and a message carries many items.
+ */
 import type { Decision, Outgoing } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';

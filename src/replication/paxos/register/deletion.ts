@@ -6,10 +6,10 @@ import { submit, type FastPath } from './round.js';
 import { getOwn } from './value.js';
 
 /*
- * A deleted register stays as a tombstone, with the value null. The tombstone is garbage-collected (section 3.1) only
- * after every member has accepted it. Otherwise a member with an older value could form a quorum with members that have
- * removed the register, and bring that value back. The tombstone also stays while any member is unsure whether its own
- * change took effect before the deletion, because that member would apply the change twice.
+ * A deleted register stays as a tombstone, with the value null. The tombstone is garbage-collected (CASPaxos paper,
+ * section 3.1) only after every member has accepted it. Otherwise a member with an older value could form a quorum with
+ * members that have removed the register, and bring that value back. The tombstone also stays while any member is
+ * unsure whether its own change took effect before the deletion, because that member would apply the change twice.
  *
  * The promise of a removed register is merged into `floor`, the promise for all absent registers, so that delayed
  * requests with lower ballots are still refused.
@@ -18,7 +18,10 @@ import { getOwn } from './value.js';
 /** The maximum number of tombstones that one sweep proposes again. */
 const MAX_REPROPOSALS = 1000;
 
-/** Asks all members to remove a tombstone, once every member has accepted it and no member still needs it. */
+/**
+ * Asks all members to remove a tombstone, once every member has accepted it and no member still needs it. `fastPath`
+ * holds the value and the votes of the register's last phase 2.
+ */
 export function collectIfAllAccepted(context: Context, key: string, fastPath: FastPath): void {
   const { found: chosen, votes, mustStay: isStillNeeded } = fastPath;
   const { state, options } = context;

@@ -11,14 +11,15 @@ import { parseRecord } from './parse.js';
 import { initialRegisterState, recordsOf, replayRegister, type RegisterRecord, type RegisterState } from './state.js';
 
 /*
- * A record is a MessagePack value. A checkpoint is a sequence of records that rebuild the state, each prefixed with its
- * length in four bytes.
+ * The journal format of a `RegisterNode`. A record is a MessagePack value. A checkpoint is a sequence of records that
+ * rebuild the state, each prefixed with its length in four bytes.
  */
 const codec = messagePackCodec();
 
 /**
- * Encodes a journal record. `reserved` records are also marked with the member list, so that a changed list is detected
- * at a restart. They suit this because they are rare, yet every journal and checkpoint contains one.
+ * Encodes a journal record. A `reserved` record, which reserves a block of ballots, is also marked with the member
+ * list, so that a changed list is detected at a restart. Such records are rare, yet every journal and checkpoint
+ * contains one.
  */
 function encode(record: RegisterRecord, memberCheck?: MemberListCheck): Uint8Array {
   return codec.encode(memberCheck !== undefined && record.type === 'reserved' ? memberCheck.mark(record) : record);

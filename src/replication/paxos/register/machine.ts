@@ -7,6 +7,7 @@ import { resolveRegisterOptions, type RegisterOptions } from './options.js';
 import { finishTurn, receive, runCommand, wake } from './rules.js';
 import type { RegisterRecord, RegisterState } from './state.js';
 
+/** The handler for each kind of input. A turn is the batch of inputs between two calls of `take`. */
 const RULES: TurnRules<Context, RegisterMessage, RegisterCommand> = {
   receive,
   runCommand,

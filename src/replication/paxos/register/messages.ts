@@ -1,3 +1,7 @@
+/**
+ * The messages of CASPaxos, which replicates independent registers without a log. Sections refer to the paper
+ * "CASPaxos: Replicated State Machines without logs".
+ */
 import type { Ballot } from '../ballot.js';
 
 /**

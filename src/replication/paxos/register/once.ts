@@ -1,3 +1,7 @@
+/**
+ * Deduplicates retried changes (the option `once`). Along with its value, a register stores each recent client's last
+ * sequence number, and as many of their results as fit.
+ */
 import type { Result } from './changes.js';
 import type { Once } from './commands.js';
 import type { Content } from './messages.js';

@@ -1,3 +1,7 @@
+/**
+ * Validates the messages and journal records of the CASPaxos registers. Each small parser is named after the field that
+ * it checks, and returns `undefined` for an invalid value.
+ */
 import { isNodeId } from '../../../base/core/node-id.js';
 import {
   parseFields,
@@ -35,6 +39,7 @@ const key: Parse<string> = (raw) => (isRegisterKey(raw) ? raw : undefined);
 const cursor: Parse<string> = (raw) => (raw === '' ? raw : key(raw));
 const value: Parse<unknown> = (raw) => (sizeOf(raw) < Infinity ? raw : undefined);
 
+/** Parses the deduplication table: the number of the last change of each proposer and client. */
 function applied(raw: unknown): Accepted['applied'] | undefined {
   if (typeof raw !== 'object' || raw === null) return undefined;
   const entries = Object.entries(raw);

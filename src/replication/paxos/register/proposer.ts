@@ -1,7 +1,8 @@
 /**
  * The proposer of CASPaxos. A round decides one batch of changes to a register. Its `question` is the request in
  * flight, `found` is the reported value with the highest ballot, and `holders` are the acceptors that reported that
- * value. `mustStay` keeps a deleted register from being garbage-collected.
+ * value. `mustStay` keeps a deleted register from being garbage-collected, and `isOld` marks a request that is due to
+ * be resent. A fast path is a promise that came with the previous phase 2, and lets the next round skip phase 1.
  */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { tally } from '../../../base/quorum/decide.js';

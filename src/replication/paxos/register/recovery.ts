@@ -26,7 +26,7 @@ export interface Recovery {
   readonly ballot: Ballot;
   /** The members that have not sent all their registers yet, each with the key after which to continue. */
   readonly waiting: Record<NodeId, string>;
-  /** The other members that were known not to be admitted when this recovery attempt started. */
+  /** The other members that were known to have an empty journal too, when this recovery attempt started. */
   readonly blank: readonly NodeId[];
 }
 

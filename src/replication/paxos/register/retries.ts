@@ -1,3 +1,7 @@
+/**
+ * How a CASPaxos proposer retries. It restarts a refused round after a back-off, resends unanswered requests, and times
+ * out changes. A round is the attempt to decide one batch of changes to a register.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';
 import { backOffMs, exponentialMs } from '../../../base/waiting/index.js';

@@ -1,3 +1,7 @@
+/**
+ * A round is a CASPaxos proposer's attempt to decide one batch of changes to one register. This file has a round's
+ * state, and the functions that queue changes and report their outcome.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Ballot } from '../ballot.js';
 import type { Attempt, Change, Result } from './changes.js';
@@ -40,7 +44,8 @@ export interface Round {
 }
 
 /**
- * A proposer's cached result of its last phase 2 for a register. The next change can then skip phase 1 (section 2.2.1).
+ * A proposer's cached result of its last phase 2 for a register. The next change can then skip phase 1 (CASPaxos paper,
+ * section 2.2.1).
  *
  * @group Machine
  */

@@ -1,3 +1,7 @@
+/**
+ * Routes the messages, commands and timers of the CASPaxos machine to their handlers. An item is one request or reply
+ * about one register. A node is `admitted` once it has recovered the other members' data.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { handleAccept, handlePrepare, handleRead } from './acceptor.js';
 import type { RegisterCommand } from './commands.js';

@@ -1,3 +1,4 @@
+/** The state of a CASPaxos node, and the journal records from which it is rebuilt after a restart. */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { seedRandom, type RandomState } from '../../../base/core/random.js';
 import { compareBallots, type Ballot } from '../ballot.js';
@@ -30,7 +31,7 @@ export type RegisterRecord =
   | { readonly type: 'fence'; readonly ballot: Ballot }
   /** This proposer may have used ballots up to this one. */
   | { readonly type: 'reserved'; readonly ballot: Ballot }
-  /** This node takes part. */
+  /** This node has recovered the other nodes' data, and takes part in the protocol. */
   | { readonly type: 'admitted' };
 
 /** An answer of this node's acceptor to its own proposer. @group Machine */
@@ -41,7 +42,7 @@ export interface OwnAnswer {
   readonly after: number;
 }
 
-/** The writes of one turn that are not durable yet. @group Machine */
+/** The writes of one turn (a batch of inputs) that are not durable yet. @group Machine */
 export interface UnstoredTurn {
   /** The number of the turn's last write. */
   write: number;

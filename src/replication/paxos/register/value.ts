@@ -1,3 +1,4 @@
+/** Measures, validates and copies the plain data that a register holds. */
 import { isWellFormed } from '../../../base/codec/utf8.js';
 import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';

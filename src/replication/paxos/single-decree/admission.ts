@@ -4,7 +4,8 @@ import { othersOf, output, sendDurably, write, type PaxosContext } from './conte
 import type { Inquiry, InquiryReply } from './messages.js';
 
 /*
- * A node votes and proposes only after every other member has recorded the identity of its journal. So a node that has
+ * Keeps a node that has lost its journal, and so its promises, from voting again. Each journal has a random identity. A
+ * node votes and proposes only after every other member has recorded the identity of its journal. So a node that has
  * voted and then restarts with a new journal is denied, whatever the quorums are, as long as one other member still has
  * that record. A denied node remains a learner, because learning the chosen value needs no vote.
  */

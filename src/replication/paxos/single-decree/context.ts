@@ -9,7 +9,7 @@ import type { ResolvedPaxosOptions } from './options.js';
 import type { Promises } from './proposer.js';
 import type { PaxosState } from './state.js';
 
-/** The rules in which Fast Paxos differs. */
+/** The rules that differ between classic single-decree Paxos and Fast Paxos, which share the rest of this code. */
 export interface PaxosRules {
   /** Phase 2 (b): returns the acceptor's state after it accepts the proposal, or `null` if it rejects the proposal. */
   readonly accept: (acceptor: Acceptor, proposal: Proposal) => Acceptor | null;

@@ -35,7 +35,8 @@ export interface Refused {
 }
 
 /**
- * Announces the chosen value. The distinguished learner sends it to the other nodes (section 2.3).
+ * Announces the chosen value. The proposer that counted the votes sends it to the other nodes ("Paxos Made Simple",
+ * section 2.3).
  *
  * @group Machine
  */

@@ -249,6 +249,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     return (this.#stopping ??= this.#stop());
   }
 
+  /** Waits for pending proposals. The deadline and the node's closing error (`driver.over`) end the wait silently. */
   async #stop(): Promise<void> {
     const { clock, callTimeoutMs } = this.#options;
     const deadline = new AbortController();

@@ -18,8 +18,8 @@ export interface Attempt {
 export type Promises = Record<NodeId, Proposal | null>;
 
 /**
- * Phase 2 (a): the proposer must propose "the value of the highest-numbered proposal among the responses", because that
- * value may already be chosen.
+ * Phase 2 (a) of "Paxos Made Simple": the proposer must propose "the value of the highest-numbered proposal among the
+ * responses", because that value may already be chosen.
  *
  * @returns that value; `null` if the responses report no proposal, so that "any value" may be proposed
  */

@@ -13,8 +13,9 @@ import { withDeterministicGlobals } from './log-platform.js';
 import { Stamps } from './stamp.js';
 
 /**
- * Applies a log of calls, in which every member runs every command. Logs of version 0.1 use this format until they
- * switch to updates. So do states with custom collections, such as the embedded store.
+ * Applies a log of calls: a log whose entries are command calls, which every member runs. The newer format is a log of
+ * updates, in which only the leader runs a command, and its changes are replicated. Logs written by version 0.1 hold
+ * calls until they switch to updates. States with custom collections, such as the embedded store, also use calls.
  */
 export class CallLog {
   readonly effects = new CommandEffects();
@@ -77,6 +78,10 @@ export class CallLog {
     return this.#parts.throughSessions(commands, this.#run);
   }
 
+  /**
+   * Runs one call. Three names are internal: `ANNOUNCEMENT` records which commands a member's program has, `BATCHES`
+   * enables batched entries, and `UPDATES` switches the log's format.
+   */
   readonly #run = ({ index, data }: CommittedCommand): CallResult => {
     const contents = this.#parts.contents();
     const { programs } = contents;

@@ -1,3 +1,4 @@
+/** A development-time check that the commands of a replicated state have the same effect on all members. */
 import { evictOldest } from '../../../base/collections/evict.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';
@@ -62,7 +63,7 @@ const COMPARE_EVERY_MS = 2000;
 
 /**
  * Compares the effects of commands across members. Finds commands that depend on process-local data, such as the order
- * of a map outside the state. Used only in development, for logs of calls.
+ * of a map outside the state. Used only in development, and only for logs in which every member runs every command.
  */
 export class EffectComparison {
   readonly #options: EffectComparisonOptions;

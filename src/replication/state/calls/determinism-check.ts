@@ -7,7 +7,10 @@ import type { Store, Warn } from '../store.js';
 import type { CommandEffects } from './comparison.js';
 import { takeUsedGlobal } from './log-platform.js';
 
-/** How many calls of each command are run twice. Mistakes show up early, and later calls have no overhead. */
+/**
+ * How many calls of each command are run twice, to check that it is deterministic. Mistakes show up early, and later
+ * calls have no overhead.
+ */
 const CHECKED_RUNS = 100;
 
 const codec = /* @__PURE__ */ messagePackCodec();

@@ -1,3 +1,7 @@
+/**
+ * Makes `Date` and `Math.random` deterministic while replicated commands run, by swapping in versions that use the
+ * log's time and random numbers.
+ */
 import type { StateContext } from '../context.js';
 
 /** The context of the running command. Only read while the globals are replaced. */

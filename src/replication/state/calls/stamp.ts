@@ -2,8 +2,9 @@ import { allocateBytes } from '../../../base/core/bytes.js';
 import type { CommittedCommand } from '../../log/state-machine.js';
 
 /*
- * In a log of calls, each command is prefixed with the proposing member's time: one format byte, and six bytes of
- * milliseconds since the Unix epoch. The clocks of clients are not trusted.
+ * Where every member runs every command, all must see the same time. So each logged command is prefixed with the
+ * proposing member's time: one format byte, and six bytes of milliseconds since the Unix epoch. The clocks of clients
+ * are not trusted.
  */
 const FORMAT = 1;
 const STAMP_BYTES = 7;

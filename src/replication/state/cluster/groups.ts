@@ -1,3 +1,4 @@
+/** Lets tools discover which replication groups run on a transport. */
 import type { Clock } from '../../../base/core/clock.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { ChannelRequests } from '../../../io/requests/request.js';

@@ -16,7 +16,7 @@ export interface Collection {
   records(): Iterable<readonly unknown[]>;
   /** Adds a record of {@link Collection.records} to a new collection. */
   load(record: readonly unknown[]): void;
-  /** Finishes loading after the last record. Awaits `rest` every few milliseconds to yield to the event loop. */
+  /** Finishes loading after the last record. Awaits `yieldToLoop` every few milliseconds to yield to the event loop. */
   loaded?(rest: () => Promise<void>): Promise<void>;
 }
 

@@ -55,7 +55,7 @@ class CounterCollection implements Collection, ReplicatedCounter {
     return this.#value;
   }
 
-  /** Sets the value, and records (`note`) the change for rollback and replication. */
+  /** Sets the value. `changes.note` records the change for rollback and replication. */
   redo(_: unknown, sum: number): void {
     this.#changes.note(this, null, this.#value, undefined, sum);
     this.#value = sum;

@@ -1,3 +1,7 @@
+/**
+ * Map entries with a TTL are not deleted at the instant that they expire. Until they are, this file hides them from
+ * lookups, sizes and iterations.
+ */
 import type { Key } from '../../../base/core/key.js';
 import { identityOf, isBefore, type StateKey } from './keys.js';
 import type { ExpirySlot, Timetable } from './timetable.js';
@@ -9,6 +13,7 @@ export type SkipsPage = (page: object, keys: () => readonly StateKey[]) => boole
 interface ExpiringMap {
   readonly name: string;
   readonly kind: string;
+  /** The state's index of all expiring entries, in order of expiry. */
   readonly timetable: Timetable;
   readonly slotOf: (key: StateKey) => ExpirySlot | undefined;
 }

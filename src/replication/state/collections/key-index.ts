@@ -1,3 +1,4 @@
+/** The hash index of a replicated map. It is split into shards, so that no single rehash blocks the event loop. */
 import type { Key } from '../../../base/core/key.js';
 
 const SHARDS = 256;

@@ -7,7 +7,10 @@ import type { Expiries, Expiry } from './expiry.js';
 import { copyForStorage } from './stored-value.js';
 import { checkStateKey, isUnordered, normalizeKey, normalizeRange, type Range, type StateKey } from './keys.js';
 
-/** The base class of insertion-ordered and sorted maps. */
+/**
+ * The base class of insertion-ordered and sorted maps. It validates keys, hides expired entries, and records reads for
+ * watched queries. `changes.lend` makes a stored value safe to hand to user code.
+ */
 export abstract class MapCollection<K extends StateKey, V> implements Collection, ValueOwner<K, V> {
   protected readonly changes: ChangeLog;
   protected readonly expiries: Expiries | undefined;
@@ -19,7 +22,7 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
 
   protected abstract readonly count: number;
   protected abstract find(key: K): V | undefined;
-  /** Stores a sealed value, and records the change. */
+  /** Stores a deep-frozen value, and records the change. */
   protected abstract put(key: K, value: V): void;
   /** Removes an entry, and records the change. Returns whether the entry existed. */
   protected abstract remove(key: K): boolean;

@@ -1,9 +1,10 @@
+/**
+ * Fast binary search among sorted keys. Each string key gets an abbreviation: a number that packs a few of its
+ * characters, and is cheaper to compare than the string.
+ */
 import { isBefore, type StateKey } from './keys.js';
 
-/**
- * The minimum number of keys for using abbreviated keys: numbers that pack a few characters of each string, for fast
- * comparison. Shorter lists are cheap to search anyway.
- */
+/** Lists with fewer keys than this are not abbreviated, since they are cheap to search anyway. */
 const MIN_ABBREVIATED = 32;
 
 /** How many characters an abbreviated key packs, at one byte each. Six bytes fit into the 53 bits of a safe integer. */

@@ -1,3 +1,7 @@
+/**
+ * The sorted storage under the replicated collections. Entries live in pages that are copied on write, so a snapshot or
+ * an iteration gets a stable view without copying the data.
+ */
 import { intervalOf, isBefore, isSameKey, isTuple, type Interval, type Range, type StateKey } from './keys.js';
 import { insert, lowerBound, remove, SortedKeys } from './sorted-keys.js';
 

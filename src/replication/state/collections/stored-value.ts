@@ -1,3 +1,4 @@
+/** Copies values before a collection stores them. Small byte arrays are carved out of shared buffers (slabs). */
 import { isBytes } from '../../../base/core/bytes.js';
 import { seal } from '../seal.js';
 

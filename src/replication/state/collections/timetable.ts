@@ -1,3 +1,7 @@
+/**
+ * The index from which a replicated state finds the map entries that have expired, and the scheduled calls that are
+ * due.
+ */
 import type { StateKey } from './keys.js';
 import { KeyOrderedMap } from './ordered-map.js';
 import { SCHEDULE } from './schedule.js';
@@ -10,8 +14,8 @@ export type ExpirySlot = readonly [time: number, command: number, count: number]
 export type EntryRef = readonly [name: string, kind: string, key: StateKey];
 
 /**
- * All entries that expire and all scheduled calls, in time order. Each member derives two indexes from them, which are
- * not stored.
+ * All entries that expire and all scheduled calls, in time order. Two indexes are derived from them, and are not stored
+ * in snapshots: the scheduled calls alone, and each map's expiry counts.
  */
 export class Timetable extends KeyOrderedMap<ExpirySlot, EntryRef> {
   readonly #calls = new SortedPages<ExpirySlot, true>();
@@ -31,7 +35,7 @@ export class Timetable extends KeyOrderedMap<ExpirySlot, EntryRef> {
     return counts;
   }
 
-  /** Sets or clears a slot, and updates both indexes. `place` identifies the map entry that expires in the slot. */
+  /** Sets or clears a slot, and updates both indexes. `entry` identifies the map entry that expires in the slot. */
   protected override write(slot: ExpirySlot, place: EntryRef | undefined): EntryRef | undefined {
     const before = super.write(slot, place);
     if (before !== undefined) this.#index(slot, before, -1);

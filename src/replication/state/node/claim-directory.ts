@@ -1,3 +1,6 @@
+/**
+ * Keeps a data directory from being opened by the wrong component, for example the store's directory by the job queues.
+ */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readTextFile } from '../../../base/config/node/text-file.js';

@@ -1,3 +1,7 @@
+/**
+ * Detects a common operator mistake: a new member that was first started without the option `join`, and so tried to
+ * bootstrap a cluster. Its journal can safely be discarded.
+ */
 import type { Journal } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { pickOptions } from '../../../base/core/options.js';

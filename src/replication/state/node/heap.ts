@@ -1,3 +1,4 @@
+/** Measures how much of the V8 heap a member uses, so that it can warn before the state outgrows its memory. */
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { resourceLimits } from 'node:worker_threads';
 import type { CapacityMonitor } from '../capacity.js';

@@ -182,6 +182,7 @@ export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
 type Resources = { close(): Promise<void> }[];
 type OpenNode<Node> = (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>;
 
+/** Opens the journal, the transport and the replica, in that order. Closes them again if a later step fails. */
 async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
   call: string,
   userOptions: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,

@@ -1,3 +1,7 @@
+/**
+ * Implements the option `rejoin`. A member that lost its journal has forgotten its votes, so it is first removed from
+ * the cluster, and then added again under the same id.
+ */
 import { join } from 'node:path';
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';

@@ -1,3 +1,4 @@
+/** Derives a member's id and its peers' addresses from the name of its pod in a Kubernetes StatefulSet. */
 import { hostname } from 'node:os';
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import type { HostPort } from '../../../base/core/address.js';

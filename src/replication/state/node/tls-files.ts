@@ -1,3 +1,4 @@
+/** Reloads TLS certificates when their files change, so that a renewal needs no restart. */
 import { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';

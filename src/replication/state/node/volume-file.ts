@@ -8,7 +8,8 @@ import { parseVolume, type VolumeStore } from '../stateful-set/volume.js';
 const NAME = 'stateful-set.json';
 
 /**
- * Stores a pod's volume metadata in its journal directory. The journal must be open.
+ * Stores a Kubernetes pod's volume metadata as a JSON file in its journal directory, replacing the file atomically. The
+ * journal must be open.
  *
  * @param cluster - the cluster name. A restore changes it, so metadata with another name belongs to a previous journal
  */

@@ -5,9 +5,9 @@ import { firstPods, hasMoved, isInitialMember, shouldVote, ordinalOf, type PodSe
 import { clusterOf, type InitialVolumes, type Volume } from './volume.js';
 
 /*
- * The decisions of a StatefulSet pod, as pure functions of its view. Design decision 26 gives the reasons.
- * A volume's `founding` lists the volume ids with which its cluster
- * was bootstrapped, and is `null` while the volume is blank.
+ * Decides when a pod of a Kubernetes StatefulSet bootstraps a cluster, and which membership changes the leader makes as
+ * pods come and go. These are pure functions of the pod's view. Design decision 26 gives the reasons. A volume's
+ * `founding` lists the volume ids with which its cluster was bootstrapped, and is `null` while the volume is blank.
  */
 
 /** The status that another pod last reported. */

@@ -1,3 +1,4 @@
+/** The messages with which the pods of a Kubernetes StatefulSet coordinate, outside the consensus protocol. */
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { MAX_DOMAIN_LENGTH } from './set.js';
 import { parseVolume, type Volume } from './volume.js';

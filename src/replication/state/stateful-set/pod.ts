@@ -1,3 +1,7 @@
+/**
+ * Runs a cluster on a Kubernetes StatefulSet without an operator. The pods exchange heartbeats ("hellos"), bootstrap
+ * the cluster once, and then add and remove members as pods come and go.
+ */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
@@ -234,7 +238,8 @@ class Pod implements MembershipManager {
   }
 
   /**
-   * Bootstraps the log, and waits until its first entry is durable. Returns `false` if the pod closes or fails first.
+   * Bootstraps the log with `node.found`, and waits until its first entry is durable. Returns `false` if the pod closes
+   * or fails first.
    */
   async #bootstrap(initialVolumes: InitialVolumes): Promise<boolean> {
     const { set, clock, electionTimeoutMs } = this.#options;

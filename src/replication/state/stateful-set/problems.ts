@@ -31,8 +31,8 @@ export function hasRole({ set, id, volume }: PodView, membership: NodeView['memb
 }
 
 /**
- * A pod's problems, with its own first. Adapts the node's problems (`found`), which recommend manual steps and know
- * nothing about volumes.
+ * A pod's problems, with its own first. Adapts the node's problems, which recommend manual steps and know nothing about
+ * volumes.
  */
 export function podProblems(view: PodView, node: NodeView, found: readonly MemberProblem[]): MemberProblem[] {
   const { founding: initialVolumes } = view.volume;

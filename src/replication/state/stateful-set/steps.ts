@@ -1,3 +1,4 @@
+/** Carries out the membership changes that the leader of a Kubernetes StatefulSet has decided on. */
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { LeaderLogNode } from '../../consensus/leader-log/node/node.js';
 import type { PodStep } from './decisions.js';

@@ -1,3 +1,7 @@
+/**
+ * Each pod of a Kubernetes StatefulSet labels its persistent volume with a random id. That lets the cluster tell a
+ * restarted pod from one that came back under the same name without its data.
+ */
 import { MAX_MEMBERS } from '../../../io/driver/members.js';
 
 /**

@@ -7,8 +7,8 @@ import { encodeSnapshot } from '../snapshot.js';
 import type { UpdateChain } from './update.js';
 
 /**
- * What a member must still do (checksum its data, take a snapshot) after its log has switched from calls (every member
- * runs each command) to updates (the primary replicates the changes), or back.
+ * A changeover is a switch of a state's log between two formats: calls, which every member runs, and updates, which are
+ * the changes that the primary computed. This is the work that a member must do after the switch.
  */
 export interface Changeover {
   /**
@@ -22,7 +22,8 @@ export interface Changeover {
 
 /**
  * Handles the switch to updates at `index`. Members may already have diverged by running calls, so each computes a
- * checksum of its data.
+ * checksum of its data. `chain` is the position in the new log of updates, and its `version` is 0 for a state that was
+ * never used.
  */
 export function beginChangeover({ store, chain }: StateContents, index: number, hasRunCalls: boolean): Changeover {
   if (chain!.version === 0 && !hasRunCalls) return { needsSnapshot: false, work: [] };

@@ -1,3 +1,7 @@
+/**
+ * Chooses the primary: the one member that runs a state's commands, and replicates their changes as "updates". This
+ * applies only while the log holds updates, in which case `contents.chain` is set.
+ */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';

@@ -1,3 +1,7 @@
+/**
+ * The primary runs commands before they are committed, and packs their changes and results into updates for the other
+ * members to apply. `changes.during` runs code as a command, and `changes.takeBack` rolls that command back.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';
 import { QuorateError } from '../../../base/core/errors.js';
@@ -243,7 +247,11 @@ export class Epoch {
     return (this.#results[position] = this.#add(position, result));
   }
 
-  /** Ends the update. @param isLast - whether the log holds calls after it */
+  /**
+   * Ends the update, and returns it ready to propose.
+   *
+   * @param isLast - whether the log then switches back to the format in which every member runs each command
+   */
   take(isLast = false): PreparedUpdate {
     const { store } = this.contents;
     const [commands, results, answers, failures] = [this.#commands, this.#results, this.#answers, this.#failures];

@@ -5,9 +5,11 @@ import type { Peers } from '../peers.js';
 import { UPDATES } from '../programs.js';
 
 /**
- * Decides when the log switches between calls (every member runs each command) and updates (the primary replicates the
- * changes; `chain` is then set). Also finds members whose data had diverged before that changeover, by comparing each
- * member's `origin`: the index of the changeover, and a checksum of its data there.
+ * Decides which of two formats a state's log has: calls, which every member runs, or updates, which are the changes
+ * that the primary computed. `contents.chain` is set while it holds updates. The switch to updates is the "changeover".
+ *
+ * Also finds members whose data had diverged before the changeover. For that, each member announces an `origin`: the
+ * index of the changeover, and a checksum of its data at that index.
  */
 export class LogKind {
   /** Whether this member asks for a log of calls. */

@@ -1,3 +1,7 @@
+/**
+ * Flow control for a primary's updates, which are the encoded changes of the commands that it ran. An epoch is one
+ * member's period as the primary.
+ */
 import { isQuorateError } from '../../../base/core/errors.js';
 import { lostError, replacedError } from '../../log/log-errors.js';
 import type { CommandAnswer } from '../call-result.js';

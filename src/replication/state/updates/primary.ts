@@ -1,3 +1,8 @@
+/**
+ * The primary is the one member that runs a state's commands. It works in steps, each of which produces one update: the
+ * changes and results of a batch of commands. Its period in that role is an epoch, which starts with a log entry.
+ * `contents.chain` holds the current epoch; it is `null` while every member runs each command itself (a log of calls).
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { OverloadedError, type QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';

@@ -1,3 +1,7 @@
+/**
+ * The primary runs commands before their changes (an "update") are committed. This file tracks those speculative
+ * changes, so that they can be hidden from readers, and rolled back if the update is lost.
+ */
 import { changesOf, redo, undo, visit, type ChangeLog, type ChangeList } from '../change-log.js';
 import type { Collection } from '../collections/collection.js';
 import type { UpdatePart, Update } from './update.js';

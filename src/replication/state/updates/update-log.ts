@@ -1,3 +1,7 @@
+/**
+ * Applies committed updates on every member. An update holds the changes of commands that the primary ran, and may be
+ * split over several log entries, called parts. An epoch is one member's period as the primary.
+ */
 import { joinBytes } from '../../../base/core/bytes.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { replacedError } from '../../log/log-errors.js';
@@ -101,6 +105,7 @@ export class UpdateLog {
   }
 }
 
+/** Removes and returns the buffered parts. On a queue, `redo` pushes a value, or shifts one if given `undefined`. */
 function takeParts(store: Store): Uint8Array[] {
   const queue = store.collection(PARTS_QUEUE, 'queue') as ReturnType<Store['collection']> & { readonly size: number };
   if (queue.size === 0) return [];

@@ -1,3 +1,7 @@
+/**
+ * The format of updates. In a log of updates, only the primary runs commands, and it replicates their changes and
+ * results. In the older log of calls, every member runs each command. An epoch is one member's period as the primary.
+ */
 import { ByteReader, ByteWriter } from '../../../base/codec/bytes.js';
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { joinBytes } from '../../../base/core/bytes.js';

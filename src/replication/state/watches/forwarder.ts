@@ -1,3 +1,7 @@
+/**
+ * A member that cannot run a watched query forwards the long poll to another member. To detect a lost request, it sends
+ * periodic probes (`READ`), whose answers say which requests the other member still holds.
+ */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { withAnySignal } from '../../../base/waiting/index.js';
 import type { RequestOptions } from '../../../io/requests/request.js';

@@ -1,3 +1,7 @@
+/**
+ * The server side of watched queries. A client long-polls with a digest of the last result that it has, and is answered
+ * when the query's result has a different digest.
+ */
 import { ByteWriter } from '../../../base/codec/bytes.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';

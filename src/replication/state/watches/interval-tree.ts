@@ -1,3 +1,4 @@
+/** An interval tree, with which a member finds the watched queries whose key ranges contain a changed key. */
 import { isBefore, type StateKey } from '../collections/keys.js';
 
 /** A range of keys, with an inclusive start and an exclusive end, and its value. */

@@ -1,3 +1,7 @@
+/**
+ * The messages of watched queries. A client long-polls a member for a changed result, and meanwhile probes that member
+ * periodically, to notice a dead member or a lost request.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { CallResult } from '../call-result.js';
 

@@ -1,3 +1,4 @@
+/** Tracks what each watched query has read, so that a change reruns only the queries that it can affect. */
 import type { Key } from '../../../base/core/key.js';
 import type { Collection } from '../collections/collection.js';
 import {

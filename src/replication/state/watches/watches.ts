@@ -1,3 +1,7 @@
+/**
+ * The client side of watched queries. Each watch long-polls a member with the digest of its last result. A periodic
+ * probe (`READ`) detects a dead member or a lost request, and the polls are then sent again.
+ */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkOptions } from '../../../base/core/options.js';

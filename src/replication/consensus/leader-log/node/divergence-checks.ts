@@ -1,6 +1,6 @@
 /**
  * Detects members whose logs have diverged, for example after a restore from a stale journal. In the checks below,
- * `reign` is the term in which this server leads, or 0. `confirms` returns the index that a follower's reply
+ * `leaderTerm` is the term in which this server leads, or 0. `confirms` returns the index that a follower's reply
  * acknowledges, `lacks` detects that a follower has lost acknowledged entries, and `contradicts` finds an index at
  * which a leader's log conflicts with this log.
  */

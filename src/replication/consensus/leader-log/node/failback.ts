@@ -1,3 +1,4 @@
+/** Failback returns leadership to a preferred member once that member has recovered and stayed healthy for a while. */
 import type { Clock } from '../../../../base/core/clock.js';
 import { checkNodeId, type NodeId } from '../../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
@@ -32,7 +33,9 @@ export function resolveFailback(
   };
 }
 
-/** A transfer blocks writes, so a failed transfer is retried only after at least this many election timeouts. */
+/**
+ * A leadership transfer blocks writes, so a failed transfer is retried only after at least this many election timeouts.
+ */
 const RETRY_TIMEOUTS = 30;
 
 type Status = Pick<
@@ -48,6 +51,7 @@ interface FailbackNode {
 interface FailbackHost {
   /** The node's driver. Its `over` field is the reason why the node closed, or `null` while the node is open. */
   readonly driver: { readonly over: unknown };
+  /** Resolves after one heartbeat interval. */
   heartbeat(): Promise<void>;
 }
 

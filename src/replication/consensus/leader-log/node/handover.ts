@@ -1,3 +1,7 @@
+/**
+ * Hands leadership to a follower during a graceful stop, so that the cluster need not wait for an election timeout.
+ * `host.heartbeat()` waits for one heartbeat interval.
+ */
 import { isQuorateError } from '../../../../base/core/errors.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
 import type { Host } from './host.js';
@@ -18,6 +22,8 @@ export interface StoppingLeader<Result> {
 /**
  * Transfers leadership, if there is a successor, and waits until this node's proposals have been applied. Returns early
  * if the node closes, which sets `driver.over`.
+ *
+ * @param commitsAlone - whether this node is a quorum by itself
  */
 export async function handOver<Result>(
   leader: StoppingLeader<Result>,

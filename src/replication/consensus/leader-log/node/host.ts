@@ -18,7 +18,7 @@ import { decodeEntry, encodeRecords } from '../record-codec.js';
 import { isSendingSnapshot } from '../snapshot-sending.js';
 import { currentConfiguration, type LeaderLogState } from '../state.js';
 
-/** The {@link LogHost} of a node. */
+/** A {@link LogHost} for the leader-based protocols. The host performs all I/O for a node's protocol machine. */
 export type Host<Result> = LogHost<
   LeaderLogMessage,
   LeaderLogCommand,
@@ -43,7 +43,8 @@ export type HostOptions<Result> = LogHostOptions<
 /**
  * Derives the host's options from the node's options and state. Most are callbacks through which the
  * protocol-independent host inspects messages: for example, `roundsOf` matches heartbeats with their replies, and
- * `divergenceChecks` holds the checks for diverged logs. The node itself supplies the options that the return type omits.
+ * `divergenceChecks` holds the checks for diverged logs. `provesLoss` detects a message which shows that this server
+ * has lost its journal. The node itself supplies the options that the return type omits.
  */
 export function hostOptionsOf<Result>(
   options: ResolvedNodeOptions<Result>,

@@ -65,6 +65,7 @@ export class LeadershipManager<Result> {
   #current: Tenure | null = null;
   /** The tenure whose updates are being batched into one proposal. */
   #batching: Tenure | null = null;
+  /** Counts the calls refused as `overloaded`, so that `#send` can detect a refusal synchronously. */
   #overloads = 0;
 
   constructor(host: LeadershipHost<Result>) {

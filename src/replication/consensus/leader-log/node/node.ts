@@ -50,7 +50,7 @@ export interface LeaderLogEvents<Role extends string = string> extends LogNodeEv
   drained: [];
 }
 
-/** The protocol-specific parts of a node. The node passes the protocol's own messages and outputs on unread. */
+/** The protocol-specific parts of a node. The node does not inspect the protocol's own messages and outputs. */
 export interface NodeProtocol {
   readonly machine: Pick<LeaderLogMachine<unknown, unknown, unknown, LeaderLogState>, 'state' | 'take' | 'wakeAt'>;
   readonly parse: (value: unknown) => unknown;
@@ -64,7 +64,7 @@ export interface NodeProtocol {
   readonly ended?: () => void;
 }
 
-/** Runs a {@link LeaderLogMachine} on a transport, a journal and a clock, and drives a state machine. */
+/** The base class of the Raft, Zab and primary-backup nodes: runs a {@link LeaderLogMachine} with real I/O. */
 export abstract class LeaderLogNode<Result, Role extends string, Events extends LeaderLogEvents<Role>>
   extends Emitter<Events>
   implements ReplicatedLog<Result>
@@ -85,7 +85,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   #isMember: boolean;
   /** Whether `removed` was emitted, and this server has not been added again since. */
   #isRemoved = false;
-  /** Set by `stop`. Settles when the graceful stop has finished. */
+  /** Set by `stop`; settles when the graceful stop ends. Once the node has closed, `driver.over` holds the reason. */
   #stopping: Promise<void> | null = null;
 
   /** @internal */

@@ -103,7 +103,7 @@ export function machineStatus(id: NodeId, state: LeaderLogState, now: number): M
 }
 
 /**
- * The facts from the machine's state that explain why a node makes no progress. `foundersNeeded` is the number of
+ * The facts from the machine's state that explain why a node makes no progress. `initialMembersNeeded` is the number of
  * initial members that must have started before a new cluster can bootstrap.
  */
 export function diagnosticsOf(id: NodeId, state: LeaderLogState, silentSince: number): ProtocolDiagnostics {
