@@ -24,10 +24,7 @@ export interface CommandServiceOptions {
   /** Runs commands on the primary, when the log holds updates. */
   readonly dispatcher: Dispatcher;
   readonly versions: Versions;
-  /**
-   * Decides whether the log should hold calls or updates. `announced` lists the members that have announced their
-   * program.
-   */
+  /** Decides whether the log should hold calls or updates. */
   readonly kind: LogKind;
   readonly peers: Peers;
   /** Waits until the other members have confirmed this member's clock. Returns `null` if no wait is needed. */

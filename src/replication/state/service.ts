@@ -79,7 +79,7 @@ export function payloadLimitOf(transport: Transport, group: string): number {
 /** Serves the requests of clients, of other members, and of this member itself. */
 export class StateService {
   readonly #options: StateServiceOptions;
-  /** The watch long polls ("rounds") that are open for each client, so that a client can detect a lost poll. */
+  /** Counts each client's open watch requests, so that the client can detect a lost request. */
   readonly #rounds = new HeldRounds();
   readonly #forwarders = new Map<NodeId, WatchForwarder>();
   #forwarded = 0;
