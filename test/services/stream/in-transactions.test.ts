@@ -40,7 +40,7 @@ function open(death: string | null = null, offsets = [3, 5, 8]) {
     advance: vi.fn(),
     read: vi.fn().mockResolvedValueOnce(page).mockRejectedValue(new Error('no further page')),
     committer: {},
-    crashes: { blame() {}, isSuspect: () => false },
+    crashes: { takeCrashFailure() {}, isSuspect: () => false },
     watch: (_record: unknown, attempt: () => unknown) => attempt(),
     originalOf: (record: unknown) => record,
     deadLetter: async ({ offset }: { offset: number }) => steps.push(`dead ${offset}`),

@@ -166,7 +166,7 @@ class Model {
       );
       if (job.claim)
         assertEqual('a late result of the former worker', await f.settle(job.claim, { type: 'done' }), false);
-      Object.assign(job, { state: 'running', attempts: claimed.attempts, held: claimed, isLost: false });
+      Object.assign(job, { state: 'running', attempts: claimed.attempts, claim: claimed, isLost: false });
       this.#starts.push(claimed);
     }
     await f.assertNone(this.#limits);
@@ -217,7 +217,7 @@ class Model {
     assertEqual(`retrying ${job.id}`, await this.#fixture.engine.retry(this.#fixture.queue, [job.id]), [true]);
     const { roundTrips = false } = this.#fixture.engine.caps;
     job.isDelayed &&= roundTrips && job.attempts === 0;
-    Object.assign(job, { state: 'waiting', attempts: 0, held: undefined });
+    Object.assign(job, { state: 'waiting', attempts: 0, claim: undefined });
     this.#moveLast(job);
     if (!roundTrips) return;
     const parentOf = (child: ModelJob) => this.#jobs.find(({ children }) => children.includes(child));

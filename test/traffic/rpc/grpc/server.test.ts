@@ -113,7 +113,7 @@ describe('messages', () => {
     const { grpc } = await serve({ services: [handlers] });
     const stream = begin(await dial(grpc.address), 'both/chat');
     const answer = answerOf(stream.on('response', () => stream.end(frame(1))));
-    expect(await answer).toMatchObject({ headers: { quota: '7' }, messages: [Buffer.from('1')], status: 0 });
+    expect(await answer).toMatchObject({ headers: { room: '7' }, messages: [Buffer.from('1')], status: 0 });
   });
 
   it('hides the message of an unexpected handler error from the caller', async () => {
