@@ -32,7 +32,7 @@ async function lostDuringHandler(count: number, size: number, end = () => {}) {
     committer: {},
     begin: vi.fn(),
     advance: vi.fn(),
-    crashes: { blame() {}, isSuspect: () => false },
+    crashes: { takeCrashFailure() {}, isSuspect: () => false },
     watch: (_record: unknown, attempt: () => unknown) => attempt(),
     originalOf: vi.fn(),
     attempt: () => untilLost().then(end),

@@ -117,7 +117,7 @@ describe('large watch responses', () => {
     const turns: (() => void)[] = [];
     const clients = [open(), open(), open()];
     const clock = { ...systemClock, soon: (callback: () => void) => void turns.push(callback) };
-    Object.assign(feed, { turn: createTurnQueue(clock) });
+    Object.assign(feed, { yieldTurn: createTurnQueue(clock) });
     if (start > 0) await together(five);
     for (const client of clients) await client.send(create('', { ...ALL, start }));
     if (start === 0) await together(five);
