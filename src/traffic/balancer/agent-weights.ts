@@ -1,3 +1,7 @@
+/**
+ * Support for HAProxy's agent-check protocol, in which a small program on each server (its agent) reports the weight
+ * and state that the server should have.
+ */
 import { evictOldest } from '../../base/collections/evict.js';
 import { MalformedError } from '../../base/core/errors.js';
 import type { Balancer, NodeState } from './balancer.js';
@@ -74,6 +78,7 @@ interface AgentSettings {
   /** The requested fraction of the configured weight; `absoluteWeight` overrides it. */
   readonly part: number | undefined;
   readonly absoluteWeight: number | undefined;
+  /** Whether the operator allows new requests: false after `drain` or `maint`. */
   readonly admitted: boolean;
   readonly keepsSessions: boolean;
   readonly up: boolean;
@@ -85,6 +90,7 @@ interface ServerWithAgent extends NodeState, AgentSettings {
   readonly appliedWeight: number;
 }
 
+/** The settings before an agent's first report: the server is up, and has its full configured weight. */
 const DEFAULT_SETTINGS: AgentSettings = {
   part: 1,
   absoluteWeight: undefined,

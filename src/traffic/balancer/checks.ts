@@ -1,3 +1,4 @@
+/** Validation of the arguments and options that all balancers share. */
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkList } from '../../base/core/options.js';
 import { isPromise } from '../../base/core/callback-results.js';

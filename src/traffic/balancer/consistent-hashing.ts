@@ -138,7 +138,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     return member && this.#trackLease(member);
   }
 
-  /** @internal */
+  /** Recounts the servers with spare capacity, after the set of active servers has changed. @internal */
   protected override changed(active: readonly UncountedMember[]): void {
     this.#freeCount = active.filter((member) => this.#isFree(member)).length;
   }
@@ -175,7 +175,10 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     return inFlight < this.#maxInFlight;
   }
 
-  /** Returns a lease, and counts it as in flight if there is a limit. */
+  /**
+   * Returns a lease. If `maxInFlight` is set, it also counts the request as in flight, which the base class does not
+   * do.
+   */
   #trackLease(member: UncountedMember, lease = member.lease()): Lease {
     if (this.#maxInFlight === Infinity) return lease;
     if (++member.inFlight === this.#maxInFlight) this.#onCapacityChange(member, -1);

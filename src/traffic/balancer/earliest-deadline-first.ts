@@ -64,6 +64,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
     return this.active()[this.#advance()]!.lease();
   }
 
+  /** Returns the index of the server with the earliest deadline, and moves its deadline one step later. */
   #advance(): number {
     const node = this.#winners[1]!;
     const deadlines = this.#deadlines;
@@ -91,7 +92,12 @@ export class EarliestDeadlineFirst extends UncountedMembers {
     winners[slot] = a ^ ((a ^ b) & mask);
   }
 
-  /** @internal */
+  /**
+   * Rebuilds the schedule after servers or weights have changed. Each existing server keeps its progress towards its
+   * next pick.
+   *
+   * @internal
+   */
   protected override changed(active: readonly UncountedMember[]): void {
     const count = active.length;
     const oldIndexes = new Map(this.#nodes.map((member, i) => [member, i]));
@@ -130,7 +136,10 @@ export class EarliestDeadlineFirst extends UncountedMembers {
   }
 }
 
-/** A fraction of a step, rounded to the precision of whole steps so that sums stay exact. */
+/**
+ * Returns `share * step`, rounded to the same precision as whole steps so that sums stay exact. Adding and then
+ * subtracting a much larger number drops the low bits.
+ */
 function partialStep(step: number, share: number): number {
   const grid = step * 2 ** 25;
   return share * step + grid - grid;

@@ -23,7 +23,7 @@ const MIN_GROWTH = 1e-290;
 const ON_TRIAL = 1e300;
 /**
  * The growth factor rises without bound, so after this many periods of `decayMs` it is reset to 1, and all costs are
- * rescaled. That keeps measured costs between `UNTRIED` and `ON_TRIAL`.
+ * rescaled. That keeps measured costs between `UNTRIED` and `AWAITING_FIRST_SAMPLE`.
  */
 const RESCALE_AFTER_DECAYS = 300;
 
@@ -115,19 +115,23 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
     this.#failureLatencyMs = checkNumber('failureLatencyMs', failureLatencyMs, { min: 0, integer: false });
   }
 
-  /** Updates the estimate. `remembered` is the weight of the old estimate, from 0 to 1. @internal */
+  /**
+   * Adds a latency sample to the server's estimate. `retention` is the weight of the old estimate, from 0 to 1.
+   *
+   * @internal
+   */
   protected abstract learn(member: M, latency: number, remembered: number): void;
 
   pick(): Lease {
     return this.choose().lease();
   }
 
-  /** @internal */
+  /** Whether `second` has a lower cost than `first`, adjusted for requests in flight and weight. @internal */
   protected better(second: M, first: M): boolean {
     return second.cost * (second.inFlight + 1) * first.weight < first.cost * (first.inFlight + 1) * second.weight;
   }
 
-  /** @internal */
+  /** Updates the server's estimate and cost with the latency of a finished request. @internal */
   requestEnded(member: M, began: number, given: RequestResult | undefined): void {
     const result = readResult(given);
     const now = this.now();

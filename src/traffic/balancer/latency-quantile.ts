@@ -43,12 +43,12 @@ export class LatencyQuantile extends LatencyChoices<QuantileMember> {
     this.addAll(nodes);
   }
 
-  /** @internal */
+  /** Creates the state for a new server. @internal */
   protected member(node: string, order: number): QuantileMember {
     return new QuantileMember(node, order, this);
   }
 
-  /** Adds a latency sample. `remembered` is the weight of the old estimate, from 0 to 1. @internal */
+  /** Adds a latency sample. `retention` is the weight of the old estimate, from 0 to 1. @internal */
   protected learn(member: QuantileMember, latency: number, remembered: number): void {
     updateQuantile(member, latency, remembered, this.#quantile);
   }

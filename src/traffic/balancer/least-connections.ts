@@ -1,6 +1,10 @@
 import type { Lease, NodesLike } from './balancer.js';
 import { loadOf, Members, IndexedMember } from './members.js';
 
+/**
+ * A server with the time of its last load change. Among equally loaded servers, the one unchanged for longest is
+ * picked.
+ */
 class TimestampedMember extends IndexedMember {
   /** A logical timestamp of when the server was added or its load last changed. It breaks ties. */
   turn = 0;
@@ -65,7 +69,7 @@ export class LeastConnections extends Members<TimestampedMember> {
     }
   }
 
-  /** @internal */
+  /** Updates the tree after a request on this server has started or ended. @internal */
   loadChanged(member: TimestampedMember): void {
     const { place: index } = member;
     member.turn = ++this.#logicalTime;

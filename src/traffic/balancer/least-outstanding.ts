@@ -26,6 +26,7 @@ export interface LeastOutstandingOptions {
  */
 export class LeastOutstanding extends Members<IndexedMember> {
   readonly #random: () => number;
+  /** The sequence number (`Member.order`) of the last picked server; -1 before the first pick. */
   #lastOrder = -1;
   /** The index at which the next scan starts. */
   #next = 0;
@@ -87,7 +88,7 @@ export class LeastOutstanding extends Members<IndexedMember> {
     return i - half;
   }
 
-  /** @internal */
+  /** Updates the tree after a request on this server has started or ended. @internal */
   loadChanged(member: IndexedMember): void {
     if (this.#servers[member.place] !== member) return; // the server is removed or unavailable
     const tree = this.#minTree;

@@ -1,3 +1,7 @@
+/**
+ * The base classes of all balancing strategies: `Member` is the record of one server, and `Members` manages the set of
+ * servers.
+ */
 import { NoNodeError, type Balancer, type Lease, type NodesLike, type NodeState } from './balancer.js';
 import { checkAvailable, checkNode, checkNodes, MAX_WEIGHT } from './checks.js';
 

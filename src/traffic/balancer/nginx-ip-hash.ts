@@ -1,3 +1,4 @@
+/** A port of nginx's `ip_hash`. The constants are those of nginx, so that both map a client to the same server. */
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { checkSync } from '../../base/core/callback-results.js';
@@ -102,6 +103,7 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
   }
 }
 
+/** The bytes that nginx hashes: the first three of an IPv4 address, or all of an IPv6 address. */
 function hashedBytes(address: string | null | undefined): Uint8Array {
   if (!address) return NO_ADDRESS;
   const bytes = ipBytes(checkSync('address', address));

@@ -1,3 +1,4 @@
+/** The Node.js-only part of the balancer: an HMAC signer for sticky-session cookies. */
 import { createHmac, createSecretKey, timingSafeEqual, type KeyObject } from 'node:crypto';
 import { isBytes } from '../../base/core/bytes.js';
 import { InvalidOptionError } from '../../base/core/errors.js';

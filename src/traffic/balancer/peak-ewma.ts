@@ -30,7 +30,7 @@ export class PeakEwma extends LatencyChoices<LatencyMember> {
   }
 
   /**
-   * Updates the average: it jumps up to a higher latency at once, and decays towards a lower one. `remembered` is the
+   * Updates the average: it jumps up to a higher latency at once, and decays towards a lower one. `retention` is the
    * weight of the old average, from 0 to 1.
    *
    * @internal

@@ -97,7 +97,7 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
     return (second.inFlight + 1) * first.weight <= first.inFlight * second.weight ? second : first;
   }
 
-  /** @internal */
+  /** Rebuilds the running sums after servers or weights have changed. @internal */
   protected override changed(active: readonly CountedMember[]): void {
     let sum = 0;
     if (this.#drawByWeight) this.#sums = Float64Array.from(active, ({ weight }) => (sum += weight));
@@ -108,7 +108,7 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
     return new CountedMember(node, order);
   }
 
-  /** @internal */
+  /** Whether `second` would have less load than `first` with one more request, relative to weight. @internal */
   protected better(second: CountedMember, first: CountedMember): boolean {
     return (second.inFlight + 1) * first.weight < (first.inFlight + 1) * second.weight;
   }

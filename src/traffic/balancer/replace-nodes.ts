@@ -29,7 +29,10 @@ export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?
   const before = new Set(balancer.nodes);
   const leaving = [...before].filter((node) => !wanted.has(node));
   const changes: UndoRecord[] = [];
-  /** Whether the new list fits. Set when the balancer first turns out to be full. */
+  /**
+   * Whether the new list is within the balancer's size limit. That limit is known only once an `add` has failed because
+   * the balancer is full.
+   */
   let fits: boolean | undefined;
 
   /** If the balancer is full, frees capacity by removing servers that are not in the new list. */

@@ -39,6 +39,7 @@ export interface ReportedWeightsOptions {
  */
 const MAX_REPORTERS = 65_536;
 
+/** The weight computed from a server's latest load report. */
 interface ServerReport {
   weight: number;
   /** The start of the server's current unbroken series of reports. */

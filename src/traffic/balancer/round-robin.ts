@@ -28,6 +28,7 @@ export class RoundRobin extends UncountedMembers {
   /** {@inheritDoc Balancer.weighting} */
   readonly weighting = 'ignored';
   readonly #random: (() => number) | undefined;
+  /** The sequence number (`Member.order`) of the last picked server; -1 before the first pick. */
   #lastOrder = -1;
   #next = 0;
 
@@ -48,7 +49,7 @@ export class RoundRobin extends UncountedMembers {
     return member.lease();
   }
 
-  /** @internal */
+  /** Finds where to continue the rotation after the server list has changed. @internal */
   protected override changed(active: readonly Member[]): void {
     if (this.#lastOrder === -1 && this.#random !== undefined)
       this.#next = Math.floor(drawRandom(this.#random) * active.length);

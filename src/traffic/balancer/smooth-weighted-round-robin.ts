@@ -44,7 +44,8 @@ export class SmoothWeightedRoundRobin extends UncountedMembers {
   }
 
   /**
-   * Carries each server's current weight over to the new server list, and rebalances them so that they sum to 0.
+   * Carries each server's running score (nginx's `current_weight`) over to the new server list, and shifts the scores
+   * so that they sum to 0.
    *
    * @internal
    */

@@ -39,6 +39,10 @@ export class StaticRoundRobin extends Members<UncountedMember> {
   readonly weighting = 'whole';
   #nodes: readonly UncountedMember[] = [];
   #table = new Uint16Array(0);
+  /**
+   * The table index of the next pick. Until the table is first built, it holds the starting position as a fraction in
+   * [0, 1).
+   */
   #next: number;
   #total = 1;
 
@@ -78,7 +82,7 @@ export class StaticRoundRobin extends Members<UncountedMember> {
     return new UncountedMember(node, order);
   }
 
-  /** @internal */
+  /** Rebuilds the table after servers or weights have changed. @internal */
   protected override changed(active: readonly UncountedMember[]): void {
     const weights = active.map(({ weight }) => weight);
     const divisor = weights.reduce(commonDivisor);
@@ -105,9 +109,11 @@ export class StaticRoundRobin extends Members<UncountedMember> {
 }
 
 /**
- * Builds the table of server indexes for one cycle. Each slot goes to the first server with the most credits, which
- * pays one. A server starts with one credit, and earns another whenever slot * weight reaches a multiple of the total
- * weight. These events are sorted in advance, so that filling a slot need not update every server.
+ * Builds the table of server indexes for one cycle, using credits. A server starts with one credit, and earns `weight`
+ * more at evenly spaced slots. Each slot goes to the first server with the most credits, and costs it one.
+ *
+ * To avoid updating every server at every slot, each earned credit is encoded in advance as
+ * `slot * MAX_NODES + serverIndex`, and these events are sorted.
  */
 function buildTable(weights: readonly number[]): Uint16Array<ArrayBuffer> {
   const slots = weights.reduce((a, b) => a + b);

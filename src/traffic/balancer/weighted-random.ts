@@ -44,7 +44,7 @@ export class WeightedRandom extends UncountedMembers {
     return active[drawn - column < this.#probabilities[column]! ? column : this.#aliases[column]!]!.lease();
   }
 
-  /** @internal */
+  /** Rebuilds the alias table after servers or weights have changed. @internal */
   protected override changed(active: readonly UncountedMember[]): void {
     const count = active.length;
     const total = active.reduce((sum, { weight }) => sum + weight, 0);

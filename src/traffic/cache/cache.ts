@@ -1,3 +1,7 @@
+/**
+ * The in-memory `Cache`, with two helpers: `SharedLoads` merges concurrent loads of a key, and `CachedTime` avoids
+ * reading the clock on every hit.
+ */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { describeValue, InvalidOptionError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
@@ -282,8 +286,8 @@ export class Cache<Key, Value> {
 }
 
 /**
- * Whether to refresh a value that is still fresh for `leftMs`: XFetch (Vattani et al. 2015). Each caller decides at
- * random, so the first refresh starts roughly one load duration before expiry.
+ * Whether to refresh a value that is still fresh for `remainingMs`: XFetch (Vattani et al. 2015). Each caller decides
+ * at random, so the first refresh starts roughly one load duration before expiry.
  */
 function isDueEarly(leftMs: number, loadMs: number, eagerness: number, random: () => number): boolean {
   return -loadMs * eagerness * Math.log(random()) >= leftMs;

@@ -116,6 +116,7 @@ export interface CacheOptions<Key, Value> extends LogOptions {
   readonly random?: () => number;
 }
 
+/** The names of all cache options, for detecting unknown ones. */
 export const CACHE_KEYS = `maxEntries maxBytes sizeOf policy ttlMs notFoundTtlMs load mayExist staleWhileRevalidateMs
   staleIfErrorMs earlyRefresh loadTimeoutMs maxLoads onError log clock random`;
 

@@ -1,3 +1,6 @@
+/**
+ * The SIEVE eviction policy. `Entry.mark` records whether an entry was used since the eviction sweep last passed it.
+ */
 import { EntryList, type Entry, type EvictionPolicy } from './entry.js';
 
 const [UNUSED, USED] = [0, 1];

@@ -1,8 +1,15 @@
+/**
+ * The W-TinyLFU eviction policy. New entries start in a small LRU window. If their estimated frequency is high enough,
+ * they move on to the probation segment, and after another hit to the protected segment. `Entry.mark` holds an entry's
+ * segment.
+ */
 import { EntryList, type Entry, type EvictionPolicy } from './entry.js';
 import { hashText, mix } from './hash-key.js';
 
 const [WINDOW, PROBATION, PROTECTED] = [0, 1, 2];
+/** The fraction of all entries that the window holds. */
 const WINDOW_SHARE = 0.01;
+/** The largest fraction of the entries outside the window that can be protected. */
 const PROTECTED_SHARE = 0.8;
 /**
  * Normally a new entry (the candidate) replaces an old entry (the victim) only if it is used more often. A candidate

@@ -13,6 +13,9 @@ export interface BertierOptions extends ExpectedArrivalOptions {
   readonly windowSize?: number;
 }
 
+/**
+ * The offsets of this detector's own values in its state array, which `Detector.at` reads and `Detector.put` writes.
+ */
 const enum BertierSlot {
   /**
    * The state slot for the mean prediction error. Its index must equal `Window.End`, the first slot after those of the
@@ -52,11 +55,7 @@ export class Bertier extends ExpectedArrival {
     this.put(BertierSlot.Deviation, intervalMs / phi);
   }
 
-  /**
-   * The safety margin, from the mean prediction error and its deviation. `at` reads a state slot, and `put` writes one.
-   *
-   * @internal
-   */
+  /** The safety margin, from the mean prediction error and its deviation. @internal */
   protected margin(): number {
     return this.beta * this.at(BertierSlot.Delay) + this.phi * this.at(BertierSlot.Deviation);
   }

@@ -60,7 +60,11 @@ export class ChenNfdS extends Detector {
     return this.at(Slot.LastArrival) > -Infinity ? freshness : Math.max(freshness, this.due());
   }
 
-  /** The deadline, counted from the start of the wait. `at` reads a slot of the detector's state. @internal */
+  /**
+   * The deadline when no heartbeat has arrived since the wait began. `Detector.at` reads a value from the state array.
+   *
+   * @internal
+   */
   protected due(): number {
     return this.at(Slot.WaitStart) + this.intervalMs + this.shiftMs;
   }

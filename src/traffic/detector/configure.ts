@@ -1,3 +1,8 @@
+/**
+ * Computes the heartbeat interval and safety margin with which the NFD-S and NFD-E failure detectors meet given quality
+ * requirements (Chen, Toueg & Aguilera 2002). The paper calls a false positive a "mistake", and the safety margin of
+ * NFD-S the "shift".
+ */
 import { exponentialMs } from '../../base/waiting/index.js';
 import { QuorateError } from '../../base/core/errors.js';
 import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
@@ -124,6 +129,7 @@ export function configureNfdE(requirements: NfdERequirements): NfdEConfiguration
   return { intervalMs, marginMs, quality: qualityOfNfdE({ loss, delay, intervalMs, marginMs }) };
 }
 
+/** The required detection time, the name of the option that set it, and the link on which it must be met. */
 interface DetectionRequirement {
   readonly link: LinkModel;
   readonly requirement: 'detectionTimeMs' | 'detectionBeyondDelayMs';
@@ -233,7 +239,7 @@ function recurrenceMs({ link, detectionMs, arrivalProbability: arrives }: Interv
  *
  * That mean time is a sawtooth: it rises with the interval, and drops whenever one heartbeat fewer fits into the
  * detection time. But the probability p that all heartbeats are missing never falls as the interval grows. So
- * `limit / (arrives * p)` is an upper bound, and the longest interval whose bound reaches `wantedMs` becomes the next
+ * `limit / (pArrival * p)` is an upper bound, and the longest interval whose bound reaches `wantedMs` becomes the next
  * limit.
  */
 function longestInterval(search: IntervalSearch, wantedMs: number): number | undefined {

@@ -1,3 +1,7 @@
+/**
+ * The base class of the failure detectors. To save memory, a detector stores its state as a range of numbers (slots) in
+ * an array that many detectors share.
+ */
 import { InvalidOptionError } from '../../base/core/errors.js';
 import type { FailureDetector } from './failure-detector.js';
 import { CLOCKS_APART_MS, readTime } from './times.js';
@@ -9,10 +13,7 @@ const TIME_SLOTS = 2;
 let pool = /* @__PURE__ */ new Float64Array(0);
 let poolUsed = 0;
 
-/**
- * A detector's state is a range of numbers (slots) in a pooled array. These are the offsets of the slots that all
- * detectors have. The slots of subclasses follow them.
- */
+/** The offsets of the state slots that all detectors have. The slots of subclasses follow them. */
 export const enum Slot {
   /** When the wait for the next heartbeat began; initially `-Infinity`. */
   WaitStart,

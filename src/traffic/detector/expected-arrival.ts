@@ -1,3 +1,7 @@
+/**
+ * Arrival prediction, shared by the `ChenNfdE` and `Bertier` failure detectors. The inherited `add` and `mean` work on
+ * a sliding window of samples, and `at` reads a value from the detector's state array.
+ */
 import { warnOnce } from '../../base/core/report.js';
 import { linearSuspicion, Slot } from './detector.js';
 import { checkDuration } from './durations.js';
@@ -27,7 +31,7 @@ export abstract class ExpectedArrival extends WindowedDetector {
 
   /**
    * Creates the sample window. Each sample estimates when heartbeat 0 arrived: an arrival time minus sequence *
-   * interval. `own` is the number of extra state slots that the subclass needs.
+   * interval. `extraSlots` is the number of extra state slots that the subclass needs.
    */
   constructor(options: ExpectedArrivalOptions, windowSize: number, own: number) {
     super(windowSize, own);

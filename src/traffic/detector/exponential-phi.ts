@@ -56,7 +56,12 @@ export class ExponentialPhi extends PhiAccrual {
     return Math.max(super.longest(), this.maxInterval);
   }
 
-  /** Adds an interval to the sample window, unless it is too long. @internal */
+  /**
+   * Adds an interval to the sample window. Intervals above `maxInterval` are dropped, unless the detector has adapted
+   * to a sender that really is that slow.
+   *
+   * @internal
+   */
   protected override record(interval: number): void {
     const hasRelearned = !this.isLimited && this.mean() > this.maxInterval;
     if (hasRelearned || interval <= this.maxInterval) this.add(interval);
@@ -67,12 +72,12 @@ export class ExponentialPhi extends PhiAccrual {
     if (!this.isLimited) super.relearn(interval);
   }
 
-  /** @internal */
+  /** The suspicion level after `silenceMs` without a heartbeat. @internal */
   protected phi(silence: number): number {
     return silence / (this.mean() * Math.LN10);
   }
 
-  /** The time at which phi reaches the threshold. @internal */
+  /** The time at which phi reaches the threshold. `Detector.at` reads a value from the state array. @internal */
   protected due(): number {
     return this.at(Slot.WaitStart) + this.threshold * this.mean() * Math.LN10;
   }

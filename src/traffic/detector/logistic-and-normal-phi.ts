@@ -1,3 +1,7 @@
+/**
+ * Two phi accrual failure detectors that treat heartbeat intervals as normally distributed: `NormalPhi` exactly, and
+ * `LogisticPhi` by approximation. The inherited `at` and `put` read and write slots of the detector's state array.
+ */
 import { checkNumber, checkOptionKeysLite } from '../../base/core/options.js';
 import { Slot } from './detector.js';
 import { checkDuration } from './durations.js';
@@ -37,7 +41,7 @@ abstract class DeviationPhi extends PhiAccrual {
     this.minDeviation = checkDuration('minStandardDeviationMs', minStandardDeviationMs);
     this.pause = checkNumber('acceptablePauseMs', acceptablePauseMs, { min: 0, integer: false });
     // Bisect for the number of standard deviations at which phi reaches the threshold. The result is stored in the
-    // state slot `Window.End`, so that `due` can compute deadlines directly.
+    // first free state slot (`Window.End`), so that `due` can compute deadlines directly.
     let low = -64;
     let high = 64;
     for (let halvings = 0; halvings < 64; halvings++) {
@@ -62,7 +66,7 @@ abstract class DeviationPhi extends PhiAccrual {
     this.add(1.25 * interval);
   }
 
-  /** @internal */
+  /** The suspicion level after this many milliseconds without a heartbeat. @internal */
   protected phi(silence: number): number {
     return this.phiAt((silence - this.mean() - this.pause) / this.scale());
   }

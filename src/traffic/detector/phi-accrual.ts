@@ -1,3 +1,7 @@
+/**
+ * The shared base of the phi accrual failure detectors. The inherited `at` and `put` read and write slots of the
+ * detector's state array, `add` stores a sample, and `due` returns the deadline for the next heartbeat.
+ */
 import { checkNumber } from '../../base/core/options.js';
 import { Slot } from './detector.js';
 import { WindowedDetector } from './windowed-detector.js';

@@ -1,3 +1,7 @@
+/**
+ * Predicts how often and for how long the NFD-S and NFD-E failure detectors wrongly suspect a live process, with the
+ * formulas of Chen, Toueg & Aguilera (2002). The paper calls such a false positive a "mistake".
+ */
 import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { checkDuration, type Configured } from './durations.js';
 import {
@@ -61,6 +65,7 @@ export interface NfdEQualityOptions extends UnsynchronisedLink {
 
 /** Probabilities below this are ignored. It is far below the documented precision of the results. */
 const NEGLIGIBLE = 1e-11;
+/** A product of probabilities below this is effectively 0, so its remaining factors are skipped. */
 const MIN_PRODUCT = 1e-30;
 /**
  * The integrand is a product with one factor per heartbeat in flight. With more factors than this, the integration
@@ -182,9 +187,11 @@ function suspectedAfterFreshness(link: LinkModel, intervalMs: number, shiftMs: n
 }
 
 /**
- * The index of the first heartbeat that may still arrive before the next freshness point. The chance that any earlier
- * heartbeat still arrives is below `NEGLIGIBLE`. That chance telescopes to a single quotient, because heartbeat j is as
- * likely to be missing one interval later as j - 1 is now.
+ * The index of the first heartbeat that may still arrive before the next deadline. Earlier heartbeats are left out of
+ * the integral, because the chance that any of them still arrives is below `NEGLIGIBLE`.
+ *
+ * That chance comes from a product of ratios, one per heartbeat. Adjacent terms cancel, leaving a single ratio, because
+ * heartbeat j is as likely to be missing one interval later as heartbeat j - 1 is now.
  */
 function firstInFlight(link: LinkModel, intervalMs: number, shiftMs: number, last: number): number {
   const least = missingProbability(link, shiftMs + intervalMs);

@@ -55,7 +55,7 @@ export class TwoWindow extends ExpectedArrival {
     return Math.max(sum / count, this.mean());
   }
 
-  /** @internal */
+  /** How long after the expected arrival the process is suspected. @internal */
   protected margin(): number {
     return this.marginMs;
   }

@@ -1,3 +1,7 @@
+/**
+ * A sliding window of samples for failure detectors. Like all detector state, it lives in numbered slots of a shared
+ * array (`memory`), which the inherited `at` and `put` read and write.
+ */
 import { checkNumber } from '../../base/core/options.js';
 import { Detector } from './detector.js';
 
@@ -26,8 +30,8 @@ export const enum Window {
  * mean and standard deviation in constant time.
  *
  * Sums are taken relative to a value near the mean, to avoid cancellation. They are replaced by fresh sums after each
- * pass through the window, so rounding errors do not accumulate. The constructor's `own` is the number of state slots
- * that the subclass needs.
+ * pass through the window, so rounding errors do not accumulate. The constructor's `extraSlots` is the number of state
+ * slots that the subclass needs.
  */
 export abstract class WindowedDetector extends Detector {
   /** The index of the slot that holds the first sample. @internal */

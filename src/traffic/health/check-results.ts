@@ -1,3 +1,7 @@
+/**
+ * Interprets the return values of user-supplied health checks, which may signal a failure by returning `false`, an
+ * error or an HTTP response instead of throwing.
+ */
 import { describeValue, QuorateError } from '../../base/core/errors.js';
 import { isErrorStatus, responseStatusOf } from '../../base/core/http-status.js';
 import type { WarnOnce } from '../../base/core/report.js';

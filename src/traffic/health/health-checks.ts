@@ -1,3 +1,7 @@
+/**
+ * Active health checks: `HealthChecks` probes each server periodically, and changes its health only after several equal
+ * results in a row.
+ */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import {
   ClosedError,

@@ -1,3 +1,7 @@
+/**
+ * Passive health checking, as in Envoy: watches the results of real requests, and temporarily ejects servers that fail
+ * much more often than the others.
+ */
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../base/core/options.js';
 import { reporter, type LogOptions, type Report } from '../../base/core/report.js';

@@ -1,3 +1,4 @@
+/** Restarts a group of servers one at a time, without failing requests, and can roll back if a restart fails. */
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, QuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';

@@ -1,3 +1,4 @@
+/** The retry rules for HTTP requests, shared by `balancedFetch` and the reverse proxy. */
 import { isQuorateError } from '../../base/core/errors.js';
 import type { Lease } from '../balancer/balancer.js';
 import type { HttpRequest } from '../balancer/keys/http-request.js';
@@ -87,7 +88,7 @@ export class HttpAttempts {
    * Returns another server if the response signals a temporary failure and a retry is safe. An RPC server signals this
    * with its error code, other servers with 502, 503 or 504.
    *
-   * @param errorField - the `ERROR_FIELD` of the answer
+   * @param errorField - the response's `quorate-error` header, in which an RPC server gives its error code
    */
   afterAnswer(lease: ServerLease, status: number, errorField?: string | null): ServerLease | undefined {
     const error = parseErrorField(errorField);
@@ -102,7 +103,8 @@ export class HttpAttempts {
   }
 
   /**
-   * Returns the last response's `ERROR_FIELD`, with the outcome `unknown` if an earlier attempt may have taken effect.
+   * Adjusts the last response's `quorate-error` header: its outcome becomes `unknown` if an earlier attempt may have
+   * taken effect.
    */
   errorField(lastValue: string): string {
     return this.#mayHaveHappened ? lastValue.replace(/; failed$/, '; unknown') : lastValue;

@@ -1,3 +1,7 @@
+/**
+ * Client-side load balancing for `fetch`: picks a server for each request, enforces timeouts, and retries on another
+ * server when that is safe.
+ */
 import { callListeners } from '../../base/core/call-listener.js';
 import { wasNotSent, wasNotSentTo } from '../../base/core/error-meaning.js';
 import { TimeoutError } from '../../base/core/errors.js';

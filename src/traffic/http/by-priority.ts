@@ -23,6 +23,7 @@ export class ByPriority<Context> extends Grouped<number, Context> {
     return this.#priorityOf(node);
   }
 
+  /** Discards the cached order of the levels after a group has changed. */
   protected changed(): void {
     this.#levels = undefined;
   }

@@ -1,3 +1,4 @@
+/** Protection against cross-site request forgery (CSRF), based on the headers that browsers add. */
 import { QuorateError } from '../../base/core/errors.js';
 
 /** The request's host, including the port. */

@@ -1,3 +1,7 @@
+/**
+ * Lets HTTP balancers and proxies recognise failed RPC calls, so that they can decide whether to retry and whether to
+ * blame the server.
+ */
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 

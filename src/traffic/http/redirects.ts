@@ -1,3 +1,8 @@
+/**
+ * Redirect handling for `balancedFetch`. A refused connection normally makes a retry safe. After a redirect it does
+ * not, because the first server may already have processed the request. So `balancedFetch` must know whether a redirect
+ * happened.
+ */
 import { causesOf } from '../../base/core/reason.js';
 import { discard, type FetchAttempt } from './response-watcher.js';
 import { isRepeatable } from './attempts.js';

@@ -1,3 +1,4 @@
+/** Buffers the single-use body of a `Request`, so that `balancedFetch` can send it again on a retry. */
 import { tryOrUndefined } from '../../base/core/callback-results.js';
 
 /**
@@ -45,6 +46,7 @@ interface ChunkNode {
 export class ReplayableBody {
   readonly #request: Request;
   readonly #signal: AbortSignal | undefined;
+  /** The first buffered chunk; `undefined` once the body is too large to replay, or has failed. */
   #start: ChunkNode | undefined = {};
   #loaded: Blob | undefined;
   #bytes = 0;

@@ -1,3 +1,7 @@
+/**
+ * Validates and copies the arguments of a `balancedFetch` call, so that the same request can be sent to several servers
+ * in turn.
+ */
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptions } from '../../base/core/options.js';
 import { causesOf } from '../../base/core/reason.js';

@@ -1,3 +1,7 @@
+/**
+ * Detects when the caller of `balancedFetch` has finished reading a response body. Until then, the request counts as in
+ * flight on its server.
+ */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { Deadlines, linkAbort } from '../../base/waiting/index.js';
 import { ANSWERED, resultOf } from '../balancer/layers/attempts.js';

@@ -1,3 +1,4 @@
+/** The options that `balancedFetch` and `reverseProxy` share, and the parsing of their server lists. */
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkList, checkNumber } from '../../base/core/options.js';

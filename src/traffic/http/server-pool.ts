@@ -1,3 +1,7 @@
+/**
+ * The server pool behind `balancedFetch` and the proxies. It assembles a balancer from the user's options, and keeps
+ * its server list up to date.
+ */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
@@ -53,7 +57,7 @@ interface PoolOptions<Context> extends Omit<ServersOptions, 'balancer' | 'checks
   readonly connectTimeoutMs?: number;
 }
 
-/** 30 s, or the attempt, connect or queue timeout if one of them is longer and finite. */
+/** The default request timeout: 30 s, or the attempt, connect or queue timeout if one of them is longer and finite. */
 function defaultTimeoutMs<Context>({
   attemptTimeoutMs = 0,
   connectTimeoutMs = 0,

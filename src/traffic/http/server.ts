@@ -1,3 +1,7 @@
+/**
+ * The bookkeeping of a `ServerPool`: each server's open requests and counters, and the draining of servers that are
+ * taken out of service.
+ */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, TimeoutError } from '../../base/core/errors.js';
 import { deferred, onDeadline, holdProcessUntil, type Deferred } from '../../base/waiting/index.js';
@@ -29,6 +33,7 @@ export interface ServerStatus {
   readonly lastError: unknown;
 }
 
+/** What started a drain: a call of `drain`, or the option `autoDrainMs`. */
 type DrainCause = 'drain' | 'autoDrainMs';
 
 /** A server in a pool, with its open requests and counters. */
@@ -87,6 +92,7 @@ export class PooledServer {
 /** One attempt's use of a server. The attempt counts as in flight until `done` is called. */
 export class ServerLease implements OpenListItem {
   readonly server: PooledServer;
+  /** The position of this lease in the server's list of open leases. */
   index = 0;
   /** Aborts the attempt when a drain times out. Set by the code that sends the request. */
   abort: ((error: Error) => void) | undefined;

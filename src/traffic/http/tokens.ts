@@ -7,7 +7,7 @@ import { encoder } from '../../base/core/utf8.js';
  */
 export type Token = string | Readonly<Record<string, string>>;
 
-/** The name recorded for commands when a single shared token is used. */
+/** The owner name of a single shared token, which does not identify a person. */
 const OPERATOR = 'operator';
 
 /** The minimum token length, so that a random token cannot be guessed. */

@@ -1,3 +1,4 @@
+/** Describes calls to the Kubernetes API, and builds their URL paths. */
 import { InvalidOptionError } from '../../base/core/errors.js';
 
 /** A namespaced Kubernetes resource type. */

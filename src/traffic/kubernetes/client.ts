@@ -1,3 +1,4 @@
+/** A minimal client of the Kubernetes API server: single requests and watches, with timeouts and token renewal. */
 import type { Clock } from '../../base/core/clock.js';
 import { wasNotSent } from '../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError, QuorateError } from '../../base/core/errors.js';

@@ -1,3 +1,4 @@
+/** Service discovery on Kubernetes: watches the EndpointSlices of a Service, and yields the addresses of its pods. */
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
@@ -150,7 +151,10 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
     return this.close();
   }
 
-  /** Publishes a new server list. Each fault is reported only when it first appears. */
+  /**
+   * Publishes a new server list. Each problem in `faults`, such as a missing port, is reported only when it first
+   * appears.
+   */
   #update({ servers = this.#resolved.servers, port = this.#resolved.port, faults }: ResolvedService): void {
     const { service, namespace } = this.#selector;
     const knownFaults = new Set(this.#resolved.faults);

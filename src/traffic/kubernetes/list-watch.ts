@@ -1,3 +1,7 @@
+/**
+ * The Kubernetes list-and-watch pattern: list all objects once, then apply a stream of changes, and list again if the
+ * stream cannot be resumed.
+ */
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { retryAfterOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';

@@ -1,3 +1,4 @@
+/** Decides which port of a Kubernetes Service to send requests to. */
 import { describeValue } from '../../base/core/errors.js';
 
 /** A port of an EndpointSlice. */

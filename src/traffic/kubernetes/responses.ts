@@ -1,3 +1,4 @@
+/** Reads and parses the response bodies of the Kubernetes API server, with a size limit. */
 import { ByteCollector } from '../../base/core/body.js';
 import { MalformedError, QuorateError } from '../../base/core/errors.js';
 import { tryParseJson } from '../../base/core/json.js';

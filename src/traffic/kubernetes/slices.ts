@@ -1,3 +1,4 @@
+/** Converts the EndpointSlices of a Kubernetes Service, each of which lists some of its pods, into one server list. */
 import { formatAddress } from '../../base/core/address.js';
 import { describeValue, MalformedError, QuorateError } from '../../base/core/errors.js';
 import type { Endpoint } from '../health/endpoint.js';
@@ -36,6 +37,7 @@ interface Slice {
 export interface ResolvedService {
   /** `undefined` if the options do not match the Service, so that the servers are unknown. */
   readonly servers: readonly Endpoint[] | undefined;
+  /** Descriptions of problems, each worded to follow the Service's name in an error message. */
   readonly faults: readonly string[];
   /** The port of the servers. */
   readonly port?: SlicePort | undefined;

@@ -1,3 +1,7 @@
+/**
+ * Lets resilience policies recognise HTTP failures, whether a task returns a failed `Response` or its HTTP client
+ * throws.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import { isErrorStatus, responseStatusOf } from '../../base/core/http-status.js';
 import { causesOf, retryAfterOf } from '../../base/core/reason.js';

@@ -1,3 +1,7 @@
+/**
+ * Classifies errors for the resilience policies: whether the caller or the server is at fault, and whether a retry
+ * could help.
+ */
 import { isInterruption } from '../../base/core/error-meaning.js';
 import { CUSTOM_CODE, hasBrand, isQuorateError, type QuorateError } from '../../base/core/errors.js';
 import { parseKeys } from '../../base/core/options.js';

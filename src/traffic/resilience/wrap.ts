@@ -82,7 +82,8 @@ export class WrappedPolicy<Signal extends AbortSignal | undefined = AbortSignal 
 
   /** Runs a task through all policies. Rejects with the error of a policy or of the task. */
   async run<T>(
-    // Compatibility: `& object` lets one variable hold policies with and without a time limit.
+    // Compatibility: `& object` loosens TypeScript's check of this parameter, so that one variable can hold wrapped
+    // policies both with and without a time limit.
     task: ((signal: Signal) => T | Promise<T>) & object,
     options: CallOptions = {},
   ): Promise<T> {

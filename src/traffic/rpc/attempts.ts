@@ -1,3 +1,7 @@
+/**
+ * The client side of one RPC call: picks a server, and retries or hedges the call. An error's `outcome` is `failed` if
+ * the call certainly had no effect, and otherwise `unknown`.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';

@@ -1,3 +1,7 @@
+/**
+ * Bounds the memory that an RPC server spends on large messages. Calls reserve bytes from a shared budget, and wait
+ * while it is exhausted. A call whose transfer stalls is evicted when others need the memory.
+ */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { onDeadline } from '../../base/waiting/index.js';
 

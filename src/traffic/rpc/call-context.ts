@@ -1,3 +1,4 @@
+/** The context that an RPC handler receives with each call: its caller, metadata, deadline and abort signal. */
 import { callListeners } from '../../base/core/call-listener.js';
 import type { Cancel } from '../../base/core/clock.js';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.js';
@@ -119,6 +120,7 @@ export class ServedCall implements CallContext, ObservableCall {
   #unwatch: (() => void) | null = null;
   #observers: CallEndListener[] | null = null;
   #isEnded = false;
+  /** How long the handler may continue after its caller has stopped waiting; set by `outlastCaller`. */
   #graceMs = 0;
   #alwaysGetsGrace = false;
   #cancelGrace: Cancel | null = null;

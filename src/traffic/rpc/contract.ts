@@ -1,3 +1,7 @@
+/**
+ * Service contracts: `defineService` and `method` describe an RPC service with schemas, against which inputs and
+ * outputs are validated.
+ */
 import { InvalidOptionError, type Outcome } from '../../base/core/errors.js';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
 import {

@@ -1,3 +1,7 @@
+/**
+ * Connects RPC to a transport: routes incoming calls to the RPC server, and carries the outgoing calls of clients on
+ * the same channel.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import { MalformedError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
@@ -13,7 +17,7 @@ import { WaitingReplies, type UnsentReason } from './waiting-replies.js';
 import { checkSurrogates } from './lone-surrogates.js';
 import { parseHead } from './wire.js';
 
-/** The channel of all calls. */
+/** The name of the transport channel that carries all RPC calls. */
 const CHANNEL = 'rpc';
 
 /** The request with which a server notifies its clients that it is shutting down. */
@@ -119,6 +123,7 @@ export class Endpoint {
     return reason === 'queue-full' ? this.#deliverLater(output, caller, context) : checkSent(reason, caller, context);
   };
 
+  /** Queues an output while the transport's send queue is full. */
   #deliverLater(output: unknown, caller: RequestContext, context: ServedCall): Promise<null> {
     const send = (copy: unknown): UnsentReason =>
       context.isAbandoned ? 'cancelled' : this.requests.tryReply(caller, copy);

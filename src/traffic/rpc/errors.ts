@@ -1,3 +1,7 @@
+/**
+ * Converts the errors of RPC handlers into the errors that callers receive. An error's `outcome` is `failed` if the
+ * call certainly had no effect, and otherwise `unknown`.
+ */
 import { hasBrand, isQuorateError, type QuorateError } from '../../base/core/errors.js';
 import { reasonOf, retryAfterOf } from '../../base/core/reason.js';
 import { RequestError } from '../../io/requests/request.js';

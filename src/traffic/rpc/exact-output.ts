@@ -148,6 +148,7 @@ function readAll(value: unknown): void {
     if (isContainer(current)) for (const inner of Object.values(contentsOf(current))) visited.add(inner);
 }
 
+/** Deep-copies `value`, keeping only the keys that `model` has too. */
 function withKeysOf(model: unknown, value: unknown): unknown {
   if (Array.isArray(model) && Array.isArray(value))
     return value.slice(0, model.length).map((item, i) => withKeysOf(model[i], item));

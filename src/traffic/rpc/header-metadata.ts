@@ -1,3 +1,4 @@
+/** Converts between RPC metadata and HTTP headers, for gRPC and Connect. */
 import { tryOrUndefined } from '../../base/core/callback-results.js';
 import { notEncodable } from './errors.js';
 import { formatMetadata, warnOfDropped, type Metadata } from './metadata.js';

@@ -29,6 +29,7 @@ export const CALL_ENDED_ERROR = new RequestError('cancelled', 'the call is over'
 export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   abstract readonly from: string;
   abstract readonly metadata: Metadata;
+  /** The object that holds the caller's abort signal, which here is the call itself. */
   readonly caller = this;
   readonly answerMetadata: AnswerMetadata = { headers: {}, trailers: {} };
   timeoutMs = Infinity;
@@ -36,6 +37,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   sent = 0;
   /** The called method, as `service/method`. */
   path = '';
+  /** The connection to which the call's memory is charged. */
   readonly connection: object;
   /** The error that ended the call before its handler finished. */
   endedWith: QuorateError | undefined;

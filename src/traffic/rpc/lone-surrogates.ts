@@ -1,3 +1,7 @@
+/**
+ * Detects lone surrogates (unpaired halves of UTF-16 pairs) in the values of RPC calls. UTF-8 cannot represent them, so
+ * MessagePack may silently replace them.
+ */
 import { pathTo } from '../../base/codec/encode-error.js';
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 import { losesSurrogate } from '../../base/codec/utf8.js';

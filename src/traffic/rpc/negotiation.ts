@@ -1,3 +1,4 @@
+/** Codec negotiation between an RPC client and its servers. */
 import { evictOldest } from '../../base/collections/evict.js';
 import type { Clock } from '../../base/core/clock.js';
 import { isQuorateError } from '../../base/core/errors.js';

@@ -1,3 +1,7 @@
+/**
+ * Builds an RPC server's routing table: for each method, its codecs, and its handler wrapped in validation and
+ * middleware.
+ */
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkOptions } from '../../base/core/options.js';
 import { onAbort } from '../../base/waiting/index.js';

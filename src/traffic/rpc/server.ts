@@ -127,6 +127,7 @@ export class RpcServer implements AsyncDisposable {
   readonly #report: Report<[CallContext]>;
   /** Whether errors are emitted as process warnings, because neither `onError` nor `log` is set. */
   readonly #warns: boolean;
+  /** The open calls whose handlers use their abort signal, which must abort at the deadline or at shutdown. */
   readonly #signals: SignalledCalls;
   /** The peers that have called, per transport. Shutdown waits longer for their acknowledgement. */
   readonly #callers = new Map<Endpoint, Set<NodeId>>();
@@ -249,7 +250,7 @@ export class RpcServer implements AsyncDisposable {
     return this.#state === 'closed';
   }
 
-  /** @internal */
+  /** Handles a call that arrived on a transport. @internal */
   answerRequest(body: readonly unknown[], caller: RequestContext, endpoint: Endpoint): unknown {
     const call = parseCall(body, caller);
     const callers = this.#callers.get(endpoint);

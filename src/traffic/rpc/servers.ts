@@ -1,3 +1,4 @@
+/** The server list of an RPC client, whether static or from service discovery. */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';

@@ -1,3 +1,7 @@
+/**
+ * Builds the object that `client.service(...)` returns: one function per method, which runs the middleware, sends the
+ * call and validates the output.
+ */
 import { ClosedError, InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { createWarnOnce, redirectWarnings, type WarnOnce } from '../../base/core/report.js';

@@ -1,3 +1,4 @@
+/** Converts between this library's errors and the statuses of gRPC and Connect. */
 import { isBytes } from '../../base/core/bytes.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import type { QuorateError } from '../../base/core/errors.js';

@@ -1,3 +1,4 @@
+/** Connects an RPC client to a transport: sends each attempt of a call, and registers the addresses of the servers. */
 import type { Clock } from '../../base/core/clock.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { redirectWarnings, type WarnOnce } from '../../base/core/report.js';

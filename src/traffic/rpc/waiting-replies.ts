@@ -1,3 +1,4 @@
+/** Holds RPC responses while a transport's send queue is full, and sends them in order once there is space. */
 import type { Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { DropReason } from '../../base/core/transport.js';

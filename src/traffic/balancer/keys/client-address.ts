@@ -71,7 +71,10 @@ export function clientAddress(connection: ClientConnection, options: ClientAddre
   return address;
 }
 
-/** An address with or without a port, which `Forwarded` may obfuscate; IPv6 in brackets. */
+/**
+ * Matches an IPv4 address or a bracketed IPv6 address, with an optional port. RFC 7239 allows an obfuscated port, such
+ * as `_abc`.
+ */
 const NODE = /^(?:([\d.]+)|\[([\da-f.]*:[\da-f.:]*)\])(?::(?:\d{1,5}|_[\w.-]+))?$/i;
 
 /**

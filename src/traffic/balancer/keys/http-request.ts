@@ -1,3 +1,4 @@
+/** Functions that extract a balancing key from an HTTP request: a header, a cookie, the path or a query parameter. */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeysLite } from '../../../base/core/options.js';
 

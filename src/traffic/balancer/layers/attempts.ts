@@ -1,3 +1,7 @@
+/**
+ * The logic that retries and hedged requests share: limits on attempts, the retry budget, and the choice of a server
+ * for each attempt.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
@@ -299,6 +303,7 @@ export class AttemptTracker<Context> {
     return !(this.unreachable.has(this.#lastNode) && this.#ignoresUnreachable('budget'));
   }
 
+  /** Whether attempts that failed to connect are exempt from this limit; see {@link AttemptRules.defaults}. */
   #ignoresUnreachable(limit: keyof DefaultLimits): boolean {
     if (this.unreachable.size === 0 || this.#mayBeOtherHost || this.rules.defaults?.[limit] !== true) return false;
     const layers: Partial<Balancer<Context>>[] = [...walkLayers(this.#balancer)]; // `CookieSessions` has no `nodes`

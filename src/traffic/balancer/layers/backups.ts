@@ -68,6 +68,7 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
   protected changed(): void {}
 }
 
+/** Leases the first server of the group that can take a request. */
 function firstLease<Context>(group: Group<boolean, Context>): Lease | undefined {
   for (const node of group.pickable()) {
     const lease = group.balancer.pickNode(node);

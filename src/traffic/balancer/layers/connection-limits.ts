@@ -1,6 +1,8 @@
 /**
- * This layer uses the hooks of `Layer`: `given` wraps each lease before it is returned, `tell` pushes a server's state
- * to the inner balancer, and `onTold` is called after such a push.
+ * A balancer layer that caps the concurrent requests of each server, and queues requests while all servers are full. It
+ * counts requests in `given`, the hook through which `Layer` passes each lease. When a server becomes full or free,
+ * `Layer.tell` updates the inner balancer. Inner layers report their own updates through `onTold`, which wakes the
+ * queue.
  */
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, OverloadedError } from '../../../base/core/errors.js';
@@ -46,6 +48,10 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   }
 
   readonly #maxPerNode: number;
+  /**
+   * Whether an inner `PriorityLevels` may enter panic mode, in which it picks even unavailable servers. Full servers
+   * must then be excluded from each pick explicitly.
+   */
   readonly #mayPanic: boolean;
   /**
    * An inner `SlowStart` layer, if any. Full servers are then blocked with its `setFull`. With `setAvailable`, a server

@@ -1,3 +1,7 @@
+/**
+ * The shared base of the layers that split servers into groups, such as zones, priority levels or backups. Such a layer
+ * first chooses a group, and then lets that group's own balancer pick the server.
+ */
 import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.js';
 import { NoNodeError, type Balancer, type Lease, type NodeState } from '../balancer.js';
 import { checkAvailable, checkFunction, checkNode, isEmpty, MAX_WEIGHT } from '../checks.js';
@@ -5,8 +9,8 @@ import { LayerOrderError, walkLayers, type Layer } from './layer.js';
 import { shareQueue } from './server-queue.js';
 
 /**
- * The maximum number of groups to draw by weight or load for one request, since each draw is O(groups). If all of these
- * fail, most groups are probably full, and the rest are tried in order.
+ * The maximum number of groups that a layer chooses by weight or load for one request, since each choice is O(groups).
+ * If none of them has a free server, the remaining groups are simply tried in order.
  */
 export const MAX_CHOICES = 8;
 
@@ -186,7 +190,7 @@ export function isLease(found: Lease | Error | undefined): found is Lease {
   return found !== undefined && 'done' in found;
 }
 
-/** A server's weight and availability as set from outside. */
+/** A server's weight and availability as set by the user or by an enclosing layer. */
 interface ServerState {
   weight: number;
   available: boolean;

@@ -1,6 +1,6 @@
 /**
- * When a server's health changes, this layer calls `Layer.tell`, which re-evaluates `allows` and updates the inner
- * balancer.
+ * A balancer layer that blocks unhealthy servers. When a server's health changes, it calls `tell`, the method of the
+ * base class that re-evaluates `allows` and updates the inner balancer.
  */
 import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { ignoreRejection, readFlag } from '../../../base/core/callback-results.js';
@@ -33,7 +33,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
     return 'HealthGate';
   }
 
-  /** @internal */
+  /** Marks this as a layer that blocks unhealthy servers, which is not allowed inside a grouping layer. @internal */
   override readonly judgesHealth = true;
   readonly #unhealthy = new Set<string>();
   readonly #source: HealthSource | undefined;

@@ -1,3 +1,7 @@
+/**
+ * Hedged requests: if the first attempt is slow, the request is also sent to another server, and the first success
+ * wins.
+ */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { readFlag } from '../../../base/core/callback-results.js';

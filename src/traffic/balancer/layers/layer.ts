@@ -1,10 +1,14 @@
+/**
+ * The base class of balancer layers. A layer wraps another balancer to add one feature, such as health checks or slow
+ * start, by blocking servers or scaling their weights. Layers can be nested.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { warnOnce } from '../../../base/core/report.js';
 import type { Balancer, Lease, NodeState } from '../balancer.js';
 import { checkAvailable, checkEmpty, checkNode } from '../checks.js';
 import { shareQueue } from './server-queue.js';
 
-/** A server's weight and availability as set from outside. */
+/** A server's weight and availability as set by the user or by an enclosing layer. */
 interface ServerState {
   weight: number;
   available: boolean;

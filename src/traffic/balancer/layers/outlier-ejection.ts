@@ -1,6 +1,7 @@
 /**
- * Connects an `OutlierDetector` to the hooks of `Layer`: `given` wraps each lease to record its result, and `tell`
- * pushes a server's availability to the inner balancer.
+ * A balancer layer that blocks the servers that an `OutlierDetector` finds to be failing. Results are recorded in
+ * `given`, the hook through which `Layer` passes each lease. When a server is ejected or returns, `Layer.tell` updates
+ * the inner balancer.
  */
 import { OutlierDetector, type OutlierDetectorOptions, type OutlierStatus } from '../../health/outlier-detector.js';
 import { observeLease, type Balancer, type Lease } from '../balancer.js';
@@ -25,7 +26,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
     return 'OutlierEjection';
   }
 
-  /** @internal */
+  /** Marks this as a layer that blocks unhealthy servers, which is not allowed inside a grouping layer. @internal */
   override readonly judgesHealth = true;
   /** @internal */
   readonly outlierDetector: OutlierDetector;

@@ -96,14 +96,14 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
     return isLease(found) ? found : this.firstOf(this.#fallbackOrder(), context);
   }
 
-  /** @internal */
+  /** Groups servers by zone. @internal */
   protected keyOf(node: string): string {
     const zone = this.#zoneOf(node);
     if (typeof zone !== 'string') throw new InvalidOptionError(`zone of ${node}`, zone, 'a name');
     return zone;
   }
 
-  /** @internal */
+  /** Invalidates the cached zone weights after a zone's servers have changed. @internal */
   protected changed(): void {
     this.#stale = true;
   }
@@ -117,6 +117,10 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
     this.#localShare = this.#localShareOf(this.group(this.#zone));
   }
 
+  /**
+   * The fraction of requests that the local zone can take. It is limited by how many of the zone's servers are
+   * available, and by the zone's share of the total weight relative to its share of the clients.
+   */
   #localShareOf(local: Group<string, Context> | undefined): number {
     if (local === undefined || local.available === 0) return 0;
     if (this.#otherZones.size === 0) return 1;

@@ -97,7 +97,7 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
     return isLease(found) ? found : this.firstOf(this.#levels, context);
   }
 
-  /** @internal */
+  /** Groups servers by priority. @internal */
   protected keyOf(node: string): number {
     return checkNumber(`priority of ${node}`, this.#priorityOf(node), { min: 0 });
   }

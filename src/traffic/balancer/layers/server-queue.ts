@@ -1,3 +1,7 @@
+/**
+ * The queue in which requests wait while every server is at its connection limit. `ConnectionLimits` creates it, and
+ * all layers that wrap the `ConnectionLimits` share it.
+ */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
@@ -59,7 +63,8 @@ export class ServerQueue {
     const free = this.length === 0 ? pickIfFree(pick) : undefined;
     if (free) return free;
     const waiting = this.#waiting.wait(pick, options) as Promise<T>;
-    // The request that left the queue may have been a retry that avoided a free server, which the next request can use.
+    // If this request times out or is aborted, serve the queue again: it may have been a retry that was avoiding a free
+    // server, which the next request can use.
     waiting.catch(() => this.serveSoon());
     this.#poll();
     return await waiting;

@@ -1,3 +1,7 @@
+/**
+ * A balancer layer that ramps up the weight of new and recovered servers. `factor` scales a server's weight, and
+ * `Layer.tell` applies the result to the inner balancer.
+ */
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { numberSource } from '../../../base/core/callback-results.js';
 import { systemNow } from '../../../base/core/system.js';
@@ -37,8 +41,8 @@ export interface SlowStartOptions {
 const REMEDY = 'use EarliestDeadlineFirst, SmoothWeightedRoundRobin, WeightedRandom or LeastConnections';
 
 /**
- * Why each kind of weighting rules out slow start. Wrapped in a function, because bundlers cannot tree-shake top-level
- * template strings.
+ * For each value of `Balancer.weighting`, why such a strategy cannot be used with slow start. Wrapped in a function,
+ * because bundlers cannot tree-shake top-level template strings.
  */
 const unsupportedReasons = () => ({
   ignored: `it ignores weights; ${REMEDY}`,

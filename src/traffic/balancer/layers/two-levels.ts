@@ -41,7 +41,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   readonly #groups: Balancer<Context>;
   readonly #groupOf: (node: string) => string;
   readonly #weightOf: ((group: string) => number) | undefined;
-  /** Groups whose weight or availability must be updated in `#groups`. */
+  /** Groups whose weight or availability must be updated in `#groupBalancer`. */
   readonly #stale = new Set<string>();
 
   /** @throws InvalidOptionError, LayerOrderError */
@@ -87,7 +87,11 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     return undefined;
   }
 
-  /** @internal */
+  /**
+   * Returns a server's group name. It also validates the group's weight, so that `add` throws rather than a later pick.
+   *
+   * @internal
+   */
   protected keyOf(node: string): string {
     const group = this.#groupOf(node);
     if (typeof group !== 'string' || group === '') throw new InvalidOptionError(`group of ${node}`, group, 'a name');
@@ -95,7 +99,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     return group;
   }
 
-  /** @internal */
+  /** Marks a changed group, to be updated in the group balancer before the next pick. @internal */
   protected changed({ key }: Group<string, Context>): void {
     this.#stale.add(key);
   }

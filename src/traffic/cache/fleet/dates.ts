@@ -1,3 +1,7 @@
+/**
+ * Lets the members of a `FleetCache` exchange values that contain `Date` objects, even if the transport's codec cannot
+ * encode them.
+ */
 import { isDate } from '../../../base/core/date.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';

@@ -1,3 +1,7 @@
+/**
+ * A cache shared by several processes (members). Each key has one owner, which loads the value into its main cache.
+ * Other members fetch the value from the owner, and keep a short-lived copy in their hot cache.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
@@ -89,9 +93,9 @@ export interface FleetCacheStatus {
 
 /** How long a member may be unreachable before a process warning is emitted. */
 const RESTART_GRACE_MS = 10_000;
-/** An id that is also an address: `host:port`, or a URL. */
+/** Matches a member id that is also an address: `host:port`, or a URL. */
 const ADDRESS = /:\d+$|:\/\//;
-/** A no-op request that members of all versions answer. */
+/** A request to delete (`forget`) no keys. It serves as a ping, since members of all versions answer it. */
 const PING = { type: 'forget', keys: [] };
 
 /**
@@ -393,7 +397,10 @@ function readMembers(
   return checkList('members', members as readonly NodeId[], 'ids').map((id) => ({ id, address: null }));
 }
 
-/** A request between members: fetch a key's value, or delete keys (`null` for all). */
+/**
+ * A request between members. `fetch` asks for a key's value; `readsDates` says that the sender can decode dates encoded
+ * by `packDates`. `forget` deletes keys, or all keys if `keys` is `null`.
+ */
 type FleetRequest =
   | { readonly type: 'fetch'; readonly key: string; readonly readsDates: boolean }
   | { readonly type: 'forget'; readonly keys: readonly string[] | null };

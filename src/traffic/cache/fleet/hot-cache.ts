@@ -1,3 +1,7 @@
+/**
+ * The part of a `FleetCache` that keeps local copies of values fetched from other members, so that a popular (hot) key
+ * does not overload its owner.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { Cache, TTL_RANGE } from '../cache.js';

@@ -1,3 +1,7 @@
+/**
+ * Delivers the deletes of a `FleetCache` to the other members, including members that are temporarily unreachable or
+ * that join later.
+ */
 import { evictOldest } from '../../../base/collections/evict.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
@@ -7,8 +11,8 @@ import { backOffMs } from '../../../base/waiting/index.js';
 /** A member that missed more deletes than this clears its whole cache instead. */
 const MAX_KEYS = 1000;
 /**
- * The maximum number of peers to track that are not in the member list. Former members have a separate limit of the
- * same size.
+ * The maximum number of tracked peers that are not in the member list. The same limit applies separately to former
+ * members.
  */
 const MAX_UNLISTED = 100;
 /** The shorter timeout for a member that has timed out before. It is enough for a nearby member that has recovered. */

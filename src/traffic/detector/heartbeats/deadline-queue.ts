@@ -1,3 +1,4 @@
+/** A timing wheel that holds the heartbeat deadlines of many peers, so that one timer can serve them all. */
 import { checkNumber } from '../../../base/core/options.js';
 
 /**
@@ -31,7 +32,7 @@ export class DeadlineQueue {
   #count = 0;
   /** A lower bound on the ticks of all deadlines. */
   #lowest = 0;
-  /** Whether some deadline is known to fall exactly on the tick `#lowest`. */
+  /** Whether some deadline is known to fall exactly on the tick `#minTick`. */
   #isLowestExact = false;
 
   /** @throws InvalidOptionError */
@@ -124,7 +125,7 @@ export class DeadlineQueue {
   }
 
   /**
-   * Finds the earliest tick that has a deadline, by scanning the bitmap of occupied buckets from `#lowest`. Returns
+   * Finds the earliest tick that has a deadline, by scanning the bitmap of occupied buckets from `#minTick`. Returns
    * null if there is none within one rotation of the wheel.
    */
   #withinRotation(): number | null {

@@ -1,3 +1,7 @@
+/**
+ * Runs a `HeartbeatMachine` on a real transport and clock, and turns its outputs into events and log lines. In those
+ * events, a `run` is one incarnation of a peer's process, from start to exit.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import type { Log } from '../../../base/core/log.js';

@@ -1,3 +1,7 @@
+/**
+ * Gives each `Heartbeats` instance its own gpid (global process id), so that peers see a new instance in the same
+ * process as a restart.
+ */
 import { evictOldest } from '../../../base/collections/evict.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { formatGpid, parseGpidFields, type Gpid } from '../../../base/id/gpid.js';

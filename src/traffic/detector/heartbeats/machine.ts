@@ -34,6 +34,7 @@ export class HeartbeatMachine implements Machine<
   readonly #monitor: Monitor;
   readonly #counters: HeartbeatCounters;
   #startedAt: number;
+  /** When the next heartbeat is due; `Infinity` while there are no peers. */
   #tickAt: number;
   #now = -Infinity;
   #outputs: Decision<HeartbeatOutput>[] = [];

@@ -1,3 +1,7 @@
+/**
+ * The receiving half of the heartbeat machine. Each watched peer has a failure detector that computes a deadline for
+ * its next heartbeat, and the peer is suspected when that deadline passes.
+ */
 import { LinkedMap } from '../../../base/collections/linked-map.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { HeartbeatOutput, SuspicionReason } from './commands.js';
@@ -28,7 +32,7 @@ export class Monitor {
   readonly #emit: (output: HeartbeatOutput) => void;
   /**
    * All watched peers. A guest is moved to the end when it is suspected or stops, so that a restored monitor can
-   * rebuild the order of `#gone`.
+   * rebuild the order of `#departedGuests`.
    */
   readonly #peers = new Map<NodeId, Peer>();
   /** Guests that are suspected or stopped, in eviction order: oldest first. */
@@ -37,6 +41,10 @@ export class Monitor {
   /** The peers by their index in the deadline queue. */
   readonly #byIndex: (Peer | undefined)[] = [];
   readonly #freeIndexes: number[] = [];
+  /**
+   * The end of the grace period after this process was paused. Until then, arrival times and disconnects are not
+   * trusted.
+   */
   graceUntil: number;
   /** Whether reaching `maxPeers` was already reported. */
   full: boolean;
@@ -110,7 +118,8 @@ export class Monitor {
     const peer = this.#peers.get(id);
     if (peer?.trusted !== true || !this.#options.suspectOnDisconnect) return;
     if (now >= this.graceUntil) return this.#suspect(peer, 'disconnected', now);
-    // A pause of this process may have broken the connection, so give the peer time to reconnect.
+    // A pause of this process may have broken the connection, so suspect the peer only if it has not reconnected by
+    // `lostUntil`.
     peer.lostUntil = this.graceUntil;
     this.#scheduleCheck(peer, peer.lostUntil, now);
   }

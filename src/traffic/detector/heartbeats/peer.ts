@@ -1,3 +1,7 @@
+/**
+ * The state that a heartbeat monitor keeps for one peer, and the rules for telling a fresh heartbeat from a duplicate,
+ * a restart, or a late message of an earlier incarnation of the peer's process.
+ */
 import { MalformedError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { parseGpidFields } from '../../../base/id/gpid.js';
@@ -28,20 +32,28 @@ export class Peer {
   reason: SuspicionReason | null = null;
   run: string | null = null;
   detector: FailureDetector | null = null;
+  /** The deadline for the first heartbeat. */
   awaitedUntil: number;
   intervalMs = 0;
+  /** The first sequence number received from this incarnation; `last` is the latest. */
   first = -1;
   last = -1;
   heartbeats = 0;
+  /** When the latest heartbeat arrived. */
   heardAt = -Infinity;
   sentAt = -Infinity;
   load: number | null = null;
   metadata: HeartbeatMetadata | null = null;
+  /** The adjusted start of the peer's silence, if the monitor was paused since the last heartbeat. */
   silentFrom = -Infinity;
+  /** The deadline for reconnecting, if the connection was lost right after the monitor was paused. */
   lostUntil = Infinity;
+  /** Whether the peer is watched only because of the option `watchAll`. */
   guest = false;
   goneAt = Infinity;
+  /** The peer's most recent incarnations that have ended. */
   retired = NO_RUNS;
+  /** When heartbeat 0 would have arrived, extrapolated from the latest heartbeat. */
   #origin = -Infinity;
 
   constructor(id: NodeId, index: number, awaitedUntil: number) {

@@ -6,8 +6,9 @@ import type { ResolvedHeartbeatOptions } from './options.js';
 import type { HeartbeatCounters, HeartbeatState } from './state.js';
 
 /**
- * Sends heartbeats to all target peers on one schedule: heartbeat i is due i intervals after the start. Each message
- * carries `run`, the id of this incarnation of the process. `left` means that the process has announced its stop.
+ * The sending half of the heartbeat machine. All peers share one schedule: heartbeat i is due i intervals after the
+ * start. Each message carries `run`, the id of this incarnation of the process. `stop` queues a `stopping` message for
+ * each peer, and emits the output `left`.
  */
 export class Sender {
   readonly #options: ResolvedHeartbeatOptions;

@@ -14,6 +14,7 @@ export interface HeartbeatState {
   startedAt: number;
   /** When the next heartbeat and the next check for a pause are due; `Infinity` when idle. */
   tickAt: number;
+  /** When the application last reported progress. */
   progressAt: number;
   /** Arrival times before this time are unreliable, because this process was paused. */
   graceUntil: number;

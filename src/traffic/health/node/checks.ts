@@ -1,3 +1,4 @@
+/** The TCP health check, and the address handling that it shares with the HTTP check. */
 import { connect } from 'node:net';
 import { parseAddress, type HostPort } from '../../../base/core/address.js';
 import { QuorateError } from '../../../base/core/errors.js';

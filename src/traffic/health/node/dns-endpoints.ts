@@ -1,3 +1,7 @@
+/**
+ * Service discovery through DNS: queries A, AAAA or SRV records again as they expire, and yields the server list
+ * whenever it changes.
+ */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';

@@ -1,3 +1,7 @@
+/**
+ * Sends the DNS queries of `dnsEndpoints`, and converts the records into endpoints. A round is one concurrent query for
+ * each record type.
+ */
 import type { SrvRecord } from 'node:dns';
 import { Resolver } from 'node:dns/promises';
 import { isIPv4, isIPv6 } from 'node:net';

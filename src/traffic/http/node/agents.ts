@@ -1,3 +1,4 @@
+/** The reverse proxy's keep-alive connections to its upstream servers. */
 import { Agent, type ClientRequest } from 'node:http';
 import { isIP, type Socket, type TcpSocketConnectOpts } from 'node:net';
 import { connect as connectSecurely, type ConnectionOptions } from 'node:tls';

@@ -1,3 +1,8 @@
+/**
+ * The reverse proxy's handling of ordinary requests, as opposed to protocol upgrades. The base class `ProxiedRequest`
+ * picks servers and retries. Its `call` is the current request to the upstream server, and its `host` is the state that
+ * the whole proxy shares.
+ */
 import { STATUS_CODES, type IncomingMessage, type InformationEvent, type ServerResponse } from 'node:http';
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';

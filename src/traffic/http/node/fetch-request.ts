@@ -1,3 +1,4 @@
+/** Converts incoming Node.js requests to fetch `Request` objects, for `fetchListener`. */
 import type { IncomingMessage } from 'node:http';
 import { escapeBytes, splitTarget } from '../../balancer/keys/http-request.js';
 import type { Upload } from './upload.js';

@@ -1,3 +1,4 @@
+/** Writes the `Response` of a fetch-style handler to a Node.js HTTP/1 or HTTP/2 response, for `fetchListener`. */
 import { validateHeaderValue, type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from 'node:http';
 import { systemClock } from '../../../base/core/system.js';
 import { deferred, onAbort, unlessAborted, waitAtMost, type Deferred } from '../../../base/waiting/index.js';

@@ -1,3 +1,4 @@
+/** Helpers with which the reverse proxy validates, filters and rewrites HTTP headers and trailers. */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkToken } from '../../balancer/keys/http-request.js';
 

@@ -1,3 +1,4 @@
+/** Detects client disconnects and aborts responses, hiding the differences between HTTP/1 and HTTP/2 in Node.js. */
 import type { ServerResponse } from 'node:http';
 import type { Http2ServerResponse, ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';

@@ -1,3 +1,7 @@
+/**
+ * Reconstructs a request body after middleware such as `express.json()` has consumed the stream, so that a fetch-style
+ * handler can still read it.
+ */
 import type { IncomingMessage } from 'node:http';
 import { isBytes } from '../../../base/core/bytes.js';
 import { tryParseJson } from '../../../base/core/json.js';

@@ -15,13 +15,17 @@ import type { OpenListItem } from './open-list.js';
 import type { ProxyHost } from './proxy-host.js';
 import { requestHead, type BodyFraming } from './request.js';
 
-/** The base class of `Exchange` and `Upgrade`. Handles a proxied request's timeouts, retries and cleanup. */
+/**
+ * One client request on its way through the reverse proxy: picks the server, and handles timeouts, retries and cleanup.
+ * `Exchange` extends it for ordinary requests, and `Upgrade` for protocol upgrades such as WebSocket.
+ */
 export abstract class ProxiedRequest implements RetryableRequest, CallListener, OpenListItem {
   readonly request: IncomingMessage;
   /** When the current timeout (for the response headers, or the next body chunk) expires, by the pool's clock. */
   deadline = Infinity;
   /** The position of this request in the `OpenList` of in-flight requests. */
   index = 0;
+  /** The settings and state that all requests of the proxy share. */
   protected readonly host: ProxyHost;
   protected body: BodyFraming;
   /** The hop-by-hop headers that the proxy adds for its connection to the server. */
@@ -32,6 +36,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   /** The result to report to the balancer once the response is complete. */
   protected result = ANSWERED;
   protected lease: ServerLease | undefined;
+  /** The current attempt's request to the upstream server. */
   protected call: UpstreamCall | undefined;
   /** The cookie session, if the proxy is sticky by cookie. */
   #session: CookiePick | undefined;

@@ -70,6 +70,7 @@ export class ProxyHost {
    */
   readonly #hasOnError: boolean;
   readonly #unwatch: Cancel | undefined;
+  /** The ordinary requests in flight, as opposed to protocol upgrades. */
   readonly #exchanges = new OpenList<ProxiedRequest>();
   readonly #upgrades = new OpenList<ProxiedRequest>();
   #whenIdle = (): void => {};
@@ -125,6 +126,7 @@ export class ProxyHost {
     this.#begin(new Upgrade(request, socket, first, this), this.#upgrades);
   }
 
+  /** Tracks a request, and starts it as soon as the pool has its first list of servers. */
   #begin(proxied: ProxiedRequest, open: OpenList<ProxiedRequest>): void {
     open.add(proxied);
     const { firstList } = this.pool;

@@ -1,3 +1,7 @@
+/**
+ * Builds the request that the reverse proxy sends upstream: validates the target and body framing, drops hop-by-hop and
+ * spoofable headers, and adds the forwarding headers.
+ */
 import type { IncomingMessage } from 'node:http';
 import type { Http2ServerRequest } from 'node:http2';
 import { MalformedError } from '../../../base/core/errors.js';

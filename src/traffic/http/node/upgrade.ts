@@ -1,3 +1,7 @@
+/**
+ * The reverse proxy's handling of protocol upgrades. The base class `ProxiedRequest` picks servers and retries. Its
+ * `call` is the current request to the upstream server, and its `host` is the state that the whole proxy shares.
+ */
 import { STATUS_CODES, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';

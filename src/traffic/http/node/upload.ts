@@ -1,3 +1,7 @@
+/**
+ * Request bodies for `fetchListener`: exposes a Node.js request as a web stream, and discards whatever the handler
+ * leaves unread.
+ */
 import type { IncomingMessage } from 'node:http';
 import { systemClock } from '../../../base/core/system.js';
 import { deferred, waitAtMost } from '../../../base/waiting/index.js';

@@ -1,3 +1,4 @@
+/** The reverse proxy's request to one upstream server, and the events that it reports while the response arrives. */
 import { request, type ClientRequest, type IncomingMessage, type InformationEvent } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
@@ -17,11 +18,11 @@ export interface CallListener {
   onInformation?(information: InformationEvent): void;
   /** The response headers have arrived. The listener must call `pipeBody` or `abandon`. */
   onAnswer(head: ResponseHead, answer: IncomingMessage): void;
-  /** The server switched protocols. `first` holds the first bytes of the new protocol. */
+  /** The server switched protocols. `initialData` holds the first bytes of the new protocol. */
   onUpgrade?(head: ResponseHead, answer: IncomingMessage, socket: Socket, first: Buffer): void;
   /** A chunk of the body was forwarded, and more is expected. */
   onProgress(): void;
-  /** The response is complete. `last` is the part of the body that has not been forwarded yet. */
+  /** The response is complete. `lastChunk` is the part of the body that has not been forwarded yet. */
   onEnd(last: Buffer | null, trailers: HeaderFields): void;
   /** The call failed before the response was complete. */
   onFailure(error: Error): void;

@@ -1,3 +1,4 @@
+/** Reads and validates the token and CA certificate with which the client connects to the Kubernetes API server. */
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { readTextFile } from '../../../base/config/node/text-file.js';

@@ -162,8 +162,8 @@ export class CircuitBreaker implements Policy {
   readonly #clock: Clock;
   #state: BreakerState = 'closed';
   /**
-   * Incremented on each state change. `enter` returns it as the call's `pass`, so that results from an earlier state
-   * can be ignored.
+   * Incremented on each state change. `enter` returns it as a ticket (`pass`) that the caller hands back to `leave`, so
+   * that results from an earlier state can be ignored.
    */
   #generation = 1;
   #forced = false;

@@ -6,7 +6,7 @@ function ringIndexOf(bucket: number): number {
   return bucket - BUCKETS * Math.floor(bucket / BUCKETS);
 }
 
-/** A sliding window of recent call results. */
+/** A sliding window of recent call results, from which a circuit breaker computes its failure rate. */
 export type OutcomeWindow = CountWindow | TimeWindow;
 
 /** The results of the last `size` calls, however old. */

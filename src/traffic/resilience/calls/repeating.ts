@@ -1,3 +1,7 @@
+/**
+ * The rules for deciding whether a failed request may be retried: it must be safe to send again, and a retry must have
+ * a chance of succeeding.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { ignoreRejection, readFlag } from '../../../base/core/callback-results.js';

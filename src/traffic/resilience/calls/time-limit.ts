@@ -67,7 +67,8 @@ export class TimeLimit implements Policy {
    * @throws any error that the task throws
    */
   async run<T>(
-    // Compatibility: `& object` lets a subclass override this with a `Task`.
+    // Compatibility: `& object` loosens TypeScript's check of this parameter, so that subclasses that declare it as
+    // `Task` still compile.
     task: ((signal: AbortSignal) => T | Promise<T>) & object,
     options?: CallOptions,
   ): Promise<T> {

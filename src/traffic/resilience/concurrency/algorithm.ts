@@ -1,3 +1,7 @@
+/**
+ * Algorithms that adapt the limit of a `ConcurrencyLimiter` to the observed latency and dropped calls: `aimd`,
+ * `gradient2` and `vegas`.
+ */
 import { checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
 import { numberSource } from '../../../base/core/callback-results.js';
 import { systemRandom } from '../../../base/core/system.js';

@@ -1,3 +1,8 @@
+/**
+ * Batches the requests of a shared rate limiter to its store (Redis or SQL). To "charge" a key is to count calls
+ * against it, and a key's "debt" is the time until its full limit is available again. A "pooled" store uses connections
+ * from the user's pool, so it gets only one request at a time.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { OverloadedError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
@@ -54,7 +59,7 @@ export class ChargeBatcher {
    * Whether the last request carried a single call while no other request was in flight, which indicates light load.
    */
   #lastRequestWasSingle = false;
-  /** The requests in flight. Timed-out requests to a pooled store move to `#hanging` until they finish. */
+  /** The requests in flight. Timed-out requests to a pooled store move to `#timedOut` until they finish. */
   readonly #inFlight = new Set<Batch>();
   readonly #hanging = new Set<Batch>();
   readonly #deadlines: Deadlines<Batch>;

@@ -38,6 +38,7 @@ export class DividedRateLimiter implements Policy {
   readonly #report: Report;
   readonly #clock: Clock;
   #rule: RateRule | undefined;
+  /** The rule and algorithm for this member's share of the limit. */
   #share: RateRule & LimitAlgorithm;
 
   /** @throws InvalidOptionError */

@@ -1,3 +1,4 @@
+/** An adapter that lets the `express-rate-limit` middleware keep its counts in a shared rate limiter. */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { dateAfter, systemClock } from '../../../base/core/system.js';
 import { KeyedNumbers } from '../limits/keyed-numbers.js';

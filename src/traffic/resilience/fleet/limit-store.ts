@@ -2,9 +2,10 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { RateRule } from '../limits/algorithm.js';
 
 /*
- * The shared limiters count by GCRA, in microseconds of the store's clock. A store keeps for each key when its bucket
- * will be full. The time until then is the key's debt. Each call adds its cost to the debt, and may pass if the sum is
- * within the capacity.
+ * The interface between the shared rate limiters and their stores (Redis or SQL). The limiters use GCRA, a form of
+ * token bucket, with times in microseconds of the store's clock. For each key, the store records when its bucket will
+ * be full again. The time until then is the key's "debt". A call adds its cost to the debt, and is allowed if the sum
+ * is within the capacity.
  */
 
 /** A request to count `times` calls of one key, each with the same cost. */

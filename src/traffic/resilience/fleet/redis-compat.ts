@@ -9,15 +9,17 @@ import type { RedisRateLimiterOptions } from './redis-rate-limiter.js';
 import { parseDebt, DEFAULT_PREFIX, RedisStore } from './redis-store.js';
 
 /*
- * Compatibility: the keys of a limiter without a `name`, which is deprecated.
+ * Compatibility: the Redis store of a rate limiter without a `name` (deprecated), which must share its counts with
+ * older releases. A count is stored as a "debt": the time until the key's full limit is available again.
  *
- * With default options, version 0.1 counts under a short key, `quorate:limit:ann`, and version 0.2 under a long key
- * that includes the rule. To share counts with both, a limiter counts under the long key and keeps a copy under the
- * short key. If a limiter that keeps no copies wrote the short key last, that debt is a lower bound for the long key.
+ * With default options, version 0.1 counts under a short key, such as `quorate:limit:ann`. Version 0.2 counts under a
+ * long key that also contains the rule (limit, window and burst). To work with both, this store counts under the long
+ * key, and mirrors the count to the short key. If a limiter that does not mirror wrote the short key last, that debt is
+ * a lower bound for the long key.
  *
- * Limiters with different rules can collide on a short key. To keep them apart, its value ends with a marker: `.00`,
- * the role, and a checksum of the rule. Earlier versions read the marker as a fraction of a microsecond, and never
- * write it.
+ * Limiters with different rules can collide on a short key. To tell them apart, its value ends with a marker: `.00`, a
+ * digit for the key's role (count or copy), and a checksum of the rule. Older releases read the marker as a fraction of
+ * a microsecond, and never write it.
  */
 
 /** The digit that tells the script to store a key's count without the marker described above. */

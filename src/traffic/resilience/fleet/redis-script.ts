@@ -1,3 +1,4 @@
+/** Runs Lua scripts on the user's Redis client, with EVALSHA where possible. */
 import { reasonOf } from '../../../base/core/reason.js';
 import { sha1 } from '../../../base/core/system.js';
 import type { NodeRedisClient, ScriptClient } from './redis-rate-limiter.js';
@@ -42,7 +43,8 @@ export class RedisScript {
       const reason = reasonOf(error);
       if (!reason.includes('NOSCRIPT')) {
         const isRefused = COMMAND_REJECTED.test(reason);
-        // Stop using EVALSHA; if it never worked, a proxy may be rejecting it in other words.
+        // Stop using EVALSHA if it was rejected. Also stop if it has never worked, since a proxy may be rejecting it
+        // with an unrecognised message.
         if (isRefused || !this.#hasRunByHash) this.#hash = undefined;
         if (!isRefused) throw error; // do not resend: the script may already have run
       }

@@ -1,3 +1,7 @@
+/**
+ * The Redis storage of `RedisRateLimiter`. Each key holds the time at which its full limit is available again, and the
+ * time until then is the key's "debt". A Lua script adds the cost of allowed calls to it atomically.
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
@@ -8,8 +12,8 @@ import { RedisScript } from './redis-script.js';
 export const DEFAULT_PREFIX = 'quorate:limit:';
 
 /**
- * Implements {@link LimitStore.charge}. The arguments are the capacity, then the cost and times of each key. It is kept
- * short, since some clients send it with each call.
+ * Implements {@link LimitStore.charge}. The arguments are the capacity, then the cost per call and the number of calls
+ * for each key. It is kept short, since some clients send it with each call.
  */
 const SCRIPT = `local call, floor, min, max = redis.call, math.floor, math.min, math.max
 local time, capacity, debts = call('TIME'), ARGV[1] + 0, {}

@@ -103,7 +103,7 @@ export abstract class SharedRateLimiter implements Policy {
     this.prefix = store.prefix;
     this.#storeName = store.name;
     this.#callCost = (this.rule.windowMs * 1000) / this.rule.limit;
-    this.#maxDebt = (this.rule.burst + 0.001) * this.#callCost; // with the tolerance of `gcra`
+    this.#maxDebt = (this.rule.burst + 0.001) * this.#callCost; // 0.001 absorbs floating-point error, as in `gcra`
     this.#retryMs = checkNumber('retryMs', retryMs, { min: 0, integer: false });
     this.#whenUnavailable = whenAway;
     this.#fallback = new DividedRateLimiter(pickOptions(options, DIVIDED_KEYS));

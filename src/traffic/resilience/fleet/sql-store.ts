@@ -1,3 +1,7 @@
+/**
+ * The SQL storage of `SqlRateLimiter`. Each row holds the time at which a key's full limit is available again, and the
+ * time until then is the key's "debt". A "charge" adds the cost of one or more calls to that debt.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
@@ -58,6 +62,7 @@ export class SqlStore implements LimitStore {
   readonly isPooled = true;
   readonly prefix: string;
   readonly #table: SqlTable;
+  /** The PostgreSQL statements for a single charge, for one charge per key, and for several charges per key. */
   readonly #upserts: Readonly<Record<'single' | 'oneEach' | 'manyEach', Upsert>>;
   readonly #clock: Clock;
   readonly #report: Report;

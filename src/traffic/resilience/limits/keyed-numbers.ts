@@ -1,4 +1,4 @@
-/** One generation of the table: a flat array of numbers, and each key's offset into it. */
+/** One of the two generations of {@link KeyedNumbers}: a flat array of numbers, and each key's offset into it. */
 interface Generation {
   readonly offsets: Map<string, number>;
   numbers: Float64Array;
@@ -7,9 +7,9 @@ interface Generation {
 const INITIAL_KEYS = 4;
 
 /**
- * Stores a fixed count of numbers per key, and resets them to zero once the key has been idle for a while. There are
- * two generations: a used key moves to the newer generation, and the older generation is dropped as a whole. So expiry
- * needs neither timers nor scans.
+ * Compact per-key state for rate limiters. Stores a fixed count of numbers per key, and resets them to zero once the
+ * key has been idle for a while. There are two generations: a used key moves to the newer generation, and the older
+ * generation is dropped as a whole. So expiry needs neither timers nor scans.
  */
 export class KeyedNumbers {
   readonly #width: number;

@@ -176,7 +176,8 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     do {
       const waiter = queue.first;
       if (waiter === undefined) {
-        // Allow 1 ms of catch-up, since a sequential caller is about to call again.
+        // Open a 1 ms catch-up period. A caller that awaits each call in turn is about to call again, and should not
+        // lose throughput because this timer was late.
         if (hadCalls) numbers[offset + 1] = now + 1;
         return void this.#queues.delete(key);
       }

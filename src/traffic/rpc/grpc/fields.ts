@@ -1,3 +1,4 @@
+/** Formats and parses the gRPC headers and trailers: the content type, the timeout and the status. */
 import type { IncomingHttpHeaders } from 'node:http2';
 import { MalformedError } from '../../../base/core/errors.js';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';

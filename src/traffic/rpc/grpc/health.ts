@@ -1,3 +1,4 @@
+/** The standard gRPC health checking service, `grpc.health.v1.Health`. */
 import { Feed } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { PROTOBUF_TYPE } from '../codecs.js';

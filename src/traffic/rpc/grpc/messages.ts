@@ -1,3 +1,4 @@
+/** Reads and writes length-prefixed gRPC messages on HTTP/2 streams, with optional gzip compression. */
 import type { Http2Stream } from 'node:http2';
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';

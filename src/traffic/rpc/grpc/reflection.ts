@@ -1,3 +1,7 @@
+/**
+ * The gRPC server reflection service, through which tools such as grpcurl discover a server's services and message
+ * types.
+ */
 import { PROTOBUF_TYPE } from '../codecs.js';
 import { defineService, method, type } from '../contract.js';
 import { describeFiles } from '../protobuf/descriptors/files.js';
@@ -46,6 +50,7 @@ export function reflectionServices(routes: ReadonlyMap<string, Route>): Implemen
 /** An index of the file descriptors of a server's services. */
 class Catalog {
   readonly #files: ReadonlyMap<string, Descriptor>;
+  /** For each fully qualified name, its descriptor (`part`) and the file that declares it. */
   readonly #symbols = new Map<string, { readonly part: Descriptor; readonly file: Descriptor }>();
 
   constructor(routes: ReadonlyMap<string, Route>) {

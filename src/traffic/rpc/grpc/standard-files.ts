@@ -1,3 +1,7 @@
+/**
+ * Hand-written Protobuf descriptors of the standard `.proto` files that every gRPC server uses: reflection, health and
+ * error details. The reflection service sends them to clients.
+ */
 import {
   camelCase,
   mapEntry,

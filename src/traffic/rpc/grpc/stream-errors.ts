@@ -1,3 +1,4 @@
+/** The errors of gRPC calls that fail at the HTTP/2 level, without a `grpc-status` from the server. */
 import { constants, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
 import { QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';

@@ -1,3 +1,4 @@
+/** Reads and writes the bodies of RPC calls over HTTP, as web streams. */
 import { ByteCollector, readBody } from '../../../base/core/body.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';

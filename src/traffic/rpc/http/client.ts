@@ -1,3 +1,4 @@
+/** An RPC client that sends each call as an HTTP request with `fetch`. Streams are sent as newline-delimited JSON. */
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';

@@ -1,3 +1,4 @@
+/** Newline-delimited JSON (NDJSON), the format of RPC streams over plain HTTP. */
 import { ByteCollector } from '../../../base/core/body.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
 import type { Framing } from '../envelopes.js';

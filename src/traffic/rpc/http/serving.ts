@@ -1,3 +1,7 @@
+/**
+ * The parts of `httpHandler` that its two protocols, native HTTP and Connect, share: routing by path, the limit on open
+ * calls, and sending the response.
+ */
 import type { Cancel } from '../../../base/core/clock.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.js';

@@ -1,3 +1,4 @@
+/** The wire format of quorate's native RPC protocol over HTTP: error bodies, content types and the timeout header. */
 import { readBody } from '../../../base/core/body.js';
 import type { Clock } from '../../../base/core/clock.js';
 import type { Codec } from '../../../base/core/codec.js';

@@ -1,3 +1,7 @@
+/**
+ * Server middleware that deduplicates retries: the first call with an idempotency key runs, and later calls with that
+ * key get its response.
+ */
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';

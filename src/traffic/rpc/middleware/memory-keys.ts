@@ -7,6 +7,7 @@ import { streamsOutput } from '../contract.js';
 import { errorForCaller } from '../errors.js';
 import { STREAM_REPLAY_HINT, freesKey, keyReused, resultNotKept, type KeyedCall } from './stored-keys.js';
 
+/** The first call that used an idempotency key, with the result to replay to its retries. */
 interface KeyEntry {
   readonly name: string;
   /** A checksum of the input, to detect a key that is reused with different input. */

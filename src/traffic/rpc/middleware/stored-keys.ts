@@ -94,6 +94,7 @@ const ignoreConflict = (error: unknown): null => {
   throw error;
 };
 
+/** Idempotency keys that all servers share through a store. */
 export class StoredKeys {
   readonly #store: IdempotencyStore;
   readonly #clock: Clock;

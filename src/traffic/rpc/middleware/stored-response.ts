@@ -1,3 +1,7 @@
+/**
+ * Converts the result of an RPC call to and from the form that is stored with its idempotency key, so that it can be
+ * replayed to a retry.
+ */
 import { NotEncodableError } from '../../../base/codec/encode-error.js';
 import { isBytes } from '../../../base/core/bytes.js';
 import { isDate } from '../../../base/core/date.js';

@@ -1,3 +1,7 @@
+/**
+ * Lenient conversions of the values that an application puts into a Protobuf message, such as `'42'` for an integer
+ * field. A value that cannot be converted safely is left as it is, so that validation rejects it.
+ */
 import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { wellFormed } from '../../../base/core/key.js';

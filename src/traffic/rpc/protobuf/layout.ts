@@ -35,6 +35,7 @@ export interface FieldInfo extends Pick<Field, 'name' | 'repeated' | 'required'>
 
 /** The fields of a message type, indexed once. */
 export interface Layout {
+  /** One entry for each field of the message. */
   readonly slots: readonly FieldInfo[];
   readonly required: readonly FieldInfo[];
   readonly byId: Readonly<Record<number, FieldInfo | undefined>>;

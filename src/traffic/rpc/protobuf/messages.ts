@@ -1,3 +1,4 @@
+/** A small Protobuf encoder and decoder for the library's own protocol messages, so that these need no `protobufjs`. */
 import type { Codec } from '../../../base/core/codec.js';
 import { writeCount } from '../../../base/core/counts.js';
 import { encoder } from '../../../base/core/utf8.js';

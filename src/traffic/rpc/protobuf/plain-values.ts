@@ -1,3 +1,7 @@
+/**
+ * A Protobuf well-known type can be given either as its fields, such as `{ seconds, nanos }`, or as a native value,
+ * such as a `Date`. These functions tell the two forms apart.
+ */
 import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { typeOf } from '../json.js';

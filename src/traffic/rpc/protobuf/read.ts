@@ -1,3 +1,4 @@
+/** Decodes binary Protobuf messages into plain objects, using the message types that `protobufjs` has parsed. */
 import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { layoutOf, type Layout, type FieldInfo } from './layout.js';
@@ -163,6 +164,10 @@ function wireTypeOf({ scalar }: FieldInfo): number {
   return scalar?.wireType ?? DELIMITED;
 }
 
+/**
+ * Decodes one entry of a map field. The key is field 1 (tag 8 plus its wire type), and the value is field 2 (tag 16
+ * plus its wire type).
+ */
 function readEntry(slot: FieldInfo, wire: WireReader, map: MessageValues, options: ProtoDecodeOptions): void {
   const { keyType } = slot.field;
   let key: unknown = keyType === 'string' ? '' : keyType === 'bool' ? false : 0;

@@ -1,3 +1,4 @@
+/** Decoding and validation for each Protobuf scalar type, and for enums. */
 import { isWellFormed } from '../../../base/codec/utf8.js';
 import { isBytes } from '../../../base/core/bytes.js';
 import { LONE_SURROGATE } from '../lone-surrogates.js';

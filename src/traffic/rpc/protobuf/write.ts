@@ -1,3 +1,7 @@
+/**
+ * Encodes values as Protobuf messages. Each value is first validated against its message type, and the application's
+ * own values are coerced where that is safe.
+ */
 import { NotEncodableError, pathTo } from '../../../base/codec/encode-error.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';

@@ -1,3 +1,7 @@
+/**
+ * RPC streams over a transport, with credit-based flow control: the reader grants the sender a number of bytes, and
+ * grants more as it consumes items.
+ */
 import { isBytes } from '../../../base/core/bytes.js';
 import type { Clock } from '../../../base/core/clock.js';
 import type { Codec } from '../../../base/core/codec.js';

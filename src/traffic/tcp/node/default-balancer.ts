@@ -47,6 +47,10 @@ export class DefaultTcpBalancer extends NginxLeastConnections {
     });
   }
 
+  /**
+   * Whether a server seems to have few connections only because it hung up recently, while another server keeps its
+   * connections open.
+   */
   #onlyLooksIdle(member: Member, now: number): boolean {
     const hangUp = this.#hangUps.get(member);
     if (hangUp === undefined || now - (hangUp.pickedAt ?? now) >= HANG_UP_MS) return false;

@@ -1,3 +1,4 @@
+/** Forwards one client connection of the TCP proxy to an upstream server. */
 import { connect, type Socket } from 'node:net';
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError, TimeoutError } from '../../../base/core/errors.js';

@@ -30,6 +30,10 @@ export class Tunnels {
     if (signal?.aborted) void this.close();
   }
 
+  /**
+   * Opens a tunnel for a new client, unless the proxy is closed or full. The tunnel starts once the pool has its first
+   * list of servers.
+   */
   accept(client: Socket): void {
     if (typeof (client as Partial<Socket> | undefined)?.setKeepAlive !== 'function')
       throw new InvalidOptionError('client', client, 'a socket; pass the proxy to createServer of node:net');

@@ -270,8 +270,8 @@ function cookiesOf(context: unknown): string | null {
 }
 
 /**
- * Parses a `Set-Cookie` header as browsers do (RFC 6265, section 5.2). `before + value + behind` equals the input. The
- * name is empty if there is no equals sign. O(length). Never throws.
+ * Parses a `Set-Cookie` header as browsers do (RFC 6265, section 5.2). `before` and `behind` are the text on either
+ * side of the cookie's value. The name is empty if there is no equals sign. O(length). Never throws.
  */
 function parseSetCookie(field: string): { name: string; before: string; value: string; behind: string } {
   const semicolon = field.indexOf(';');

@@ -1,10 +1,14 @@
+/**
+ * The format of sticky-session cookies. The cookie's value is a token that names the session's server, and may also
+ * carry timestamps and a signature.
+ */
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { warnOnce } from '../../../../base/core/report.js';
 import { ignoreRejection } from '../../../../base/core/callback-results.js';
 import type { Balancer } from '../../balancer.js';
 import type { Member, Members } from '../../members.js';
 
-/** The session data in a cookie. */
+/** The decoded contents of a sticky-session cookie. */
 export interface CookieToken {
   /** The id of the session's server. */
   readonly id: string;
@@ -20,9 +24,13 @@ const MAX_TOKEN_LENGTH = 4096;
 /** The longest server id in a cookie. It leaves space for the timestamps and the signature. */
 const MAX_ID_LENGTH = 1024;
 
-/** The characters of a cookie value (RFC 6265), without our two separators. */
+/**
+ * A pattern for one field of a token: the characters that RFC 6265 allows in cookie values, except the separators `|`
+ * and `~`.
+ */
 const OCTETS = '[!#-+\\--:<-[\\]-{}]+';
 const PART = new RegExp(`^${OCTETS}$`);
+/** A pattern that captures a timestamp: seconds since the epoch, in base 36. */
 const SECONDS = '([0-9a-z]{1,9})';
 
 /** Formats and parses tokens: `id` or `id|lastUsed|began`, optionally followed by `|signature`. */
@@ -104,7 +112,10 @@ function isTokenPart(text: unknown): text is string {
   return typeof text === 'string' && text.length <= MAX_ID_LENGTH && PART.test(text);
 }
 
-/** Separates the token from the application's value, as in HAProxy. Tokens never contain it. */
+/**
+ * In `prefix` mode, the token is prepended to the application's own cookie value, with this character in between, as in
+ * HAProxy. Tokens never contain it.
+ */
 const SEPARATOR = '~';
 
 /** Prefixes a cookie value with a token, inside the quotes if the value is quoted. */

@@ -104,7 +104,7 @@ export class SessionTable<Context> extends Layer<Context> {
     return 'SessionTable';
   }
 
-  /** @internal */
+  /** Marks this as a sticky-session layer, which is not allowed inside a grouping layer. @internal */
   override readonly remembersNodes = true;
   readonly #key: (context: Context) => string | number | null | undefined;
   readonly #idleMs: number;
@@ -237,7 +237,10 @@ export class SessionTable<Context> extends Layer<Context> {
     return lease;
   }
 
-  /** Moves a session whose request went to a different server. The move is kept only if that request succeeds. */
+  /**
+   * Moves a session whose request went to a different server. A first attempt moves the session at once, and moves it
+   * back on failure. A retry or hedge moves it only after succeeding.
+   */
   #failOver(session: StickySession, lease: Lease): Lease {
     const { node: previousNode } = session;
     const mover = {};

@@ -1,3 +1,4 @@
+/** The server side of the Connect protocol (connectrpc.com), which carries gRPC-style calls over ordinary HTTP. */
 import { fromBase64 } from '../../../../base/core/binary-text.js';
 import { MalformedError, type QuorateError } from '../../../../base/core/errors.js';
 import { encoder } from '../../../../base/core/utf8.js';

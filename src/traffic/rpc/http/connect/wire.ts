@@ -1,3 +1,4 @@
+/** The headers, content types and error format of the Connect protocol (connectrpc.com). */
 import { toBase64 } from '../../../../base/core/binary-text.js';
 import type { QuorateError } from '../../../../base/core/errors.js';
 import { PROTOBUF_TYPE, type MethodCodecs } from '../../codecs.js';

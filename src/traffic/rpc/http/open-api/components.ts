@@ -1,3 +1,4 @@
+/** Collects the JSON Schemas of RPC methods into the `components.schemas` section of an OpenAPI document. */
 import { tryOrUndefined } from '../../../../base/core/callback-results.js';
 
 /** Any object within an OpenAPI document. */

@@ -1,3 +1,7 @@
+/**
+ * Builds the OpenAPI operations that describe an RPC method, in quorate's native HTTP protocol or in the Connect
+ * protocol.
+ */
 import { ERROR_FIELD } from '../../../http/failed-calls.js';
 import { COMMON_CODECS, JSON_TYPE } from '../../codecs.js';
 import { streamsInput, streamsOutput, type Method } from '../../contract.js';

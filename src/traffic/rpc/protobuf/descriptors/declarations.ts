@@ -1,3 +1,7 @@
+/**
+ * Converts `protobufjs` messages, enums and services into the descriptors of `descriptor.proto`, which gRPC reflection
+ * sends to clients.
+ */
 import {
   featureOf,
   isClosed,
@@ -104,6 +108,7 @@ function canBePacked({ repeated, type, resolvedType }: Field): boolean {
 
 const [IMPLICIT, LEGACY_REQUIRED, CLOSED, EXPANDED, NOT_VERIFIED, DELIMITED] = [2, 3, 2, 2, 3, 2];
 
+/** The features in which a field differs from the defaults of edition 2023, as `google.protobuf.FeatureSet` values. */
 function featuresOf(field: Field): object {
   const isImplicit = !field.repeated && !field.hasPresence && !isMessage(field.resolvedType);
   return {
@@ -115,6 +120,7 @@ function featuresOf(field: Field): object {
   };
 }
 
+/** A field's declared default value, in the text form that descriptors use. */
 function defaultOf({ type, options, typeDefault }: Field): string | undefined {
   const declaredDefault = options?.['default'] as string | number | boolean | undefined;
   if (declaredDefault === undefined) return undefined;

@@ -1,3 +1,4 @@
+/** Groups the services of a server, and the types that they use, into `.proto` file descriptors for gRPC reflection. */
 import {
   declaredIn,
   editionOf,

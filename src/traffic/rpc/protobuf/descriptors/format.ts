@@ -1,3 +1,4 @@
+/** The subset of Protobuf's `descriptor.proto` that gRPC reflection needs, with a codec for it. */
 import { messageCodec, type Fields } from '../messages.js';
 
 /** The descriptor fields that list nested declarations. */
@@ -25,6 +26,7 @@ export interface Descriptor {
 
 export const [OPTIONAL, REQUIRED, REPEATED] = [1, 2, 3];
 
+/** The field types, in the order of their numbers in `FieldDescriptorProto.Type`. */
 const TYPES =
   'double float int64 uint64 int32 fixed64 fixed32 bool string group message bytes uint32 enum sfixed32 sfixed64 sint32 sint64';
 

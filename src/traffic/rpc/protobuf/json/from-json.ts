@@ -1,3 +1,7 @@
+/**
+ * Parses ProtoJSON, the standard JSON form of Protobuf messages, including the special forms of well-known types such
+ * as `Timestamp`.
+ */
 import { isWellFormed } from '../../../../base/codec/utf8.js';
 import { fromBase64 } from '../../../../base/core/binary-text.js';
 import { warnOnce } from '../../../../base/core/report.js';
@@ -85,6 +89,7 @@ function floatOf(type: 'float' | 'double', json: unknown): number | undefined {
   return isNumber && Number.isFinite(number) ? number : undefined;
 }
 
+/** Converts the JSON form of a `google.protobuf.Any` to its two fields: the type URL, and the encoded message. */
 export function anyFromJson(
   any: MessageType,
   json: unknown,

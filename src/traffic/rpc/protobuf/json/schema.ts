@@ -1,3 +1,4 @@
+/** Derives a JSON Schema from a Protobuf message type, for OpenAPI documents. */
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import {
   isMessage,

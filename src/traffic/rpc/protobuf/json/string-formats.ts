@@ -1,3 +1,4 @@
+/** The string formats of ProtoJSON: timestamps, durations, field masks and integers. */
 import { dateAt } from '../../../../base/core/system.js';
 
 /** A `google.protobuf.Timestamp` or `Duration`. */

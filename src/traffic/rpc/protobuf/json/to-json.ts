@@ -1,3 +1,4 @@
+/** Converts decoded Protobuf messages to ProtoJSON, their standard JSON form. */
 import { NotEncodableError, pathTo } from '../../../../base/codec/encode-error.js';
 import { toBase64 } from '../../../../base/core/binary-text.js';
 import { isBytes } from '../../../../base/core/bytes.js';
@@ -62,6 +63,7 @@ function valueToJson({ resolvedType }: Field, value: unknown, path: string): unk
   return isBytes(value) ? toBase64(value) : value;
 }
 
+/** Converts a `google.protobuf.Value`, by whichever field of its `kind` oneof is set. */
 function kindToJson({ fieldsArray }: MessageType, values: MessageValues, path: string): unknown {
   const kind = fieldsArray.find(({ name }) => name in values) ?? refuse(path, 'must have one of its fields set');
   const value = values[kind.name];
