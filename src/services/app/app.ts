@@ -97,7 +97,7 @@ export interface AppEngine<State extends AnyState = AnyState> extends Pick<
   App<State>,
   'rateLimiter' | 'store' | 'jobs' | 'streams' | 'database' | 'member' | 'cluster'
 > {
-  /** Why a client cannot reach members, with remedies. */
+  /** Describes why a client cannot connect to the cluster's members, and how to fix each problem. */
   readonly connectionProblems?: () => readonly string[];
   readonly state?: App<State>['state'] | undefined;
   /** The store of sagas. Absent on Redis. */

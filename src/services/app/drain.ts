@@ -18,7 +18,10 @@ interface DrainTargets {
   readonly holders?: LockHolders;
 }
 
-/** The first phase of closing an app: all its work drains together, and its coordinator closes. Engines stay usable. */
+/**
+ * The first phase of closing an app: waits for running handlers, saga steps and lock holders, and then closes the saga
+ * coordinator. The engines stay open, so that this work can finish.
+ */
 export function drainApp({ store, jobs, streams, sagas, holders }: DrainTargets): Promise<void> {
   const { clock } = store;
   const deadline = clock.now() + DRAIN_MS;

@@ -15,7 +15,7 @@ import { MemoryTransactionStore } from '../transaction/store/memory.js';
 import { COMMON_KEYS, type AppEngine } from './app.js';
 import { closerOf } from './closer.js';
 
-/** All parts in memory, for an app without a state: they need no log. */
+/** Creates the engine for `memory:` when the app has no `state` option, and so needs no Raft log. */
 export function memoryEngine(options: LinkOptions): AppEngine {
   const parts = {
     jobs: memoryJobs(pickOptions(options, `${LINK_KEYS} maxBytes`)),
@@ -30,6 +30,10 @@ export function memoryEngine(options: LinkOptions): AppEngine {
   };
 }
 
+/**
+ * Token buckets in memory. For each key it stores when the bucket is full again; the time left until then is the key's
+ * debt, in microseconds.
+ */
 class MemoryRateLimiter extends SharedRateLimiter {
   constructor(options: SharedRateLimiterOptions) {
     const clock = checkClock(options.clock);

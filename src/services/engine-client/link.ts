@@ -1,3 +1,7 @@
+/**
+ * The client layer that jobs and streams share. A `Link` wraps a storage engine with retries and timeouts, and closes
+ * the workers and consumers that use it.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import { isTemporary, meaningOf, withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';

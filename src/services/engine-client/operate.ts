@@ -1,3 +1,4 @@
+/** Helpers for the administrative calls of jobs and streams. */
 import { QuorateError } from '../../base/core/errors.js';
 
 /** How many count queries run concurrently. Kept low, because workers and consumers need connections too. */

@@ -51,7 +51,7 @@ export async function openWithPool<Engine extends { createTables(): Promise<void
 
 /**
  * Opens a pool of `max` connections. Engines may hold at most `share` of them at once. Each LISTEN channel uses one
- * extra connection.
+ * extra connection. The returned `forUser` is the application's handle on the same pool.
  */
 export function openConnections(
   open: (size: number) => PostgresClient,

@@ -6,13 +6,17 @@ import { toJsonText } from '../../traffic/rpc/json.js';
 /** The longest id or key that every engine can store. */
 const MAX_NAME_BYTES = 255;
 
-/** @throws InvalidOptionError */
+/** Validates the name of a queue, stream or similar resource. @throws InvalidOptionError */
 export function checkName(option: string, name: unknown, maxLength = 64): string {
   if (typeof name === 'string' && name.length <= maxLength && /^[\w.-]+$/.test(name)) return name;
   throw new InvalidOptionError(option, name, `1 to ${maxLength} letters, digits, underscores, dots or hyphens`);
 }
 
-/** Checks an id or a key. @throws InvalidOptionError */
+/**
+ * Validates an id or a key. A UTF-16 code unit takes at most 3 bytes in UTF-8, so short strings need not be measured.
+ *
+ * @throws InvalidOptionError
+ */
 export function checkLabel(option: string, text: unknown): string {
   const fits = typeof text === 'string' && (3 * text.length <= MAX_NAME_BYTES || byteLength(text) <= MAX_NAME_BYTES);
   if (fits && text !== '' && isWellFormed(text) && !text.includes('\0')) return text;

@@ -53,6 +53,7 @@ export class Adder {
    *
    * @param validation - the pending schema validation of the jobs. The jobs are queued at once, to preserve call order,
    *   but are only sent once it succeeds.
+   * @param ifWaiting - whether to keep or replace a waiting job with the same key
    * @throws TimeoutError, ClosedError; the reason of the signal; QuorateError with code `queue-full`
    */
   async add(

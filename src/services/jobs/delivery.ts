@@ -1,3 +1,4 @@
+/** Sends batched `add` requests to the job engine, and hands each caller its own result or error. */
 import { withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { Deferred } from '../../base/waiting/index.js';
@@ -15,11 +16,13 @@ export type AddResults = readonly (boolean | string)[];
 export interface AddRequest {
   readonly jobs: readonly NewJob[];
   readonly ifWaiting: UpsertedJob['ifWaiting'] | undefined;
+  /** How much of a batch's capacity the jobs use. */
   readonly weight: number;
   /** Resolves when the jobs have passed validation, or the caller has stopped waiting. */
   readonly ready: Deferred;
   readonly result: Deferred<AddResults>;
   isSent: boolean;
+  /** Whether an earlier attempt ended with an unknown outcome, and so may have added the jobs. */
   mayHaveHappened: boolean;
   hasFailed: boolean;
 }
@@ -89,6 +92,10 @@ function groupByCall(requests: readonly AddRequest[]): (readonly AddRequest[])[]
   return groups;
 }
 
+/**
+ * Makes one engine call for a group of requests. The engine's `givesWay` option makes it fail with `conflict` instead
+ * of waiting for a lock.
+ */
 async function send(link: JobsLink, group: readonly AddRequest[], failsOnLock: boolean): Promise<void> {
   const jobs = group.flatMap(({ jobs, ifWaiting }) => (ifWaiting ? jobs.map((job) => ({ ...job, ifWaiting })) : jobs));
   const call = (signal: AbortSignal): Promise<AddResults> =>

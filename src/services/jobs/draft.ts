@@ -74,7 +74,7 @@ export const JOB_KEYS = 'id key priority delayMs runAt children';
 export class JobDraft {
   /** @internal */
   readonly job: NewJob;
-  /** @internal */
+  /** Whether the caller chose the job's id. @internal */
   readonly hasOwnId: boolean;
   readonly #schema: StandardSchema | undefined;
   readonly #children: readonly JobDraft[];

@@ -1,3 +1,7 @@
+/**
+ * The interface that a storage backend implements for job queues. Workers lease jobs with a claim, and then send
+ * settlements, which renew the lease or report the result.
+ */
 import type { Cancel } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';

@@ -81,6 +81,7 @@ export function asDebounce(job: NewJob): NewJob {
 
 /**
  * Finds the job that has been postponed longest: by a debounce, by `RetryLaterError`, or by a delayed job of its key.
+ * The stored `putOffUntil` is set when a handler postpones the job with that error.
  */
 async function mostStarved(
   engine: JobEngine,

@@ -1,3 +1,7 @@
+/**
+ * Lease renewal for a worker. Each attempt at a job is a `JobRun`, which holds a lease on the job until its result is
+ * stored or the lease is lost.
+ */
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import { Batch, Deadlines, exponentialMs, sleepInBackground, retryForever } from '../../base/waiting/index.js';

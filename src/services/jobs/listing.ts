@@ -1,3 +1,4 @@
+/** Paginates the jobs of a queue by state, optionally filtered by key. */
 import { MAX_BATCH, type JobPage, type JobState, type StoredJob } from './engine.js';
 import { ifSupported } from './health.js';
 import type { JobsLink } from './link.js';
@@ -49,6 +50,10 @@ export async function pageOfKey(
   return tagged(BY_SCAN, await scan(listing, key, after, limit));
 }
 
+/**
+ * Whether all of a key's `started` jobs are running. If so, none is waiting for a retry, and the key index covers all
+ * of the key's waiting jobs.
+ */
 async function areAllRunning(listing: Listing, key: string, started: number): Promise<boolean> {
   return started === 0 || (await scan({ ...listing, state: 'running' }, key, null, started)).jobs.length === started;
 }

@@ -1,3 +1,4 @@
+/** Administrative actions on queues and jobs, shared by the CLI and the inspection page. */
 import { QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { unknownNameError } from '../engine-client/operate.js';

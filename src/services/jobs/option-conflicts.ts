@@ -19,6 +19,7 @@ const stringify = (value: unknown): string => (value === Infinity ? 'Infinity' :
 interface QueueUsage {
   /** The last value that a call of `Jobs.queue` gave for each option, as JSON. */
   readonly lastValues: Map<(typeof WORKER_OPTIONS)[number], string>;
+  /** The options of the queue's most recently started worker. */
   worker?: QueueRules;
   hasWarned?: boolean;
 }

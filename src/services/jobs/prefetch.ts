@@ -1,3 +1,7 @@
+/**
+ * Prefetching lets a worker claim more jobs than it has slots, so that a freed slot is refilled without a round trip.
+ * Each claimed job is a `JobRun`: one attempt at that job.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import { checkNumber } from '../../base/core/options.js';
 import { soon } from '../../base/waiting/index.js';
@@ -64,8 +68,8 @@ export class PrefetchBuffer {
    * claim has been sent, so that the engine and the handlers work in parallel.
    */
   onClaimed({ jobs, nextInMs }: Claimed): void {
-    // This response means that the queue is paused. Otherwise `nextInMs` would be the lease expiry of the prefetched
-    // jobs.
+    // No jobs and no next due time means that the queue is paused: otherwise `nextInMs` would be the lease expiry of
+    // the prefetched jobs.
     if (jobs.length === 0 && nextInMs === null) this.dismissAll();
     else if (!this.#isSending) void this.#startAfterSending();
   }

@@ -1,3 +1,4 @@
+/** Diagnoses stalled queues, and describes each problem with its remedy. */
 import { countInBatches } from '../engine-client/operate.js';
 import type { JobCounts, JobEngine } from './engine.js';
 import { healthOf, ifSupported, type QueueHealth } from './health.js';

@@ -1,3 +1,7 @@
+/**
+ * Implements `Queue.remove` and `Queue.retry`. An engine may only flag a running job as cancelled, and answer `marked`,
+ * so both calls may have to wait for the job's handler to stop.
+ */
 import { isQuorateError } from '../../base/core/errors.js';
 import { warn } from '../../base/core/report.js';
 import { createAsyncStorage } from '../../base/core/system.js';
@@ -88,7 +92,7 @@ async function awaitRemoval(
 ): Promise<void> {
   const read = () => link.call(callerSignal, (signal) => link.engine.get(queue, id, { signal }));
   const marked = await read();
-  if (marked === null || marked.token === 0) return; // already removed; a new job may have reused the id
+  if (marked === null || marked.token === 0) return; // already removed: token 0 means a new, unstarted job that reuses the id
   const callingJob = currentJob?.getStore();
   // A handler that removes its own job cannot stop while it awaits this call, so wait only briefly in that case.
   const isOwn = callingJob?.queue === queue && callingJob.id === id && callingJob.addedAt === marked.addedAt;

@@ -1,3 +1,4 @@
+/** Implements `Queue.result`: polls the engine until the awaited jobs have finished. */
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { OverloadedError, QuorateError } from '../../base/core/errors.js';
 import {

@@ -64,7 +64,10 @@ export interface Job<Input = unknown> {
   children(): Promise<PromiseSettledResult<unknown>[]>;
 }
 
-/** How an attempt ends. */
+/**
+ * The state that a job moves to when an attempt ends. With `isUncounted`, the attempt does not count towards
+ * `maxAttempts`.
+ */
 export type Ending = { readonly outcome?: string; readonly isUncounted?: boolean } & (
   | { readonly type: 'retry'; readonly delayMs: number }
   | { readonly type: 'done' | 'dead' }
@@ -107,7 +110,7 @@ export class JobRun extends Attempt {
     return super.signal;
   }
 
-  /** The batch weight of this run's next settlement. */
+  /** How much of a batch's capacity this run's next update uses. */
   get weight(): number {
     return weightOf(this.#unsent.checkpoint, this.#unsent.progress, this.nextState?.outcome ?? this.#unsent.outcome);
   }
@@ -128,7 +131,10 @@ export class JobRun extends Attempt {
     this.#unsent.outcome = JSON.stringify(outcome);
   }
 
-  /** Builds a settlement from the unsent updates, and clears them. */
+  /**
+   * Builds the next update for the engine (a settlement): the attempt's result or a lease renewal, with any unsent
+   * progress. Clears the unsent values.
+   */
   takeSettlement(ttlMs: number): Settlement {
     const unsent = this.#unsent;
     this.#unsent = {};

@@ -1,3 +1,4 @@
+/** Deletes finished jobs that exceed a queue's retention limits (its `keep` option). */
 import { QuorateError } from '../../base/core/errors.js';
 import type { Report, ReportOptions } from '../../base/core/report.js';
 import { sleepInBackground, WakeablePause } from '../../base/waiting/index.js';

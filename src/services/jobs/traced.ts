@@ -34,7 +34,7 @@ export interface TracedAttempt extends TracedWork {
 const adds = /* @__PURE__ */ tracingChannel<TracedAdd>('job-add');
 const attempts = /* @__PURE__ */ tracingChannel<TracedAttempt>('job-run');
 
-/** Stores jobs, with the trace that a subscriber gives them. */
+/** Calls `store` inside the `job-add` trace. If a subscriber sets `traceparent`, it is saved in the jobs' metadata. */
 export function traceAdd<Result>(
   queue: string,
   jobs: readonly NewJob[],

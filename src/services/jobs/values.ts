@@ -42,7 +42,7 @@ export interface JobInfo<Input = unknown, Result = unknown> {
 export interface Outcome {
   readonly result?: unknown;
   readonly error?: JobError | undefined;
-  /** How many attempts in a row have lost their lease. Stored only under `QueueRules.maxCrashes`. */
+  /** How many attempts in a row have lost their lease. Stored only if the queue has a `maxCrashes` limit. */
   readonly crashes?: number | undefined;
   /**
    * For a job that keeps throwing `RetryLaterError`: the time to which the first of those errors postponed it. It is
@@ -53,7 +53,7 @@ export interface Outcome {
 
 /** The JSON in a stored job's `meta`. That string is empty if no field is set. */
 export interface Meta {
-  /** The slot of the schedule that added the job. */
+  /** For a job that a schedule added: the time for which it was scheduled. */
   readonly slot?: number;
   /** Set if the job has an explicit id, which protects it from `ifWaiting`, and which a later job may reuse. */
   readonly hasOwnId?: true;

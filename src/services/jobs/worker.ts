@@ -117,7 +117,7 @@ export class Worker implements AsyncDisposable {
   readonly #exempt = new WeakSet<JobRun>();
   /** The newest run of each key. */
   readonly #lastOfKey = new Map<string | null, JobRun>();
-  /** The active runs, each until its result is stored. */
+  /** The active runs (attempts at jobs), each until its result is stored. */
   readonly #runs = new Map<JobRun, Promise<void>>();
   readonly #counts = { running: 0, done: 0, retried: 0, dead: 0, lost: 0 };
   readonly #waitSeconds = new Histogram(LIMITS_SECONDS);
@@ -250,8 +250,8 @@ export class Worker implements AsyncDisposable {
     const { clock, pollMs } = this.#link;
     const { signal } = this.#draining;
     for (;;) {
-      // Yield, so that one claim serves all handlers that return in this event-loop turn. An exchange already does
-      // that.
+      // Yield, so that one claim serves all handlers that return in this event-loop turn. A claim that is sent together
+      // with results (an exchange) already waits for that.
       if (!this.#leases.canExchange) await new Promise<void>((resolve) => soon(clock, resolve));
       if (signal.aborted) return;
       const waitMs = this.#freeSlots() > 0 ? await this.#claim() : Infinity;
@@ -477,7 +477,7 @@ export class Worker implements AsyncDisposable {
       postponeMs: putOffMs,
     } = decideRetry(thrown, stored.attempts, this.#rules, this.#link.random);
     if (putOffMs !== undefined) {
-      // Record when the job's first postponement ended, so that the starvation check excludes earlier time spent in a
+      // `putOffUntil` is when the first postponement ended, so that the starvation check excludes earlier time in a
       // backlog. The engine computes that time, so it is copied from `runAt` at the second postponement.
       const { error, putOffUntil: before } = outcomeOf(stored);
       const putOffUntil = before === undefined ? null : (before ?? stored.runAt);

@@ -1,3 +1,4 @@
+/** Acquires, renews and releases a Kubernetes Lease object by compare-and-swap. */
 import { QuorateError } from '../../base/core/errors.js';
 import { systemRandomId } from '../../base/core/system.js';
 import { heldSpec, isSameSecond, releasedSpec, type Lease } from './lease.js';

@@ -57,8 +57,8 @@ export function parseLease(key: string, answer: unknown): Lease {
 }
 
 /**
- * Checks that a write was stored as it was sent. An admission controller may change it, and rivals act on the stored
- * values. A longer duration does no harm.
+ * Checks that a write was stored as it was sent. An admission controller may change it, and other candidates act on the
+ * stored values. A longer duration does no harm.
  *
  * @throws QuorateError with code `invalid-config`
  */

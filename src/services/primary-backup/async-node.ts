@@ -65,6 +65,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   #node!: PrimaryBackupNode<Result>;
   /** Set while the inner node is being restarted for a rollback. */
   #rewinding: Promise<void> | null = null;
+  /** Counts rollbacks, so that a call can detect one that interrupted it. */
   #rewinds = 0;
   #failed: Error | null = null;
   #isClosed = false;
@@ -106,6 +107,10 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     this.#initialSnapshot = initialSnapshot;
   }
 
+  /**
+   * Opens the inner node and forwards its events. An error event without a listener goes to `node.unheard`, the default
+   * handling.
+   */
   async #start(settings: Settings<Result>): Promise<void> {
     const report = reporter(settings, `a task of the log ${settings.group} failed`);
     const node = await PrimaryBackupNode.start(settings, {

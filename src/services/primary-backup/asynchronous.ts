@@ -11,7 +11,8 @@ import type { PrimaryBackupServer, PrimaryBackupState } from './state.js';
  * that a failover can lose, and a former primary discards those effects by restarting from its own snapshot.
  *
  * A later epoch may overwrite the entries that a former primary has acknowledged. So a marker in the journal keeps the
- * last acknowledged position until the loss is reported.
+ * last acknowledged position until the loss is reported. An epoch is one primary's tenure, which the log calls a term.
+ * `mustRewind` is set while a rollback is pending.
  */
 
 /** The highest index that the state machine may apply. */

@@ -10,7 +10,10 @@ export function clusterIdOf(state: PrimaryBackupState): string | undefined {
   return stampOf(state) === 0 ? undefined : formatClusterId(Math.abs(stampOf(state)));
 }
 
-/** The cluster id for the record that follows `before`. Only a final id is written, since a proposal can change. */
+/**
+ * The cluster id to store in the epoch record that replaces `before`. A proposed id may still change, so it is written
+ * only if `before` already has it.
+ */
 export function nextRecordClusterId(before: EpochRecord, state: PrimaryBackupState): string | undefined {
   const clusterId = clusterIdOf(state);
   return stampOf(state) > 0 || before.cluster === clusterId ? clusterId : undefined;

@@ -12,7 +12,8 @@ import type { PrimaryBackupState } from './state.js';
  */
 
 /**
- * Forgets the stored commit index (`notedCommit`) if the record shows a forced promotion after this log's last entry.
+ * Forgets the commit index that was persisted before the restart (`notedCommit`) if `forced`, the epoch of the last
+ * forced promotion, is later than this log's last entry.
  */
 export function applyForcedPromotion(state: PrimaryBackupState): void {
   if ((state.store.record?.forced ?? 0) > lastTerm(state.log)) delete state.notedCommit;

@@ -24,7 +24,7 @@ import { writeRecord } from './store-requests.js';
 const quorums = new WeakMap<EpochRecord, QuorumSystem>();
 const jointQuorums = new WeakMap<EpochRecord, QuorumSystem>();
 
-/** The commit quorum that a record defines. */
+/** The commit quorum that a record defines: any `copies` of its in-sync members. */
 export function quorumOfRecord(record: EpochRecord): QuorumSystem {
   if (!quorums.has(record)) quorums.set(record, choose(record.copies, ...record.inSync));
   return quorums.get(record)!;
@@ -41,7 +41,10 @@ export function quorum({ state }: PrimaryBackupServer): QuorumSystem {
   return jointQuorums.get(next)!;
 }
 
-/** The initial state of a primary that has just claimed its epoch. */
+/**
+ * Creates the state that only a primary has (its `Office`), after it has claimed its epoch. `reviewAt` is when the
+ * in-sync set is next recomputed.
+ */
 export function newPrimaryState({ now }: PrimaryBackupServer, record: EpochRecord): Office {
   return { record, next: null, isUnsure: false, repairRound: 0, lags: {}, reviewAt: now };
 }
@@ -69,8 +72,9 @@ export function pauseSince({ now, options }: PrimaryBackupServer, dueAt: number)
 
 /**
  * Runs once per heartbeat interval: measures the backups' lag, and recomputes the in-sync set, unless an earlier write
- * to the store may still be in flight. `isUnsure` means that the last write had an unknown outcome, and `isClose` that
- * a backup's lag is at most half of `maxLagMs`.
+ * to the store may still be in flight. A backup keeps up if it has reached `lag.index`, and has responded (`heardAt`)
+ * after `lag.since`. `isUnsure` means that the last write had an unknown outcome, and `isClose` that a backup's lag is
+ * at most half of `maxLagMs`.
  */
 export function updateInSync(member: PrimaryBackupServer, primary: Office): void {
   const { state, options, now } = member;
@@ -195,7 +199,7 @@ export function handleRecordChange(member: PrimaryBackupServer, primary: Office,
   }
   // The store has lost writes, so the record must be written again. The lost writes may include another member's
   // takeover. In that case part of this server's quorum now rejects it, so confirm leadership with a heartbeat round
-  // first.
+  // (`repairRound`) first.
   primary.next ??= { ...primary.record };
   primary.repairRound = state.round + 1;
 }

@@ -1,3 +1,7 @@
+/**
+ * The messages, commands and outputs of the primary-backup protocol. An epoch is one primary's tenure. "The record" is
+ * the entry in the coordination store that names the current epoch, its primary and the in-sync members.
+ */
 import { count, parseFields, bool, type ParsersByType } from '../../replication/consensus/fields.js';
 import type { Position } from '../../replication/consensus/joining.js';
 import type { LeaderLogCommand, LeaderLogOutput } from '../../replication/consensus/leader-log/commands.js';
@@ -14,8 +18,8 @@ export type FailoverMessage =
   /** Asks whether the receiver would follow the sender. Changes nothing at the receiver. */
   | { readonly type: 'poll'; readonly id: number; readonly lastLogTerm: number; readonly lastLogIndex: number }
   /**
-   * Whether the requester's log is as recent as the sender's, and whether the sender is the primary or is in contact
-   * with one.
+   * `granted`: the requester's log is at least as recent as the sender's. `hearsPrimary`: the sender is the primary, or
+   * is in contact with one.
    */
   | {
       readonly type: 'pollReply';

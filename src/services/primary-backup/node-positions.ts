@@ -58,8 +58,7 @@ export class AppliedPosition {
 }
 
 /**
- * A forwarded call ran on the primary, but this member cannot catch up to issue a token. Code `replica-behind`, outcome
- * `unknown`.
+ * The error for a forwarded call that ran on the primary, when this member cannot catch up to issue a session token.
  */
 export function noTokenError(cause: unknown): QuorateError {
   const message = 'the call ran, but this member cannot catch up to issue a session token; read from the primary';

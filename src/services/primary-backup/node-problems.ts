@@ -1,3 +1,4 @@
+/** Explains to operators why a primary-backup cluster has no primary or too few copies, and what to do about it. */
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { voterIdsIn } from '../../replication/consensus/leader-log/configuration.js';
@@ -104,7 +105,7 @@ function oneOf(members: readonly NodeId[], without: NodeId): string {
   return members.filter((member) => member !== without).join(' or ');
 }
 
-/** The backups respond, but cannot take over because they are not in sync. Code `no-successor`. */
+/** The error for a handover when the backups respond, but cannot take over because they are not in sync. */
 export function notInSyncError(backups: readonly NodeId[]): QuorateError {
   const detail = `${backups.join(', ')} ${backups.length === 1 ? 'is' : 'are'} not in sync`;
   return new QuorateError('no-successor', `${detail}; wait for the event inSync, or see status().problems`);
@@ -116,8 +117,8 @@ export function votersNeeded({ settings, state }: Pick<ProblemContext, 'settings
 }
 
 /**
- * A membership change would leave too few voters to commit. Code `no-live-majority`, as in the majority-based
- * protocols.
+ * The error for a membership change that would leave too few voters to commit. Its code is the one that the
+ * majority-based protocols use.
  */
 export function tooFewVotersError(context: ProblemContext): QuorateError {
   const detail = `the change would leave fewer than ${votersNeeded(context)} voters that answer, too few to commit`;
@@ -151,7 +152,10 @@ export function clusterProblems(context: ProblemContext): MemberProblem[] {
   return [{ member, reason: 'no-majority', message, remedy: 'start or add backups' }];
 }
 
-/** The problems for voters that respond but are not in sync. The general checks report only silent voters. */
+/**
+ * Reports the voters that have responded recently (`heardAt`) but are not in sync. The general health checks cover only
+ * silent voters.
+ */
 function slowBackups({ settings: { clock, tuning }, state }: ProblemContext): MemberProblem[] {
   const voters = voterIdsIn(currentConfiguration(state));
   const isOutOfSync = (id: NodeId): boolean => voters.includes(id) && state.store.record?.inSync.includes(id) === false;

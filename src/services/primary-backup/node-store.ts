@@ -1,3 +1,7 @@
+/**
+ * Connects the I/O-free protocol machine to the coordination store, where the cluster's record names the current epoch,
+ * primary and in-sync members.
+ */
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, MalformedError, QuorateError } from '../../base/core/errors.js';
 import { reporter, type Report } from '../../base/core/report.js';

@@ -106,7 +106,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     throw new InvalidOptionError('acks', 0, "'all' or at least 1; to wait for no backup, use AsyncPrimaryBackupNode");
   }
 
-  /** @internal */
+  /** Recovers and starts a node from validated settings. @internal */
   static async start<Result>(settings: Settings<Result>, owner?: AsyncNodeHooks): Promise<PrimaryBackupNode<Result>> {
     const state = await recover(initialState(settings.tuning), settings);
     return new PrimaryBackupNode(settings, state, new RecordAccess(settings, state), owner);
@@ -304,7 +304,11 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     return Object.assign(super.status(), { inSync: [...inSync], copies, mayFail });
   }
 
-  /** @internal */
+  /**
+   * Handles the machine outputs that are specific to primary-backup. Returns `false` for any other output.
+   *
+   * @internal
+   */
   protected override deliverOwn(given: { readonly type: string }): boolean {
     const output = given as FailoverOutput;
     const { log, driver } = this.host;
@@ -338,7 +342,12 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     return { settings: this.#settings, state: this.#state, failure: this.#record.failure };
   }
 
-  /** @internal */
+  /**
+   * Called when the applied position advances. Emits `promoted` once this primary has applied an entry of its own
+   * epoch.
+   *
+   * @internal
+   */
   protected override advanced(position: Position): void {
     const { role, currentTerm: epoch, termStartIndex, log } = this.#state;
     if (!this.#position.advanced(position) || role !== 'leader' || position.term !== epoch) return;
@@ -346,7 +355,11 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     callListeners(() => this.emit('promoted', { epoch, after }));
   }
 
-  /** @internal */
+  /**
+   * Called on a graceful stop: tells the primary not to wait for this backup, unless the node has already ended.
+   *
+   * @internal
+   */
   protected override async leaving(signal: AbortSignal): Promise<void> {
     if (this.host.driver.over !== null) return;
     // If the node closes first, the primary drops this backup after `maxLagMs` instead.

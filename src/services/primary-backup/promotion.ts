@@ -91,7 +91,9 @@ export function lacksReportedCommit({ log, reported }: PrimaryBackupState): bool
   return reported !== undefined && isBefore({ term: lastTerm(log), index: log.lastIndex }, reported);
 }
 
-/** Whether the store has lost writes: this server has seen a newer record, or a commit of a later epoch. */
+/**
+ * Whether the store has lost writes: this server has seen a newer record (`store.lost`), or a commit of a later epoch.
+ */
 export function isRecordOutdated(state: PrimaryBackupState): boolean {
   const { record, lost } = state.store;
   return record !== null && (lost !== undefined || record.epoch < lastCommitted(state).term);
@@ -231,6 +233,7 @@ function initialRecord(member: PrimaryBackupServer): EpochRecord {
   return { epoch: 0, primary: options.id, inSync, copies, start: ZERO_POSITION, ends: [] };
 }
 
+/** Step 3: writes a record that names this server as the primary, with an epoch above any that it has seen. */
 function claimEpoch(member: PrimaryBackupServer, promotion: Promotion): void {
   const { state, options } = member;
   const before = state.store.record ?? initialRecord(member);

@@ -1,3 +1,7 @@
+/**
+ * The record that a primary-backup cluster keeps in the coordination store. An epoch is one primary's tenure; the log
+ * calls it a term.
+ */
 import { tryParseJson } from '../../base/core/json.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { MAX_MEMBERS } from '../../io/driver/members.js';

@@ -24,7 +24,8 @@ import type { PrimaryBackupServer, Office } from './state.js';
 import { updateStoreView, readRecord } from './store-requests.js';
 
 /**
- * In primary-backup, the store determines the primary, and the members that must store an entry before it is committed.
+ * The rules that plug primary-backup into the shared leader-log machine. Instead of a majority vote, a record in the
+ * coordination store determines the primary, and the members that must store an entry before it is committed.
  */
 export const PRIMARY_BACKUP: Protocol<PrimaryBackupServer, FailoverMessage, FailoverCommand> = {
   receive,
@@ -46,8 +47,8 @@ export const PRIMARY_BACKUP: Protocol<PrimaryBackupServer, FailoverMessage, Fail
 };
 
 /**
- * The primary's state, or `null` on a backup. Checks the role, because the shared log rules can step down without
- * clearing `state.office`.
+ * The state that only a primary has (its `Office`), or `null` on a backup. Checks the role, because the shared log
+ * rules can step down without clearing `state.office`.
  */
 function primaryStateOf({ state }: PrimaryBackupServer): Office | null {
   return state.role === 'leader' ? state.office : null;
@@ -102,6 +103,10 @@ function runCommand(member: PrimaryBackupServer, command: FailoverCommand): void
   }
 }
 
+/**
+ * Passes the result of a store request to the primary or to the running promotion. A write that may still take effect
+ * sets `isUnsure`.
+ */
 function handleStoreResponse(
   member: PrimaryBackupServer,
   answer: FailoverCommand & { type: 'record' | 'recordFailed' },
@@ -168,6 +173,10 @@ function persistPrimary({ state, turn }: PrimaryBackupServer): void {
   turn.hardStateChanged = true;
 }
 
+/**
+ * Runs after each batch of inputs. Once a primary is known, it resets `hasDeferred`, so that this server again gives
+ * way to a more recent log in the next failover.
+ */
 function finishTurn(member: PrimaryBackupServer): void {
   const { state } = member;
   abortIfOvertaken(member);

@@ -1,3 +1,7 @@
+/**
+ * The protocol's requests to the coordination store, whose record names the cluster's epoch, primary and in-sync
+ * members. The machine does no I/O, so each request is an output that its host performs.
+ */
 import { output } from '../../replication/consensus/leader-log/context.js';
 import type { FailoverCommand, FailoverOutput } from './messages.js';
 import { isOlderRecord, type EpochRecord } from './record.js';

@@ -13,7 +13,10 @@ import { Topology, type ServerProblem } from './topology.js';
 
 const FILTER_ADVICE = 'so reads there can miss writes; remove the filter, or read only tables that it replicates';
 
-/** Polls the servers, and queues calls until a server can be chosen for them. */
+/**
+ * The replica router's view of a database cluster. It polls the servers' replication positions, and queues calls until
+ * a suitable server is available.
+ */
 export class Cluster {
   readonly topology: Topology;
   readonly routing: Routing;
@@ -21,7 +24,10 @@ export class Cluster {
   readonly #settings: RouterSettings;
   readonly #pollers = new Map<string, Poller>();
   readonly #report: Report<[server: string]>;
-  /** The problem that was last reported for each server that still has one; `undefined` until started. */
+  /**
+   * The problem that was last reported for each server that still has one; `undefined` until started. `disputed` means
+   * that the server accepts writes, but no primary could be determined.
+   */
   #reported: Map<string, ServerProblem['kind'] | 'disputed'> | undefined;
   readonly #closing = new AbortController();
 

@@ -1,7 +1,8 @@
 import type { Query } from '../../io/sql/query.js';
 
 /**
- * A position in a replication log, and its writer. Indexes of one log can be compared only within one history.
+ * A position (a mark) in a database's replication log, with the server or timeline that wrote it. Indexes of one log
+ * can be compared only within one history.
  *
  * |            | `log`             | `writer`          | `index`            |
  * | ---------- | ----------------- | ----------------- | ------------------ |
@@ -44,7 +45,7 @@ export interface Sample extends Observation {
  */
 export type Probe = (query: Query) => Promise<Observation>;
 
-/** How far the primary has the changes of the log and writer in `mark`; `undefined` if it knows of none. */
+/** The primary's last position for the same log and writer as `mark`; `undefined` if it has none. */
 export function endOf(primary: Observation, mark: LogMark): LogMark | undefined {
   return primary.history.find(({ log, writer }) => log === mark.log && writer === mark.writer);
 }

@@ -22,7 +22,10 @@ interface PollerOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
-/** Polls one server for all callers. It has, or waits for, at most one connection of the pool at a time. */
+/**
+ * Polls one database server's replication position for the replica router. It holds, or waits for, at most one pooled
+ * connection at a time.
+ */
 export class Poller {
   readonly #options: PollerOptions;
   readonly #limit: WaitLimit & { readonly what: string };

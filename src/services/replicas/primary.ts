@@ -1,3 +1,4 @@
+/** Determines which database server is the primary, from the latest poll of each server. */
 import { isQuorateError } from '../../base/core/errors.js';
 import { fullReasonOf } from '../../io/sql/errors.js';
 import { includes, marksBy, type Sample } from './observation.js';

@@ -234,8 +234,8 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
   }
 
   /**
-   * Throws after a failover. A write can wait long for a connection, a lock or a frozen server, and a commit on a
-   * former primary is lost.
+   * Throws if a failover has changed the primary's identity (`writer`) since the route was chosen. A write can wait
+   * long for a connection, a lock or a frozen server, and a commit on a former primary is lost.
    */
   #checkStillPrimary({ node, sample }: Route): void {
     if (sample.writer === this.#cluster.topology.latest!.writer) return;
@@ -245,7 +245,9 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     );
   }
 
-  /** Ends a call whose work has thrown. */
+  /**
+   * Ends a call whose work has thrown. The codes are PostgreSQL's and MySQL's errors for a write on a read-only server.
+   */
   #onFailure(route: Route, error: unknown): void {
     const isUnavailable = isQuorateError(error, 'database-unavailable');
     const cause = isUnavailable ? error.cause : error;
@@ -259,6 +261,10 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     }
   }
 
+  /**
+   * Adds a read to the session, with the replication log positions (marks) that its server had reached. `covered` is
+   * the session's history when the read began.
+   */
   #recordRead(session: Session, { node, kind, sample }: Route, covered: SessionHistory): void {
     const { topology } = this.#cluster;
     const timeMs = topology.primaryTimeAt(this.#settings.clock.now());
@@ -266,6 +272,10 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     this.#entries.addMarks(session, marksBy(topology.latest!.writer, sample), topology.latest!);
   }
 
+  /**
+   * Polls the primary after a write, and adds its log position to the session. If the position cannot be read, the
+   * write's time is recorded instead.
+   */
   async #recordWrite(session: Session, server: string | undefined, writer: string): Promise<void> {
     const { topology } = this.#cluster;
     const timeMs = topology.primaryTimeAt(this.#settings.clock.now());

@@ -1,3 +1,7 @@
+/**
+ * Chooses the database server for each call of the replica router. A replica may serve a read only if it is fresh
+ * enough, and has applied everything that the caller's session has seen.
+ */
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { fullReasonOf } from '../../io/sql/errors.js';
 import type { Balancer, Lease } from '../../traffic/balancer/balancer.js';
@@ -148,6 +152,10 @@ export class Routing {
     }
   }
 
+  /**
+   * Whether a replica is fresh enough for a read. `reached` is the newest poll of the primary that it has caught up
+   * with, and `by` is the server of an earlier read.
+   */
   #canServe({ server, reached, lagMs }: Follower, { seen, startedAt }: RouteRequest, maxAgeMs: number): boolean {
     if (maxAgeMs === Infinity ? lagMs > this.#options.maxLagMs : reached.sentAt < startedAt - maxAgeMs) return false;
     if (!hasReached(server.sample, seen.marks)) return false;

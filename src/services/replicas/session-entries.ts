@@ -1,3 +1,7 @@
+/**
+ * Encodes what a session has read and written in its token, so that any process can route its later reads to a replica
+ * that has caught up.
+ */
 import { MalformedError } from '../../base/core/errors.js';
 import { Session, type Position, type SessionToken } from '../../replication/session-token/token.js';
 import { includes, type LogMark, type Observation } from './observation.js';
@@ -35,8 +39,8 @@ export const EMPTY_HISTORY: SessionHistory = { token: {}, marks: [], reads: [], 
 const MARK = /^([\w-]{1,80})\.([\da-f]{1,10})$/;
 
 /**
- * Stores a session's history for one cluster in its token, as shards with these names and the epoch 0. Other shards
- * stay as they are.
+ * Stores a session's history for one cluster in its token. A token maps names, called shards, to an epoch and an index.
+ * This class uses the names below with epoch 0, and leaves other entries alone.
  *
  * | shard               | index                       |
  * | ------------------- | --------------------------- |

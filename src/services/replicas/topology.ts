@@ -10,7 +10,9 @@ import {
 } from './observation.js';
 import { findPrimary, type KnownServer, type Server } from './primary.js';
 
-/** How many samples of the primary are kept. Older ones are thinned out, which can only overstate a lag. */
+/**
+ * How many samples (poll results) of the primary are kept. Older ones are thinned out, which can only overstate a lag.
+ */
 export const MAX_SAMPLES = 256;
 
 /** A replica that answers, and follows the history of the primary. */
@@ -22,7 +24,7 @@ export interface Follower {
   readonly lagMs: number;
 }
 
-/** Why a server is not used. `isWrong` marks a misconfiguration, which waiting will not fix. */
+/** Why a server is not used. `isMisconfigured` means that waiting will not fix it. */
 export interface ServerProblem {
   readonly kind: 'unreachable' | 'writable' | 'foreign' | 'former-primary' | 'diverged' | 'other-timeline';
   readonly error: unknown;

@@ -88,7 +88,11 @@ export class ShardClient implements AsyncDisposable {
     return Object.freeze(Object.fromEntries(keyed)) as KeyedClient<M>;
   }
 
-  /** Does nothing: only the store decides where calls go. @internal */
+  /**
+   * Called when a server announces its shutdown. Does nothing, since only the store decides where calls go.
+   *
+   * @internal
+   */
   serverLeaves(): void {}
 
   /**
@@ -106,6 +110,7 @@ export class ShardClient implements AsyncDisposable {
     return this.close();
   }
 
+  /** Keeps the transport's peer addresses in step with the members of the shard set. */
   async #dialMembers(addresses: MemberAddresses): Promise<void> {
     for await (const { members, owners } of this.#statuses) {
       // Include the owners, since a leaving member still owns shards.

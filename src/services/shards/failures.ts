@@ -13,6 +13,7 @@ const MAX_GAP_MS = 60_000;
 const INITIAL_BACKOFF_MS = 60_000;
 const MAX_BACKOFF_MS = 480_000;
 
+/** A series of consecutive failures on one shard. */
 interface Streak {
   readonly firstAt: number;
   /** `firstAt` by the wall clock, for other processes. */

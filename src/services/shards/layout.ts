@@ -1,3 +1,4 @@
+/** How a shard set is stored in the coordination store, and the local view that each process keeps of those keys. */
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { hashKey32 } from '../../base/hashing/key.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
@@ -14,8 +15,8 @@ export interface ShardMember {
 }
 
 /**
- * The value stored in a member's key and in the keys of its shards. `term` is unique per session, so two processes may
- * share an id.
+ * The value stored in a member's key and in the keys of its shards. `term` identifies the member's store session, which
+ * tells two processes with the same `id` apart.
  */
 export interface ShardMemberRecord extends ShardMember {
   readonly term: string;

@@ -129,6 +129,7 @@ export class ShardOwnership {
     }
   }
 
+  /** Starts `run`, waits until the shard is released, and then gives the remaining work `drainMs` to finish. */
   async #hold(options: OwnershipOptions): Promise<void> {
     const { drainMs, clock, report } = options;
     const { shard, releasing } = this.owned;

@@ -176,6 +176,7 @@ export class Shards implements AsyncDisposable {
   readonly #feeds = new Set<Feed<ShardsStatus>>();
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
+  /** This process's membership during its current store session. */
   #term: MemberTerm | undefined;
 
   /** @param ttlMs - `null` for a process that takes no shards @internal */
@@ -345,7 +346,7 @@ export class Shards implements AsyncDisposable {
     await agreeOnLayout(store, this.#settings, { signal }); // the store may have lost its data
     const session = await store.openSession({ ttlMs, signal, onError: report });
     if (signal.aborted) return session.close();
-    // The session id keeps it unique even with equal seeds.
+    // Including the session id keeps this unique even if processes share a random seed.
     const term = `${randomLabel(store)}.${checkName(session.id)}`;
     this.#term = new MemberTerm(this.#settings, session, { id: this.id, address: this.#address, term });
     await this.#term.run();

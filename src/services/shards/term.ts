@@ -1,3 +1,7 @@
+/**
+ * Keeps one process's shards in line with the assignment plan, by creating and deleting ownership keys in the store.
+ * The keys are bound to a store session, and `record.term` identifies that session.
+ */
 import { isQuorateError } from '../../base/core/errors.js';
 import type { LogOptions } from '../../base/core/report.js';
 import { backOffMs, WakeablePause, withTimeout } from '../../base/waiting/index.js';
@@ -161,6 +165,10 @@ export class MemberTerm {
     return Math.max(0, waitsUntil - clock.now());
   }
 
+  /**
+   * Publishes this member's key with its preferences: the failing shards that it declines, and whether it still waits
+   * out `joinDelayMs`.
+   */
   #reconcileMember(): StoreWrite[] {
     const { view, spreads = false } = this.#settings;
     const key = `members/${this.record.term}`;

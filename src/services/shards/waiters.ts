@@ -4,7 +4,7 @@ import { WaitingCalls, type WaitLimit } from '../../base/waiting/index.js';
 
 const MAX_WAITING = 10_000;
 
-/** The calls that wait for a change of owners. */
+/** The calls that wait for a shard to get an owner, or for its owner to change. */
 export class Waiters {
   isClosed = false;
   readonly #clock: Clock;
@@ -17,8 +17,8 @@ export class Waiters {
   }
 
   /**
-   * Waits until the callback `look` returns a value. It runs now, and after each change of owners. Resolves with
-   * `undefined` on timeout.
+   * Waits until `check` returns a value. It runs now, and after each change of owners. Resolves with `undefined` on
+   * timeout.
    *
    * @throws OverloadedError; ClosedError
    */

@@ -1,3 +1,7 @@
+/**
+ * Implements `Stream.append`: batches concurrent calls into engine requests, splits them by partition, and retries
+ * them. A call's `expected` is the version that its key must have, for optimistic concurrency.
+ */
 import { meaningOf, withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { deferred, unlessAborted, withTimeout, type Deferred } from '../../base/waiting/index.js';
@@ -51,6 +55,7 @@ interface PendingAppend extends AppendRequest, QueuedAppend {
   readonly awaited: Promise<AppendResult>;
   /** Whether the call was sent before, in which case some of its records may already be written. */
   wasSent: boolean;
+  /** When the call first found its key locked by a transaction. */
   heldSince: number | undefined;
 }
 
@@ -82,6 +87,7 @@ export class Appender {
   readonly #queue: AppendQueue<PendingAppend>;
   readonly #unsent: Set<Promise<unknown>>;
   readonly #buffer = new SendBuffer('records', MAX_WAITING_MIB);
+  /** The size limit of one request: at most half of `roomBytes`, the largest message payload of an embedded engine. */
   readonly #requestBytes: number;
   /** The stream's metadata as of the last request. Until it is known, all calls are treated as one partition. */
   #info: StreamInfo | undefined;

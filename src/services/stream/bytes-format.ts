@@ -6,7 +6,10 @@ import { encoder } from '../../base/core/utf8.js';
 import * as Bytes from './bytes.js';
 import { checkHeaderSize, HEADER_NAME, type Format } from './record.js';
 
-/** `format: 'bytes'`: data is bytes or `null`, and keys and headers are escaped. */
+/**
+ * The record codec for `format: 'bytes'`. Engines store only strings, so binary values are escaped as base64. Keys and
+ * headers that do not fit the ordinary fields are preserved in one extra header.
+ */
 export const BYTES_FORMAT: Format = {
   keyOf,
   encode({ key = null, data, headers = {} }, id) {

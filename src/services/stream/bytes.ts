@@ -1,4 +1,7 @@
-/** Encodes arbitrary bytes in the string fields of a `NewRecord`. See decision 38. */
+/**
+ * Encodes arbitrary bytes in the string fields of a `NewRecord`. Valid UTF-8 is normally stored as it is, and anything
+ * else as `base64:...`. See decision 38.
+ */
 import { fromBase64, toBase64 } from '../../base/core/binary-text.js';
 import { equalBytes } from '../../base/core/bytes.js';
 import { tryOrUndefined } from '../../base/core/callback-results.js';

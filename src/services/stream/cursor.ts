@@ -19,8 +19,8 @@ export interface PartitionPage extends RecordPage {
 type ReadGate = (signal: AbortSignal, read: () => Promise<RecordPage>) => Promise<RecordPage>;
 
 /**
- * Reads several partitions in turn. Catching up and following use the same reads, so no record is missed between the
- * two.
+ * Reads pages from several partitions of a stream in turn, and tracks an offset in each. Catching up and live tailing
+ * use the same reads, so no record is missed between the two.
  */
 export class Cursor {
   readonly offsets: Map<number, number>;
@@ -93,7 +93,7 @@ export class Cursor {
     });
   }
 
-  /** Reads one page, with retries. `log.noticing` drops the cached stream if the read finds that it was deleted. */
+  /** Reads one page, with retries. */
   async #read(partition: number, from: number, signal: AbortSignal, gate: ReadGate): Promise<RecordPage> {
     const { link } = this.#log;
     const { clock, random } = link;

@@ -1,3 +1,7 @@
+/**
+ * The interfaces that a storage backend implements for streams: `StreamEngine` for partitioned records, and
+ * `GroupEngine` for consumer groups.
+ */
 import type { Cancel } from '../../base/core/clock.js';
 import type { QuorateError } from '../../base/core/errors.js';
 import { byteLength } from '../../base/core/utf8.js';

@@ -42,8 +42,8 @@ export function versionConflict({ name }: StreamInfo, key: string, expected: num
 }
 
 /**
- * Rebuilds an append error of the embedded engine, whose replicated result has only `code` and `message` in every
- * release.
+ * Rebuilds an append error from the embedded engine's result. That result carries only `code` and `message`, so a
+ * conflict's `actualVersion` is parsed from the message.
  */
 export function refusalOf({ code, message }: Pick<QuorateError, 'code' | 'message'>): QuorateError {
   const version = /has version (\d+), and \d+ was expected;[^"]*$/.exec(message)?.[1];

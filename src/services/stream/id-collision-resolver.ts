@@ -1,3 +1,4 @@
+/** Handles a user-chosen record id that another key has already used, in an append with an `expected` version. */
 import { withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { hashKey128 } from '../../base/hashing/key.js';
@@ -14,9 +15,9 @@ const NO_VERSION = Number.MAX_SAFE_INTEGER;
 export const USER_ID_MARKER = /* @__PURE__ */ Symbol('given id');
 
 /**
- * Engines deduplicate by partition and id. With `expected`, an id that another key has used must not count as a
- * duplicate, so such a record gets a new id, derived from its id and key. Doing this above the engines keeps their
- * formats and replicated logs unchanged.
+ * Engines deduplicate by partition and id, so they would drop such a record as a duplicate. This class detects that,
+ * and gives the record a new id, derived from its id and key. Doing this above the engines keeps their formats and
+ * replicated logs unchanged.
  */
 export class IdCollisionResolver {
   readonly #engine: StreamEngine;

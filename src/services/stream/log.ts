@@ -1,3 +1,7 @@
+/**
+ * The internal handle through which readers and writers reach one stream. It opens the stream lazily, checks its
+ * layout, and resolves starting points to offsets.
+ */
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import type { DriverQuery } from '../../io/sql/query.js';
@@ -35,7 +39,10 @@ export function checkFrom(option: string, from: From): From {
 export class Log {
   readonly link: StreamLink;
   readonly name: string;
-  /** Merges equal requests, so that a thousand readers in a process cost the engine about as much as one reader. */
+  /**
+   * `shared.ask(key, ...)` merges concurrent requests with the same key, so that a thousand readers in a process cost
+   * the engine about as much as one.
+   */
   readonly shared = new SharedRequests();
   /** How many pages the stream's readers have prefetched; see `ReadAhead`. */
   pagesAhead = 0;

@@ -1,3 +1,4 @@
+/** Administrative helpers that summarize streams and look up streams and groups by name. */
 import { nullOnError } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { countInBatches, unknownNameError } from '../engine-client/operate.js';

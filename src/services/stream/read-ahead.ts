@@ -53,7 +53,7 @@ export class ReadAhead {
   #prefetch(partition: number, from: number, { records, next, end }: RecordPage): void {
     const log = this.#log;
     const { caps } = log.link.engine;
-    const first = caps.reusesOffsets === true ? (records.at(-1)?.offset ?? from) : next; // see `TruncationCheck`
+    const first = caps.reusesOffsets === true ? (records.at(-1)?.offset ?? from) : next; // `TruncationCheck` rereads the last record to detect its loss
     const step = first - from;
     if (step <= 0 || caps.fetchesAhead === true || this.#closed.signal.aborted) return;
     const queue = this.#queues.get(partition) ?? [];

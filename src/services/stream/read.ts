@@ -91,10 +91,7 @@ async function* followPages(
   }
 }
 
-/**
- * Reads pages up to the current end of each partition. `log.noticing` drops the cached stream if a request finds that
- * it was deleted.
- */
+/** Reads pages up to the current end of each partition. */
 async function* readToEnd(
   log: Log,
   opened: OpenedStream,

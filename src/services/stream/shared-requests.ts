@@ -20,10 +20,14 @@ interface Flight {
  * response could predate the call. Such callers share the next request.
  */
 export class SharedRequests {
-  /** The newest request for each `question`: the key that identifies identical requests. */
+  /** The newest request for each key. */
   readonly #flights = new Map<string, Flight>();
 
-  /** @throws the request's error; the signal's abort reason */
+  /**
+   * Runs `request`, or joins an unsent request with the same key.
+   *
+   * @throws the request's error; the signal's abort reason
+   */
   async ask<Answer>(
     question: string,
     signal: AbortSignal,

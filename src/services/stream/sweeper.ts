@@ -12,7 +12,7 @@ const SLACK = 1 / 16;
  */
 const [MIN_MS, MAX_MS, STEP_DELAY_MS] = [250, 60_000, 5];
 
-/** A writer rereads the stored limits after appending this many bytes, but at most once per `MIN_MS`. */
+/** A writer rereads the stored limits after appending this many bytes, but at most once per `MIN_INTERVAL_MS`. */
 const REFRESH_BYTES = 1024 ** 2;
 
 /**
@@ -36,6 +36,7 @@ export class Sweeper {
     if (!info.versioned && engine.caps.administers) void this.#run().finally(linkAbort(this.#stopped, [closed]));
   }
 
+  /** Counts appended bytes, and triggers an early sweep once enough have accumulated. */
   appended(bytes: number): void {
     this.#bytes += bytes;
     const isBeyondSlack = this.#bytes >= (this.#info.maxBytes ?? Infinity) * SLACK;

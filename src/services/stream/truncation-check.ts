@@ -1,3 +1,4 @@
+/** Detects that a server has lost records that a reader already saw, as after a failover or a restore. */
 import { crc32 } from '../../base/core/crc32.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { encoder } from '../../base/core/utf8.js';

@@ -1,6 +1,7 @@
 import type { JobOptions, WithIsoTime } from '../../jobs/draft.js';
 
-// Declared here, so that programs without `quorate/app` can build a `CommandContext` without `addJob`.
+// Adds `addJob` to the type of a command's context. It is a module augmentation, so that programs that do not import
+// `quorate/app` can build a `CommandContext` without it.
 declare module '../../../replication/state/context.js' {
   interface CommandContext {
     /**

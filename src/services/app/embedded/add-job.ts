@@ -6,7 +6,10 @@ import type { JobsState } from '../../jobs/embedded/state.js';
 import type { JobsLink } from '../../jobs/link.js';
 import { resolveQueueRules } from '../../jobs/rules.js';
 
-/** Adds `context.addJob`, with which user commands can add jobs to these queues. */
+/**
+ * Extends the replicated state of jobs with the implementation of `context.addJob`, which lets the user's commands
+ * enqueue a job atomically.
+ */
 export function withAddJob(jobs: JobsState, { clock, reporting }: Pick<JobsLink, 'clock' | 'reporting'>): JobsState {
   const addJob = (
     state: WritableState,

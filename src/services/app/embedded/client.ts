@@ -16,7 +16,7 @@ import { closerOf } from '../closer.js';
 import { partsOfState, type EmbeddedParts, type AppOptionsOf } from './parts.js';
 import { appState, GROUP, STORE_GROUP, STREAMS_GROUP } from './state.js';
 
-/** The parts of an application whose members are other processes. */
+/** An app that connects to an embedded cluster as a client, without being a member. */
 export interface AppClient<State extends AnyState = AnyState, ExtraCalls = object> extends EmbeddedParts<State> {
   readonly store: StoreClient;
   readonly jobs: ClientJobs;

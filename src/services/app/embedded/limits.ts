@@ -1,3 +1,7 @@
+/**
+ * The shared rate limits of an embedded app, as token buckets in replicated state. A bucket is stored as the time at
+ * which it will be full again, so a full bucket needs no entry.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { sha256 } from '../../../base/core/system.js';
@@ -29,7 +33,10 @@ const collections = {
    */
   byTime: /* @__PURE__ */ orderedMap<[fullAt: number, key: string], true>(),
   bytes: /* @__PURE__ */ counter(),
-  /** The bytes of each limiter. A leader of version 0.3 does not update them. */
+  /**
+   * The bytes used by each limiter. Stale after a rolling upgrade, since a leader running quorate 0.3 does not update
+   * them.
+   */
   bytesByName: /* @__PURE__ */ orderedMap<string, number>(),
 };
 

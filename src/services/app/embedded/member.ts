@@ -1,3 +1,7 @@
+/**
+ * Opens a member of an embedded app. Three replicas share one Raft node and log: a host replica, which owns the node,
+ * and two guest replicas.
+ */
 import { pickOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
 import { capacityOf } from '../../../replication/state/capacity.js';

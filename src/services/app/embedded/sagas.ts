@@ -1,7 +1,10 @@
 /*
- * The collections that enforce the memory quota of sagas, by compacting finished sagas. A leader of version 0.3 knows
- * only `sagaBytes` among them, so the others may have stale or missing entries after such a leader. A compacted saga
- * stays in `rows` and `ended` and counts towards `sagaBytes`, so that such a leader still deletes it on time.
+ * The saga state of an embedded app keeps within a memory quota by compacting finished sagas. These collections track
+ * that quota.
+ *
+ * During a rolling upgrade, a leader running quorate 0.3 updates only `sagaBytes`, so the others may have stale or
+ * missing entries. A compacted saga stays in `rows` (all sagas) and `ended` (finished sagas by end time), and counts
+ * towards `sagaBytes`, so that such a leader still deletes it on time.
  */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Usage } from '../../../replication/state/capacity.js';

@@ -33,10 +33,10 @@ export function sharesOf(limits: AppLimits): Record<'jobs' | 'sagas' | 'store' |
 }
 
 /**
- * The user's state, if there is one, together with jobs, sagas and rate limits.
+ * Combines the user's state, if any, with the states of jobs, sagas and rate limits.
  *
- * @param ledForMs - on a member: the time since the last leader change
- * @throws InvalidOptionError
+ * @param ledForMs - only on a member
+ * @throws InvalidOptionError if the user's state has a custom collection, or an option is invalid
  */
 export function appState<State extends AnyState>(
   options: AppOptionsOf<ClientSettings, State> & AppLimits,

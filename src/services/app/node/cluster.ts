@@ -55,6 +55,7 @@ export function openMemoryMember(options: AppOptions): Promise<AppEngine> {
   });
 }
 
+/** The TLS options that a cluster URL specifies. @throws QuorateError with code `invalid-option` if it names no CA */
 export function tlsOf({ tls, tlsFiles }: ClusterLocation): AppOptions['tls'] {
   if (tls === undefined) return undefined;
   if (tls.ca !== undefined) return fromFiles({ ...tls, ca: tls.ca }, tlsFiles);

@@ -1,3 +1,4 @@
+/** Opens a connection pool for a database URL, with whichever driver is installed. */
 import type * as Mysql from 'mysql2/promise';
 import type Pg from 'pg';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';

@@ -113,10 +113,11 @@ interface SchemaScan {
   readonly store: 'tables' | 'schema' | undefined;
   /** The other schemas that hold an app with this prefix. */
   readonly others: readonly Schema[];
-  /** The schema in `others` that this process would use if `home` had no tables. */
+  /** The schema in `others` that this process would use if `mainSchema` had no tables. */
   readonly shadowed: Schema | undefined;
 }
 
+/** Reads the PostgreSQL catalog to find the schema of each part, and any other apps with the same prefix. */
 async function scanSchemas(
   database: Database,
   query: Query,

@@ -1,3 +1,4 @@
+/** Parses the URL given to `openApp` into a location: the engine, and the settings needed to reach it. */
 import { parseAddress } from '../../../base/core/address.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNodeId } from '../../../base/core/node-id.js';

@@ -28,7 +28,7 @@ import { URL_ARGUMENT } from './url.js';
 const MIN_CONNECTIONS = 4;
 const POOL_SIZE = 10;
 
-/** Opens all parts on a new pool, which the app owns. */
+/** Opens all parts on a new pool, which the app owns. The pool's `forUser` is the handle exposed as `app.database`. */
 export async function openSql(location: ServerLocation, options: AppOptions): Promise<AppEngine> {
   const maxConnections = checkNumber('poolSize', options.poolSize ?? POOL_SIZE, { min: MIN_CONNECTIONS });
   const settings = { ...pickOptions(options, COMMON_KEYS), tls: location.tls ?? false, maxConnections };

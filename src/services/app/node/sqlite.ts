@@ -1,3 +1,7 @@
+/**
+ * Opens an app's SQLite file with whichever driver is installed, and protects the app from other code in the process
+ * that uses the same file or handle.
+ */
 import { existsSync, statSync } from 'node:fs';
 import nodeModule from 'node:module'; // a named import could clash with a bundler's `createRequire`
 import { dirname, sep } from 'node:path';

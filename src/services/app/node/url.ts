@@ -7,7 +7,7 @@ import type { TlsFiles } from '../../../replication/state/node/tls-files.js';
 
 /** Where a URL was given, for error messages. */
 export interface UrlSource {
-  /** Such as `--store`. */
+  /** How messages refer to the URL, such as `--store`. */
   readonly name: string;
   readonly error: (message: string) => Error;
 }
@@ -85,6 +85,7 @@ async function tlsOf(params: QueryParameters, source: UrlSource): Promise<Engine
   return tlsFlag === undefined && entries.length === 0 ? undefined : Object.fromEntries(entries);
 }
 
+/** A URL's query string. Reading a parameter removes it, so that the rest can be passed to the driver. */
 class QueryParameters {
   /** The parameters that have not been consumed yet, as `name=value`. */
   readonly remaining: string[];

@@ -1,3 +1,8 @@
+/**
+ * Decides which jobs a worker gets from the embedded engine, within the queue's concurrency and rate limits. Jobs are
+ * identified by an internal `number`. A row's `at` is its lease expiry while the job runs, and the time it becomes
+ * ready while it waits.
+ */
 import { KEY_FULL_DELAY_MS } from '../engine-parts.js';
 import { MAX_RESPONSE_BYTES, MAX_BATCH, type Claim, type JobLimits, type JobRate, type JobStalls } from '../engine.js';
 import { bytesOf, priorityHeads, longestBlocked, toWireJob, type WireJob } from './read.js';

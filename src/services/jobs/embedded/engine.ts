@@ -1,3 +1,7 @@
+/**
+ * The job engine of an embedded cluster. It turns each engine call into a command or query of the replicated job state,
+ * and avoids log writes where it can.
+ */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
@@ -15,8 +19,8 @@ import type { Topic } from './rows.js';
 import type { ClaimResult, JobsState } from './state.js';
 
 /**
- * How an engine reaches its state: as a member, as a client, or in memory. Its `news` query changes whenever a watched
- * topic of a queue changes.
+ * How the engine reaches the replicated state: as a member, as a client, or in memory. The state's `news` query returns
+ * a change marker for one topic of a queue, such as ready jobs; watching it provides notifications.
  */
 export interface JobsAccess extends WithPayloadLimit {
   /** Whether queries are answered locally, without a message, as on a member. */

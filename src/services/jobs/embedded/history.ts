@@ -2,8 +2,11 @@ import { CANCELLED_OUTCOME, MAX_BATCH } from '../engine.js';
 import { indexKey, rowAt, prefixRange, type History, type ReadableState, type Row, type QueueStats } from './rows.js';
 
 /**
- * Returns a copy of the counters that track the size of a queue's finished jobs. A version 0.3 leader does not update
- * them, so if it has changed those jobs, the counters restart, and the existing jobs become "uncounted".
+ * Returns a copy of a queue's `history`: the counters for the size of its finished jobs, which the memory quota uses.
+ *
+ * During a rolling upgrade, a leader running quorate 0.3 may finish or remove jobs without updating the counters. The
+ * job totals saved with them then no longer match. In that case the byte counts restart from zero, and the existing
+ * jobs are recorded as uncounted.
  */
 export function historyOf(
   { sequence }: ReadableState,

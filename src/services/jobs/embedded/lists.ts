@@ -1,3 +1,4 @@
+/** Paginated job listings for the embedded engine. Its indexes refer to each job by an internal `number`. */
 import { MAX_RESPONSE_BYTES, type JobPage, type JobState } from '../engine.js';
 import { bytesOf, toWireJob, type WireJob } from './read.js';
 import { sortableInt, isQueuedByKey, indexKey, rowAt, statsOf, prefixRange, type ReadableState } from './rows.js';
@@ -31,7 +32,7 @@ export function pageOf(
   return pageFrom(state, scan, limit, maxBytes);
 }
 
-/** See `JobEngine.listKey`. */
+/** A page of the jobs that are queued under one key, with the number of that key's jobs that have started. */
 export function pageOfKey(
   state: ReadableState,
   queue: string,

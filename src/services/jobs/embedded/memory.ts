@@ -59,6 +59,7 @@ export class MemoryAccess implements JobsAccess {
 
   async close(): Promise<void> {}
 
+  /** Expires the entries that are due, applies and commits a command, and wakes the watchers. */
   #run(name: string, args: readonly unknown[]): unknown {
     const { scheduler, changes } = this.store;
     const time = this.#now();

@@ -1,3 +1,7 @@
+/**
+ * Enforces the memory quota of the embedded job engine by evicting done and cancelled jobs. Cancelled jobs share the
+ * `dead` list with failed jobs, and may be evicted only if the queue's `keepsDead` is `false`.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Usage } from '../../../replication/state/capacity.js';
 import { fitsReserve } from '../../engine-client/reserve.js';

@@ -1,3 +1,7 @@
+/**
+ * Read-only helpers for the queries of the embedded job engine. Jobs are identified by an internal `number`. A row's
+ * `at` is the time the job becomes ready while it waits, and its finish time afterwards.
+ */
 import { byteLength } from '../../../base/core/utf8.js';
 import { cancelMarkOf } from '../engine-parts.js';
 import {
@@ -24,7 +28,7 @@ import {
 
 type NullableString = string | null;
 
-/** A job in its wire format. */
+/** A job in its wire format: its number, packed row, input, metadata, progress, checkpoint and outcome. */
 export type WireJob = readonly [
   number,
   row: string,
@@ -117,6 +121,7 @@ export function longestBlocked(state: ReadableState, queue: string): JobStalls['
   return blocked;
 }
 
+/** The outcomes of a job's children, starting at index `from`, as many as fit in one response. */
 export function outcomesOf(
   state: ReadableState,
   queue: string,

@@ -6,8 +6,9 @@ import type { CommandState, QueryState } from '../../../replication/state/define
 import type { ChildOutcome, Claim, JobState } from '../engine.js';
 
 /*
- * The stored collections. Each job has a unique number that is never reused. Rows and index keys are strings, which
- * take half the memory of tuples. Each key begins with its queue, and NUL separates its parts.
+ * The replicated collections in which the embedded engine stores and indexes jobs. Each job has a unique number that is
+ * never reused. Rows and index keys are strings, which take half the memory of tuples. Each key begins with its queue,
+ * and NUL separates its parts.
  */
 export const collections = {
   queues: orderedMap<string, QueueStats>(),
@@ -44,7 +45,10 @@ export const collections = {
   schedules: orderedMap<string, string>(),
   /** The `dueAt` of each schedule that has one, by name. */
   dueTimes: orderedMap<string, number>(),
-  /** Schedule names by `dueAt`. Version 0.2 leaves stale entries here and in `dueTimes` when it deletes a schedule. */
+  /**
+   * Schedule names, ordered by `dueAt`. A leader running quorate 0.2 leaves stale entries here and in `dueTimes` when
+   * it deletes a schedule.
+   */
   due: orderedMap<string, string>(),
   /** The source of job numbers and `order` values. */
   sequence: counter(),
@@ -82,7 +86,10 @@ export interface QueueStats extends Record<JobState, number>, Partial<Record<Top
   failedUntil?: string;
 }
 
-/** The size of a queue's done and cancelled jobs. */
+/**
+ * Counters for the size of a queue's done and cancelled jobs, which the memory quota can evict. If `jobs` or `finished`
+ * differs from the queue's stats, an older version has changed the queue, and counting restarts.
+ */
 export interface History {
   /** The sequence number at which counting began. The byte totals include only jobs whose `order` is higher. */
   readonly since: number;
@@ -246,6 +253,7 @@ export function sortableInt(number: number): string {
   return fourDigits(Math.floor(number / 2 ** 24)) + fourDigits(number % 2 ** 24);
 }
 
+/** Encodes 24 bits as four base-64 digits that sort in numeric order. */
 function fourDigits(bits: number): string {
   return String.fromCharCode(48 + (bits >> 18), 48 + ((bits >> 12) & 63), 48 + ((bits >> 6) & 63), 48 + (bits & 63));
 }

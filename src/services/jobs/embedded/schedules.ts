@@ -1,3 +1,7 @@
+/**
+ * Stores and queries schedules in the embedded job engine. A schedule's `text` is its serialized definition, which the
+ * engine does not interpret.
+ */
 import { MAX_RESPONSE_BYTES, type ScheduleChange, type StoredSchedule } from '../engine.js';
 import { bytesOf } from './read.js';
 import { sortableInt, indexKey, statsOf, prefixRange, type ReadableState } from './rows.js';

@@ -1,3 +1,7 @@
+/**
+ * The commands and queries of the embedded job engine's replicated state. A worker leases jobs with `claim`, reports on
+ * them with `settle`, or does both at once with `exchange`.
+ */
 import { checkNumber } from '../../../base/core/options.js';
 import { defineState } from '../../../replication/state/define.js';
 import { isDistinct } from '../engine-parts.js';
@@ -69,7 +73,11 @@ export type ClaimResult = { readonly nextInMs: number | null } & (
 /** The state of an embedded engine. */
 export type JobsState = ReturnType<typeof jobsState>;
 
-/** Defines the state. @throws InvalidOptionError */
+/**
+ * Defines the replicated state. Its `narrowQueries` lists the only collections that those queries read.
+ *
+ * @throws InvalidOptionError
+ */
 // eslint-disable-next-line @typescript-eslint/explicit-module-boundary-types -- it is inferred from the functions
 export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: Settings = {}) {
   checkNumber('maxBytes', maxBytes, { min: 1, max: MAX_BYTES });
@@ -144,8 +152,8 @@ function addJobs(writer: JobWriter, jobs: readonly NewJob[], maxBytes: number): 
 }
 
 /**
- * Adds a job, unless it can be deduplicated against the last waiting job with the same key. Returns that waiting job,
- * or `null`.
+ * Adds a job, unless it can be deduplicated against the last waiting job with the same key. `state.lines` holds each
+ * key's unstarted jobs in order. Returns that waiting job, or `null`.
  */
 function upsertJob(writer: JobWriter, job: UpsertedJob): Row | null {
   const { state } = writer;
@@ -245,8 +253,8 @@ const queries = {
   listSchedules,
   dueSchedules,
   /**
-   * A value that changes whenever the topic's watchers must be woken, even if the queue was created and deleted in
-   * between.
+   * A change marker for watchers of a queue's topic. A missing queue uses `forgotten`, the count of deleted queues, so
+   * the marker changes even if the queue was created and deleted between two reads.
    */
   news: ({ queues, forgotten }: ReadableState, queue: string, topic: Topic): number =>
     queues.get(queue)?.[topic] ?? -1 - forgotten.value,

@@ -1,3 +1,7 @@
+/**
+ * The state transitions of jobs in the embedded engine. A row's `at` is the time that it is indexed by: when the job
+ * can start, when its lease expires, or when it finished. It is `null` while the job waits for its key or its children.
+ */
 import { MIN_RESTORED_INDEX } from '../../../replication/log/restored-index.js';
 import { dueAtOf, cancelMarkOf, CANCEL_MARKS } from '../engine-parts.js';
 import { CANCELLED_OUTCOME, MAX_BATCH, queueFull } from '../engine.js';
@@ -203,6 +207,10 @@ export class JobWriter {
     this.#countHistory(row, -1);
   }
 
+  /**
+   * Adds a finished job to, or subtracts it from, the size counters of the memory quota. Jobs that finished before
+   * `history.since` are only counted, not measured.
+   */
   #countHistory(row: Row, sign: number): void {
     if (isUnfinished(row)) return;
     const history = this.stats(row.queue).history!;

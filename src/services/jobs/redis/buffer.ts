@@ -1,8 +1,11 @@
 /**
- * Lua: buffered access to Redis. A command costs far more than an argument, so reads are prefetched and writes are
- * batched. Writes to a sorted set are flushed before it is read, and all others when the script ends. In the script,
- * `known` is the read cache, `changes` holds the pending writes (`false` deletes), and `TURNS` is the scheduling index
- * that claims scan.
+ * The first part of the jobs Lua script: a read cache and write buffer for Redis. A command costs far more than an
+ * argument, so reads are prefetched and writes are batched. Writes to a sorted set are flushed before it is read, and
+ * all others when the script ends.
+ *
+ * `known` caches the hash fields that were read or written, and `changes` holds each key's pending writes; in both,
+ * `false` means absent. Redis cannot roll a script back, so `begin_writing` checks permissions and memory before the
+ * first write. `TURNS` is the sorted set that orders jobs for claims; see `layout.ts`.
  */
 export const BUFFER = String.raw`
 local RECORDS, TEXTS, VALUES, STATES, TURNS = unpack(KEYS)

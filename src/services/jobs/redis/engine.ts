@@ -69,6 +69,7 @@ export class RedisJobEngine implements Engine.JobEngine {
     return this.#client.findDataLossRisks('jobs');
   }
 
+  /** Adds jobs. Jobs with a `history` are being migrated from another engine, and keep their state and attempts. */
   add(jobs: readonly Engine.NewJob[], options?: CallOptions): Promise<readonly boolean[]> {
     if (jobs[0]?.history === undefined) return this.#runForFlags(options, appendJobs(['add'], jobs));
     const args = jobs.flatMap((job) => {

@@ -4,9 +4,10 @@ import { KEY_FULL_DELAY_MS } from '../engine-parts.js';
  * Lua, appended to `LAYOUT`: the job lifecycle. It enqueues, starts and finishes jobs, and applies the key and rate
  * limits.
  *
- * A key's "line" is its FIFO queue of unstarted jobs, and a "turn" is an entry in the scheduling index. A job is
- * "crowded" while its key is at `keyConcurrency`. `claim.room` is the queue's free concurrency, and `news` holds the
- * notifications to publish.
+ * The unstarted jobs of a key wait in a FIFO queue, its `line`, and `move_up` promotes the next one. That job is held
+ * back as `crowded` while its key is at `keyConcurrency`, or as `throttled` by the key's rate limit. A claim scans the
+ * entries (`turns`) of the scheduling index by `rank`, which is lowest for the highest priority, until it has used the
+ * queue's free concurrency (`room`). Notifications collect in `news`, and are published when the script ends.
  */
 export const FLOW = String.raw`
 local function next_order()

@@ -16,7 +16,9 @@ const FIELDS = [
 
 /**
  * Lua, appended to `BUFFER`: the stored format of jobs. Each hash field and set member begins with its queue and a NUL.
- * All members of a sorted set have the same score, so they sort lexicographically; numbers are padded to 16 digits.
+ * All members of a sorted set have the same score, so they sort lexicographically; numbers are padded to 16 digits
+ * (`digits`), and strings are length-prefixed (`sized`). `standing_of` builds a job's prefix in `states`, where the
+ * unstarted jobs of one key form a FIFO group, its `line`.
  *
  * | Key | Contents |
  * | --- | --- |

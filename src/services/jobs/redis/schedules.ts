@@ -1,6 +1,7 @@
 /**
- * Lua, appended to `OPERATIONS`: the schedule methods of `JobEngine`. `text()` and `number()` read the next argument. A
- * "turn" is an entry in `TURNS`, the sorted set that indexes due times.
+ * The part of the jobs Lua script that implements the schedule methods of `JobEngine`. It uses helpers from the earlier
+ * parts: `text()` and `number()` read the next argument, and `within` prefixes a name with its queue. A `turn` is an
+ * entry in `TURNS`, the sorted set that indexes due times.
  */
 export const SCHEDULES = String.raw`
 local function schedule_field(queue, name) return within(queue, 'schedule' .. name) end

@@ -5,8 +5,12 @@ import { LAYOUT } from './layout.js';
 import { SCHEDULES } from './schedules.js';
 
 /**
- * Lua: the calls of `JobEngine`. Each takes its arguments in the order in which `RedisJobEngine` sends them. "Room"
- * means free capacity, a key's "line" is its queue of unstarted jobs, and a "turn" is an entry in the scheduling index.
+ * The part of the jobs Lua script that implements the methods of `JobEngine`. `text()`, `number()` and the `take_`
+ * functions consume the arguments in the order in which `RedisJobEngine` sends them.
+ *
+ * `require_room` enforces `maxJobs`, and `make_room` evicts finished jobs. A key's `line` is its queue of unstarted
+ * jobs, and a `turn` is an entry in the scheduling index. In `upsert`, `standing` maps each key to the waiting job that
+ * later jobs are deduplicated against.
  */
 const OPERATIONS = String.raw`
 local ARGV, taken = ARGV, 1
@@ -422,7 +426,10 @@ function operations.queues()
 end
 `;
 
-/** Lua: runs the operation that the first argument names. */
+/**
+ * Lua: checks the stored format, runs the operation that the first argument names, flushes its writes, and publishes
+ * the notifications collected in `news`.
+ */
 const MAIN = String.raw`
 local FORMAT = '1'
 

@@ -10,13 +10,15 @@ import type { ScheduleRecord } from './record.js';
 const DEFENSE_TIMEOUT_MS = 120_000;
 
 /**
- * Reverts a stored schedule to this process's definition once no running process uses the stored one, as after a
- * rollback or the end of a canary deployment.
- * Each process that has defined the schedule (a definer) compares its definition with the stored one. If they differ,
- * it challenges by setting `contestedAt`. A process that uses the stored definition defends it by clearing that field.
- * If nobody does so in time, the challenger stores its own definition. While all processes agree, nothing is written.
- * Exception: processes accept a change made while they were running if it has never been defended, such as one from a
- * one-off script.
+ * Restores this process's definition of a schedule once no running process uses the stored one, as after a rollback or
+ * the end of a canary deployment.
+ *
+ * A process whose definition differs from the stored one challenges it, by setting `contestedAt` in the record. Any
+ * process that still uses the stored definition defends it, by clearing that field. If none does so in time, the
+ * challenger stores its own definition. While all processes agree, nothing is written.
+ *
+ * One exception: a definition that was stored after this process started, and has never been defended, is kept. It may
+ * come from a one-off script.
  */
 export class DefinitionContest {
   readonly #name: string;
@@ -24,11 +26,16 @@ export class DefinitionContest {
   readonly #checksum: number;
   readonly #clock: Clock;
   /**
-   * The checksum of the definition that may be replaced: either the one stored when this definer started, or one that
+   * The checksum of the definition that may be replaced: either the one stored when this process started, or one that
    * has been defended since.
    */
   #replaceableChecksum: number | undefined;
+  /**
+   * The checksum of the stored definition and its `contestedAt` (`mark`), as last read. If only `mark` changes, the
+   * definition was defended.
+   */
   #lastChallenge: { readonly stored: number; readonly mark: number } | undefined;
+  /** The `contestedAt` of the unanswered challenge, and the local time at which the wait began. */
   #pendingMark: { readonly mark: number; readonly at: number } | undefined;
 
   constructor(name: string, definition: Definition, clock: Clock) {
@@ -38,17 +45,19 @@ export class DefinitionContest {
     this.#clock = clock;
   }
 
-  /** Remembers the first record that this definer reads. */
+  /** Remembers the first record that this process reads. */
   begin({ definition }: ScheduleRecord): void {
     this.#replaceableChecksum ??= checksumOf(definition);
   }
 
-  /** Whether this definer is waiting for the stored definition to be defended. */
+  /** Whether this process is waiting for the stored definition to be defended. */
   get isOpen(): boolean {
     return this.#pendingMark !== undefined;
   }
 
-  /** Restarts the wait. Call it after a failure, since the outage may also have kept other definers from responding. */
+  /**
+   * Restarts the wait. Call it after a failure, since the outage may also have kept other processes from responding.
+   */
   reset(): void {
     this.#pendingMark = undefined;
   }
@@ -62,7 +71,8 @@ export class DefinitionContest {
     this.reset();
     if (storedChecksum === this.#checksum) return mark === undefined ? {} : { record: uncontested };
     if (definition.runBy === 'workers' || definition.version > this.#definition.version) return {};
-    // Compatibility: version 0.3.0 never defends its definitions, so they are left alone for a day.
+    // Compatibility: if `defended` does not match, the definition may come from version 0.3.0, which never answers
+    // challenges. Leave it alone for a day.
     if (defended !== storedChecksum && now - (replaced.at(-1)?.[1] ?? record.since) < REMEMBER_MS) return {};
     if (this.#lastChallenge?.stored === storedChecksum && this.#lastChallenge.mark !== mark)
       this.#replaceableChecksum = storedChecksum;

@@ -1,3 +1,7 @@
+/**
+ * Defines, lists and removes the schedules of a job queue. By default, each process that defines a schedule runs a loop
+ * that adds its jobs. With `runBy: 'workers'`, the queue's workers add them instead.
+ */
 import { evictOldest } from '../../../base/collections/evict.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';

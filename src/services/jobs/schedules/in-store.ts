@@ -1,3 +1,7 @@
+/**
+ * Schedules that need no job queue. The schedule is a record in a coordination store, whose `open` field lists the
+ * scheduled times (slots) whose runs have not finished.
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkHandler } from '../../../base/core/callback-results.js';

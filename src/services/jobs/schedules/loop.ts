@@ -1,3 +1,7 @@
+/**
+ * The polling loop that each replica runs for a schedule. When a scheduled time (a slot) is due, the replicas race to
+ * advance the stored record with a compare-and-set, and the winner's write creates the run.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
@@ -149,7 +153,10 @@ export class ScheduleLoop {
     return step === null ? standByMs : Math.max(0, (step.record.next ?? Infinity) - now - (clock.now() - readAt));
   }
 
-  /** Challenges or defends the stored definition. Returns whether the record must be read again. */
+  /**
+   * Resolves a difference between the definitions of processes; see `DefinitionContest`. Returns whether the record
+   * must be read again.
+   */
   async #contend(snapshot: ScheduleSnapshot, stored: ScheduleRecord): Promise<boolean> {
     const { record, warning } = this.#contest.step(stored, snapshot.now);
     if (record === undefined) return false;

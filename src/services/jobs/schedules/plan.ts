@@ -13,6 +13,7 @@ import { timingOf, type Timing } from './timing.js';
 
 /** How long a replaced definition is remembered, so that an outdated replica cannot restore it. */
 export const REMEMBER_MS = 86_400_000;
+/** How many replaced definitions a record remembers. */
 export const MAX_REPLACED = 8;
 
 /** The effect of defining a schedule. */
@@ -23,7 +24,8 @@ export interface Redefinition {
 }
 
 /**
- * Decides whether a definition replaces the stored one.
+ * Decides whether a definition replaces the stored one. A replacement also resets `defended` and `contestedAt`, which
+ * `DefinitionContest` uses to detect a definition that no process has any more.
  *
  * @param text - the stored JSON
  * @param previousChecksum - the checksum of the caller's previous definition. If that is the stored one, the caller is

@@ -157,6 +157,10 @@ export class SlotRuns {
     await retryForever(backgroundRetryOptions(this.#store, signal), attempt, this.#reportStore).catch(() => {});
   }
 
+  /**
+   * Records a new attempt, runs the handler, and removes the slot's entry. An entry is `[slot, 1, attempts, token]`,
+   * where the token identifies the lock holder.
+   */
   async #runIfOpen(slot: number, grant: Grant): Promise<void> {
     const token = String(grant.token);
     const start = (open: OpenRuns): OpenRuns => {

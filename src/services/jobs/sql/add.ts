@@ -1,7 +1,8 @@
 /**
  * Inserts jobs. In the schema (`tables.ts`), `path` is `queue/id`, `line` is `queue/key`, and `standing` is a job's
- * position within its key. `tier` (a rank) and `moment` (a timestamp) order the jobs in a stage. The table `notes`
- * holds wake-up rows, which make the next claim check a key.
+ * position within its key. `tier` (a rank) and `moment` (a timestamp) order the jobs in a stage. A child job is linked
+ * by its parent's `family` id and its index, `place`. The table `notes` holds wake-up rows, which make the next claim
+ * check a key.
  */
 import { classifySqlError } from '../../../io/sql/errors.js';
 import { dueAtOf } from '../engine-parts.js';
@@ -77,6 +78,7 @@ async function addInOneStatement(
   return size > maxSize ? undefined : new Set(paths);
 }
 
+/** The general path: checks `maxJobs`, inserts the jobs and links their children. Returns the new paths. */
 async function addInSteps(session: JobSession, all: readonly Addition[], context: AddContext): Promise<Set<string>> {
   let additions = all;
   const { now, sizes } = await readSizes(session, additions, context);
@@ -145,6 +147,7 @@ export function initialColumns(
   return { stage, tier, moment, line: job.key === null ? null : qualify(queue, job.key), run_at: job.runAt };
 }
 
+/** Builds a job's row. A job with a `history` is being migrated from another engine, and keeps its state. */
 function rowOf({ job, path, parent }: Addition, now: number): Columns {
   const { queue, key, priority, input, meta, children } = job;
   const runAt = children === null ? dueAtOf(job, now) : null;

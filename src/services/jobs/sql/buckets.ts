@@ -89,7 +89,10 @@ export class Buckets {
   }
 }
 
-/** A query for a queue's expired rows in `rates`: full buckets and old claim receipts. */
+/**
+ * A query for a queue's expired rows in `rates`: full buckets, and the rows that deduplicate retried claims, which
+ * share the table.
+ */
 export function fullBuckets(session: JobSession, queue: string, limit: number): Sql {
   const rates = session.table('rates', 'by_order');
   return session.first(

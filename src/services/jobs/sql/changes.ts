@@ -1,9 +1,10 @@
 /**
- * Changes existing jobs. Each function runs in a transaction, except `renew`.
+ * Renews, settles, retries, cancels and removes jobs. Each function runs in a transaction, except `renew`.
  *
- * In the schema (`tables.ts`), `line` is a job's `queue/key`, `standing` is its position within that key, and `moment`
- * is the timestamp that orders its stage. A child is identified by its parent's `family` and its index, `place`. The
- * table `notes` holds wake-up rows.
+ * In the schema (`tables.ts`), `line` is a job's `queue/key`, and `standing` says whether the job has started, is next,
+ * or is further back in that key. Jobs in a stage are ordered by `tier` (a rank) and `moment` (a timestamp). A child is
+ * identified by its parent's `family` and its index, `place`. A wake-up row in the table `notes` makes the next claim
+ * recheck a key or a parent.
  */
 import type { Columns } from '../../../io/sql/session.js';
 import { joinSql, numberOrNull, raw, sql, textOrNull } from '../../../io/sql/template.js';
@@ -62,6 +63,10 @@ export async function renew(
   return (await session.update(changes, isHeld)) === renewals.length;
 }
 
+/**
+ * Applies a worker's reports (renew, retry, done or dead) to the jobs that still belong to its claim. A job's `mark` is
+ * a pending cancellation.
+ */
 export async function settle(
   session: JobSession,
   queue: string,

@@ -1,6 +1,8 @@
 /**
  * Claims jobs in a transaction. In the schema (`tables.ts`), `line` is a job's `queue/key`, and `standing` is its
- * position within that key. `tier` (a rank) and `moment` (a timestamp) order the jobs in a stage.
+ * position within that key. `tier` (a rank) and `moment` (a timestamp) order the jobs in a stage. A job is `BEHIND`
+ * until it is the next of its key, and `HELD` while that key is at `keyConcurrency`. A wake-up row makes the next claim
+ * recheck a key.
  */
 import { KEY_FULL_DELAY_MS } from '../engine-parts.js';
 import { MAX_RESPONSE_BYTES, MAX_BATCH, type Claim, type JobLimits } from '../engine.js';

@@ -121,6 +121,10 @@ export class Exchanger {
     return this.#claimInTransaction(call, claim);
   }
 
+  /**
+   * The PostgreSQL fast path. With a `floor`, the statement skips jobs that became ready before that time, so the
+   * worker must poll again soon; see `ClaimHints`.
+   */
   async #claimInOneStatement(
     { queue, signal }: QueueCall,
     claim: Claim,

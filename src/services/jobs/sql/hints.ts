@@ -1,3 +1,7 @@
+/**
+ * Keeps PostgreSQL claims fast while a long-lived snapshot prevents vacuuming. For a ready job, the column `tier` is
+ * its negated priority, and `moment` is the time at which it became ready.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { sql, textOrNull } from '../../../io/sql/template.js';
 import type { JobSession } from './session.js';

@@ -1,5 +1,6 @@
 /**
- * Removes finished jobs, and the rows that adds, claims and settlements leave behind. For a finished job, the column
+ * Removes finished jobs, and the rows that adds, claims and settlements leave behind. These are deltas of the queue's
+ * size, full token buckets, and wake-up rows, which ask for a key to be rechecked. For a finished job, the column
  * `moment` is its finish time in microseconds.
  */
 import type { Locking } from '../../../io/sql/session.js';
@@ -54,7 +55,10 @@ export async function planSweep(
   return { needsCompaction: Number(leftovers) >= MAX_LEFTOVERS, isOld: hasOld ? isOld : undefined };
 }
 
-/** Removes a batch of finished jobs, and returns their number. It is one statement in PostgreSQL. */
+/**
+ * Removes a batch of finished jobs, and returns their number. On PostgreSQL it is one statement, in which `buried`
+ * writes the tombstones, and `outcomes` deletes the results of the jobs' children, found by `family`.
+ */
 export async function sweep(
   session: JobSession,
   queue: string,
@@ -83,8 +87,8 @@ export async function sweep(
 }
 
 /**
- * Processes wake-up rows, deletes full buckets, and merges the queue's size deltas into one row. With `skip`, does
- * nothing if another transaction holds the queue lock.
+ * Processes wake-up rows, deletes full buckets, and merges the queue's size deltas into one row. `hasFreed` says
+ * whether a job was unblocked. With `skip`, does nothing if another transaction holds the queue lock.
  */
 export async function compactQueue(
   session: JobSession,

@@ -1,3 +1,4 @@
+/** Makes PostgreSQL replan the job engine's prepared statements as the tables grow or shrink. */
 import { prepared } from '../../../io/sql/prepared.js';
 import type { Row } from '../../../io/sql/query.js';
 import { raw, sql, type Sql } from '../../../io/sql/template.js';
@@ -23,7 +24,10 @@ export class PlanCache {
   /** The size class of each table as one digit, as of the last statement. */
   #classes = '000';
 
-  /** Runs a query that returns at least one row. */
+  /**
+   * Runs a query that returns at least one row, and measures the tables in the same statement. The size classes go into
+   * an SQL comment, so each combination is prepared separately.
+   */
   async run(session: JobSession, steps: readonly Sql[], selection: Sql): Promise<readonly Row[]> {
     const assumed = this.#classes;
     const classes = TABLES.map((table) => sql`width_bucket(pg_relation_size('${session.table(table)}'), ${BOUNDS})`);

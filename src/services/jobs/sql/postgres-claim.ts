@@ -1,9 +1,9 @@
 /**
  * Runs a claim without limits as a single PostgreSQL statement. Rare cases fall back to the transaction in `claim.ts`.
  *
- * In the schema (`tables.ts`), `line` is a job's `queue/key`, `standing` is its position within that key, and `moment`
- * is the timestamp that orders its stage. The table `notes` holds wake-up rows, which name keys whose next job may be
- * unblocked.
+ * In the schema (`tables.ts`), `line` is a job's `queue/key`, `standing` is its position within that key, and `tier` (a
+ * rank) and `moment` (a timestamp) order the jobs in a stage. The table `notes` holds wake-up rows, which name keys
+ * whose next job may be unblocked.
  */
 import type { Row } from '../../../io/sql/query.js';
 import { NOTHING, type Locking } from '../../../io/sql/session.js';
@@ -81,10 +81,14 @@ export async function claimInPostgres(
   return { settled: answer.settled ?? [], served: toClaimOutcome(answer, request) };
 }
 
-/** Why the statement started no job, and so how the claim must be retried. */
+/**
+ * Why the statement started no job: it must run again with support for `keys`, the settlements must be applied first
+ * (`settling`), or the claim needs a `transaction`.
+ */
 type Fallback = 'keys' | 'settling' | 'transaction';
 
 interface StatementResult {
+  /** `false` if the queue is paused. */
   readonly isOpen: boolean;
   readonly need: Fallback | null;
   /** The time until the first delay or lease ends. */
@@ -183,7 +187,11 @@ function wakeupCtes(session: JobSession, queue: string): Sql {
         FROM ${jobs} WHERE ctid = address AND (stage <= ${HELD}) IS TRUE FOR UPDATE) head)`;
 }
 
-/** The CTEs up to `started`, which select and start the jobs. */
+/**
+ * The CTEs that select and start the jobs. `picked` locks the candidates, `receipt` deduplicates a retried claim,
+ * `chosen` keeps those that fit in the response, and `started` leases them. With keys, `drawn` allocates a serial
+ * number for fencing tokens, and `placed` stores the position of unblocked jobs that were not started.
+ */
 function startCtes(session: JobSession, request: ClaimRequest): Sql {
   const { queue, claim, withKeys } = request;
   const { now } = session;

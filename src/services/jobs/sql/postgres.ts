@@ -17,9 +17,13 @@ import { transitionOf, READY, RUNNING, qualify } from './tables.js';
 
 const NEW_JOB_COLUMNS = `queue text, path text, job_key text, line text, stage smallint, tier integer, moment bigint, priority smallint,
   added_at bigint, run_at bigint, input text, meta text, children integer, family text, parent text`;
+/**
+ * The columns of a job that is migrated from another engine. `standing` records whether it has started under its key.
+ */
 const MOVED_JOB_COLUMNS = `${NEW_JOB_COLUMNS}, standing smallint, attempts integer, token integer, finished_at bigint, progress text, checkpoint text, outcome text`;
 const columnsOf = (typed: string) => ({ typed: raw(typed), names: raw(typed.replace(/(\w+) \w+/g, '$1')) });
 const COLUMNS = { added: columnsOf(NEW_JOB_COLUMNS), moved: columnsOf(MOVED_JOB_COLUMNS) };
+/** The select list for new jobs, with their relative times added to the server's clock. */
 const FROM_NOW = raw(NEW_JOB_COLUMNS.replace(/(\w+) \w+/g, '$1').replace(/moment|added_at|run_at/g, 'clock + $&'));
 
 const PREPARED = raw(prepared(''));
@@ -68,6 +72,9 @@ export async function insertWithinLimit(
 const recordsOf = (rows: readonly Columns[], typed: Sql): Sql =>
   sql`json_to_recordset(${JSON.stringify(rows)}::text::json) AS given (${typed})`;
 
+/**
+ * The CTEs that insert the jobs (`added`), a wake-up row for each key (`noted`), and the queues' size deltas (`sized`).
+ */
 function insertCtes(session: JobSession, names: Sql, source: Sql): Sql {
   return sql`added AS (
       INSERT INTO ${session.table('jobs')} (${names}) ${source}
@@ -95,7 +102,11 @@ export async function settleInPostgres(
   return rows.flatMap((row) => textOrNull(row['path']) ?? []);
 }
 
-/** The CTEs of {@link settleInPostgres}, which a claim can include in its own statement. */
+/**
+ * The CTEs of {@link settleInPostgres}, which a claim can include in its own statement. `given` holds the changes as
+ * JSON, `settled` applies them, `vacated` adds wake-up rows for the freed keys, and `sized` lowers the queue's size.
+ * `place`, the index in the batch, keeps finished jobs in order.
+ */
 export function settleCtes(session: JobSession, queue: string, settlements: readonly Settlement[]): Sql {
   const { now } = session;
   const changes = settlements.map((settlement, index) => {

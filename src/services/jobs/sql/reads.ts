@@ -124,7 +124,8 @@ export async function counts(session: JobSession, queue: string): Promise<JobCou
 
 export async function stalls(session: JobSession, queue: string): EngineResult<'stalls'> {
   const { now } = session;
-  // Only the buckets of the queue itself have no slash in their names.
+  // In `rates`, `line` is a token bucket's name. Only the queue's own buckets have no slash in it, unlike those of
+  // keys.
   const refillingBuckets = sql`SELECT line FROM ${session.table('rates', 'by_order')} WHERE queue = ${queue} AND full_at > ${now} AND line NOT LIKE '%/%'`;
   const [row] =
     await session.run`SELECT ${now} AS now, ${session.firstTime(queue, RUNNING)} AS lease, ${session.count(refillingBuckets)} AS debts`;

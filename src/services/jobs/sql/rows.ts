@@ -31,11 +31,14 @@ export interface JobEntry {
   readonly mark: CancelMode | undefined;
 }
 
-/** Identifies a child's parent, and the row in `children` that stores the child's outcome. */
+/**
+ * Identifies a child's parent, and the row in `children` that stores the child's outcome. `place` is the child's index.
+ */
 export type Parent = readonly [queue: string, id: string, family: string, place: number];
 
 export const ENTRY = raw('seq, path, line, stage, tier, moment, standing, priority, run_at, claim, family, parent');
 
+/** An SQL condition: cancellation was requested while the job ran, which leaves a sentinel value in `outcome`. */
 export const IS_MARKED = raw(`(outcome IN ('${CANCEL_MARKS.dead}', '${CANCEL_MARKS.removed}')) IS TRUE`);
 
 export const ENTRY_WITH_CANCEL_MARK = sql`${ENTRY}, CASE WHEN ${IS_MARKED} THEN outcome END AS mark`;

@@ -1,3 +1,6 @@
+/**
+ * Stores schedules in the SQL job engine. Their due times are indexed in `rates`, a general table of named timestamps.
+ */
 import type { Row } from '../../../io/sql/query.js';
 import { NOTHING } from '../../../io/sql/session.js';
 import { sql, textOf, type Sql } from '../../../io/sql/template.js';

@@ -9,7 +9,10 @@ export type JobChange = Columns & { readonly seq: number };
 
 /** Accesses the job tables through one connection. `tables.ts` explains the columns. */
 export class JobSession extends SqlSession<Table> {
-  /** A query for the jobs in a stage, in scheduling order. */
+  /**
+   * A query for the jobs in a stage, in scheduling order: by rank (`tier`), then timestamp (`moment`), then insertion
+   * (`seq`).
+   */
   selectByStage(columns: Sql, queue: string, stage: number, condition = NOTHING): Sql {
     return sql`SELECT ${columns} FROM ${this.table('jobs', 'by_order')}
       WHERE queue = ${queue} AND stage = ${stage} ${condition} ORDER BY tier, moment, seq`;
@@ -98,7 +101,7 @@ export class JobSession extends SqlSession<Table> {
     return count;
   }
 
-  /** Deletes jobs, with the outcomes of their children. */
+  /** Deletes jobs, with the outcomes of their children, which are stored under the parent's `family` id. */
   async deleteJobs(entries: readonly JobEntry[]): Promise<void> {
     const [seqs, paths] = [entries.map(({ seq }) => seq), entries.map(({ path }) => path)];
     const families = entries.flatMap(({ family }) => family ?? []);

@@ -1,3 +1,8 @@
+/**
+ * The job engine for SQL databases. It wraps each operation in a transaction or a single statement, and notifies
+ * waiting workers afterwards. Writers append bookkeeping rows to avoid lock contention, and compaction merges or
+ * consumes those rows.
+ */
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { waitAtMost } from '../../../base/waiting/index.js';

@@ -1,3 +1,7 @@
+/**
+ * The schema of the SQL job engine. A job is found by `path` (`queue/id`), and grouped with the other jobs of its key
+ * by `line` (`queue/key`). A child's outcome is stored under its parent's `family` id and its own index, `place`.
+ */
 import type { SqlDialect } from '../../../io/sql/database.js';
 import { createTableSql, exactTextTypes } from '../../../io/sql/schema.js';
 import { columnTypes } from '../../../io/sql/table.js';
@@ -98,7 +102,10 @@ const INDEXES: readonly (readonly [Table, name: string, columns: string, only?: 
   ['jobs', 'line', 'line, standing, seq', 'line IS NOT NULL'],
 ];
 
-/** The statements that create the tables. The jobs table comes last. */
+/**
+ * The statements that create the tables. The jobs table comes last, and is marked `isBusy` because its rows change
+ * constantly.
+ */
 export function schemaOf(dialect: SqlDialect, prefix: string): readonly string[] {
   const columns = columnsOf(dialect);
   return TABLES.filter((table) => table !== 'ids' || dialect === 'mysql').flatMap((table) =>

@@ -29,8 +29,8 @@ const EPOCH_MS = 1_767_225_600_000;
 const OVERTAKEN_AT = raw(`(token + ${EPOCH_MS / 1000 + 1}.0) * 1000`);
 
 /**
- * An SQL expression for the key of a deleted job's tombstone in `rates`. If the id is reused before `OVERTAKEN_AT`, the
- * tombstone ensures that the new job gets a higher token.
+ * An SQL expression for the key of a deleted job's tombstone in `rates`, a table of names (`line`) and expiry times
+ * (`full_at`). If the id is reused before `OVERTAKEN_AT`, the tombstone ensures that the new job gets a higher token.
  */
 const tombstoneOf = ({ dialect }: JobSession): Sql =>
   raw(dialect === 'mysql' ? "CONCAT('token:', path)" : "'token:' || path");

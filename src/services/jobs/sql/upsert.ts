@@ -1,3 +1,7 @@
+/**
+ * Implements the `ifWaiting` option on SQL: a new job is dropped in favor of, or overwrites, the last unstarted job
+ * with the same key.
+ */
 import { sql, textOf } from '../../../io/sql/template.js';
 import type { NewJob, UpsertedJob } from '../engine.js';
 import { dueAtOf, isDistinct } from '../engine-parts.js';

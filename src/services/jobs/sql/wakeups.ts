@@ -25,7 +25,10 @@ export function selectWakeups(session: JobSession, queue: string, limit: number,
   );
 }
 
-/** A query for the first `HELD` jobs whose key has a free slot under this `keyConcurrency`. */
+/**
+ * A query for the first `HELD` jobs whose key has a free slot under this `keyConcurrency`. A held job's `tier` is the
+ * number of started jobs of its key.
+ */
 export function selectHeld(session: JobSession, queue: string, keyConcurrency: number, limit: number): Sql {
   return session.first(limit, session.selectByStage(ENTRY, queue, HELD, sql`AND tier < ${keyConcurrency}`));
 }
@@ -62,7 +65,7 @@ export async function processWakeups(
 }
 
 /**
- * Unblocks the parents whose children have all ended.
+ * Unblocks the parents whose children have all ended. A parent's `family` id links it to its children.
  *
  * @param parents - the time at which each parent's last child ended, by path
  */

@@ -1,3 +1,4 @@
+/** Reads the role and replication position of a MariaDB or MySQL server from its global transaction ids (GTIDs). */
 import { QuorateError } from '../../../base/core/errors.js';
 import { MICROS } from '../../../io/sql/time.js';
 import type { Query } from '../../../io/sql/query.js';

@@ -1,3 +1,7 @@
+/**
+ * Reads the role and write-ahead log (WAL) position of a PostgreSQL server. In the resulting `LogMark`, `log` is the
+ * cluster's system identifier, `writer` the timeline, and `index` the LSN.
+ */
 import { evictOldest } from '../../../base/collections/evict.js';
 import { classifySqlError } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';

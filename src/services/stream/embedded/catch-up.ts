@@ -1,3 +1,7 @@
+/**
+ * Copies missing record files from other members. A snapshot lists the files without containing them, so a member that
+ * restores one must fetch the ranges that it lacks.
+ */
 import { isBytes, joinBytes } from '../../../base/core/bytes.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { MalformedError } from '../../../base/core/errors.js';
@@ -48,6 +52,7 @@ export interface FileSources {
   /** The maximum size of a response from `member`. Default: unlimited. */
   readonly maxBytesFrom?: (member: NodeId) => number;
   readonly others: () => readonly NodeId[];
+  /** Sends a chunk request to a member. */
   readonly ask: (member: NodeId, request: FileChunkRequest) => Promise<unknown>;
 }
 

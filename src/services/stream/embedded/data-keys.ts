@@ -1,3 +1,4 @@
+/** Manages the keys that encrypt the record files of embedded streams. */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../../base/core/journal.js';
 
@@ -10,7 +11,10 @@ export interface Nonces {
   readonly first: number;
 }
 
-/** The journal's `RecordCipher`, which only Node.js can import. */
+/**
+ * The subset of the journal's `RecordCipher` that streams use. It is declared again here, because that class needs
+ * Node.js.
+ */
 export interface Cipher {
   reserve(count: number): Nonces;
   sealReserved(record: JournalRecord, head: Uint8Array, number: number): JournalRecord;

@@ -1,3 +1,4 @@
+/** Protects the members of an embedded stream cluster from running out of disk space. */
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
@@ -37,7 +38,7 @@ interface DiskGuardDeps {
  * apply the same commands.
  */
 export class DiskGuard {
-  /** Set once the member is open, if it has a disk. */
+  /** Sends requests to the other members. Set once the member is open, if it has a disk. */
   peers: Pick<Peers, 'others' | 'reachable' | 'ask'> | undefined;
   readonly #deps: DiskGuardDeps;
   /** For each member, how high `#admitted` may grow before its disk has only the reserved space left. */
@@ -58,7 +59,7 @@ export class DiskGuard {
     this.#deps = deps;
   }
 
-  /** How many bytes appends must leave free. */
+  /** How many bytes appends must leave free: twice the last snapshot, the state's growth since then, and a margin. */
   reserveOf(disk: DiskUsage): number {
     const { snapshot, growth } = this.#deps.machine.sizes;
     return 2 * snapshot + growth + marginOf(disk);

@@ -1,3 +1,7 @@
+/**
+ * Buffered, ordered access to the files in which an embedded member stores stream records. A frame is the on-disk form
+ * of one record.
+ */
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import {
   checksum,

@@ -32,6 +32,7 @@ type EngineResult<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds' | 
 export interface StreamsAccess extends WithPayloadLimit {
   /** The store for consumer groups. Closing it closes the member or the client. */
   readonly store: CoordinationStore;
+  /** Sends one request to the leader. */
   ask(request: StreamsRequest, options: AskOptions): Promise<unknown>;
   /** Returns a signal that aborts when the leader changes. */
   readonly retrySignal: () => AbortSignal;
@@ -45,7 +46,10 @@ const WRITE_REQUESTS: readonly StreamsRequest['$stream'][] = ['open', 'append', 
 /** The backoff between retries of a request to the leader. It matches the backoff of client sessions. */
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
-/** The engine whose members keep the records in their own files. */
+/**
+ * The stream engine of an embedded cluster. It sends each call to the leader as a request, whose `$stream` field names
+ * the operation.
+ */
 export class EmbeddedEngine implements Engine.StreamEngine {
   readonly name = 'the embedded engine';
   readonly caps = {

@@ -1,3 +1,7 @@
+/**
+ * The replicated state machine of embedded streams. Records live in files outside the snapshot, so after a restart or a
+ * snapshot install it first reconciles the files with the state, and fetches missing ranges from other members.
+ */
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { RecordFile } from '../../../io/driver/record-files.js';
@@ -183,7 +187,10 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     sizes.growth = Math.max(0, sizes.growth - growth);
   }
 
-  /** Snapshot layout: the number of blocks, the length-prefixed head and tables, and then the store's snapshot. */
+  /**
+   * Snapshot layout: the number of blocks, the length-prefixed head and tables, and then the store's snapshot. The head
+   * uses format version 2 if records are encrypted.
+   */
   async *#chunks(
     { head, tables }: SavedState,
     files: Iterable<RecordFile>,

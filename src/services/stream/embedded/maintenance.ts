@@ -22,7 +22,10 @@ export interface StreamMaintenanceDeps {
   readonly reporting: Parameters<typeof reporter<[]>>[0];
   readonly machine: { readonly state: StreamsState };
   readonly isLeader: () => boolean;
-  /** Returns the label of the data key that must be created, if this member has a new journal key. */
+  /**
+   * Returns the label of the data key that must be created, if this member has a new journal key. The `rekey` request
+   * carries it as `madeFor`.
+   */
   readonly missingKeyLabel: () => string | undefined;
   readonly askLeader: (request: StreamsRequest) => Promise<unknown>;
 }
@@ -79,7 +82,10 @@ function warnOfPlaintext(reporting: StreamMaintenanceDeps['reporting'], streams:
   return true;
 }
 
-/** Whether a stream has unencrypted records on disk. Trimmed records count until their file is dropped. */
+/**
+ * Whether a stream has unencrypted records on disk. `plainEnds` is where those records end in each partition. Trimmed
+ * records count until their file is dropped.
+ */
 function hasPlainRecords({ partitions, plainEnds }: StoredStream): boolean {
   return partitions.some((partition, number) => plainEnds[number]! > (partition.segments[0]?.from ?? Infinity));
 }

@@ -1,3 +1,7 @@
+/**
+ * One partition of an embedded stream on disk: a sequence of frames (stored records), split into segment files. An
+ * offset counts records, and a position counts bytes across all segments. A sparse index of marks maps between the two.
+ */
 import { countWhile } from '../../../base/collections/search.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { derive32 } from '../../../base/hashing/mix.js';
@@ -14,7 +18,10 @@ export interface Mark {
   readonly offset: number;
   /** The total size of all earlier frames in bytes, including trimmed frames. */
   readonly position: number;
-  /** The total `recordBytes` of all earlier records, including trimmed records. */
+  /**
+   * The total size of all earlier records as counted towards retention limits (`recordBytes`), including trimmed
+   * records.
+   */
   readonly counted: number;
   /** Records before the mark are no newer than this time, and the remaining records are no older. */
   readonly time: number;
@@ -165,7 +172,7 @@ export class Partition {
     let found: Mark = end;
     await this.scan(position, end.position, (frame) => {
       const mark = { offset: frame.offset, position, counted, time: frame.time };
-      if (matches(mark, frame.counted)) found = { ...mark, time }; // so a trim keeps the time of its last record
+      if (matches(mark, frame.counted)) found = { ...mark, time }; // use the previous record's time, so that a trim remembers when the last removed record was written
       time = frame.time;
       counted += frame.counted;
       position += frame.end - frame.at;

@@ -1,3 +1,7 @@
+/**
+ * The requests that clients send to the leader of embedded streams, and the commands that it writes to the Raft log. In
+ * both, the field `$stream` names the operation.
+ */
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import { isBytes, joinBytes } from '../../../base/core/bytes.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';

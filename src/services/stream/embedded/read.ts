@@ -1,3 +1,7 @@
+/**
+ * Reads records from an embedded partition's files. A frame is the stored form of a record. An offset counts records,
+ * and a position counts bytes.
+ */
 import { evictOldest } from '../../../base/collections/evict.js';
 import { joinBytes } from '../../../base/core/bytes.js';
 import { MAX_PAGE_BYTES, MAX_RECORDS, type StreamInfo } from '../engine.js';
@@ -22,7 +26,7 @@ type Decrypt = (frame: Frame, position: number) => Uint8Array;
 
 /**
  * Creates the `Decrypt` function of a partition. It treats a record as damaged if decryption fails, or if the record is
- * plaintext in a range that should be encrypted.
+ * plaintext beyond `plainEnds`, the position from which all records must be encrypted.
  */
 export function createDecrypt(cipher: Cipher, stream: StoredStream, number: number): Decrypt {
   const partition = partitionOf(stream, number);

@@ -1,3 +1,7 @@
+/**
+ * Detects and repairs damage in an embedded member's record files. A background scan verifies checksums, and each
+ * repair round asks the other members for the damaged ranges.
+ */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { backOffMs, deferred, sleepInBackground, WakeablePause, type Deferred } from '../../../base/waiting/index.js';

@@ -121,8 +121,8 @@ export function openStreamsClient(options: StreamsClientOptions): ClientStreams 
 }
 
 /**
- * Creates `ClientStreams` on top of a state client. The client's `news` returns a signal that aborts when the leader
- * changes, and `roomBytes` is the largest payload of one message.
+ * Creates `ClientStreams` on top of a state client. The client's `ask` sends a request to the leader, and `roomBytes`
+ * is the largest payload of one message.
  */
 export function createClientStreams<Cluster>(
   client: StateClient<typeof storeState>,

@@ -34,6 +34,9 @@ export interface StreamsServiceDeps {
   readonly machine: StreamsMachine<unknown>;
   readonly clock: Clock;
   readonly report: Report;
+  /**
+   * Returns the leader's time and limits, which are stored in each command so that all members apply it identically.
+   */
   readonly stamp: () => CommandStamp;
   /** Returns the label of the data key that must be created, if this member has a new journal key. */
   readonly missingKeyLabel: () => string | undefined;
@@ -63,8 +66,8 @@ const SMALL_SNAPSHOT_BYTES = 256 * 1024;
 const SEGMENT_AGE_RATIO = 1 / 8;
 
 /**
- * Serves the stream requests that members and clients send to this member. A request's `roomBytes` limits the size of
- * its response, and the command `cut` trims partitions.
+ * Serves the stream requests that members and clients send to the leader. Writes go through the Raft log, and reads
+ * come from the local files. A request's `roomBytes` limits the size of its response.
  */
 export class StreamsService {
   readonly #deps: StreamsServiceDeps;
@@ -143,6 +146,7 @@ export class StreamsService {
     return { ...stamp, segmentBytes: Math.min(stamp.segmentBytes, Math.max(Math.min(...sizes), minBytes)) };
   }
 
+  /** Replicates a new encryption key. Its label, `madeFor`, names the member and journal key that need it. */
   async #addKey(label: string): Promise<unknown> {
     const outdated = this.#deps.outdatedMembers().join(', ');
     if (outdated !== '') {
@@ -260,6 +264,7 @@ export class StreamsService {
     }
   }
 
+  /** Finds the new start of each partition, and proposes the `cut` command that drops earlier records. */
   async #trim(
     { name, id }: StreamRef,
     numbers: readonly number[],
@@ -276,6 +281,10 @@ export class StreamsService {
     return null;
   }
 
+  /**
+   * Appends a command to the log, and returns its result. `format` is the version of the log encoding that the command
+   * needs.
+   */
   async #propose(
     change: Change | TrimChange | Format2Change,
     format?: Format,

@@ -1,3 +1,8 @@
+/**
+ * Applies the commands of embedded streams. Besides the obvious ones, `cut` trims partitions, `addKey` stores an
+ * encryption key under the label `madeFor`, and `openMore` is an `open` that counts dead-letter streams against a
+ * separate limit.
+ */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { decoder } from '../../../base/core/utf8.js';
 import { bytesOf, hashKey32 } from '../../../base/hashing/key.js';
@@ -276,6 +281,10 @@ export class StreamsState {
     partition.append(body, { ...record, body: 0, end: body.length }, this.time, links, segmentBytes);
   }
 
+  /**
+   * Checks an append to a versioned stream for erased keys, version conflicts and size limits. A record's `counted` is
+   * its size towards `maxBytes`.
+   */
   #findRefusal(info: Engine.StreamInfo, part: PartitionAppend, { maxKeys }: CommandStamp): QuorateError | undefined {
     const { partition, expected, bytes } = part;
     const textOf = ({ key, keyEnd }: RecordOffsets): string => decoder.decode(bytes.subarray(key, keyEnd));
@@ -316,7 +325,7 @@ export function withLimits(info: Engine.StreamInfo, definition: Engine.StreamDef
 
 /**
  * Returns the associated data that the cipher authenticates along with the offset. A record therefore cannot be
- * decrypted at another location, or with another head.
+ * decrypted at another location, or with another time, version or back pointers (`previous` and `leap`).
  */
 export function cipherGroup(
   { id }: Engine.StreamInfo,

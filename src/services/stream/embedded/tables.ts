@@ -1,3 +1,7 @@
+/**
+ * Compact hash tables for embedded streams: recent record ids for deduplication, and the keys of versioned streams.
+ * They live in typed arrays, which snapshots store as they are.
+ */
 import { mix32 } from '../../../base/hashing/mix.js';
 import { DEDUPE_WINDOW_MS } from '../engine.js';
 import { SKIP_INTERVAL, type KeyLinks } from './frames.js';

@@ -1,3 +1,7 @@
+/**
+ * Run-time checks that catch common mistakes in the `initial` and `evolve` callbacks and the streams given to
+ * aggregates and projections.
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { checkSync, isGenerator, tryOrUndefined } from '../../../base/core/callback-results.js';

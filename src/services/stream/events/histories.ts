@@ -1,3 +1,4 @@
+/** Loads the state of an event-sourced aggregate by replaying a key's events on top of its latest snapshot. */
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkFunction } from '../../../base/core/options.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
@@ -185,6 +186,7 @@ export class Histories<State, Event> {
   }
 }
 
+/** Identifies a record by the stream's id, taken from a position, and the record's own id. */
 function recordRefOf(position: Position, { id }: Pick<StreamRecord, 'id'>): string {
   return position.slice(0, position.indexOf(':') + 1) + id;
 }

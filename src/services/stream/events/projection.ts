@@ -308,6 +308,10 @@ export class Projection<Written = unknown, Event = Written> {
     return marks;
   }
 
+  /**
+   * Chooses the highest ready version that is running and not behind a higher one, or else the ready version that has
+   * handled the most records.
+   */
   async #currentOf(marks: VersionMarks, signal = this.#log.link.closed): Promise<number | null> {
     const usable = usableVersionsOf(marks);
     const ready = usable.filter((version) => marks.ready.has(version));
@@ -341,7 +345,7 @@ export class Projection<Written = unknown, Event = Written> {
     const intact: number[] = [];
     for (const version of usableVersionsOf(before))
       if (!(await hasRolledBack(this.#groupRefOf(version), signal, this.#log.link.timeoutMs))) intact.push(version);
-    // A claim may have marked a version as behind and corrected its offsets meanwhile.
+    // A consumer that acquired a partition may have marked a version as behind and corrected its offsets meanwhile.
     const marks = await this.#marks(signal);
     return { ...marks, ready: new Set(intact.filter((version) => marks.ready.has(version))) };
   }

@@ -43,6 +43,7 @@ export class StateCopy {
   }
 }
 
+/** How to copy each kind of container. `bare` is an object without a prototype. */
 const SHALLOW_COPY = {
   Object: (value: object): object => ({ ...value }),
   bare: (value: object): object => Object.assign(Object.create(null) as object, value),

@@ -1,3 +1,7 @@
+/**
+ * Tracks which versions of a projection are ready to read. Each status change, called a mark, is appended to an
+ * internal stream, and every process replays that stream.
+ */
 import { Appender } from '../appender.js';
 import type { StreamInfo } from '../engine.js';
 import { Log, type StreamLink } from '../log.js';

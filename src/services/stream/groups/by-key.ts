@@ -1,3 +1,7 @@
+/**
+ * At-least-once consumption of one partition. Records with the same key run in order, and different keys run
+ * concurrently, within a sliding window that starts at the oldest unfinished record.
+ */
 import { countWhile } from '../../../base/collections/search.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { sleepInBackground, WakeablePause } from '../../../base/waiting/index.js';
@@ -34,9 +38,9 @@ interface WindowEntry {
 }
 
 /**
- * Handles each record at least once, in order per key and concurrently across keys. The committed position is that of
- * the oldest unfinished record. Later records that have finished are committed as `passed`: the highest finished
- * offset, and the offsets below it that are still `open`.
+ * Consumes a partition for as long as this consumer owns it (a `PartitionRun`). The committed position is that of the
+ * oldest unfinished record. Later records that have finished are committed as `passed`: the highest finished offset,
+ * and the offsets below it that are still `open`.
  */
 export async function handleByKey(run: PartitionRun): Promise<void> {
   const { assignment, source } = run;
@@ -129,9 +133,9 @@ class KeyScheduler {
   }
 
   /**
-   * Whether a failed record keeps its slot during the backoff. A projection with one slot should rebuild
-   * deterministically, so no key may overtake a record's first retries. After those the record yields, since it may
-   * depend on a later record.
+   * Whether a failed record keeps its slot during the backoff. A projection (`mayGiveUp` is false) with one slot should
+   * rebuild deterministically, so no key may overtake a record's first retries. After those the record yields, since it
+   * may depend on a later record.
    */
   #keepsSlot({ attempts }: WindowEntry): boolean {
     const { concurrency, mayGiveUp } = this.#run.processor.parts.rules;

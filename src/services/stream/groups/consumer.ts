@@ -62,6 +62,7 @@ export class Consumer implements AsyncDisposable {
   readonly #reportEngine: Report;
   /** Detects restores of the user's database; `undefined` without a database. */
   readonly #restores: RestoreWatch | undefined;
+  /** The work on each partition that this consumer currently owns. */
   readonly #runs = new Set<PartitionRun>();
   /** The current problem of each partition. The key -1 is for problems with joining the group. */
   readonly #problems = new Map<number, string>();

@@ -1,3 +1,4 @@
+/** Detects a poison record: one that crashes the consumer process that handles it. */
 import { QuorateError } from '../../../base/core/errors.js';
 import { deferred, unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
 import type { RecordPage } from '../engine.js';
@@ -29,10 +30,10 @@ const MAX_SUSPECTS = 16;
 const attemptQueues = new WeakMap<StreamLink, Promise<unknown>>();
 
 /**
- * Detects a poison record: one that crashes the process that handles it.
  * A crashed process cannot report its crash. So each run (one consumer's ownership of a partition) that starts on a
  * backlog increments a stored crash count in advance, and clears it after making progress. After repeated crashes,
- * records are handled one at a time, and each offset is stored first, so that the next owner can identify the culprit.
+ * records are handled one at a time. Before each attempt a strike is stored against the record's offset, so that the
+ * next owner can identify the culprit.
  */
 export class CrashDetector {
   readonly #link: StreamLink;

@@ -203,7 +203,7 @@ export class Group<Data = unknown> {
     await this.#log.call(callerSignal, (info, signal) => this.#groups.remove(info, this.name, { signal }));
   }
 
-  /** @internal */
+  /** Throws if the group has members. @internal */
   requireUnused(given: AbortSignal | undefined): Promise<void> {
     return this.#log.call(given, async (info, signal) => {
       if ((await this.#groups.get(info, this.name, { signal })).members.length > 0) throw groupInUse(info, this.name);

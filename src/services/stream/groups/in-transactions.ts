@@ -1,3 +1,7 @@
+/**
+ * Exactly-once consumption of one partition. The handler's writes and the new position commit in the same transaction
+ * of the user's database. A run is one consumer's ownership of the partition.
+ */
 import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import { sleepInBackground } from '../../../base/waiting/index.js';
@@ -19,7 +23,10 @@ const [MAX_RECORDS, MAX_MS] = [100, 50];
 /** Error codes that are not the record's fault. They end the run, and the next run rereads the position. */
 const DATABASE_ERROR_CODES = ['not-held', 'commit-unknown', 'database-unavailable', 'missing-table', 'no-permission'];
 
-/** Handles each record exactly once: one after another, in transactions that also move the position. */
+/**
+ * Handles the records in order. If the stored position has a `death`, an earlier owner had begun to dead-letter the
+ * record there, and that is completed first.
+ */
 export async function handleInTransactions(run: PartitionRun, table: PositionTable): Promise<void> {
   const { claim, offset, death: deadLetterJson, last: lastRecord, skips, replayGuard } = await reconcile(table, run);
   run.begin(offset, lastRecord);

@@ -1,3 +1,7 @@
+/**
+ * Commits a consumer's offset for one partition to the stream engine. A consumer "with a database" keeps its
+ * authoritative position in the user's database, and the engine's offset only mirrors it.
+ */
 import { KeyedMutex } from '../../../base/waiting/index.js';
 import type { Assignment } from '../engine.js';
 import type { Fingerprint } from '../truncation-check.js';

@@ -17,7 +17,7 @@ import { OffsetCommitter } from './offset-committer.js';
 export interface ConsumerSource {
   readonly log: Log;
   readonly opened: OpenedStream;
-  /** Shared across runs, so that a new run cannot continue past a lost record. */
+  /** Detects lost records. It outlives each `PartitionRun`, so that a new assignment cannot continue past a loss. */
   readonly truncationCheck: TruncationCheck;
   /** The stream that the records were appended to. */
   readonly origin: StreamInfo;
@@ -34,7 +34,10 @@ export interface ConsumerSource {
 /** Busy partitions commit at multiples of this interval, so that a store can write their positions together. */
 const COMMIT_MS = 100;
 
-/** The work on one partition assignment: reads its pages, and commits progress. */
+/**
+ * One consumer's work on a partition, from its assignment until its release. It reads pages, and commits progress in
+ * the background.
+ */
 export class PartitionRun {
   readonly assignment: Assignment;
   readonly source: ConsumerSource;
@@ -256,7 +259,8 @@ export class PartitionRun {
   deadLetter(record: StoredRecord, cause: DeadLetterCause): Promise<void> {
     const { partition, seek } = this.assignment;
     const { reusesOffsets, transactions } = this.source.log.link.engine.caps;
-    // A dead letter can outlive a lost record whose offset is then reused. An SQL database loses both together.
+    // If the engine can lose a record and reuse its offset, the old dead letter may survive, so the id includes the
+    // record's checksum (`print`). An SQL database loses both together.
     const fingerprintSuffix = reusesOffsets === true && !transactions ? `:${fingerprintOf(record).print}` : '';
     const letterId = `${this.source.opened.info.id}:${partition}.${record.offset}:${seek?.id ?? ''}${fingerprintSuffix}`;
     return this.processor.deadLetter(letterId, this.originalOf(record), cause, this.signal);

@@ -1,3 +1,6 @@
+/**
+ * The table in the user's database where exactly-once consumers store their positions, one row per group and partition.
+ */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { LogOptions } from '../../../base/core/report.js';
 import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.js';
@@ -125,7 +128,8 @@ export class PositionTable {
     }
     if (row === undefined) throw notOwnerError(claim);
     const before = { offset: Number(row['place']), seek: textOf(row['seek']) };
-    // A new row has not been rolled back, so a new seek moves it immediately.
+    // `metadata.at`, the database's position at the last commit, reveals a rollback. A new row has had none, so drop
+    // it, and a new seek moves the row immediately.
     const next = resume(before, assignment, found === undefined ? { ...metadata, at: undefined } : metadata);
     const seek = assignment.seek?.id ?? before.seek;
     const moves = next.offset !== before.offset || seek !== before.seek;
@@ -247,6 +251,7 @@ export class PositionTable {
   }
 }
 
+/** The value of the `owner` column: the padded id, then the last record's offset and checksum (`print`). */
 function ownerText({ owner }: PositionClaim, last?: Fingerprint): string {
   return owner.padEnd(OWNER_WIDTH, '.') + (last === undefined ? '' : `${last.offset}:${last.print}`);
 }

@@ -32,6 +32,7 @@ function findLocalConsumer(log: Log, group: string): LocalConsumer | undefined {
   return [...(localConsumers.get(log.link) ?? [])].find((local) => local.stream === log.name && local.group === group);
 }
 
+/** Reads a group from the engine. `shared.ask` lets concurrent callers share one request. */
 function fetchGroup(log: Log, group: string, callerSignal: AbortSignal): Promise<StoredGroup> {
   return log.shared.ask(`group ${group}`, callerSignal, (signal) =>
     log.call(signal, (info, signal) => log.link.engine.groups.get(info, group, { signal })),

@@ -1,6 +1,7 @@
 /**
- * Keeps a group's database and its engine in agreement after either was restored (decision 35). The database has the
- * authoritative positions. The engine has copies of them, which are marked with `isCopy`.
+ * An exactly-once consumer stores its authoritative positions in the user's database, and mirrors them to the stream
+ * engine, flagged `isCopy`. This file brings the two back into agreement after either was restored from a backup
+ * (decision 35). A run is one consumer's ownership of a partition.
  */
 import { QuorateError } from '../../../base/core/errors.js';
 import { warn } from '../../../base/core/report.js';

@@ -26,6 +26,7 @@ interface ProcessorParts extends Decoding {
   /** `mayGiveUp` is false for a projection, since a dead letter would leave a gap in it. */
   readonly rules: ConsumerRules & { readonly mayGiveUp: boolean };
   readonly handler: (record: StreamRecord, delivery: Delivery) => unknown;
+  /** Appends to the group's dead-letter stream. */
   readonly dead: Appender;
   readonly report: Report<[FailedRecord]>;
   readonly logging: LogOptions;
@@ -120,8 +121,8 @@ export class RecordProcessor {
     const isNewer = causesOf(error).some((cause) => isQuorateError(cause, 'unknown-format'));
     const limit = isCrash ? rules.maxCrashes : rules.maxAttempts;
     const verdict = decideRetry(error, attempt, { ...rules, maxAttempts: isNewer ? Infinity : limit }, link.random);
-    // `putOffMs` is the delay from a `RetryLaterError`. A projection counts that attempt too: it has no attempt limit,
-    // and counts only to let other keys overtake.
+    // `postponeMs` is the delay from a `RetryLaterError`. A projection counts that attempt too: it has no attempt
+    // limit, and counts only to let other keys overtake.
     if (rules.mayGiveUp && !rules.countsDelays && verdict.postponeMs !== undefined)
       return { backoffMs: verdict.postponeMs, isUncounted: true };
     const isDead = rules.mayGiveUp && verdict.isDead;

@@ -1,3 +1,7 @@
+/**
+ * Keeps an exactly-once consumer from applying a record twice when it is both reread from the stream and replayed as a
+ * dead letter.
+ */
 import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
@@ -17,9 +21,9 @@ import { rowName, type PositionTable } from './position-table.js';
 const NAME_WIDTH = 128;
 
 /**
- * Deduplicates records that can reach a database twice after a restore or a seek: from the stream, and from a dead
- * letter. Each such record gets a row in the position table, with its offset in the column `place`. The first
- * transaction that applies the record sets that row's `seek` column.
+ * A restore or a seek can rewind a consumer past records that are already dead letters. Each such record gets a row in
+ * the position table, with its offset in the column `place`. The first transaction that applies the record sets that
+ * row's `seek` column to `applied`, and later ones skip the record.
  */
 export class DeadLetterReplayGuard {
   readonly #table: PositionTable;

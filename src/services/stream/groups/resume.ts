@@ -1,3 +1,7 @@
+/**
+ * Decides where an exactly-once consumer resumes a partition. It combines the position row in the user's database,
+ * which may have been restored from a backup, with the offset and the last seek that the stream engine has.
+ */
 import type { Assignment } from '../engine.js';
 import type { CommitMetadata, OffsetRange } from './offset-committer.js';
 
@@ -42,7 +46,8 @@ export function resume(
   let { offset } = row;
   if (seek !== null && seek.id !== row.seek) {
     const { at = offset } = metadata;
-    // A rolled-back row first catches up to the group's position before the seek.
+    // If a restore has moved the row behind its last committed offset, it first catches up to that offset, and only
+    // then skips to the seek's target.
     skips.push([at < seek.offset ? Math.max(offset, at) : offset, seek.offset]);
     offset = Math.min(offset, seek.offset);
   }

@@ -1,3 +1,8 @@
+/**
+ * Consumer groups on a coordination store. Partitions are assigned as shards. Each group has a control record for
+ * pauses and seeks, and one position record per partition. A group's `copies` lists the `isCopy` flag of each
+ * partition's last commit.
+ */
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { deferred, linkAbort, onAbort, retryForever, withTimeout } from '../../../base/waiting/index.js';
 import { nullOnError } from '../../../io/client/errors.js';

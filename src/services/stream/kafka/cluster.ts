@@ -1,3 +1,7 @@
+/**
+ * Access to the internal broker connections of kafkajs, so that a partition can be fetched without joining a consumer
+ * group.
+ */
 import type { KafkaClient, KafkaMessage } from './client.js';
 
 /** A record as a broker sends it. Records in old message formats have no `batchContext`. */

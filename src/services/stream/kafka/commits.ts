@@ -1,3 +1,7 @@
+/**
+ * Reads and encodes a consumer group's Kafka offset commits. Quorate's own per-partition state is stored as JSON in
+ * each commit's metadata.
+ */
 import type { Assignment, StreamInfo } from '../engine.js';
 import { entryOf, type Topics } from './topics.js';
 
@@ -19,6 +23,7 @@ export interface KafkaCommit {
    * their first commits separately.
    */
   readonly starts?: readonly number[] | undefined;
+  /** The fencing token of the owner that committed. */
   readonly token: number;
   readonly seek: Assignment['seek'];
   /** The id of the consumer that committed. `member` is its Kafka member id. */

@@ -81,8 +81,8 @@ export class KafkaGroups implements GroupEngine {
       ...localMembers.map(({ member }) => member.id),
       ...others.map((id) => commits.find(({ member }) => member === id)?.owner ?? id),
     ];
-    // `isCopy` marks an offset that mirrors a position in the consumer's database. Commits by other programs have
-    // neither `isCopy` nor `seek`.
+    // `copies` says for each partition whether its offset only mirrors a position in the consumer's database. Commits
+    // by other programs have neither `isCopy` nor `seek`.
     const copies = commits.map(
       ({ offset, isCopy, seek }) => isCopy ?? (offset !== null && seek === null ? false : undefined),
     );

@@ -15,7 +15,8 @@ export const EARLIEST = -2;
 export const LATEST = -1;
 
 /**
- * Sends requests to the leader of one partition, whatever the state of the others. All readers share its connections.
+ * Sends fetch and offset requests straight to the broker that leads a partition, so that they work even while other
+ * partitions have no leader. All readers share its connections.
  */
 export class Leaders {
   readonly #cluster: Cluster;

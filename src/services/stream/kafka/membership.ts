@@ -33,6 +33,7 @@ export class KafkaMembership implements PartitionOwner {
   readonly reader: PartitionReader;
   readonly retryOptions: RetryOptions;
   readonly ownedPartitions = new Map<number, OwnedPartition>();
+  /** How many times this member has joined the group, including rebalances. */
   joins = 0;
   isRebalancing = true;
   /** The member's id in Kafka. */
@@ -130,6 +131,7 @@ export class KafkaMembership implements PartitionOwner {
     await Promise.all([this.#sessionLoop, this.reader.close?.()]);
   }
 
+  /** Whether all assigned partitions keep failing here, and another process could take them. */
   async #shouldStayOut(): Promise<boolean> {
     const declined = this.#failures.declined();
     const isFailing = this.#assigned.length > 0 && this.#assigned.every((partition) => partition in declined);

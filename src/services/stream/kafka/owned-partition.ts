@@ -1,3 +1,6 @@
+/**
+ * Runs a consumer's work on one partition that Kafka has assigned to it, and commits its offsets under a fencing token.
+ */
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { KeyedMutex, linkAbort, retryForever, retryTemporary, WakeablePause } from '../../../base/waiting/index.js';

@@ -1,3 +1,4 @@
+/** Reads arbitrary offsets of a Kafka topic through a private consumer, with a prefetch buffer per partition. */
 import { ClosedError } from '../../../base/core/errors.js';
 import { systemRandomId } from '../../../base/core/system.js';
 import { KeyedMutex, onAbort, WakeablePause, holdProcessUntil, withAnySignal } from '../../../base/waiting/index.js';

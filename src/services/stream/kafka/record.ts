@@ -1,3 +1,7 @@
+/**
+ * Converts between stream records and Kafka messages. A record holds only strings, so binary keys and headers travel in
+ * its `ORIGINALS_HEADER`; see `bytes.ts`.
+ */
 import { bytesOf } from '../../../base/hashing/key.js';
 import * as Bytes from '../bytes.js';
 import type { NewRecord, StoredRecord, StreamInfo } from '../engine.js';

@@ -1,3 +1,7 @@
+/**
+ * The catalog of streams on NATS. Each partition is a separate JetStream stream, and one key in the coordination store
+ * records the stream's id, layout and lifecycle state.
+ */
 import type { StreamConfig } from '@nats-io/jetstream';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { Entry } from '../../coordination/entry.js';
@@ -37,8 +41,8 @@ const CONCURRENCY = 16;
 const MAX_AGE_MS = 8e12;
 
 /**
- * Creates and deletes streams. Partitions are created separately, so a single store key is authoritative for a stream's
- * id and layout.
+ * Creates, verifies and deletes streams. Partitions cannot be created atomically, so the catalog entry is
+ * authoritative.
  */
 export class Catalog {
   readonly #options: CatalogOptions;

@@ -54,6 +54,7 @@ export class NatsStreamEngine implements StreamEngine {
     this.groups = storeGroups(options.store);
   }
 
+  /** How many offsets one message spans, which is the offset at which the second message begins. */
   strideOf(stream: StreamInfo): number {
     return offsetOf(stream, 2);
   }
@@ -167,7 +168,10 @@ export class NatsStreamEngine implements StreamEngine {
     await Promise.all([this.#options.store.close(), this.#options.server.close()]);
   }
 
-  /** Subscribes to append hints, and wakes `watchers` once the subscription is active. */
+  /**
+   * Subscribes to hints (notifications that a partition has new records), and wakes `watchers` once the subscription is
+   * active.
+   */
   #listen(watchers: readonly { readonly id: string; readonly wake: (partition: null) => void }[]): void {
     const { server } = this.#options;
     const listening = server.run(undefined, 'failed', ({ connection }) => {

@@ -1,3 +1,8 @@
+/**
+ * Encodes stream records as JetStream messages, and back. In an unversioned stream each record is one message. In a
+ * versioned stream each key has its own subject, and a message holds one or more records and points to the key's
+ * previous message.
+ */
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { decoder } from '../../coordination/entry.js';

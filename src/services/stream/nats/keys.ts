@@ -1,3 +1,7 @@
+/**
+ * Reads and erases the keys of a versioned stream on NATS. Each key has its own subject, and each message stores the
+ * sequence number of the key's previous message.
+ */
 import { DEDUPE_WINDOW_MS, MAX_PAGE_BYTES, MAX_RECORDS, type StoredRecord } from '../engine.js';
 import { keyErased } from '../errors.js';
 import { erasedDraft, isErased, previousOf, versionedRecords, versionOf, type Head, type Message } from './format.js';
@@ -57,7 +61,7 @@ async function* history(
   const { subject, sequence: end } = newest[0]!;
   if (needsEarlier(newest[0]!)) {
     const after = await partition.search(signal, { first: 1, last: end, subject }, needsEarlier);
-    // The search ends directly after the last message that needs no earlier one.
+    // The search returns the first sequence whose predecessor is needed, so start one before it.
     for (let from = Math.max(1, after - 1); from < end;) {
       const messages = await partition.scan(signal, { from, subject, count: MAX_RECORDS });
       if (messages.length === 0) throw staleResponseError();

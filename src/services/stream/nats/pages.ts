@@ -1,3 +1,7 @@
+/**
+ * Reads pages of records from a NATS partition, and converts between JetStream sequence numbers, which start at 1, and
+ * stream offsets.
+ */
 import {
   MAX_PAGE_BYTES,
   MAX_RECORDS,

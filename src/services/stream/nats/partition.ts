@@ -68,7 +68,10 @@ export class Partition {
     return `${this.subject}.${encodePart(key)}`;
   }
 
-  /** Returns the slot after a key's message `previous`. Call `info` first, to set `replicas`. */
+  /**
+   * Describes where a key's next message must go: on the key's subject, directly after the sequence number `previous`.
+   * Call `info` first, to set `replicas`.
+   */
   slotOf(key: string, previous: number): Slot {
     return { subject: this.subjectOf(key), previous, isReplicated: this.replicas !== 1 };
   }
@@ -142,7 +145,7 @@ export class Partition {
     return { subject, sequence, time: time.getTime(), headers: toMap(header), payload };
   }
 
-  /** The first message from a sequence on. */
+  /** Fetches the first message whose sequence number is at least `seq`. */
   next(signal: Signal, seq: number, subject = this.filter): Promise<Message | null> {
     return this.get(signal, { seq, next_by_subj: subject });
   }
@@ -185,9 +188,13 @@ export class Partition {
     return low;
   }
 
-  /** Removes the messages below a sequence, which is at most one above the last. */
+  /**
+   * Deletes all messages whose sequence number is less than `seq`. To empty the partition, pass the last sequence
+   * number plus one, and never more.
+   */
   async purge(signal: Signal, { first }: NatsPartitionState, seq: number): Promise<void> {
-    // NATS treats a purge below sequence 1 as a purge of everything.
+    // Skip the request if there is nothing to delete. This matters when `seq` is 1: NATS would then purge the whole
+    // stream.
     if (seq > first) await this.run(signal, 'unknown', ({ manager }) => manager.streams.purge(this.name, { seq }));
   }
 

@@ -1,3 +1,4 @@
+/** Appends to, and enforces the retention of, unversioned ("plain") streams on NATS. */
 import { DEDUPE_WINDOW_MS, MAX_RECORDS, recordBytes, type Append, type Appended } from '../engine.js';
 import { onlyAfter, plainDraft, plainRecord, type MessageDraft } from './format.js';
 import type { Ack, Partition, NatsPartitionState } from './partition.js';

@@ -110,7 +110,8 @@ export class Server {
       callback(error, message) {
         if (error !== null) return reject(error);
         const tokens = message.reply?.split('.') ?? [];
-        // Newer servers add domain and account.
+        // The reply subject carries the message's metadata. Newer servers insert two more tokens, for the domain and
+        // account.
         const [sequence, number, nanos] = tokens.slice(tokens.length === 9 ? 5 : 7);
         if (Number(number) !== messages.length + 1) return resolve(); // a status message, or a message was lost
         const { subject, headers, data: payload } = message;

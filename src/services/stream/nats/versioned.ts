@@ -1,3 +1,7 @@
+/**
+ * Appends to a versioned stream on NATS. Each message is published as a compare-and-swap on its key's last message, and
+ * is retried with the key's new state after a conflict.
+ */
 import type { QuorateError } from '../../../base/core/errors.js';
 import { recordBytes, type Append, type Appended, type NewRecord } from '../engine.js';
 import { keyErased, streamFull, versionConflict } from '../errors.js';
@@ -165,7 +169,10 @@ export class VersionedAppends {
     return batch.records.filter(({ id }) => this.#find(batch, id) === undefined && !ids.has(id) && ids.add(id));
   }
 
-  /** With `expected`, only an id of the same key is a duplicate. */
+  /**
+   * Looks up an earlier record with this id. In an append with an `expected` version, only a record of the same key
+   * counts as a duplicate.
+   */
   #find({ key, append }: KeyBatch, id: string): Omit<RecordLocation, 'time'> | undefined {
     return this.#locations.get(append.expected === null ? id : `${key}\0${id}`) ?? this.#keys.get(key)?.ids.get(id);
   }

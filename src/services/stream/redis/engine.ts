@@ -36,7 +36,10 @@ const [BOUNDS_BATCH, SWEEP_BATCH] = [32, 8];
 
 const MAXMEMORY = 'Redis has reached maxmemory; lower maxBytes or maxAgeMs, trim streams, or raise maxmemory';
 
-/** Streams in Redis: see `layout.ts`. */
+/**
+ * The stream engine for Redis. Each call runs an operation of the Lua script in `script.ts`, on the keys that
+ * `layout.ts` describes.
+ */
 export class RedisStreamEngine implements Engine.StreamEngine {
   readonly name = 'Redis';
   readonly caps = {

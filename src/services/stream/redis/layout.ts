@@ -16,10 +16,11 @@ export function partitionKey(prefix: string, name: string, partition: number): s
  * Lua: how streams are stored. Each call receives the key {@link NAMES}, the keys from {@link keysOf}, and the keys of
  * the partitions involved.
  *
- * An entry has the id `OFFSET-TOTAL`, where `TOTAL` is the bytes of all records of the partition up to it. So retention
- * by bytes is a search. In the script, a "place" is a record's offset, time and byte totals, and `KNOWN_MS` is the
- * deduplication window. Everything else that a stream must not lose is in one hash, which Redis can only evict as a
- * whole:
+ * An entry has the id `OFFSET-TOTAL`, where `TOTAL` is the bytes of all records of the partition up to it. That lets
+ * retention by size use a binary search. In the script, a `place` is a record's offset, time and byte totals, `share`
+ * is a partition's part of `maxBytes`, and `KNOWN_MS` is the deduplication window. Redis cannot roll a script back, so
+ * `require_rights` checks the ACL permissions before the first write. Everything else that a stream must not lose is in
+ * one hash, which Redis can only evict as a whole:
  *
  * | Field                     | Value                                                                      |
  * | ------------------------- | -------------------------------------------------------------------------- |

@@ -1,3 +1,7 @@
+/**
+ * The Lua operations of the Redis stream engine. They build on the helpers in `layout.ts`: `text()` and `number()`
+ * consume the next argument, and `refuse` raises an error reply.
+ */
 import { DEDUPE_WINDOW_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS } from '../engine.js';
 import { DEAD_SUFFIX, MAX_DEAD_STREAMS } from '../stream-count.js';
 import { LAYOUT } from './layout.js';
@@ -87,7 +91,11 @@ local function require_stream()
 end
 `;
 
-/** Lua: appends. All appends of a call are validated first, and then each partition is written. */
+/**
+ * Lua: appends. All appends of a call are validated first, and then each partition is written. `known` holds the ids
+ * that are already stored, `has_room` is false when Redis is out of memory, and `news` collects the partitions to
+ * announce to readers.
+ */
 const APPEND = String.raw`
 local function set_all(hash, pairs_of_fields)
   if #pairs_of_fields > 0 then call('HSET', hash, unpack(pairs_of_fields)) end
@@ -190,7 +198,7 @@ function operations.append()
 end
 `;
 
-/** Lua: reads, which write nothing. */
+/** Lua: read-only operations. `show` adds an entry to the page, and `shown` returns the page as one JSON string. */
 const READ = String.raw`
 local page, page_bytes = {}, 0
 

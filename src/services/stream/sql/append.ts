@@ -1,3 +1,8 @@
+/**
+ * Appends records in SQL. The engine's own transactions lock the partition and assign offsets at once. A user's
+ * transaction may stay open for long, so it writes to the table `pending`, and its records get offsets after the
+ * commit. `part` is a partition's id in the tables.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { sql, textOf } from '../../../io/sql/template.js';
 import { channelOf } from '../../../io/sql/wake-notifier.js';
@@ -139,7 +144,7 @@ function withEnds(
  * Appends in a transaction of our own.
  *
  * @param blocked - appends whose keys a user's transaction has locked. They are refused unless they are duplicates
- * @throws RowLockedError, Backlog
+ * @throws RowLockedError; Backlog if pending records must get their offsets first
  */
 export async function appendDirectly(
   session: StreamSession,

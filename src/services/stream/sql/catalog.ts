@@ -1,3 +1,7 @@
+/**
+ * Creates, finds and deletes streams in the SQL table `streams`. Deleting renames the row first, and then purges its
+ * records in batches.
+ */
 import type { Row } from '../../../io/sql/query.js';
 import { NOTHING } from '../../../io/sql/session.js';
 import { numberOrNull, raw, sql, textOf } from '../../../io/sql/template.js';
@@ -7,7 +11,7 @@ import { DEAD_SUFFIX, isDeadLetterStream, MAX_LISTED, streamQuotaOf, tooManyStre
 import { removeBelow } from './removal.js';
 import { partsOf, type StreamSession } from './tables.js';
 
-/** The name prefix of a deleted stream while its rows are being purged. */
+/** The name prefix of a deleted stream while its rows are being purged. It sorts after all valid names. */
 const DELETED_PREFIX = '~';
 
 /** How many rows one step of a deletion removes. */

@@ -1,3 +1,7 @@
+/**
+ * Assigns offsets to records in SQL. Records appended in a user's transaction wait without offsets in the table
+ * `pending`, and move to `records` after they are committed.
+ */
 import { toBatches, joinSql, sql, textOf } from '../../../io/sql/template.js';
 import { MAX_RECORDS, type StreamInfo } from '../engine.js';
 import { streamDeleted } from '../errors.js';

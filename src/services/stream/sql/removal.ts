@@ -1,6 +1,6 @@
 /**
  * Trims, sweeps and erases records. The column `part` identifies a partition, `place` is a record's offset, and `line`
- * is the path of its key.
+ * is the path of its key. `Backlog` is thrown when committed records must get their offsets first.
  */
 import type { Row } from '../../../io/sql/query.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
@@ -41,7 +41,10 @@ export async function removeBelow(session: StreamSession, part: string, offset: 
   await session.run`DELETE FROM ${session.table('records')} WHERE part = ${part} AND place < ${offset}`;
 }
 
-/** Two rows of `versions` describe the last trim: the first offset kept, and the time of the last record removed. */
+/**
+ * The key of a row that describes the last trim: the first offset kept, or the time of the last record removed. These
+ * rows reuse the `versions` table as a key-value store.
+ */
 const trimPath = (part: string, field: 'start' | 'time'): string => `${part}/t${field}`;
 
 /** The time of the newest trimmed record; `null` if the last trim was made by a release that does not record it. */

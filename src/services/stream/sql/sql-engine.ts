@@ -34,7 +34,10 @@ const SECOND_CONNECTION_MS = 1000;
 type EngineResult<Method extends 'append' | 'bounds' | 'readKey'> = ReturnType<Engine.StreamEngine[Method]>;
 type Signal = AbortSignal | undefined;
 
-/** Streams in the tables of a `Database`. */
+/**
+ * The stream engine for SQL databases. Records appended in a user's transaction are pending, without offsets, until a
+ * later read or write assigns them.
+ */
 export class SqlStreamEngine implements Engine.StreamEngine {
   readonly name: string;
   readonly caps: Engine.StreamCapabilities;

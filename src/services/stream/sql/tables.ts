@@ -33,7 +33,8 @@ function shapesOf(dialect: SqlDialect): Readonly<Record<Table, TableShape>> {
     },
     // The versions of the keys and ids of versioned streams. Each row also serves as the lock on its key or id.
     versions: { columns: `path ${name} NOT NULL PRIMARY KEY, version bigint NOT NULL` },
-    // Records that user transactions have appended, and that have no offset yet.
+    // Records that user transactions have appended, and that have no offset yet. `isBusy` marks a table with a high
+    // rate of inserts and deletes.
     pending: {
       columns: `seq ${columnTypes[dialect].serial}, ${record}`,
       indexes: [['order', 'part, seq'], ['id', 'id'], byLine],

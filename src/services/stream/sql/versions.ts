@@ -1,3 +1,7 @@
+/**
+ * Reads and locks rows of the `versions` table, which holds the current version of each key and record id of a
+ * versioned stream. A row's `path` names the key or id.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { hasCode, isLockTimeout } from '../../../io/sql/errors.js';
 import { sql, textOf } from '../../../io/sql/template.js';
