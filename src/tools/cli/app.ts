@@ -1,4 +1,4 @@
-/** The parts of an app that a command can open. */
+/** The parts of an app that a CLI command can open. The command names the app by a URL, in `QUORATE_URL` or `--to`. */
 import { qualifierIn } from '../../io/sql/locate.js';
 import type { Query } from '../../io/sql/query.js';
 import type { AppEngine } from '../../services/app/app.js';

@@ -1,3 +1,4 @@
+/** Selects and opens the engine for the `quorate jobs` and `quorate stream` commands. */
 import type { EngineTlsOptions } from '../../io/client/tls.js';
 import type { Database } from '../../io/sql/database.js';
 import { driverUrl, readStoreUrl } from '../../services/app/node/url.js';

@@ -1,3 +1,5 @@
+/** The help texts of the `quorate` command. */
+
 const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member ID=HOST:PORT ...
       Starts a member of a replicated store, and runs it until Ctrl-C or SIGTERM. Pass each member the same list.
       With QUORATE_URL instead of --member, starts a member of an app that has no state of its own.

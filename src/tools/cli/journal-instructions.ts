@@ -1,3 +1,7 @@
+/**
+ * Builds the instructions that `quorate journal` prints after a backup or a restore, with commands that are ready to
+ * paste.
+ */
 import type { Journal } from '../../base/core/journal.js';
 import type { Member } from '../../io/driver/members.js';
 import { openJournalBackup } from '../../io/storage/file/backup.js';

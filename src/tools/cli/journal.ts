@@ -69,7 +69,7 @@ export async function runJournalCommand(
 async function restore(command: RestoreCommand, print: Print, layer: FileLayer): Promise<void> {
   await using backup = await openJournalBackup(command.backup);
   checkRestore(command, backup);
-  await inspectFileJournal(command.backup); // verifies the records of streams
+  await inspectFileJournal(command.backup); // also verifies any stream records in the backup
   const encryption = command.keys === null ? null : await readJournalKeys(command.keys);
   const target = resolve(command.target);
   await ensureEmptyDirectory(target, layer);

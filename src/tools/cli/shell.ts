@@ -1,3 +1,4 @@
+/** Helpers shared by all CLI commands: output, option parsing, usage errors and shutdown signals. */
 import { parseArgs, type ParseArgsConfig } from 'node:util';
 import { linkAbort } from '../../base/waiting/index.js';
 import { escapeControls } from './terminal.js';

@@ -1,3 +1,4 @@
+/** Detects when cluster members become unavailable ("away") and when they return, for the status page. */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { tryOrUndefined } from '../../base/core/callback-results.js';
@@ -27,7 +28,7 @@ export interface AbsenceSources {
 interface Absence {
   /** When the absence began, on the monotonic clock. */
   readonly startedAt: number;
-  /** The same time as `began`, in ISO 8601. */
+  /** The wall-clock time at which the absence began, in ISO 8601. */
   readonly since: string;
   reason: MemberProblem['reason'];
   isReported: boolean;

@@ -1,3 +1,8 @@
+/**
+ * The JSON API behind the status page. It serves the status and commands of this process's parts, and queries the other
+ * cluster members for an overview. A part is an inspected component, such as a store or a job queue; a part of kind
+ * `log` is a member of a replicated log.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
@@ -50,10 +55,7 @@ const statusByOutcome = { done: 200, failed: 409, unknown: 504 } as const satisf
   number
 >;
 
-/**
- * The JSON API, used by scripts, the status page and other members. It exposes the status and commands of each part: an
- * inspected component, such as a store or a job queue.
- */
+/** Routes API requests from scripts, the status page and other members. */
 export class Api {
   readonly #deps: ApiDependencies;
 
@@ -237,7 +239,10 @@ function parseBody(text: string): unknown {
   }
 }
 
-/** Maps an error to an HTTP status. A definite failure at another member, such as an unreachable peer, is 502. */
+/**
+ * Maps an error to an HTTP status, using the `inspection` column of the error table. Errors without an entry come from
+ * another member: 502 for a definite failure, and 504 for an unknown outcome.
+ */
 function httpStatusOf(error: unknown): number {
   if (!isQuorateError(error)) return 500;
   return meaningOf(error).inspection ?? (error.outcome === 'failed' ? 502 : 504);

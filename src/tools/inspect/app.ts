@@ -1,3 +1,4 @@
+/** Lets `inspect` accept a whole app, by expanding it into the components ("parts") that the status page shows. */
 import { pickOptions } from '../../base/core/options.js';
 import type { App } from '../../services/app/app.js';
 import { partsOf, type AppParts } from '../../services/app/create-app.js';

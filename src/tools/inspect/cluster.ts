@@ -1,3 +1,8 @@
+/**
+ * Combines the statuses of a cluster's members into the health view on the status page. Each member is `well`
+ * (healthy), `behind` or `away` (unavailable), and the cluster gets a verdict: a severity level and a one-sentence
+ * summary.
+ */
 import type { NodeId } from '../../base/core/node-id.js';
 import { tryOrUndefined } from '../../base/core/callback-results.js';
 import { resilience } from '../../base/quorum/analysis/availability.js';
@@ -252,6 +257,7 @@ function memberViewOf(id: NodeId, leader: NodeId | null, observer: LogStatus, al
   };
 }
 
+/** The inputs of a verdict. `observer` is the member whose view of the cluster is used, preferably the leader. */
 interface Findings extends Pick<ClusterView, 'leader' | 'mayFail' | 'members'> {
   readonly observer: LogStatus;
   readonly all: readonly LogStatus[];

@@ -98,7 +98,7 @@ async function execute(command: PartCommand, args: CommandArguments, signal: Abo
   }
 }
 
-/** @throws InvalidOptionError */
+/** Validates a request body against the arguments that the command declares. @throws InvalidOptionError */
 function checkArguments({ args = {} }: PartCommand, rawArgs: unknown): CommandArguments {
   if (typeof rawArgs !== 'object' || rawArgs === null || !isPlain(rawArgs)) {
     throw new InvalidOptionError('the body', rawArgs, 'a JSON object with the arguments by name; {} for none');
@@ -116,7 +116,7 @@ function checkArguments({ args = {} }: PartCommand, rawArgs: unknown): CommandAr
 /** The maximum length of a string argument, which is usually a name or an address. */
 const MAX_ARGUMENT_LENGTH = 1024;
 
-/** @throws InvalidOptionError */
+/** Validates one argument's type, range and choices. @throws InvalidOptionError */
 function checkArgument(name: string, argument: PartArgument, value: unknown): string | number | boolean | undefined {
   const { type, description, optional = false, choices, min = -Infinity, max = Infinity } = argument;
   if (value === undefined && optional) return undefined;

@@ -1,3 +1,4 @@
+/** The event log of the status page, which collects events from each inspected component ("part"). */
 import type { Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { PartEvent } from './part.js';

@@ -35,7 +35,10 @@ const commonHeaders = {
 const TEXT = 'text/plain; charset=utf-8';
 const JSON_TYPE = 'application/json';
 
-/** Answers the HTTP requests of an inspection, and refuses cross-site requests. */
+/**
+ * The HTTP layer of the status page: routes requests to its files, health probes, metrics, events and JSON API. Refuses
+ * unknown hosts and cross-site requests.
+ */
 export class Handler {
   readonly #deps: HandlerDependencies;
 

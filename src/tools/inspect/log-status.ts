@@ -1,3 +1,7 @@
+/**
+ * Parses the JSON status of a cluster member for the status page. It may come from another process and library version,
+ * so missing or malformed fields get defaults.
+ */
 import { isNodeId, type NodeId } from '../../base/core/node-id.js';
 import { isSystem } from '../../base/quorum/system.js';
 import { parseCapacity } from '../../replication/state/capacity.js';
@@ -13,9 +17,10 @@ const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? v
 const idsOf = (value: unknown): NodeId[] => listOf(value).filter(isNodeId);
 
 /**
- * Parses the JSON status of a member of any version. Returns `null` if the part is missing or is not a replicated log.
+ * Extracts the status of one replicated log. Returns `null` if that component is missing or is not a replicated log.
  *
- * @param parts - all parts of the member by name
+ * @param parts - the status of each of the member's components, by name
+ * @param part - the name of the log
  */
 export function readLogStatus(parts: Json, part: string): LogStatus | null {
   const { status, version, awaySince, contents } = fieldsOf(fieldsOf(parts)[part]);

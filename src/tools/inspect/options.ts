@@ -71,7 +71,7 @@ export interface InspectSettings {
   readonly clock: Clock;
 }
 
-/** @throws InvalidOptionError */
+/** Validates the options of `inspect`, and fills in the defaults. @throws InvalidOptionError */
 export function checkInspectOptions(options: InspectOptions): InspectSettings {
   const {
     token,

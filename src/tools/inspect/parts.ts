@@ -1,3 +1,7 @@
+/**
+ * Registers the components ("parts") that the status page shows. It waits for those that are still opening, detects
+ * each one's kind, and adds that kind's built-in checks, commands and events.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkRecord } from '../../base/core/options.js';
@@ -163,7 +167,8 @@ function isSameMember(member: object, other: unknown): boolean {
 const NAME = /^[\w.-]{1,64}$/;
 
 /**
- * Adds all parts to `named` in order, plus `NAME.member` for queues and streams stored in this process.
+ * Adds all parts to `registry`, in order. If a job or stream engine is hosted by a cluster member in this process, that
+ * member is added too, as `NAME.member`.
  *
  * @throws InvalidOptionError
  */

@@ -1,3 +1,4 @@
+/** Forwards API requests between the status pages ("inspections") of a cluster's members. */
 import type { Clock } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';

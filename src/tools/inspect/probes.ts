@@ -8,7 +8,7 @@ import { failureOf, type NamedPart } from './parts.js';
  */
 export type Probe = 'livez' | 'readyz' | 'startupz';
 
-/** The result of one part's health check. */
+/** The result of the health check of one inspected component (`part`). */
 export interface CheckResult {
   readonly part: string;
   /** The reason for the failure, or `null` if the check passed. */

@@ -54,7 +54,10 @@ function labelsOf(names: readonly string[], row: readonly unknown[], constantLab
   return all;
 }
 
-/** Expands a sample into series: one for a number, or the buckets, sum and count for a histogram. */
+/**
+ * Expands a sample into series: one for a number, or the buckets, sum and count for a histogram. `limits` are the
+ * bucket bounds, and `within` their cumulative counts.
+ */
 export function* seriesOf(
   name: string,
   { labels, value }: MetricSample,

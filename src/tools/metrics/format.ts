@@ -1,3 +1,4 @@
+/** The two text formats in which metrics are served: the Prometheus text format and OpenMetrics. */
 import type { HistogramStatus } from '../../base/core/histogram.js';
 import { wellFormed } from '../../base/core/key.js';
 import type { Metric } from './metric.js';
@@ -89,7 +90,10 @@ export function limitText(limit: number): string {
   return Number.isSafeInteger(limit) ? `${limit}.0` : numberText(limit);
 }
 
-/** The lines of a histogram. */
+/**
+ * Formats a histogram's bucket, sum and count lines. `limits` are the bucket bounds, and `within` their cumulative
+ * counts.
+ */
 export function histogramText(
   name: string,
   labels: string,

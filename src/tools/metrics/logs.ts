@@ -1,3 +1,4 @@
+/** Logging helpers: a console log, a metric of log lines by level, and logging of a replicated log node's events. */
 import { consoleArgs, toLog, type Log, type Logger, type LogLevel } from '../../base/core/log.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { MultiPaxosNode } from '../../replication/paxos/multi-paxos/node.js';

@@ -1,3 +1,4 @@
+/** Validates the values that a metric's `read` function returns during a scrape. */
 import { InvalidOptionError } from '../../base/core/errors.js';
 import type { HistogramStatus } from '../../base/core/histogram.js';
 import type { Metric } from './metric.js';
@@ -35,6 +36,10 @@ export function checkNotPromise<Value>(name: string, value: Value): Value {
   );
 }
 
+/**
+ * Validates a histogram: its bucket bounds (`limits`) must ascend, and their cumulative counts (`within`) must not
+ * decrease.
+ */
 function checkedHistogram(name: string, value: object & { status?: () => unknown }): HistogramStatus {
   const status = Object(typeof value.status === 'function' ? value.status() : value) as HistogramStatus;
   const { limits, within, count, sum } = status;

@@ -45,7 +45,7 @@ export interface ClusterModel<Message, Command, Output, Write, State> extends Pr
 > {
   readonly nodes: readonly NodeId[];
   /**
-   * Returns the commands that a node may get in this state. `given` is the number of commands so far in the run.
+   * Returns the commands that a node may get in this state. `commandCount` is the number of commands so far in the run.
    * @defaultValue none
    */
   commands?(id: NodeId, state: State, given: number): readonly Command[];

@@ -1,3 +1,4 @@
+/** Deep comparison and short formatting of values, for the assertion messages of the test kits. */
 import { isBytes } from '../../base/core/bytes.js';
 import { isDate } from '../../base/core/date.js';
 

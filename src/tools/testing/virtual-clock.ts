@@ -1,3 +1,4 @@
+/** A manually advanced clock for tests. Its `run` method also lets promise chains finish between timers. */
 import { EventQueue } from '../../base/collections/event-queue.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { checkNumber } from '../../base/core/options.js';

@@ -1,3 +1,4 @@
+/** Parses the command line of `quorate jobs`. */
 import type { JobOptions } from '../../../services/jobs/draft.js';
 import type { JobState } from '../../../services/jobs/engine.js';
 import { LISTED_STATES, type JobChange } from '../../../services/jobs/operate.js';
@@ -52,6 +53,10 @@ type Values = ReturnType<typeof parseOptions<typeof JOBS_OPTIONS>>['values'];
 
 type Verb = Overview | 'move' | Exclude<QueueAction['type'], 'retry-all'>;
 
+/**
+ * `verbs` gives each subcommand's operands: a description for errors, and the minimum and maximum count. `takenBy`
+ * lists the subcommands that accept each option.
+ */
 const GRAMMAR: Grammar<Verb> = {
   command: 'jobs',
   verbs: {

@@ -7,6 +7,7 @@ import { openMemberPart, openServerPart } from '../app.js';
 import type { EngineOpeners } from '../engines.js';
 import { usageError } from '../shell.js';
 
+/** How the `quorate jobs` command connects to each kind of engine. */
 export const JOB_ENGINES: EngineOpeners<Jobs> = {
   noun: 'queues',
   tables: ['quorate_jobs', 'jobs'],

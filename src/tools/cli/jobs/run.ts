@@ -21,11 +21,14 @@ import { JOB_ENGINES } from './connect.js';
 import { jobRow, jobsText, jobText, problemsText, queuesText, schedulesText } from './text.js';
 
 /**
- * The maximum number of listed jobs for which the reason for waiting is looked up, since each job key costs a request.
+ * `jobs list` shows why a job is waiting for at most this many jobs, because the lookup costs one request per job key.
  */
 const MAX_EXPLAINED = 1000;
 
-/** Runs a command of `quorate jobs`, or prints its help for `null`. Returns the exit code. */
+/**
+ * Runs a `quorate jobs` command on the engine at `command.at`, or prints the help if `command` is `null`. Returns the
+ * exit code.
+ */
 export async function runJobsCommand(command: JobsCommand | null, { out, error }: Streams): Promise<number> {
   if (command === null) {
     out(helpOf('jobs'));

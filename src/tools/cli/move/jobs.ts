@@ -1,3 +1,7 @@
+/**
+ * Implements `quorate jobs move`, which moves queues from one engine to another. The messages below tell the operator
+ * why a job was left behind, or what else needs attention.
+ */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { systemRandomId } from '../../../base/core/system.js';
@@ -43,10 +47,11 @@ function createCaller(engine: JobEngine): EngineCaller {
 }
 
 /**
- * Moves schedules and the unfinished or dead jobs that no worker holds, and yields a report for each queue.
- * It adds before it removes, so a move that was interrupted can be repeated.
+ * Moves schedules and the unfinished or dead jobs that no worker holds, and yields a report for each queue. Each job is
+ * added to the target before it is removed from the source, so a move that was interrupted can be repeated.
  *
- * @param options - `unsafe` accepts a target that cannot raise its tokens; `signal` stops the move between two pages
+ * @param options - `unsafe` accepts a target that cannot raise its fencing tokens above those of the source; `signal`
+ *   stops the move between two pages
  */
 export async function* moveJobs(
   from: JobEngine,
@@ -87,6 +92,7 @@ function newJobOf({ queue, id, key, priority, input, meta }: JobFields, runAt: n
 class QueueMove {
   readonly #source: EngineCaller;
   readonly #target: EngineCaller;
+  /** Whether the target can import a job's progress so far, such as its attempts and checkpoint. */
   readonly #canImportHistory: boolean;
   readonly #queue: string;
   readonly #signal: AbortSignal;
@@ -136,8 +142,8 @@ class QueueMove {
   }
 
   /**
-   * Claims the jobs with expired leases, which is the only way to find them. Returns the settlements that undo each
-   * claim.
+   * Claims the jobs with expired leases, which is the only way to find them. Returns batches for `engine.settle` that
+   * undo the claims without counting an attempt.
    */
   async #claimExpired(): Promise<Settlement[][]> {
     const batches: Settlement[][] = [];

@@ -1,3 +1,4 @@
+/** Implements `quorate kv copy`, which copies keys from one store to another. */
 import { QuorateError } from '../../../base/core/errors.js';
 import { systemRandomId } from '../../../base/core/system.js';
 import { engineOf } from '../../../services/coordination/create-store.js';
@@ -18,7 +19,7 @@ const IDS_SKIPPED = 'the counter jumps over the ids that a restore may have lost
  * except to raise a counter of `IdBlocks`, so a repeat is harmless. Nor does it delete: a key that only the target has
  * may be a stale copy or the target's own, so the operator must decide.
  *
- * @param unsafe - accepts a target whose tokens are lower
+ * @param unsafe - accepts a target whose revisions, and therefore fencing tokens, are lower than the source's
  */
 export async function copyKeys(from: Store, to: Store, unsafe: boolean): Promise<MoveReport> {
   const unresolved = new ItemsByReason();
@@ -57,6 +58,7 @@ function revisionsOf(entries: readonly Entry[]): Map<string, bigint> {
   return new Map(entries.map(({ key, revision }) => [key, revision]));
 }
 
+/** Lists the entries that belong to no session. `owned` holds the keys that do. */
 async function listUnowned(store: Store): Promise<{ entries: Entry[]; revision: bigint; owned: Set<string> }> {
   const sessionKeys = await engineOf(store)?.sessionKeys?.();
   if (sessionKeys === undefined) {
@@ -79,7 +81,12 @@ async function prepareTarget(from: Store, to: Store, revision: bigint, unsafe: b
     throw tokenRollbackError(`the new store is at revision ${next}, and the old one at ${revision}`);
 }
 
-/** Returns the value to write to the target, or `null` to leave the target unchanged. */
+/**
+ * Returns the value to write to the target, or `null` to leave the target unchanged.
+ *
+ * @param skip - added to an id counter, to skip ids that may have been issued before the source was restored from a
+ *   backup
+ */
 function valueToWrite(
   entry: Entry,
   targetEntry: Entry | undefined,

@@ -1,3 +1,4 @@
+/** The report that `quorate kv copy` and `quorate jobs move` print, and the errors that they share. */
 import { QuorateError } from '../../../base/core/errors.js';
 import { createPrinter, usageError, type Streams } from '../shell.js';
 import { escapeControls } from '../terminal.js';

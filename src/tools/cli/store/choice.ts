@@ -21,7 +21,7 @@ export interface AppUrl {
 
 /** The store selected by the command line or the environment. */
 export interface StoreChoice {
-  /** If set, it is used instead of `url` and `members`. */
+  /** The app whose store to use. If set, it replaces `url` and `members`. */
   readonly app?: AppUrl;
   /** An address such as `etcd://127.0.0.1:2379`; `null` for members of an embedded store. */
   readonly url: string | null;
@@ -90,7 +90,7 @@ export interface MoveTarget {
   readonly unsafe: boolean;
 }
 
-/** @throws UsageError */
+/** Parses `--to` and `--unsafe`. @throws UsageError */
 export function moveTargetOf({ to, unsafe = false }: { readonly to?: string; readonly unsafe?: boolean }): MoveTarget {
   if (!to) throw usageError('--to must give the URL of the new engine, such as postgres://HOST/DATABASE');
   return { to: { app: { name: '--to', url: to }, url: null, members: {}, secretFile: null }, unsafe };

@@ -1,3 +1,4 @@
+/** Parses the command line of `quorate cluster`. */
 import type { StatefulSetOptions } from '../../../replication/state/node/stateful-set.js';
 import { GROUP as APP } from '../../../services/app/embedded/state.js';
 import { GROUP as JOBS } from '../../../services/jobs/embedded/replica.js';
@@ -54,6 +55,7 @@ export interface StartCommand {
   readonly listen: string | null;
   readonly join: boolean;
   readonly rejoin: boolean;
+  /** Whether the addresses on the command line replace the stored ones. */
   readonly moved: boolean;
   /** The id of the preferred leader. */
   readonly failback: string | null;

@@ -1,3 +1,7 @@
+/**
+ * Runs the `quorate cluster` commands that operate on a running cluster: status, add, remove, transfer, promote and
+ * backup.
+ */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemClock } from '../../../base/core/system.js';
 import { seeRecoveryGuide } from '../../../replication/log/log-errors.js';

@@ -1,3 +1,7 @@
+/**
+ * Connects the CLI to the coordination store that the command line selects: an embedded cluster, etcd, Consul,
+ * ZooKeeper, NATS, PostgreSQL or Redis.
+ */
 import { readFile } from 'node:fs/promises';
 import { warn } from '../../../base/core/report.js';
 import { readText } from '../../../base/core/text.js';
@@ -18,7 +22,10 @@ import type { StoreChoice } from './choice.js';
 interface StoreConnector {
   /** The engine's URL parameters, in addition to `prefix` and the TLS and password parameters. */
   readonly urlParameters?: readonly string[];
-  /** Whether unknown parameters are passed on to the driver. @defaultValue `false` */
+  /**
+   * Whether other URL parameters (`StoreUrl.others`) are passed on to the driver instead of being
+   * rejected. @defaultValue `false`
+   */
   readonly hasOthers?: boolean;
   readonly connect: (url: StoreUrl) => Promise<CoordinationStore>;
 }

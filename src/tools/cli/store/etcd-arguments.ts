@@ -20,7 +20,7 @@ type Values = ReturnType<typeof parseOptions<typeof ETCD_OPTIONS>>['values'] & {
   readonly [Name in 'etcd-port' | 'http-port' | 'token-file']?: string | undefined;
 };
 
-/** @throws UsageError */
+/** Parses the `--etcd-*` options, and checks that they fit together. @throws UsageError */
 export function etcdAccessOf(values: Values): EtcdAccess {
   const { 'etcd-host': host, 'etcd-cert-file': cert, 'etcd-key-file': key, 'etcd-ca-file': ca } = values;
   const [firstOption, hasToken] = [Object.keys(ETCD_OPTIONS).find((name) => name in values), 'token-file' in values];

@@ -1,3 +1,7 @@
+/**
+ * Finds the replication group that a command should talk to. Cluster members can run several groups, each of which
+ * hosts one part: a store, jobs, streams, a replicated state or a whole app.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { systemClock } from '../../../base/core/system.js';
 import type { Transport } from '../../../base/core/transport.js';

@@ -1,3 +1,4 @@
+/** Implements `quorate lock` and `quorate elect`, which run a child process while a distributed lock is held. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants, hostname } from 'node:os';
@@ -22,8 +23,8 @@ const EXIT = { busy: 1, lost: 75, notFound: 127, signal: 128 } as const;
 const HOLDER_TIMEOUT_MS = 5000;
 
 /**
- * Runs a command while a lock is held, with the token in its environment, and stops it if the lock is lost. `elect`
- * repeats this until the command exits on its own.
+ * Runs a command while a lock is held, with the fencing token in its environment, and stops it if the lock is lost.
+ * `elect` repeats this until the command exits on its own.
  *
  * @returns the exit code of the command; 75 when the lock was lost
  */

@@ -1,3 +1,7 @@
+/**
+ * Implements `quorate cluster start`: runs a cluster member, with an optional status page and etcd gateway, and logs
+ * its role changes and problems.
+ */
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import { parseAddress } from '../../../base/core/address.js';
 import { systemClock } from '../../../base/core/system.js';

@@ -1,3 +1,4 @@
+/** Implements `quorate cluster promote`, for clusters that use Raft, Zab or primary-backup replication. */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemClock } from '../../../base/core/system.js';
 import { retryTemporary, withTimeout } from '../../../base/waiting/index.js';
@@ -22,8 +23,9 @@ const PROMOTION_TIMEOUT_MS = 15_000;
 const CANNOT_TAKE_OVER = ['not-supported', 'not-leader', 'malformed'];
 
 /**
- * Makes a member the leader. A leader that answers hands over, which loses nothing; a learner first becomes a voter.
- * Without a leader, a backup takes over, while Raft and Zab must first elect one.
+ * Makes a member the leader. If the current leader is reachable, it transfers leadership, which loses no writes; a
+ * learner first becomes a voter. Otherwise a backup takes over directly in a primary-backup cluster, while Raft and Zab
+ * must first elect a leader.
  */
 export async function promote(
   cluster: ClusterCalls,

@@ -3,7 +3,7 @@ import { parseNumberOption, quoteArg, usageError } from '../shell.js';
 import { appUrlOf, clusterOf, secretFileOf, type StoreValues } from './choice.js';
 import type { StartCommand } from './cluster-arguments.js';
 
-/** The options of `cluster start` for a pod. */
+/** The options of `cluster start` for a pod of a Kubernetes StatefulSet. */
 export const POD_OPTIONS = { 'stateful-set': { type: 'string' }, founders: { type: 'string' } } as const;
 
 type Values = Readonly<Partial<Record<keyof typeof POD_OPTIONS, string>>> &

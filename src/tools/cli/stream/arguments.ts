@@ -1,3 +1,4 @@
+/** Parses the command line of `quorate stream`. */
 import { MAX_PARTITIONS, MAX_RECORDS } from '../../../services/stream/engine.js';
 import type { From } from '../../../services/stream/log.js';
 import { parseFrom } from '../../inspect/stream-position.js';
@@ -50,6 +51,10 @@ export interface StreamCommand {
 type Values = ReturnType<typeof parseOptions<typeof STREAM_OPTIONS>>['values'];
 type Verb = 'list' | 'tail' | 'groups' | 'seek' | 'pause' | 'resume' | 'dead' | 'trim';
 
+/**
+ * `verbs` gives each subcommand's operands: a description for errors, and the minimum and maximum count. `takenBy`
+ * lists the subcommands that accept each option. PLACE is a position or time in the stream.
+ */
 const GRAMMAR: Grammar<Verb> = {
   command: 'stream',
   verbs: {

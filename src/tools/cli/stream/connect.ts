@@ -9,6 +9,7 @@ import type { EngineOpeners } from '../engines.js';
 import { usageError } from '../shell.js';
 import { definedOnly, natsOptions, urlOf } from '../store/connect.js';
 
+/** How the `quorate stream` command connects to each kind of engine. */
 export const STREAM_ENGINES: EngineOpeners<Streams> = {
   noun: 'streams',
   tables: ['quorate_stream', 'streams'],

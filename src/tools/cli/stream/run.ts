@@ -17,7 +17,10 @@ import { boundsText, deadText, groupsText, groupText, recordText, streamsText } 
 /** The timeout for collecting stream counts, in milliseconds. It allows for thousands of groups. */
 const COUNT_TIMEOUT_MS = 60_000;
 
-/** Runs a command of `quorate stream`, or prints its help for `null`. Returns the exit code. */
+/**
+ * Runs a `quorate stream` command on the engine at `command.at`, or prints the help if `command` is `null`. Returns the
+ * exit code.
+ */
 export async function runStreamCommand(command: StreamCommand | null, shell: Shell): Promise<number> {
   if (command === null) {
     shell.out(helpOf('stream'));

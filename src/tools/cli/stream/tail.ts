@@ -4,7 +4,10 @@ import type { StreamRecord } from '../../../services/stream/record.js';
 import type { Stream, StreamStatus } from '../../../services/stream/stream.js';
 import type { TailAction } from './arguments.js';
 
-/** The records that `tail` prints, in batches. */
+/**
+ * Yields the records that `quorate stream tail` prints, in batches. If `from` is a number, starts with that many of the
+ * most recent records.
+ */
 export async function* tail(
   stream: Stream,
   { from, follow, partition }: TailAction,

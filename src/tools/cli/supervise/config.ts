@@ -23,8 +23,8 @@ import { checkFleet, type FleetChoice } from './fleet.js';
 import { commandGate } from './gate.js';
 
 /**
- * The configuration file of `quorate supervise`: the options of `openAgent`, a gate command and a fleet. Paths are
- * relative to the file.
+ * The configuration file of `quorate supervise`: the options of `openAgent`, a `gate` command that checks each new
+ * version, and the `fleet` of machines that the agent joins. Paths are relative to the file.
  */
 interface ConfigFile extends Omit<AgentOptions, 'gate'> {
   readonly gate?: readonly string[];

@@ -9,7 +9,10 @@ import { connectionOf, connectTo } from '../store/connect.js';
 import { escapeControls } from '../terminal.js';
 import { table } from '../text.js';
 
-/** The `fleet` section of an agent's configuration. */
+/**
+ * The `fleet` section of an agent's configuration. A fleet is a set of machines whose supervisor agents share a
+ * deployment plan through a coordination store.
+ */
 export interface FleetChoice {
   readonly name: string;
   /** This machine's name in the fleet's plan. */

@@ -1,3 +1,6 @@
+/**
+ * Runs a user's command as the gate of `quorate supervise`: the check that a new version must pass during an upgrade.
+ */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -34,9 +37,8 @@ const KILL_TREE_SCRIPT = `
   end "$1" "$2" TERM && sleep 1 && end "$1" "$2" KILL`;
 
 /**
- * Creates a gate (the check that a new version must pass during an upgrade) from a command whose exit code rates a
- * version: 0 good, 1 bad, 75 unknown. Any other code is an error. The command's descendants are killed when it exits,
- * when it times out, or when this process dies.
+ * Creates a gate from a command whose exit code rates a version: 0 good, 1 bad, 75 unknown. Any other code is an error.
+ * The command's descendants are killed when it exits, when it times out, or when this process dies.
  *
  * @throws InvalidOptionError
  */

@@ -1,3 +1,7 @@
+/**
+ * Implements `quorate supervise`, which runs an agent that keeps this machine's programs running, and `quorate deploy`,
+ * which upgrades the programs of one agent or of a fleet of agents.
+ */
 import { execFile } from 'node:child_process';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { QuorateError } from '../../../base/core/errors.js';
@@ -30,7 +34,10 @@ type DeployCommand = Exclude<SuperviseCommand, { readonly type: 'help' | 'superv
 interface Deployer {
   deploy(version: string, source?: VersionSource): Promise<void>;
   abort(): Promise<void>;
-  /** Reads the current status. `running` is whether an agent is there to carry out upgrades. */
+  /**
+   * Reads the current status. `running` is whether an agent is there to carry out upgrades. `rollout` is the latest
+   * version upgrade, and `change` is the latest rolling change of program options.
+   */
   poll(): Promise<{
     readonly status: object;
     readonly text: string;
@@ -242,7 +249,10 @@ function progressText(rollout: RolloutStatus, running: boolean): string {
   return waitsFor === null ? '' : `; ${stuck ? 'STUCK, ' : ''}waits for ${waitsFor}`;
 }
 
-/** Formats the status of an agent and its programs. */
+/**
+ * Formats the status of an agent and its programs. The last column (`says`) is the status text that a program reports
+ * about itself.
+ */
 function agentText({ running, pid, programs, problem }: FoundStatus): string {
   const rows = programs.map((program) => [
     program.name,
@@ -260,6 +270,7 @@ function agentText({ running, pid, programs, problem }: FoundStatus): string {
   ].join('\n');
 }
 
+/** Describes how often a program has exited in a row (`ends`), and the cause of its last exit. */
 function exitsText({ ends, lastEnd }: ProgramStatus): string {
   if (ends === 0 || lastEnd === null) return '';
   const { error, signal, code } = lastEnd;

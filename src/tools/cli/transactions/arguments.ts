@@ -1,3 +1,6 @@
+/**
+ * Parses the command line of `quorate transactions`. In a parsed command, `at` is the store or the nodes to connect to.
+ */
 import type { CommitDecision } from '../../../services/transaction/commit/participant.js';
 import { parseOptions, quoteArg, usageError } from '../shell.js';
 import {

@@ -1,3 +1,4 @@
+/** Opens a database for a CLI command, without creating the database or any tables. */
 import { QuorateError } from '../../../base/core/errors.js';
 import { withTimeout } from '../../../base/waiting/index.js';
 import { hasTable } from '../../../io/sql/create.js';

@@ -1,3 +1,7 @@
+/**
+ * Implements `quorate transactions --node`, which queries two-phase commit nodes directly. It lists their pending
+ * transactions, or commits or aborts an in-doubt transaction by hand (the `end` command).
+ */
 import { hostname, userInfo } from 'node:os';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';

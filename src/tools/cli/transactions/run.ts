@@ -18,7 +18,10 @@ import { historyText, listText, consequencesText, outcomeText } from './text.js'
 
 type ListCommand = Extract<TransactionCommand, { readonly type: 'list' }>;
 
-/** Runs a command of `quorate transactions`. Returns the exit code. */
+/**
+ * Runs a `quorate transactions` command on the store at `command.at`, and returns the exit code. The `waiting` and
+ * `end` commands go to two-phase commit nodes instead of a store.
+ */
 export async function runTransactionCommand(command: TransactionCommand, { out }: Streams): Promise<number> {
   if (command.type === 'help') {
     out(helpOf('transactions'));

@@ -1,3 +1,4 @@
+/** Status page support for load balancers: shows their servers, and provides the operator commands that change them. */
 import type { Balancer } from '../../../traffic/balancer/balancer.js';
 import type { ServerStatus } from '../../../traffic/http/server.js';
 import type { Part, PartArgument } from '../part.js';
@@ -53,6 +54,7 @@ interface Pool {
   resume(server: string): void;
 }
 
+/** Recognises a server pool, and adds the `drain` and `resume` commands to it. */
 export const serversKind: Kind = {
   kind: 'servers',
   extend(part) {

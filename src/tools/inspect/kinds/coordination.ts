@@ -1,3 +1,7 @@
+/**
+ * Status page support for locks, elections and service discovery, which it reads from their keys in a coordination
+ * store.
+ */
 import { groupBy } from '../../../base/collections/grouped.js';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import type { Entry } from '../../../services/coordination/entry.js';
@@ -33,7 +37,9 @@ export function coordinationPart(store: Pick<CoordinationStore, 'list'>): Part {
   };
 }
 
-/** Groups queue entries by their key prefix, which is the lock's name. The oldest entry holds the lock. */
+/**
+ * Groups entries by lock. Each holder or waiter has one key under the lock's name, and the oldest key holds the lock.
+ */
 function lockViewsOf(entries: readonly Entry[]): LockView[] {
   const queues = groupBy(entries, (entry) => entry.key.slice(0, entry.key.lastIndexOf('/')));
   return Array.from(queues, ([name, contenders]) => {

@@ -1,3 +1,6 @@
+/**
+ * Turns the events of a node, such as a Raft or gossip node, into entries of the status page's event log (`PartEvent`).
+ */
 import { reasonOf } from '../../../base/core/reason.js';
 import type { Part, PartEvent } from '../part.js';
 
@@ -6,9 +9,7 @@ export interface InspectedEmitter {
   on(event: string, listener: (...values: never[]) => void): unknown;
   off(event: string, listener: (...values: never[]) => void): unknown;
   listenerCount(event: string): number;
-  /**
-   * Reports an error for which the application has no listener. Nodes without this method throw fatal errors instead.
-   */
+  /** The node's handler for unhandled errors. If it is missing, an unhandled fatal error is thrown. */
   unheard?(error: unknown): void;
 }
 

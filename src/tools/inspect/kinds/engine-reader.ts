@@ -1,3 +1,7 @@
+/**
+ * Reads and caches the counts of a job, stream or transaction engine for the status page, so that viewing the page
+ * cannot overload a slow engine. Also derives a verdict from the counts: a health level and a short summary.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { waitAtMost, withTimeout } from '../../../base/waiting/index.js';

@@ -1,3 +1,6 @@
+/**
+ * Status page support for job queues: their counts, problems, jobs and schedules, and the operator commands for them.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { countInBatches } from '../../../services/engine-client/operate.js';
 import type { JobState } from '../../../services/jobs/engine.js';

@@ -1,3 +1,7 @@
+/**
+ * The interface through which the status page supports each kind of component ("part"), such as a replicated log or a
+ * consumer.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import type { Part } from '../part.js';
 import type { Json } from '../to-json.js';
@@ -9,8 +13,8 @@ export interface PartExtensions extends Partial<Omit<Part, 'kind'>> {
 }
 
 /**
- * Built-in support for one kind of part (a component shown on the status page). Parts are recognised by duck typing,
- * because an application may load two copies of the package.
+ * Built-in support for one kind of part. Parts are recognised by duck typing, because an application may load two
+ * copies of the package.
  */
 export interface Kind {
   readonly kind: string;

@@ -1,3 +1,4 @@
+/** Status page support for a node of a replicated log: its health checks, events and operator commands. */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Transport } from '../../../base/core/transport.js';
@@ -23,7 +24,7 @@ import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
 interface LogNode extends Omit<ReplicatedLog, 'read'> {
   /** Missing in asynchronous primary-backup replication, which has only `ready`. */
   read?(options?: CallOptions): Promise<void>;
-  /** The membership manager, if the node is a pod in a StatefulSet. */
+  /** Adds and removes members automatically, if the node is a pod in a Kubernetes StatefulSet. */
   readonly steward?: MembershipManager | null;
   /** Primary-backup only: makes this backup the primary. */
   promote?(options: CallOptions & { readonly force: boolean }): Promise<number>;

@@ -1,3 +1,6 @@
+/**
+ * Status page support for streams, consumer groups, consumers and shards: their status, warnings and operator commands.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Shards } from '../../../services/shards/shards.js';

@@ -30,6 +30,10 @@ export const supervisorKind: Kind = {
 
 const healthyStates = ['ready', 'stopped', 'exited'];
 
+/**
+ * Summarises a supervisor's health. A rollout's phase is `forward` while it is deploying, `back` while it is rolling
+ * back, and `reverted` after a rollback.
+ */
 function verdictOf(status: SupervisorStatus | null): Verdict | null {
   if (status === null) return null;
   const { problem, programs = [], rollout, change } = status;

@@ -1,3 +1,4 @@
+/** Status page support for saga coordinators and two-phase commit nodes. */
 import type { Clock } from '../../../base/core/clock.js';
 import type { CommitNode } from '../../../services/transaction/commit/node.js';
 import type { Coordinator } from '../../../services/transaction/coordinator/coordinator.js';

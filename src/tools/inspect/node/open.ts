@@ -88,7 +88,7 @@ export async function openInspection(
   }
 }
 
-/** @throws QuorateError */
+/** Starts an HTTP server. @throws QuorateError if the address is in use or unavailable */
 async function listen(listener: RequestListener, host: string, port: number): Promise<Server> {
   const server = createServer({ maxHeaderSize: MAX_HEADER_BYTES }, listener);
   server.maxConnections = MAX_CONNECTIONS;

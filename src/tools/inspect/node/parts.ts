@@ -1,3 +1,4 @@
+/** The two built-in sections ("parts") of the status page on Node.js: the process and its disks. */
 import { statfs } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
 import { memberOf, type Parts, type PartsOrEngines } from '../parts.js';

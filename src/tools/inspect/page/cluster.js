@@ -1,3 +1,7 @@
+/**
+ * Renders a cluster on the status page: its voters, quotas and member table. A member's state is `well` (healthy),
+ * `behind` or `away` (unavailable), and its `parts` hold the status of each of its components.
+ */
 import { element } from './dom.js';
 import { commandMenuButton } from './steer.js';
 import { bytes, duration, formatDateTime, round } from './words.js';

@@ -1,3 +1,4 @@
+/** Rendering helpers shared by the job, stream and transaction sections of the status page. */
 import { element } from './dom.js';
 import { commandButton } from './steer.js';
 import { duration, formatDateTime, round } from './words.js';

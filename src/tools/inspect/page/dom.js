@@ -1,4 +1,6 @@
 /**
+ * Minimal DOM helpers for the status page, which create elements and update them in place.
+ *
  * @typedef {Node | string | null | false | undefined} Child
  */
 

@@ -1,4 +1,8 @@
-/** @typedef {import('../events.js').InspectedEvent} InspectedEvent */
+/**
+ * Merges the events of all cluster members into one list for the status page.
+ *
+ * @typedef {import('../events.js').InspectedEvent} InspectedEvent
+ */
 /** @typedef {import('../events.js').MemberEvent} MemberEvent */
 
 /** The maximum number of events that the page keeps. */

@@ -1,3 +1,4 @@
+/** The static files of the status page, by URL path. */
 import { readFileSync } from 'node:fs';
 
 /** The build replaces each call with the file's contents, so the package can serve the page without a file system. */

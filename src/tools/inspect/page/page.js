@@ -1,3 +1,7 @@
+/**
+ * The entry script of the status page. It polls the server, streams its events, and renders each cluster and each other
+ * component ("part"). The headline shows the worst verdict, which is a health level with a short summary.
+ */
 import { renderMembers, renderQuotas, renderStore, renderVoters } from './cluster.js';
 import { element, show } from './dom.js';
 import { mergeEvents, MAX_EVENTS, addPeerEvents } from './events.js';
@@ -24,7 +28,11 @@ const levels = /** @type {const} */ (['well', 'warning', 'down']);
 
 /** @type {InspectedEvent[]} */
 const events = [];
-/** @type {{ clusters: ClusterView[], status: Status, at: number } | null} */
+/**
+ * The latest response from the server, and when it arrived.
+ *
+ * @type {{ clusters: ClusterView[], status: Status, at: number } | null}
+ */
 let last = null;
 /** @type {ReturnType<typeof setTimeout> | undefined} */
 let timer;

@@ -1,4 +1,8 @@
-/** @typedef {import('../events.js').InspectedEvent} InspectedEvent */
+/**
+ * The status page's client for the server API: the access token, JSON requests, commands and the event stream.
+ *
+ * @typedef {import('../events.js').InspectedEvent} InspectedEvent
+ */
 
 /** The server rejected the page's token, or the page has none. */
 export class Unauthorized extends Error {}

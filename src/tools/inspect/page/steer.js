@@ -1,3 +1,7 @@
+/**
+ * The status page's command dialog, with which an operator steers a member or one of its components ("parts"). The
+ * dialog has the id `steer`, and each button that opens it names its target in `data-steer`.
+ */
 import { element, show } from './dom.js';
 import { sendCommand } from './source.js';
 import { capitalize, toWords } from './words.js';
@@ -140,12 +144,13 @@ function showCommandForm(dialog, name, command, { description, args }, path) {
 }
 
 /**
- * Hides the arguments that skip a safety check. Each is offered only after that check has refused, and only for the values that it refused.
+ * Hides override arguments such as `force`, which skip a safety check. An override appears only after the command has
+ * failed with that check's error code, and is hidden again if another input changes.
  *
  * @param {HTMLFormElement} form
  * @param {Record<string, Argument>} args
  * @param {HTMLButtonElement} submit
- * @returns {(code: string | undefined) => void} to be called with the code of each answer
+ * @returns {(code: string | undefined) => void} to be called with the error code of each response
  */
 function setUpOverrides(form, args, submit) {
   const actionLabel = submit.textContent;
@@ -194,7 +199,7 @@ function field([name, { type, description, optional = false, choices, min, max, 
     element('small', {}, optional && !overrides ? `${description} (optional)` : description),
   );
   if (choices !== undefined) {
-    // Otherwise a stray click could run the command on the first choice.
+    // Do not preselect one of several choices, because a stray click could then run the command on it.
     const isPreselected = !optional && choices.length === 1;
     const options = (isPreselected ? choices : ['', ...choices]).map((choice) => element('option', {}, choice));
     return element('label', {}, label, element('select', { name, required: !optional }, options));

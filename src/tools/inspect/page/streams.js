@@ -6,7 +6,7 @@ import { bytes, duration, round } from './words.js';
 /** @typedef {import('../kinds/streams.js').GroupView} GroupView */
 
 /**
- * Renders the streams of a `Streams`, their groups and their dead letters.
+ * Renders the status page's section for streams, with their consumer groups and their dead letters.
  *
  * @param {string} name
  * @param {{ status: StreamsView, commands?: object }} part

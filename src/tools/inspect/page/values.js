@@ -1,3 +1,7 @@
+/**
+ * Renders the status of any component ("part") on the status page. Known kinds get their own view, and other JSON is
+ * shown as generic tables and lists.
+ */
 import { element } from './dom.js';
 import { renderJobs } from './jobs.js';
 import { renderStreams } from './streams.js';

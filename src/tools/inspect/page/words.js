@@ -26,7 +26,11 @@ export function duration(ms) {
   return `${round(ms / length)} ${unit}`;
 }
 
-/** @param {number} value */
+/**
+ * Formats a number with thousands separators, and with up to one decimal if it is below 10.
+ *
+ * @param {number} value
+ */
 export function round(value) {
   return value.toLocaleString('en', { maximumFractionDigits: value < 10 ? 1 : 0 });
 }

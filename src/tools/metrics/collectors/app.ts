@@ -1,3 +1,8 @@
+/**
+ * Combines the collectors of an app's components into one. Workers, consumers and limiters come and go, so they are
+ * listed again at each scrape: `workOf` returns the running workers and consumers, with their metrics source in
+ * `measured`.
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { workOf, type MetricsTarget } from '../../../base/waiting/work.js';

@@ -5,6 +5,7 @@ import type { MethodMetrics } from '../../../traffic/rpc/middleware/metrics.js';
 import { collector, type Collector } from '../metrics.js';
 import { counter, gauge, histogram, type MetricRow } from '../metric.js';
 
+/** The upper bounds of the call duration histogram. A method's `within` holds the cumulative count for each bound. */
 const LIMITS_SECONDS = DURATIONS_MS.map((ms) => ms / 1000);
 
 /**

@@ -2,6 +2,10 @@ import type { Capacity } from '../../../replication/state/capacity.js';
 import type { Metric, MetricRow } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';
 
+/**
+ * Defines a gauge of one capacity field, labelled by resource. With `unit`, it includes only the resources that are
+ * measured in that unit.
+ */
 function byResource(
   name: string,
   help: string,

@@ -1,3 +1,4 @@
+/** Background polling for metrics that need a query to a storage engine, such as the number of jobs in each queue. */
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';

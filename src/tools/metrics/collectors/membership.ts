@@ -11,7 +11,10 @@ export interface GroupReading {
 
 const STATES = ['alive', 'suspect', 'failed', 'left'] as const satisfies readonly Member['state'][];
 
-/** The status fields that are exported as metrics. `queuedNews` is the length of the gossip queue. */
+/**
+ * The status fields that are exported as metrics. `slowness` is the local health score, `queuedNews` is the length of
+ * the gossip queue, and `accused` counts the suspicions that this member raised.
+ */
 type NumericField = 'slowness' | 'queuedNews' | 'accused' | 'refuted' | 'pauses' | 'refused' | 'dropped' | 'malformed';
 
 const readField = (field: NumericField) => (reading: GroupReading) => reading.status[field];

@@ -4,7 +4,7 @@ import type { CircuitBreakerStatus } from '../../../traffic/resilience/breaker/c
 import { collector, type Collector } from '../metrics.js';
 import { counter, gauge } from '../metric.js';
 
-/** The counters of the limits in `quorate/resilience`. Each limit has some of them. */
+/** The counters of a limiter from `quorate/resilience`. Each kind of limiter reports only some of them. */
 export interface LimitStatus {
   readonly allowed?: number;
   readonly passed?: number;

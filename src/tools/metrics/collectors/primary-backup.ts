@@ -5,7 +5,9 @@ import { collector, type Collector } from '../metrics.js';
 /** The status fields that a node from `quorate/primary-backup` has beyond those of a log. */
 export interface InSyncReading {
   readonly id: NodeId;
+  /** The ids of the members that are in sync. */
   readonly inSync: readonly NodeId[];
+  /** How many members store each committed command. */
   readonly copies: number;
 }
 

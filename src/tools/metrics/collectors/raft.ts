@@ -1,3 +1,7 @@
+/**
+ * Metric collectors for a member of a replicated log (Raft, Multi-Paxos, Zab or primary-backup), its client sessions
+ * and its store.
+ */
 import type { HistogramStatus } from '../../../base/core/histogram.js';
 import type { PeerStatus, Transport } from '../../../base/core/transport.js';
 import type { LeaderLogStatus } from '../../../replication/consensus/leader-log/node/status.js';

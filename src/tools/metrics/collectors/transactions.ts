@@ -65,6 +65,10 @@ function byName(name: string, help: string, read: (count: TransactionCount) => n
   );
 }
 
+/**
+ * Counts the store's open transactions in the background, until the coordinator is closed. Returns a function that
+ * reads the latest counts.
+ */
 function countStore(coordinator: Coordinator): () => Reading['store'] {
   const read = countInBackground<StoreCounts>(
     {

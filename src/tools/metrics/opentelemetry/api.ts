@@ -1,3 +1,7 @@
+/**
+ * Structural types and checks for `@opentelemetry/api`. The application passes that package in, so this library does
+ * not depend on it.
+ */
 import { checkOptions } from '../../../base/core/options.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 

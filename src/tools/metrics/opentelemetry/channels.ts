@@ -1,3 +1,7 @@
+/**
+ * Creates OpenTelemetry spans from the library's diagnostics channels. Each operation publishes a `start` message, and
+ * a subscriber may set the message's `around` field to a wrapper, inside which the operation then runs.
+ */
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { isError, reasonOf } from '../../../base/core/reason.js';

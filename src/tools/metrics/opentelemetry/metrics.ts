@@ -3,6 +3,7 @@ import { seriesOf, type MetricFamily } from '../family.js';
 import type { Metrics } from '../metrics.js';
 import { checkOpenTelemetry, type Attributes, type OpenTelemetryApi, type OpenTelemetryOptions } from './api.js';
 
+/** An OpenTelemetry observable instrument. This type and `Meter` declare only the members that are needed here. */
 interface Instrument {
   readonly addCallback: unknown;
 }

@@ -1,3 +1,7 @@
+/**
+ * The client of a supervisor agent on the same machine. It exchanges requests and responses as files in the agent's
+ * folder (`Mailbox`), and reads the agent's status file, where `hasLeft` marks an agent that has shut down.
+ */
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

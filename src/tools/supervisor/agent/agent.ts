@@ -1,3 +1,4 @@
+/** The supervisor agent. `Assignments` decides what each program should run, and `Supervision` when to start it. */
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { callListeners } from '../../../base/core/call-listener.js';
@@ -222,6 +223,7 @@ export class Agent implements AsyncDisposable {
     }
   }
 
+  /** Describes the programs for a rollout. `ends` counts consecutive exits; `isAway` marks an offline host. */
   #members(): readonly ChangeMember[] {
     return this.#assignments.wanted.map(({ name, stateless }) => {
       const program = this.#programs.get(name);

@@ -1,3 +1,6 @@
+/**
+ * Downloads and unpacks the tar archive of a program version. Verifies its SHA-256 digest, and rejects path traversal.
+ */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readdir, readlink, realpath, writeFile } from 'node:fs/promises';

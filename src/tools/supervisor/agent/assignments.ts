@@ -41,6 +41,10 @@ export class Assignments {
   readonly #versions: Versions;
   readonly #changes: Changes;
   #wanted: readonly Program[];
+  /**
+   * The persisted state of options changes. `starts` holds the start options of each change, and `deployed` is the id
+   * of the change that is in effect.
+   */
   #record: ChangeRecord;
   /** The record as last written to disk. */
   #saved = '';
@@ -87,8 +91,8 @@ export class Assignments {
 
   /**
    * Records that a program taken over from a previous agent runs with outdated options or an outdated version. Returns
-   * `true` if the previous agent had already decided to restart it, so that it must restart now. Otherwise a later
-   * rolling restart updates it.
+   * `true` if the previous agent had already decided to restart it, so that it must restart now. Otherwise its current
+   * options are recorded as unknown (`isLost`), and a later rolling restart updates it.
    */
   recordOutdated(program: Program, version: string | null): boolean {
     const { name } = program;

@@ -44,7 +44,7 @@ export class Downloads {
     return this.#versions !== null && !existsSync(join(this.#versions, version));
   }
 
-  /** See `Agent.fetch`. */
+  /** Downloads and unpacks a version, unless it is installed already. Implements `Agent.fetch`. */
   async fetch(version: string, given: VersionSource, signal?: AbortSignal): Promise<void> {
     const source = checkSource(given);
     const versions = requireVersions(this.#versions);

@@ -12,7 +12,7 @@ export interface AgentEvent {
   readonly message: string;
 }
 
-/** Briefly describes how a run ended. */
+/** Briefly describes how a program's process exited. */
 export function exitText({ code, signal, error }: Exit): string {
   if (error !== undefined) return error;
   if (signal !== null) return `was ended by ${signal}`;
@@ -33,7 +33,7 @@ export function rolloutText({ phase, to, reason }: RolloutRecord): string {
   }
 }
 
-/** Briefly describes the status of an options change. */
+/** Briefly describes the status of a rolling restart that applies new program options. */
 export function changeText({ phase, to, reason }: RolloutRecord): string {
   switch (phase) {
     case 'forward':

@@ -21,7 +21,7 @@ export type AgentAnswer =
 /** How many download results are kept for the clients that poll for them. */
 const MAX_FETCHES = 64;
 
-/** Answers the requests in an agent's mailbox. */
+/** Handles the deploy, abort and fetch requests that other processes send to an agent. */
 export class AgentRequests {
   readonly #agent: Agent;
   readonly #publish: () => void;

@@ -25,7 +25,11 @@ export function checkSource(source: Partial<VersionSource>): VersionSource {
   return { url: parsed.href, sha256: sha256.toLowerCase() };
 }
 
-/** Splits the options of a deploy. @throws InvalidOptionError */
+/**
+ * Validates the options of a deploy, and splits them into call options and a download source.
+ *
+ * @throws InvalidOptionError
+ */
 export function checkDeploy(options: (CallOptions & Partial<VersionSource>) | undefined): {
   readonly call: CallOptions;
   readonly source: VersionSource | null;

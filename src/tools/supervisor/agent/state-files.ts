@@ -1,3 +1,7 @@
+/**
+ * The files in a supervisor agent's state directory: atomically written JSON state, and a file-based mailbox for
+ * requests from other processes.
+ */
 import {
   closeSync,
   fsyncSync,

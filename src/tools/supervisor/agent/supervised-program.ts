@@ -1,3 +1,7 @@
+/**
+ * Starts, adopts and monitors one program of a supervisor agent. A run is one execution of the program, with its own
+ * folder. A notice is the status that the program reports through a file in that folder.
+ */
 import { createHash } from 'node:crypto';
 import { closeSync, existsSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -31,10 +35,7 @@ const UNREADY: Required<Notice> = { ready: false, leader: false, status: '' };
 /** The names of the files in a run's folder. */
 const FILES = { spec: 'started-as', notice: 'notice', ended: 'ended' } as const;
 
-/**
- * One of an agent's programs. A run is one execution of the program, with its own folder. A notice is the status that
- * the program reports through a file in that folder.
- */
+/** One of an agent's programs, with its current run and the result of its last run. */
 export class SupervisedProgram {
   readonly #folders: RunFolders;
   readonly #clock: Clock;

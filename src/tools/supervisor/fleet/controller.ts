@@ -1,3 +1,8 @@
+/**
+ * The controller of a fleet: the elected agent that drives rollouts on all hosts. An upgrade rolls out a new version. A
+ * plan change rolls out new program options from the fleet's plan, which says what runs where. The progress of both is
+ * stored in one `FleetRecord`.
+ */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
@@ -22,7 +27,10 @@ export class Controller {
   readonly #doesUpgrades: boolean;
   readonly #changes: Changes;
   #upgrades: Upgrades | null = null;
-  /** The current record. A view older than `#revision` lacks this controller's last write, and is ignored. */
+  /**
+   * The current record, stored at `#revision`. A snapshot of the store (`FleetView`) with an older revision lacks this
+   * controller's last write, and is ignored.
+   */
   #record: FleetRecord | null = null;
   #revision = -1n;
 

@@ -1,3 +1,7 @@
+/**
+ * Coordinates version downloads in a fleet. A deploy writes a download request to the store, each host's agent
+ * downloads the version and reports the result in `fetched`, and the upgrade starts once all have succeeded.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { Agent } from '../agent/agent.js';
@@ -67,7 +71,7 @@ export class HostFetches {
     this.#downloads.delete(id);
   }
 
-  /** See `HostRecord.fetched`. */
+  /** The result of each finished download, by id: the reason for the failure, or `null` for success. */
   get results(): Record<string, string | null> {
     return Object.fromEntries(
       [...this.#downloads].flatMap(([id, { failure }]) => (failure === undefined ? [] : [[id, failure]])),

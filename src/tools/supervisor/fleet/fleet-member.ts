@@ -1,3 +1,8 @@
+/**
+ * Connects a supervisor agent to a fleet through a coordination store. Background loops watch the plan (which programs
+ * run on which hosts), publish this host's status, download missing versions, and campaign for the role of controller,
+ * which drives rollouts.
+ */
 import { ClosedError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type Report } from '../../../base/core/report.js';
@@ -193,6 +198,10 @@ export class FleetMember implements AsyncDisposable {
     });
   }
 
+  /**
+   * Builds this host's status report. `ends` counts a program's consecutive exits. `controls` and `changes` hold the
+   * progress of the upgrade and of the plan change, while this agent drives them.
+   */
   #record(): HostRecord {
     const { programs } = this.#options.agent.status();
     return {

@@ -109,8 +109,9 @@ export class Fleet {
   }
 
   /**
-   * Copies the current plan into the fleet record before it is overwritten, unless the controller has already done so.
-   * A rollback of the new plan needs that copy.
+   * Copies the current plan into the stored rollout state (`FleetRecord`) before it is overwritten, unless the elected
+   * controller has already done so. A rollback of the new plan needs that copy. Skipped if no agent supports rolling
+   * plan changes, as shown by `changes` in its report.
    */
   async #recordOldPlan(options: CallOptions | undefined): Promise<void> {
     const withCurrentPlan = (view: FleetView): FleetRecord => {

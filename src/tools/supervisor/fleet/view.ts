@@ -1,3 +1,8 @@
+/**
+ * A fleet's data in the coordination store, and pure functions that derive from it what each host should run. The data
+ * consists of the plan, each host's status report, pending downloads, and the rollout state that the elected agent (the
+ * controller) maintains.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { tryParseJson } from '../../../base/core/json.js';
 import type { Entry } from '../../../services/coordination/entry.js';
@@ -150,7 +155,10 @@ export function optionsIn(view: FleetView, host: string, program: string): Progr
   return { ...others, command, env, ready, ...(cwd !== null && { cwd }) };
 }
 
-/** All members that should run. */
+/**
+ * Describes each planned program on each host for the rollout logic. `isAway` marks a host that is offline, and
+ * `cannotWait` a host whose older agent applies new options immediately.
+ */
 export function membersOf(view: FleetView): readonly ChangeMember[] {
   const { change } = view.record;
   return Object.entries(view.plan.programs).flatMap(([group, { hosts, stateless }]) =>

@@ -28,8 +28,8 @@ export interface GrowingWaitsOptions {
 export const WAITS_KEYS = 'atOnce firstMs factor maxMs';
 
 /**
- * Returns a function that maps the number of consecutive exits (from 1) to a restart delay. Its cost is linear until
- * the delay reaches the maximum.
+ * Returns a function that maps the number of consecutive exits (from 1) to a restart delay. The delay grows
+ * exponentially up to `maxMs`.
  *
  * @throws InvalidOptionError
  */

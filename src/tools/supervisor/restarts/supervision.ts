@@ -1,3 +1,7 @@
+/**
+ * Restart policies modelled on Erlang supervisors. Unless the strategy is `one`, each program depends on those listed
+ * before it. `Intensity` limits the number of restarts within a time window.
+ */
 import { Intensity, type IntensityOptions } from './intensity.js';
 
 /**

@@ -1,3 +1,8 @@
+/**
+ * Rolls out changed program options, such as a new command or environment, as a rolling restart. Each change gets a
+ * number that is treated as a version, so the upgrade logic (`Upgrades`) can drive it and roll it back. A member is one
+ * program on one host, and `isAway` means that its host is offline.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import type { Report } from '../../../base/core/report.js';
 import type { ProgramOptions } from '../agent/options.js';
@@ -31,6 +36,7 @@ export type StartSpecs = Readonly<Record<string, StartSpec>>;
  * number were a version.
  */
 export interface ChangeRecord extends VersionRecord {
+  /** The number of the last completed change. */
   readonly deployed: string;
   /** Start options by change number. Holds only the changes that a member runs or may roll back to. */
   readonly starts: Readonly<Record<string, StartSpecs>>;
@@ -193,7 +199,8 @@ export class Changes {
   }
 
   /**
-   * Advances the change, based on the members' states. Returns the new record, or the same object if nothing changed.
+   * Advances the change, based on the members' states. A member that this rollout must not restart is marked with
+   * `stays`. Returns the new record, or the same object if nothing changed.
    */
   next(record: ChangeRecord, members: readonly ChangeMember[]): ChangeRecord {
     const { versions, rollout, deployed } = record;

@@ -1,3 +1,7 @@
+/**
+ * The decision logic of a rolling upgrade: a canary first, then batches that keep a majority ready, with automatic
+ * rollback. An optional gate, a health check that the user supplies, returns a verdict (`Measure`) on the new version.
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { majoritySize } from '../../../base/quorum/majority.js';
@@ -109,9 +113,8 @@ export const GATE_WAIT_PREFIX = 'the gate, which';
 const MAX_EXITS = 1;
 
 /**
- * A rolling upgrade that rolls back automatically if the new version is bad. An optional gate, a check that the user
- * supplies, judges the version. The caller polls `next`, which decides from the members' current versions, so it can
- * resume from its record after any interruption.
+ * The state machine of one upgrade. The caller polls `next`, which decides from the members' current versions, so it
+ * can resume from its record after any interruption.
  */
 export class Rollout {
   readonly #rules: Required<RolloutOptions>;

@@ -1,3 +1,7 @@
+/**
+ * Launches a supervised program so that it outlives the agent. A small shell script first writes a claim file (a PID
+ * file) to the folder of this execution ("run"), from which a later agent can tell whether the program started.
+ */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { accessSync, closeSync, constants, openSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';

@@ -1,3 +1,4 @@
+/** Finds, identifies and signals processes through Linux's `/proc`. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 
@@ -88,8 +89,8 @@ export function readOrEmpty(path: string): string {
 }
 
 /**
- * Returns the running processes of a run: the leader's process group, plus any process that left the group but has
- * `mark` in its environment.
+ * Returns the running processes of one execution of a program: the leader's process group, plus any process that left
+ * the group but has `mark` in its environment.
  *
  * The group's id may have been reused by unrelated processes, so the group is included only if it still contains the
  * original leader or a process with `mark`.

@@ -14,7 +14,7 @@ import {
 import { join } from 'node:path';
 import { OUTPUT } from './launch.js';
 
-/** The folders of one program's runs, each named by a sequence number and the start time. */
+/** The folders of one program's executions ("runs"), each named by a sequence number and the start time. */
 export class RunFolders {
   readonly directory: string;
 

@@ -1,3 +1,7 @@
+/**
+ * Tracks and stops the process tree of one execution ("run") of a supervised program, including a run that a previous
+ * agent started. The main process is identified by a claim file, a PID file that its launcher script writes.
+ */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Clock } from '../../../base/core/clock.js';

@@ -1,3 +1,7 @@
+/**
+ * Builds the apps of a simulated test on the simulation's clock, network and random numbers. The `world` is the
+ * simulated environment that all processes of the test share.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { pickOptions } from '../../../base/core/options.js';
 import type { AnyState } from '../../../replication/state/define.js';

@@ -1,3 +1,7 @@
+/**
+ * Crashes and freezes the processes of a simulated app at fault points: places in the user's code such as the start or
+ * end of a handler, a timer or a write. The `world` is the simulated environment that the processes share.
+ */
 import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { sleepInBackground } from '../../../base/waiting/index.js';
 import { RandomFaults, type Fault } from '../state/faults.js';

@@ -1,3 +1,7 @@
+/**
+ * Systematic fault injection. Runs a scenario once to record its fault points, the places in the user's code that a
+ * fault can interrupt, and then reruns it with one crash or freeze at each.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
@@ -119,7 +123,7 @@ function rankFaults(visits: readonly Visit[]): string[] {
 }
 
 /**
- * Runs the scenario once, with the named fault or with none. `hasStruck` in the result is whether the fault was
+ * Runs the scenario once, with the named fault or with none. `hasFired` in the result is whether the fault was
  * injected.
  */
 async function runWith(

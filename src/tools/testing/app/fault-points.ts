@@ -20,6 +20,10 @@ export interface FaultPoint {
   readonly origin?: Error | undefined;
 }
 
+/**
+ * A piece of user code in progress. `code` names the handler or step, and `item` the job, record or saga that it works
+ * on, if any.
+ */
 interface RunningActivity extends Activity {
   readonly owner: SimulatedProcess;
   /** How many timers and writes the activity has started. */

@@ -58,6 +58,7 @@ export class History {
     return [...this.#faults, ...repeats, ...rest].join('\n');
   }
 
+  /** Adds a message to the hash, without logging it. */
   addMessage(route: string, message: unknown): void {
     this.#hash = crc32(this.#codec.encode([this.#clock.now(), route, message]), this.#hash);
   }

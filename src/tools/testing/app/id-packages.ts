@@ -1,5 +1,6 @@
-// nanoid and uuid keep state in module variables, which outlive a test app, and neither has an API to reset it. Without
-// this file, a second run of a seed would get other ids.
+// Makes the ids from the nanoid and uuid packages reproducible in a simulated test. Both keep state in module
+// variables, which outlive a test app, and neither has an API to reset it. Unless it is reset here, a second run with
+// the same seed gets different ids.
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { Replacements } from './replace.js';

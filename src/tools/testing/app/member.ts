@@ -1,3 +1,7 @@
+/**
+ * Starts, crashes, freezes and restarts one member of a simulated app. The `world` is the simulated environment (clock,
+ * network and trace) that all members share, and the `program` is the user's code that runs in each.
+ */
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';

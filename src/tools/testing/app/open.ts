@@ -66,6 +66,12 @@ function programOf<State extends AnyState, Result>(
   return checkFunction('program', program);
 }
 
+/**
+ * Builds the public {@link TestApp} on top of the simulated environment (`world`). If the test times out, the
+ * simulation is halted without a graceful shutdown.
+ *
+ * @param restore - restores the real global timers, clocks and random generators
+ */
 function testAppOf(world: AppWorld, members: Members<SimulatedMember>, state: AnyState, restore: () => void): TestApp {
   const { driver } = world;
   const faults = new EventFaults(world, members, exploration.getStore()?.plan);

@@ -1,3 +1,7 @@
+/**
+ * A simulated process of a test app, which can crash or freeze. All such processes run in one real process, and share a
+ * simulated environment, the `world`.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
@@ -8,7 +12,7 @@ import type { AppWorld } from './world.js';
 /** Tracks which simulated process the running code belongs to. */
 export const processes = new AsyncLocalStorage<SimulatedProcess>();
 
-/** An app is not idle while a job or saga is due within this time. */
+/** A job or saga that is due within this time counts as pending work, so the test keeps waiting for it. */
 const SOON_MS = 60_000;
 
 /**

@@ -6,7 +6,7 @@ export class Replacements {
     const before = Object.getOwnPropertyDescriptor(object, name);
     Object.defineProperty(object, name, { value, writable: true, configurable: true });
     this.onUndo(() => {
-      if (Reflect.get(object, name) !== value) return; // `before` may be a fake that the test has removed since
+      if (Reflect.get(object, name) !== value) return; // someone else has replaced it since; restoring could bring back a stale fake
       if (before) Object.defineProperty(object, name, before);
       else Reflect.deleteProperty(object, name);
     });

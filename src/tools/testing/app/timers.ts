@@ -1,3 +1,4 @@
+/** Implementations of the Node.js timer APIs that run on a simulated process's virtual clock. */
 import { AsyncResource } from 'node:async_hooks';
 import type { Cancel } from '../../../base/core/clock.js';
 import { checkFunction } from '../../../base/core/options.js';

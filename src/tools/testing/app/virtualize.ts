@@ -7,7 +7,10 @@ import { delayOf, IMMEDIATE_MS, VirtualTimer } from './timers.js';
 
 const { clearTimeout: clearRealTimeout, clearImmediate: clearRealImmediate } = timers;
 
-/** The fields that Node.js keeps in its timers. It has no public way to read them. */
+/**
+ * The private fields of a real Node.js timer. This file reads them to move real timers to the simulation's virtual
+ * clock, since there is no public API for that.
+ */
 interface RealTimeout extends NodeJS.Timeout {
   readonly _idleTimeout: number;
   readonly _repeat: number | null;
@@ -85,6 +88,9 @@ export function virtualizeRequest(
   afterWork(simProcess, done.promise, () => callback(...results));
 }
 
+/**
+ * Runs the callback after a fixed virtual delay. At that time the simulation pauses until the real work has settled.
+ */
 function afterWork({ world, clock }: SimulatedProcess, work: Promise<unknown>, callback: () => void): void {
   const settled = Promise.allSettled([work]);
   const release = world.hold();

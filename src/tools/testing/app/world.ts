@@ -1,3 +1,7 @@
+/**
+ * The environment ("world") of a simulated app: the virtual clock, network, trace and failure state that its processes
+ * share. The inherited `driver` advances the clock while the test waits for something.
+ */
 import type { Cancel } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { reasonOf } from '../../../base/core/reason.js';
@@ -10,7 +14,7 @@ import { FaultPoints } from './fault-points.js';
 import { History } from './history.js';
 import { processes, SimulatedProcess } from './process.js';
 
-/** How long the clock may move after the test has called into a member directly, in milliseconds. */
+/** How long the virtual clock keeps running after the test calls a member's app directly, in milliseconds. */
 const DIRECT_CALL_MS = 100;
 
 /** The environment that all processes of a simulated app share. */

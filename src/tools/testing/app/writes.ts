@@ -5,8 +5,8 @@ import { processes, type SimulatedProcess } from './process.js';
 type Method = (...args: unknown[]) => Promise<unknown>;
 
 /**
- * Adds fault points to the writes of a member's app. Reads need none, since a fault at the next timer or write has the
- * same effect.
+ * Wraps each write method of a simulated member's app, so that a crash or freeze can be injected before and after the
+ * write. Reads are not wrapped, since a fault at the next timer or write has the same effect.
  */
 export function observeWrites(app: App, simProcess: SimulatedProcess, state: AnyState): void {
   const observed = new WeakSet<object>();

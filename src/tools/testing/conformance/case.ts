@@ -48,7 +48,7 @@ export function skipUnless(hasFeature: boolean, feature: string): asserts hasFea
   if (!hasFeature) throw new SkipError(`the engine lacks ${feature}`);
 }
 
-/** Creates a {@link runWithTimeout} case whose body may call {@link skipUnless}. */
+/** Creates a case that has a timeout, and whose body may call {@link skipUnless}. */
 export function skippableCase(name: string, timeoutMs: number, body: () => Promise<void>): ConformanceCase {
   async function run(): Promise<void> {
     // eslint-disable-next-line prefer-rest-params -- Jest takes a declared parameter for `done`, and Vitest for fixtures

@@ -1,7 +1,10 @@
 import { assert, assertEqual, type ConformanceCase } from './case.js';
 import { assertFields, HOUR, idsOf, numbers, SHORT_MS, type JobTest } from './job-fixture.js';
 
-/** Cases for claiming and settling jobs: order, keys, limits and leases. */
+/**
+ * Conformance cases for how a job engine hands jobs to workers (claims) and records their results (settlements): order,
+ * keys, limits and leases. In each case, `f` is the `JobFixture`, and `f.pass` lets time pass.
+ */
 export function claimCases(test: JobTest): ConformanceCase[] {
   return [orderCases, keyCases, limitCases, leaseCases, settleCases].flatMap((cases) => cases(test));
 }

@@ -2,7 +2,10 @@ import { MAX_BATCH, MAX_TEXT_BYTES, type ChildOutcome, type NewJob } from '../..
 import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
 import { assertFields, HOUR, idsOf, numbers, type Drafts, type JobFixture, type JobTest } from './job-fixture.js';
 
-/** Cases for adding jobs and reading them back. */
+/**
+ * Conformance cases for adding jobs to a job engine and reading them back. In each case, `f` is the `JobFixture`, and
+ * `f.other` is a second engine on the same storage.
+ */
 export function dataCases(test: JobTest): ConformanceCase[] {
   return [...addCases(test), ...limitCases(test), ...stringCases(test), ...childCases(test), ...childRetryCases(test)];
 }
@@ -97,6 +100,7 @@ function limitCases(test: JobTest): ConformanceCase[] {
   ];
 }
 
+/** Strings that a database might confuse or mangle through collation, escaping, type coercion or truncation. */
 const ODD_STRINGS = [
   ...[
     'a',

@@ -19,6 +19,10 @@ type FeatureTest = (
   run: (fixture: JobFixture, engine: Required<JobEngine>) => Promise<void>,
 ) => ConformanceCase;
 
+/**
+ * Conformance cases for the optional methods of a job engine. In each case, `f` is the `JobFixture`, `f.other` is a
+ * second engine on the same storage, and `f.pass` lets time pass.
+ */
 export function featureCases(test: JobTest): ConformanceCase[] {
   const featureTest: FeatureTest = (method, name, run) =>
     test(`${name}, if it has ${method}`, async (f) => {

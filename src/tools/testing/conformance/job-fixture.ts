@@ -1,3 +1,4 @@
+/** The fixture and helpers that the conformance cases for job engines share. */
 import type { Clock } from '../../../base/core/clock.js';
 import { sleep } from '../../../base/waiting/index.js';
 import type {

@@ -20,7 +20,7 @@ const MISBEHAVIOURS: Readonly<Record<string, (clock: Clock, signal: AbortSignal)
   },
 };
 
-/** Runs real workers on both engines. */
+/** A conformance case that runs real workers on two job engines that share one storage. */
 export function handlerCases(test: JobTest, clock: Clock): ConformanceCase[] {
   return [
     test('keeps the order of keys under handlers that hang, block and ignore their signal', async (f) => {

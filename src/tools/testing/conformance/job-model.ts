@@ -31,6 +31,7 @@ interface ModelJob {
   isLost?: boolean;
   /** The pending cancellation of a running job. */
   mark?: CancelMode | undefined;
+  /** The outcome that the job's parent sees, once the job has ended. */
   endedAs?: ChildOutcome['state'] | undefined;
 }
 
@@ -211,6 +212,10 @@ class Model {
     this.#end(job, 'removed');
   }
 
+  /**
+   * Retries a random dead job. An engine with the capability `roundTrips` also keeps the delay of a job that never ran,
+   * and makes its parent wait for it again.
+   */
   async #retry(): Promise<void> {
     const job = this.#pick(this.#jobsIn('dead'));
     if (job === undefined) return;

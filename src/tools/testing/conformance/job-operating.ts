@@ -3,7 +3,10 @@ import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
 import { assertFields, HOUR, idsOf, numbers, SHORT_MS, type JobFixture, type JobTest } from './job-fixture.js';
 import { parent } from './job-data.js';
 
-/** Cases for operator queries and actions, schedules, watches and closing. */
+/**
+ * Conformance cases for a job engine's operator queries and actions, schedules, watches and closing. In each case, `f`
+ * is the `JobFixture`, `f.other` is a second engine on the same storage, and `f.pass` lets time pass.
+ */
 export function operatingCases(test: JobTest): ConformanceCase[] {
   return [queryCases, actionCases, scheduleCases, watchCases].flatMap((cases) => cases(test));
 }

@@ -12,7 +12,10 @@ import {
 } from './job-fixture.js';
 import { parent } from './job-data.js';
 
-/** Cases for concurrent calls from two engines. */
+/**
+ * Conformance cases for concurrent calls from two job engines (`f.engine` and `f.other`) that share one storage.
+ * `f.pass` lets time pass.
+ */
 export function raceCases(test: JobTest): ConformanceCase[] {
   return [...atomicityCases(test), ...handoverCases(test)];
 }

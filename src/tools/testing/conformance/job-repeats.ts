@@ -2,7 +2,10 @@ import { rejects, assertEqual, type ConformanceCase } from './case.js';
 import { assertFields, HOUR, SHORT_MS, type JobTest } from './job-fixture.js';
 import { parent } from './job-data.js';
 
-/** Cases for rules that must also hold at a job's later attempts, and in more than one queue. */
+/**
+ * Conformance cases for job engines: priorities and limits still apply when a job is retried, and queues do not affect
+ * each other. In each case, `f` is the `JobFixture`, and `f.pass` lets time pass.
+ */
 export function repeatCases(test: JobTest): ConformanceCase[] {
   return [...retryCases(test), ...multiQueueCases(test)];
 }

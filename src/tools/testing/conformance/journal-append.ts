@@ -3,7 +3,11 @@ import { encoder } from '../../../base/core/utf8.js';
 import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
 import { entries, entry, unindexed, replayed, format, source, text, type JournalTest } from './journal-fixture.js';
 
-/** Cases for appending, overwriting and rejecting records. */
+/**
+ * Conformance cases for appending, overwriting and rejecting journal records. Expected records are written as group,
+ * index and data: `g2:new` is entry 2 of group `g`. Index 0 marks a metadata record such as a vote, and `carry` lists
+ * the metadata that a checkpoint keeps.
+ */
 export function appendCases(test: JournalTest): ConformanceCase[] {
   return [...storageCases(test), ...contentCases(test), ...truncationCases(test), ...rejectionCases(test)];
 }

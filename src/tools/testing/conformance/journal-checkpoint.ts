@@ -18,6 +18,8 @@ import {
  * Cases for writing and reading checkpoints (snapshots of a group's state). A checkpoint replaces the group's log
  * entries below index `keepFrom`. It also replaces all records with index 0, such as votes, by those in its option
  * `carry`.
+ *
+ * In expected values, `g2:new` is entry 2 of group `g` with the data `new`, and `g=state` is that group's checkpoint.
  */
 export function checkpointCases(test: JournalTest): ConformanceCase[] {
   return [

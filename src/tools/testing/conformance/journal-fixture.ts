@@ -127,7 +127,7 @@ export async function replayed(journal: Journal): Promise<string[]> {
   return items;
 }
 
-/** Formats a replay item as a short string. */
+/** Formats a replay item: a record as in {@link format}, and a checkpoint as `g=state`. */
 export async function formatItem(item: ReplayItem): Promise<string> {
   if (item.type === 'record') return format([item.record]).join();
   let state = '';
@@ -135,7 +135,7 @@ export async function formatItem(item: ReplayItem): Promise<string> {
   return `${item.group}=${state}`;
 }
 
-/** Formats records as short strings. */
+/** Formats each record as group, index and data, such as `g2:new`. */
 export function format(records: readonly JournalRecord[]): string[] {
   return records.map(({ group, index, data }) => `${group}${index}:${text(data)}`);
 }

@@ -14,7 +14,12 @@ import {
   type JournalTest,
 } from './journal-fixture.js';
 
-/** Conformance cases for closing a journal, reopening it, opening it twice, and power loss. */
+/**
+ * Conformance cases for closing a journal, reopening it, opening it twice, and power loss.
+ *
+ * In expected values, `g2:new` is entry 2 of group `g`, and `g=state` is that group's checkpoint. Index 0 marks a
+ * metadata record such as a vote, and `carry` lists the metadata that a checkpoint keeps.
+ */
 export function lifetimeCases(test: JournalTest, supports: JournalSupports): ConformanceCase[] {
   return [
     ...closeCases(test, supports),

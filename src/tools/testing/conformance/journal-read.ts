@@ -12,7 +12,12 @@ import {
   type JournalTest,
 } from './journal-fixture.js';
 
-/** Conformance cases for a journal's `read` and `replay`. */
+/**
+ * Conformance cases for a journal's `read` and `replay`.
+ *
+ * In expected values, `g2:new` is entry 2 of group `g`, and `g=state` is that group's checkpoint. Index 0 marks a
+ * metadata record such as a vote, and `carry` lists the metadata that a checkpoint keeps.
+ */
 export function readCases(test: JournalTest): ConformanceCase[] {
   return [...rangeCases(test), ...edgeCases(test), ...replayCases(test)];
 }

@@ -1,3 +1,7 @@
+/**
+ * Conformance cases for a protocol's message parser: it must accept every message that the protocol sends, and never
+ * throw on corrupted input.
+ */
 import { isBytes } from '../../../base/core/bytes.js';
 import { findDifference } from '../compare.js';
 import { assert, assertEqual, type ConformanceCase } from './case.js';

@@ -1,3 +1,7 @@
+/**
+ * Runs a protocol's state machine (`Machine`) on random inputs, and records each step for the conformance cases. A
+ * machine does no I/O: `step` feeds it an input, and `take` returns the resulting writes, messages and outputs.
+ */
 import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
 import { nextRandom, seedRandom } from '../../../base/core/random.js';
 import { ConformanceError, assert } from './case.js';

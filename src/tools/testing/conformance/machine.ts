@@ -1,3 +1,7 @@
+/**
+ * Conformance cases for a protocol's state machine (`Machine`), which must be deterministic and do no I/O. Each case
+ * checks one property of a recorded random run. A `wake` input is the timer that the machine requests through `wakeAt`.
+ */
 import { checkNumber } from '../../../base/core/options.js';
 import { findDifference } from '../compare.js';
 import { ConformanceError, assert, assertEqual, type ConformanceCase } from './case.js';
@@ -119,6 +123,9 @@ function catchMutation<T>(call: () => T): T {
   }
 }
 
+/**
+ * Checks that the machine never mutates effects that it has returned, by comparing the originals (`live`) with copies.
+ */
 function keepsEffectsIntact<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>): void {
   for (const [number, { live, effects }] of steps.entries()) {
     assertEqual(`seed ${seed}: the effects of step ${number}, at the end of the run`, live, effects);
@@ -158,6 +165,9 @@ function hasPureGetters<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, s
   }
 }
 
+/**
+ * Checks that each effect's `after`, the number of the write that must be durable first, refers to an existing write.
+ */
 function waitsForWrites<M, C, O, W, S>({ steps }: AnyRun<M, C, O, W, S>): void {
   let written = 0;
   for (const { writes, messages, outputs } of steps.flatMap(({ effects }) => effects)) {

@@ -1,3 +1,7 @@
+/**
+ * Checks that a coordination store keeps its guarantees while a server fails. A "place" is the set of servers that one
+ * test case runs against.
+ */
 import { isQuorateError } from '../../../base/core/errors.js';
 import { systemClock } from '../../../base/core/system.js';
 import { waitAtMost } from '../../../base/waiting/index.js';

@@ -1,3 +1,7 @@
+/**
+ * Load cases for a coordination store: locks and tasks must keep working at about the same cost in requests as the load
+ * grows. A "place" is the storage that one test case runs against.
+ */
 import { systemClock } from '../../../base/core/system.js';
 import { sleep } from '../../../base/waiting/index.js';
 import type { Grant } from '../../../services/coordination/recipes/grant.js';

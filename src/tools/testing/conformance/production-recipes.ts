@@ -1,3 +1,7 @@
+/**
+ * Helpers that exercise a coordination store through its recipes (locks, id blocks and tasks), for the production
+ * conformance cases.
+ */
 import { deferred } from '../../../base/waiting/index.js';
 import { IdBlocks } from '../../../services/coordination/recipes/id-blocks.js';
 import { Mutex } from '../../../services/coordination/recipes/mutex.js';

@@ -1,3 +1,7 @@
+/**
+ * The conformance cases for a coordination store under production conditions. Each setup function starts the servers
+ * for one case, and returns a handle to them (a "place").
+ */
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { runWithTimeout, type ConformanceCase } from './case.js';
 import { checkDisruption, type DisruptedPlace } from './production-disruptions.js';

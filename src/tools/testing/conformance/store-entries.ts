@@ -6,7 +6,7 @@ import { pairsOf, type StoreTest } from './store-fixture.js';
 /** Keys that an engine might mistake for paths, patterns or escapes, in sorted order. */
 const ODD_KEYS = [' ', '%2F', '*', '..', '/', '//', 'a', 'a b', 'a/', 'a/b', 'a>', 'é', '日本', '🐑'];
 
-/** Cases for reading, writing and listing keys. */
+/** Conformance cases for reading, writing and listing the keys of a coordination store. */
 export function entryCases(test: StoreTest): ConformanceCase[] {
   return [...valueCases(test), ...conditionCases(test), ...listCases(test), ...limitCases(test)];
 }

@@ -1,3 +1,4 @@
+/** The fixture that the conformance cases for coordination stores share. */
 import type { Clock } from '../../../base/core/clock.js';
 import type { Entry } from '../../../services/coordination/entry.js';
 import type { CoordinationStore, WatchEvent } from '../../../services/coordination/store.js';

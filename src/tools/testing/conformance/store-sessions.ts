@@ -2,7 +2,10 @@ import { systemClock } from '../../../base/core/system.js';
 import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
 import type { StoreTest } from './store-fixture.js';
 
-/** Cases for sessions and the keys attached to them. */
+/**
+ * Conformance cases for a coordination store's sessions and the keys attached to them. A `silent` client never renews
+ * its sessions, as if it had crashed.
+ */
 export function sessionCases(test: StoreTest): ConformanceCase[] {
   return [...closeCases(test), ...expiryCases(test)];
 }

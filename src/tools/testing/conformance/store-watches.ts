@@ -3,7 +3,7 @@ import type { WatchEvent } from '../../../services/coordination/store.js';
 import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
 import type { StoreTest } from './store-fixture.js';
 
-/** Cases for watches. */
+/** Conformance cases for watching the keys of a coordination store. */
 export function watchCases(test: StoreTest): ConformanceCase[] {
   return [...changeCases(test), ...waitAndCloseCases(test)];
 }

@@ -1,3 +1,7 @@
+/**
+ * Conformance cases for a transport's message delivery. The nodes are `a`, `b` and `c`, and `atB` records the messages
+ * that arrive at `b`.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { ConformanceError, assert, assertEqual, throws, type ConformanceCase } from './case.js';
@@ -10,7 +14,10 @@ const MESSAGE_COUNT = 5000;
 /** How many messages the ordering case sends at once. */
 const BURST_SIZE = 100;
 
-/** Cases for message delivery. */
+/**
+ * Returns the cases that apply to a transport. `supports.copies` means that a received message shares no memory with
+ * the sent one.
+ */
 export function deliveryCases(test: TransportTest, supports: TransportSupports): ConformanceCase[] {
   return [
     test('carries messages both ways and names the sender', bothWays),

@@ -1,3 +1,4 @@
+/** The fixture that the conformance cases for transports share. */
 import type { Clock } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Transport } from '../../../base/core/transport.js';

@@ -1,7 +1,10 @@
 import { assert, assertEqual, type ConformanceCase } from './case.js';
 import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.js';
 
-/** Cases for peers that connect and disconnect, and for closing a transport. */
+/**
+ * Conformance cases for peers that connect and disconnect, and for closing a transport. A notice is a peer up or down
+ * event, and `atA` records the messages and notices at node `a`.
+ */
 export function lifetimeCases(test: TransportTest, supports: TransportSupports): ConformanceCase[] {
   return [
     test('closes more than once, and by await using', closesTwice),

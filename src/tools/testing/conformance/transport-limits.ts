@@ -1,3 +1,7 @@
+/**
+ * Conformance cases for a transport's limits, dropped messages and counters. `atB` records the messages that arrive at
+ * node `b`.
+ */
 import { trySend, type PeerStatus, type Transport } from '../../../base/core/transport.js';
 import { assert, assertEqual, throws, type ConformanceCase } from './case.js';
 import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.js';
@@ -10,7 +14,6 @@ const MAX_TESTED_BYTES = 64 * 1024 * 1024;
 /** The maximum encoding overhead of a message, in bytes. */
 const MAX_OVERHEAD_BYTES = 64;
 
-/** Cases for limits, dropped messages and counters. */
 export function limitCases(test: TransportTest, supports: TransportSupports): ConformanceCase[] {
   return [
     test('has one listener a channel, and another one when that has stopped', oneListener),

@@ -1,3 +1,4 @@
+/** Measures a failure detector's accuracy and detection time by replaying a heartbeat trace through it. */
 import { sum } from '../../../base/core/arithmetic.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
@@ -100,6 +101,7 @@ class Measurement {
   /** How many heartbeats below `#nextCrash` were not lost. */
   #deliveredCount = 0;
   #maxDetection = 0;
+  /** This array and the next three hold one total per time period ("batch"), for estimating standard errors. */
   readonly #mistakes = new Float64Array(BATCHES);
   readonly #suspected = new Float64Array(BATCHES);
   readonly #crashes = new Float64Array(BATCHES);

@@ -1,3 +1,7 @@
+/**
+ * Generates synthetic heartbeat traces with the delays and losses of a wide-area network, for testing failure
+ * detectors.
+ */
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { nextRandom, nextUint32, seedRandom, type RandomState } from '../../../base/core/random.js';
 import { regularTrace, type HeartbeatTrace } from './trace.js';
@@ -17,7 +21,7 @@ const MIN_DELAY = 135;
 const LOSS_RATE = 0.004;
 const LONGEST_BURST = 1093;
 /**
- * The jitter scales of normal, slow and very slow messages, in milliseconds. A delay is `MIN_DELAY` plus the scale
+ * The jitter scales of normal, slow and very slow messages, in milliseconds. A delay is `MIN_DELAY_MS` plus the scale
  * times the sum of four uniform random numbers.
  */
 const [NORMAL, SLOW, VERY_SLOW] = [1.6, 24, 56];

@@ -1,3 +1,8 @@
+/**
+ * The model checker's breadth-first search. A state is encoded as `space.width` 32-bit words. The state space writes
+ * each successor to the shared buffer `space.successor`, and `space.within()` says whether it is within the model's
+ * bounds.
+ */
 import type { Budget } from './budget.js';
 import type { StateSpace } from './space.js';
 import { growArray, TupleTable } from './tuple-table.js';

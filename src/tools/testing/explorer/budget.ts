@@ -1,3 +1,4 @@
+/** Enforces the model checker's limits on states, depth and time, and reports its progress. */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { ExploreOptions, ExploreProgress, StopReason } from './result.js';

@@ -1,4 +1,7 @@
-/** The kinds of event whose number per run can be limited. */
+/**
+ * The kinds of event that the model checker limits per run, to keep the state space finite. `notices` are peer up and
+ * down events.
+ */
 export type Counter = 'crashes' | 'commands' | 'notices' | 'losses' | 'duplications';
 
 /** The maximum value of each counter. */
@@ -10,6 +13,7 @@ export const MAX_COUNTS: Readonly<Record<Counter, number>> = {
   duplications: 15,
 };
 
+/** The bit offset of each counter in the packed 32-bit word. */
 const SHIFTS: Readonly<Record<Counter, number>> = {
   crashes: 0,
   commands: 7,

@@ -1,3 +1,7 @@
+/**
+ * The model checker's depth-first search. A state is encoded as `space.width` 32-bit words. The state space writes each
+ * successor to the shared buffer `space.successor`, and `space.within()` says whether it is within the model's bounds.
+ */
 import type { SearchStats, StateVisitor } from './breadth-first.js';
 import type { Budget } from './budget.js';
 import { FingerprintSet } from './fingerprint-set.js';

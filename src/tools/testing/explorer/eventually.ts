@@ -1,3 +1,7 @@
+/**
+ * Checks the model checker's `eventually` (liveness) properties. States are encoded as arrays of 32-bit words, and a
+ * `chain` is a path of such states.
+ */
 import type { Budget } from './budget.js';
 import { Expander, nextSuccessor, type Frame } from './depth-first.js';
 import type { StateSpace } from './space.js';
@@ -34,6 +38,7 @@ class LivenessSearch<State> {
   readonly #seen = new TupleTable();
   /** For each visited state, its index in `#path`, or `DONE`. */
   readonly #pathIndexes: number[] = [];
+  /** The search stack. `moves` is set once the state is known to have a successor. */
   readonly #path: { frame: Frame; id: number; moves: boolean }[] = [];
 
   constructor(space: StateSpace<State>, holds: (state: State) => boolean, budget: Budget) {

@@ -1,3 +1,6 @@
+/**
+ * Interns the plain data in the model checker's states, so that a state can be stored and compared as a few integers.
+ */
 import { isBytes } from '../../../base/core/bytes.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';

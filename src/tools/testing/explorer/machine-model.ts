@@ -60,7 +60,7 @@ export interface MachineModel<Message, Command, Output, Write, State, History = 
   /** Whether an armed timer of a node may fire. @defaultValue always */
   mayFire?(id: NodeId, timer: string, state: State): boolean;
   /**
-   * Returns the commands that a node may get in this state. `given` is the number of commands so far in the run.
+   * Returns the commands that a node may get in this state. `commandCount` is the number of commands so far in the run.
    * @defaultValue none
    */
   commands?(id: NodeId, state: State, given: number): readonly Command[];

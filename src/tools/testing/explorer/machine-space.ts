@@ -1,3 +1,8 @@
+/**
+ * Generates the model checker's transitions for a cluster of protocol state machines: message delivery, loss and
+ * duplication, timers, peer up and down notices, disk writes, commands and crashes. An envelope is a message with its
+ * sender and receiver.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { incrementCounter, countOf, type Counter } from './counters.js';
 import type { Envelope, ExploredNode, MachineModel, MachinesState } from './machine-model.js';

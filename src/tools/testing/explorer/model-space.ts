@@ -1,3 +1,6 @@
+/**
+ * Adapts a hand-written model to the model checker's search, which works on states encoded as arrays of 32-bit words.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import type { Budget } from './budget.js';

@@ -1,3 +1,7 @@
+/**
+ * Executes one step of one node's protocol state machine for the model checker, and normalizes the resulting state.
+ * Messages and outputs that must wait for a durable write are kept in the node's `held` list.
+ */
 import { BaseMachine } from '../../../base/core/base-machine.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { NOTHING, type Input, type Machine } from '../../../base/core/machine.js';

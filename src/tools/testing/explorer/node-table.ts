@@ -1,3 +1,7 @@
+/**
+ * The model checker's cache of node states and node steps. States, envelopes (messages with sender and receiver),
+ * commands, timers and notices (peer up and down events) are all referred to by numeric ids.
+ */
 import type { Input } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { findDifference } from '../compare.js';

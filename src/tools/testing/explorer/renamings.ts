@@ -1,3 +1,7 @@
+/**
+ * Symmetry reduction for the model checker. A state is encoded as words: an interned id for each node, then the
+ * network, the history and the counters. A "renaming" is one permutation of the interchangeable node ids.
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Envelope, MachineModel } from './machine-model.js';
@@ -108,6 +112,7 @@ export class Renamings<Message, Command, Output, Write, State, History> {
     return (renaming.nodes[key] ??= this.#renameNode(renaming, node, this.#model.nodes[nodeIndex]!));
   }
 
+  /** Renames the ids in a node's state, its pending writes, and the effects that wait for those writes (`held`). */
   #renameNode({ rename }: Renaming, internedId: number, id: NodeId): number {
     const symmetry = this.#model.symmetry!;
     const rewrite = (state: State): State => symmetry.state?.(state, rename, id) ?? rename(state);

@@ -1,3 +1,7 @@
+/**
+ * Detects a wrong symmetry declaration, which would make the model checker merge states that behave differently. States
+ * are encoded as arrays of words, and "renaming" a state means permuting its node ids.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { formatPath } from './format-path.js';
 import type { StateSpace } from './space.js';

@@ -1,3 +1,4 @@
+/** Marks an unused slot of the hash table. */
 const EMPTY = 0xffff_ffff;
 
 /** Mixes the words of a tuple into 32 bits: the inner loop of MurmurHash3 by Appleby, with its finalizer. */
@@ -24,9 +25,10 @@ export function growArray(array: Uint32Array<ArrayBuffer>, minLength: number): U
 }
 
 /**
- * A set of tuples of 32-bit words, which assigns ids 0, 1, 2 ... in insertion order. Tuples are compared in full, so
- * hash collisions never merge them. It uses open addressing with linear probing over typed arrays, so the garbage
- * collector has no objects to trace. Adding is O(length) on average, and the overhead is 9 to 20 bytes per tuple.
+ * The model checker's hash set of tuples of 32-bit words, which assigns ids 0, 1, 2 ... in insertion order. Tuples are
+ * compared in full, so hash collisions never merge them. It uses open addressing with linear probing over typed arrays,
+ * so the garbage collector has no objects to trace. Adding is O(length) on average, and the overhead is 9 to 20 bytes
+ * per tuple.
  */
 export class TupleTable {
   /** The concatenated words of all tuples. The array is replaced when it grows, so do not keep a reference. */

@@ -1,4 +1,4 @@
-/** The time span of an operation that the search must or may linearize. */
+/** The time span of an operation in a history that is being checked for linearizability. */
 export interface Interval {
   readonly calledAt: number;
   /** `Infinity` when the outcome is unknown. */
@@ -12,7 +12,7 @@ export const NONE = -1;
  * Tracks the operations that may be linearized next. Calls and returns are kept in time order in a doubly linked list.
  * A linearized operation is unlinked, and relinked on backtracking (Knuth's dancing links). The candidates are exactly
  * the operations called before the first remaining return, since any later call must follow the operation that
- * returned. Operations that never return have a separate list, so that they are tried last.
+ * returned. Operations that never return ("open" operations) have a separate list, so that they are tried last.
  *
  * Entry `2 * i` is the call of operation `i`, entry `2 * i + 1` its return.
  */

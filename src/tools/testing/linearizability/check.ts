@@ -1,3 +1,8 @@
+/**
+ * The linearizability checker. It splits a history into independent partitions, such as one per key, and searches each
+ * for a valid sequential order. The searches share a step and memory budget, and take turns in slices; a search returns
+ * `going on` if its slice ended without a result.
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { explain } from './explain.js';
@@ -49,8 +54,8 @@ export type LinearizabilityResult =
   | { readonly verdict: 'unknown'; readonly steps: number; readonly undecided: readonly string[] };
 
 /**
- * The number of search steps that each partition (an independent part of the history, such as one key) gets at first.
- * Undecided partitions are then resumed round-robin, with twice as many steps in each round.
+ * The number of search steps that each partition gets at first. Undecided partitions are then resumed round-robin, with
+ * twice as many steps in each round.
  */
 const FIRST_SLICE = 1000;
 
@@ -270,6 +275,7 @@ function operationsOf<State, Input, Output>(
   return [...history.keys()].filter((index) => partitionOf(history[index]!.input) === name);
 }
 
+/** Validates one operation of a history. `model.mistake` reports an input or output of the wrong shape. */
 function checkOperation<State, Input, Output>(
   operation: HistoryOperation<Input, Output>,
   index: number,

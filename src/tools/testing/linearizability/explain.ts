@@ -1,3 +1,4 @@
+/** Finds the operation to blame in a history that is known not to be linearizable. */
 import type { SequentialModel } from './model.js';
 import { Search, type LongestPrefix, type SearchOperation } from './search.js';
 

@@ -1,3 +1,4 @@
+/** Text labels for the operations in the timeline of a linearizability check. */
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { canonicalText } from './canonical.js';
 import type { HistoryOperation } from './history.js';

@@ -1,3 +1,7 @@
+/**
+ * Computes the geometry of the timeline that visualises a linearizability check: one lane per process, and one bar per
+ * operation.
+ */
 import { groupBy } from '../../../base/collections/grouped.js';
 import type { HistoryOperation } from './history.js';
 

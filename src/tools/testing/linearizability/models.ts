@@ -1,3 +1,7 @@
+/**
+ * Sequential models of common objects for the linearizability checker: registers, a key-value store and a lock. In each
+ * model, `mistake` validates the shape of an operation, and `hindsight` supplies hints that prune the search.
+ */
 import { canonicalText, isSame } from './canonical.js';
 import { keyOfValue, keyValueHindsight } from './key-value-hindsight.js';
 import { acceptAny, hasField, validateByOp, expectName, expectOutput } from './validation.js';

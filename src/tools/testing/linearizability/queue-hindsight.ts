@@ -21,6 +21,9 @@ type QueueModel = SequentialModel<QueueState, QueueInput, QueueOutput>;
  *
  * A dequeue whose result is unknown is called blind. It can only have removed a value that no other dequeue is known to
  * have removed. Values that no dequeue returned are interchangeable.
+ *
+ * A value's lifetime holds the time spans in which it can be enqueued (`put`) and dequeued (`taken`), and the index of
+ * its dequeue (`takenBy`).
  */
 export function queueHindsight(
   operations: readonly QueueOperation[],

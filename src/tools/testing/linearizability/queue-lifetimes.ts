@@ -1,3 +1,7 @@
+/**
+ * Derives from a queue's history when each value can have been enqueued and dequeued. The linearizability search uses
+ * these bounds for pruning.
+ */
 import { NONE } from './candidates.js';
 import { canonicalText } from './canonical.js';
 import type { HindsightOperation } from './model.js';

@@ -1,3 +1,7 @@
+/**
+ * Infers the order of the values in a FIFO queue's history, to prune the linearizability search. A value's lifetime
+ * consists of the time spans in which it can have been enqueued (`put`) and dequeued (`taken`).
+ */
 import type { PrecedencePair } from './precedence.js';
 import type { ValueLifetime } from './queue-lifetimes.js';
 

@@ -22,6 +22,7 @@ export function queueModel(): SequentialModel<QueueState, QueueInput, QueueOutpu
   };
 }
 
+/** Checks the shape of an operation's input and output. The model exposes it as `mistake`. */
 const validateOperation = validateByOp("'enqueue' or 'dequeue'", {
   enqueue: acceptAny,
   dequeue: expectOutput('{ value }, or null when the queue was empty', (output) => {

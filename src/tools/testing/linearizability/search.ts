@@ -1,3 +1,7 @@
+/**
+ * The backtracking search of the linearizability checker. It works on one partition: an independent part of the
+ * history, such as the operations on one key.
+ */
 import { TupleTable } from '../explorer/tuple-table.js';
 import { Candidates, NONE, type Interval } from './candidates.js';
 import type { Hindsight, SequentialModel } from './model.js';
@@ -11,7 +15,10 @@ export interface SearchOperation<Input, Output> extends Interval, Step<Input, Ou
   readonly index: number;
 }
 
-/** The status of a search. */
+/**
+ * The status of a search: still undecided (`going on`), a valid order was `found`, or no valid order exists
+ * (`impossible`).
+ */
 export type SearchState = 'going on' | 'found' | 'impossible';
 
 /** The furthest point that a failed search reached. Operations are identified by their index in the history. */
@@ -58,7 +65,9 @@ export class Search<State, Input, Output> {
   readonly #isLinearized: Uint8Array;
   readonly #isEager: Uint8Array;
   #state = 0;
+  /** The earliest return of an operation that is not linearized yet. Only operations called before it can come next. */
   #firstReturn: number;
+  /** The operation to try next, or `NONE` to backtrack. */
   #next: number;
   #steps = 0;
   /**

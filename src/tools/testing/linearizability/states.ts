@@ -1,3 +1,7 @@
+/**
+ * The linearizability search's cache of model states and transitions. It needs only `step` and `key`, from the model
+ * itself or from its pruning hints (`Hindsight`).
+ */
 import type { Hindsight, HindsightOperation } from './model.js';
 
 /** The result of a step that the model does not allow. */

@@ -1,3 +1,7 @@
+/**
+ * Renders the result of a linearizability check as an HTML page. The "culprit" is the operation that could not be
+ * linearized.
+ */
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { LinearizabilityResult } from './check.js';
 import type { History } from './history.js';

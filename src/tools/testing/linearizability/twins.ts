@@ -3,9 +3,9 @@ import { canonicalText } from './canonical.js';
 import type { Step } from './states.js';
 
 /**
- * Finds identical operations, so that the search need not try them in every order. Maps each operation to its twin, or
- * to {@link NONE}. The twin is the previous operation with the same input and output, by return time (or by call time,
- * if both outcomes are unknown).
+ * Finds identical operations, so that the linearizability search need not try them in every order. Maps each operation
+ * to its twin, or to {@link NONE}. The twin is the previous operation with the same input and output, by return time
+ * (or by call time, if both outcomes are unknown).
  *
  * When either could come next, the search tries only the twin, since swapping the two keeps an order valid. So n
  * identical operations have one order instead of n!, and n with unknown outcomes have n + 1 options instead of 2^n.

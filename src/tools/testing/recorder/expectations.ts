@@ -1,3 +1,7 @@
+/**
+ * Compares the messages that a node sends during a replay with those in its recording. The replay rules may split a
+ * channel into "streams"; order is then checked only within each stream.
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Stamped } from '../../../replication/log/cluster-gate.js';
 import { findDifference, show } from '../compare.js';
@@ -42,7 +46,7 @@ export class Expectations {
   #compared = 0;
   #mismatch: string | null = null;
 
-  /** @param events - the recorded events. Messages that the transport dropped are not expected */
+  /** @param events - the recorded events. Messages that the transport dropped (`taken` is false) are not expected */
   constructor(events: readonly RecordedEvent[], rules: ReplayRules) {
     this.#rules = rules;
     for (const [index, event] of events.entries()) if (event.type === 'send' && event.taken) this.#expect(event, index);

@@ -1,3 +1,4 @@
+/** Encodes recorded messages, which may contain byte arrays, as JSON. */
 import { toBase64 } from '../../../base/core/binary-text.js';
 import { isBytes } from '../../../base/core/bytes.js';
 import { MalformedError } from '../../../base/core/errors.js';

@@ -1,3 +1,7 @@
+/**
+ * Records the traffic of a node's transport, so that it can be replayed later. In a `send` event, `taken` says whether
+ * the transport accepted the message. A final `cut` line marks a truncated recording.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';

@@ -1,3 +1,7 @@
+/**
+ * Replays a node's recorded traffic against a real node, and checks that it responds as recorded. Messages are paced by
+ * their recorded times, by the node's responses (`answers`), or by both.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
@@ -141,6 +145,10 @@ class Replay {
     else await this.#disconnect(event.peer);
   }
 
+  /**
+   * Sends a recorded incoming message, or waits for the node to send a recorded outgoing message, unless the transport
+   * had dropped it (`taken` is false). The horizon is the first incoming message that has not been replayed yet.
+   */
   async #replayByAnswers(events: readonly RecordedEvent[], index: number): Promise<void> {
     const event = events[index]!;
     if (event.type === 'receive') {

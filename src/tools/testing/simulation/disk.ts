@@ -1,3 +1,5 @@
+/** A simulated disk, which can lose unsynced writes in a crash and corrupt stored data. */
+
 interface Operation<Write, Checkpoint> {
   /** The records of an append, of which a prefix may survive a crash; `null` for an atomic operation. */
   readonly writes: readonly Write[] | null;

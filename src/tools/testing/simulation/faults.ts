@@ -1,3 +1,4 @@
+/** The faults of a simulation, and the "nemesis" (Jepsen's term) that draws them at random from a seed. */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions, type NumberRange } from '../../../base/core/options.js';
 import { nextRandom, seedRandom, type RandomState } from '../../../base/core/random.js';

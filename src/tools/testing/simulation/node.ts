@@ -1,3 +1,8 @@
+/**
+ * Runs a protocol's state machine as one node of a deterministic simulation, with crashes, pauses, disk faults and
+ * clock drift. The machine does no I/O: `step` feeds it an input, and `take` returns its effects (writes, messages and
+ * outputs).
+ */
 import { NOTHING, type Input, type Machine } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { SimulatedDisk } from './disk.js';
@@ -50,8 +55,8 @@ const NO_START = { type: 'refusesToStart' };
 const WAKE = { type: 'wake' } as const;
 
 /**
- * A simulated node. It runs a machine as the real driver does, but on virtual time and an in-memory disk. It holds both
- * the state that survives restarts and the state of the current incarnation.
+ * A simulated node. It runs on virtual time and an in-memory disk. It holds both the state that survives restarts and
+ * the state of the current incarnation.
  */
 export class SimulatedNode<Message, Command, Output, Write, State, Application, Checkpoint> implements SimulatedHost<
   Command,

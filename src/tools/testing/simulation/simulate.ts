@@ -1,3 +1,7 @@
+/**
+ * Runs a protocol through many seeded simulations with random faults from `nemesis`. If a run fails, its faults are
+ * shrunk to a small set that still causes the failure.
+ */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';

@@ -1,3 +1,7 @@
+/**
+ * The event loop of a deterministic cluster simulation. It schedules messages, timers and faults on virtual time. A
+ * `cut` link drops its messages, and a `clog` holds them back until the fault ends.
+ */
 import { EventQueue } from '../../../base/collections/event-queue.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkBoolean, checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.js';

@@ -1,3 +1,7 @@
+/**
+ * Implements `withFaults` for test clusters: crashes, stops and partitions members at random while a workload runs.
+ * `World` is the test's simulated environment, and disturbances are background message loss, duplication and delay.
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';

@@ -1,3 +1,7 @@
+/**
+ * The handles through which a test calls the members and clients of a simulated cluster. Calls go through the `driver`
+ * of the simulated environment (`World`), which advances the virtual clock until they settle.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { pickOptions } from '../../../base/core/options.js';

@@ -1,3 +1,7 @@
+/**
+ * Starts, crashes and stops one member of a test cluster, in a simulated environment (`World`). It reports activity to
+ * the virtual timeline, which skips ahead only while the cluster is idle.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';

@@ -1,3 +1,7 @@
+/**
+ * Manages the members of a test cluster: starts and stops them, finds the leader, and waits for them to catch up.
+ * `World` is their shared simulated environment.
+ */
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { sleep } from '../../../base/waiting/index.js';

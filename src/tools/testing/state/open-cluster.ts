@@ -68,7 +68,7 @@ export async function openTestCluster<State extends AnyState>(
   };
 }
 
-/** The methods with which a test manipulates the network and the clocks. */
+/** The methods with which a test manipulates the network and the clocks of its simulated environment (`world`). */
 export function faultControls(
   world: World,
   members: Members,

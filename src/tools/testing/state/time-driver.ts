@@ -1,3 +1,4 @@
+/** Advances a test's virtual clock automatically, for as long as the test is waiting for something. */
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { deferred } from '../../../base/waiting/index.js';
@@ -33,14 +34,15 @@ type Port = InstanceType<typeof MessageChannel>['port2'];
 const wake = (port: Port): void => port.postMessage(null);
 
 /**
- * Advances virtual time automatically. While the test awaits an operation, it lets all pending promise callbacks run,
- * fires the next timer of the {@link Timeline}, and repeats.
+ * While the test awaits an operation, the driver lets all pending promise callbacks run, fires the next timer of the
+ * {@link Timeline}, and repeats.
  */
 export class TimeDriver {
   readonly #timeline: Timeline;
   readonly #waits = new Set<Wait>();
   /** The number of readers that are waiting for a watch result. */
   #readers = 0;
+  /** A short wait that lets a change reach the readers of watches; see `follow`. */
   #delivery: Wait | null = null;
   #isDriving = false;
   #isClosed = false;

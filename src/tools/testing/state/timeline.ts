@@ -1,3 +1,7 @@
+/**
+ * The virtual clocks and timer queues of a test cluster. While the cluster is idle, time jumps ahead in large steps,
+ * called leaps, so that a test can cover weeks quickly.
+ */
 import { EventQueue } from '../../../base/collections/event-queue.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import type { SimulatedClock } from '../../../base/waiting/simulated.js';

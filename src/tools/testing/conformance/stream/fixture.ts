@@ -1,3 +1,4 @@
+/** The fixture and helpers that the conformance cases for stream engines share. */
 import type { Clock } from '../../../../base/core/clock.js';
 import { sleep } from '../../../../base/waiting/index.js';
 import type * as Engine from '../../../../services/stream/engine.js';

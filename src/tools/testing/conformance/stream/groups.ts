@@ -1,3 +1,8 @@
+/**
+ * Conformance cases for a stream engine's consumer groups: partition handover, commits, pausing and seeking.
+ * `fixture.other` is a second engine on the same storage. Only engines with the capability `administers` can remove
+ * groups.
+ */
 import { sleepInBackground } from '../../../../base/waiting/index.js';
 import type { Assignment, StreamEngine, StreamInfo } from '../../../../services/stream/engine.js';
 import { assert, rejects, assertEqual, type ConformanceCase } from '../case.js';

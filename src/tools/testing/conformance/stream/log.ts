@@ -1,7 +1,13 @@
+/**
+ * Conformance cases for appending, reading, trimming and deleting streams. `fixture.other` is a second engine on the
+ * same storage. A string after a case's body names the capability that it requires: `administers` means that the engine
+ * manages retention and deletion, and `wakes` that it notifies other engines of appends.
+ */
 import { MAX_PAGE_BYTES, recordBytes, type StreamInfo } from '../../../../services/stream/engine.js';
 import { assert, rejects, assertEqual, skipUnless, type ConformanceCase } from '../case.js';
 import { dataOf, idsOf, numbered, recordsOf, type StreamFixture, type StreamTest } from './fixture.js';
 
+/** Strings that an engine might confuse or mangle through collation, escaping or truncation. */
 const ODD_STRINGS = [
   'a',
   'A',

@@ -1,7 +1,10 @@
 import { assertEqual, type ConformanceCase } from '../case.js';
 import { idsOf, type StreamTest } from './fixture.js';
 
-/** Cases that read partitions other than the first. */
+/**
+ * Conformance cases that read a stream's partitions other than the first. `fixture.other` is a second engine on the
+ * same storage.
+ */
 export function partitionCases(test: StreamTest): ConformanceCase[] {
   return [
     test('a time leads to a record of its own partition', async (fixture) => {
@@ -34,7 +37,10 @@ export function partitionCases(test: StreamTest): ConformanceCase[] {
   ];
 }
 
-/** Cases that remove records from partitions other than the first. */
+/**
+ * Cases that remove records from partitions other than the first. They require the capability `administers`: that the
+ * engine can trim and delete streams.
+ */
 export function removalCases(baseTest: StreamTest): ConformanceCase[] {
   const test: StreamTest = (name, run) => baseTest(name, run, 'administers');
   const partitions = [0, 1, 2];

@@ -1,3 +1,7 @@
+/**
+ * Conformance cases for versioned streams, which number the records of each key. An append can state the key's
+ * `expected` version, for optimistic concurrency control. `fixture.other` is a second engine on the same storage.
+ */
 import type { StoredRecord, StreamInfo } from '../../../../services/stream/engine.js';
 import { assert, rejects, assertEqual, type ConformanceCase } from '../case.js';
 import { dataOf, idsOf, numbered, recordsOf, type StreamFixture, type StreamTest } from './fixture.js';
