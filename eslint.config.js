@@ -77,8 +77,8 @@ const callOf = (names) => `CallExpression:matches([callee.name=/^(${names})$/], 
 
 /** The raw forms of what has one home, each with its replacement. */
 const rawForms = [
-  [member('Promise', 'race'), 'withLimit, waitAtMost or unlessAborted of base/waiting'],
-  [member('AbortSignal', 'any|timeout'), 'linkAbort or withLimit of base/waiting'],
+  [member('Promise', 'race'), 'withTimeout, waitAtMost or unlessAborted of base/waiting'],
+  [member('AbortSignal', 'any|timeout'), 'linkAbort or withTimeout of base/waiting'],
   [`${callOf('addEventListener')}[arguments.0.value='abort']`, 'onAbort of base/waiting'],
   ['CallExpression[callee.name=/^set(Timeout|Interval)$/]', 'pause of base/waiting, or a Clock'],
   ['ImportDeclaration[source.value=/^node:timers/]', 'pause of base/waiting'],

@@ -79,7 +79,7 @@ export function encodeVector(vector: VersionVector): Uint8Array {
 export function decodeVector(bytes: Uint8Array): VersionVector {
   const reader = new CountReader(bytes, 'a version vector');
   const vector: Record<NodeId, number> = {};
-  for (let left = reader.count(); left > 0; left--) vector[reader.node()] = reader.count(1);
+  for (let remaining = reader.count(); remaining > 0; remaining--) vector[reader.node()] = reader.count(1);
   reader.end();
   return vector;
 }

@@ -29,8 +29,8 @@ export class Decoder {
    * The number of values still to be read, according to the array and map headers seen so far. Each needs at least one
    * byte, so an impossible length is detected early.
    */
-  #pending = 0;
-  #values = 0;
+  #valuesPending = 0;
+  #valuesRead = 0;
 
   constructor(limits: CodecLimits) {
     this.#limits = limits;
@@ -51,27 +51,27 @@ export class Decoder {
   #reset(bytes: Uint8Array): void {
     this.#bytes = bytes;
     this.#offset = 0;
-    this.#values = 0;
-    this.#pending = 1;
+    this.#valuesRead = 0;
+    this.#valuesPending = 1;
   }
 
   #readValue(depth: number): unknown {
     if (this.#offset >= this.#bytes.length) this.#fail('the bytes end too early');
     if (depth > this.#limits.maxDepth) this.#fail(`nested deeper than ${this.#limits.maxDepth}`);
-    const head = this.#bytes[this.#offset++]!;
-    this.#pending--;
-    this.#values++;
-    if (head < 0x80) return head;
-    if (head >= 0xe0) return head - 0x100;
-    if (head < 0x90) return this.#readMap(head & 0x0f, depth);
-    if (head < 0xa0) return this.#readArray(head & 0x0f, depth);
-    if (head < 0xc0) return this.#readString(head & 0x1f);
-    return this.#readLongValue(head, depth);
+    const typeByte = this.#bytes[this.#offset++]!;
+    this.#valuesPending--;
+    this.#valuesRead++;
+    if (typeByte < 0x80) return typeByte;
+    if (typeByte >= 0xe0) return typeByte - 0x100;
+    if (typeByte < 0x90) return this.#readMap(typeByte & 0x0f, depth);
+    if (typeByte < 0xa0) return this.#readArray(typeByte & 0x0f, depth);
+    if (typeByte < 0xc0) return this.#readString(typeByte & 0x1f);
+    return this.#readTaggedValue(typeByte, depth);
   }
 
   /** Reads a value whose type byte (0xc0 to 0xdf) has no integer or length embedded in it. */
-  #readLongValue(head: number, depth: number): unknown {
-    switch (head) {
+  #readTaggedValue(typeByte: number, depth: number): unknown {
+    switch (typeByte) {
       case 0xc0:
         return null;
       case 0xc2:
@@ -81,11 +81,11 @@ export class Decoder {
       case 0xc4: // bin and str with 8, 16, 32 bits of length
       case 0xc5:
       case 0xc6:
-        return this.#readBinary(this.#readUint(head - 0xc4));
+        return this.#readBinary(this.#readUint(typeByte - 0xc4));
       case 0xd9:
       case 0xda:
       case 0xdb:
-        return this.#readString(this.#readUint(head - 0xd9));
+        return this.#readString(this.#readUint(typeByte - 0xd9));
       case 0xca:
         return this.#checkFinite(this.#readView(4).getFloat32(0));
       case 0xcb:
@@ -93,7 +93,7 @@ export class Decoder {
       case 0xcc: // integers of 8, 16, 32 bits
       case 0xcd:
       case 0xce:
-        return this.#readUint(head - 0xcc);
+        return this.#readUint(typeByte - 0xcc);
       case 0xd0:
         return this.#readView(1).getInt8(0);
       case 0xd1:
@@ -106,13 +106,13 @@ export class Decoder {
         return this.#readInt64(true);
       case 0xdc:
       case 0xdd:
-        return this.#readArray(this.#readUint(head - 0xdb), depth);
+        return this.#readArray(this.#readUint(typeByte - 0xdb), depth);
       case 0xde:
       case 0xdf:
-        return this.#readMap(this.#readUint(head - 0xdd), depth);
+        return this.#readMap(this.#readUint(typeByte - 0xdd), depth);
       default:
         this.#offset--;
-        return this.#fail(head === 0xc1 ? 'type byte c1 is not used' : 'extension types are not allowed');
+        return this.#fail(typeByte === 0xc1 ? 'type byte c1 is not used' : 'extension types are not allowed');
     }
   }
 
@@ -135,12 +135,12 @@ export class Decoder {
 
   #readKey(): string {
     const at = this.#offset;
-    const head = this.#bytes[this.#offset++]!;
-    this.#pending--;
-    this.#values++;
-    let length = head & 0x1f;
-    if (head >= 0xd9 && head <= 0xdb) length = this.#readUint(head - 0xd9);
-    else if (head < 0xa0 || head >= 0xc0) this.#fail('a map key is not a string', at);
+    const typeByte = this.#bytes[this.#offset++]!;
+    this.#valuesPending--;
+    this.#valuesRead++;
+    let length = typeByte & 0x1f;
+    if (typeByte >= 0xd9 && typeByte <= 0xdb) length = this.#readUint(typeByte - 0xd9);
+    else if (typeByte < 0xa0 || typeByte >= 0xc0) this.#fail('a map key is not a string', at);
     const start = this.#advance(length);
     const key = this.#keys.decode(this.#bytes, start, start + length) ?? this.#fail('a map key is not UTF-8', start);
     if (key === '__proto__') this.#fail('the key __proto__ is not allowed', at);
@@ -186,10 +186,10 @@ export class Decoder {
   }
 
   #expectValues(values: number): void {
-    this.#pending += values;
-    if (this.#pending > this.#bytes.length - this.#offset) this.#fail('more is promised than there are bytes');
+    this.#valuesPending += values;
+    if (this.#valuesPending > this.#bytes.length - this.#offset) this.#fail('more is promised than there are bytes');
     const { maxValues } = this.#limits;
-    if (this.#values + this.#pending > maxValues) this.#fail(`more than ${maxValues} values`);
+    if (this.#valuesRead + this.#valuesPending > maxValues) this.#fail(`more than ${maxValues} values`);
   }
 
   #fail(problem: string, at = this.#offset): never {

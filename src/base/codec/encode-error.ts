@@ -42,19 +42,19 @@ function findProblem(value: unknown, path: string, depthLeft: number, cause: unk
   const problem = problemOf(value);
   if (problem !== null) return new NotEncodableError(path, problem, cause);
   if (typeof value !== 'object' || value === null || isBytes(value)) return null;
-  const inner = (part: unknown, name: string): NotEncodableError | null =>
-    findProblem(part, name, depthLeft - 1, cause);
+  const checkChild = (child: unknown, name: string): NotEncodableError | null =>
+    findProblem(child, name, depthLeft - 1, cause);
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i++) {
-      const found = inner(value[i], pathTo(path, i));
+      const found = checkChild(value[i], pathTo(path, i));
       if (found !== null) return found;
     }
     return null;
   }
-  for (const [key, part] of Object.entries(value)) {
+  for (const [key, child] of Object.entries(value)) {
     const name = pathTo(path, key);
     if (key === '__proto__') return new NotEncodableError(name, 'is a key that is not allowed', cause);
-    const found = part === undefined ? null : inner(part, name);
+    const found = child === undefined ? null : checkChild(child, name);
     if (found !== null) return found;
   }
   return null;

@@ -42,7 +42,7 @@ export class Encoder {
   #view = new DataView(this.#bytes.buffer);
   #offset = 0;
   #valuesLeft = 0;
-  #isBusy = false;
+  #isEncoding = false;
 
   constructor(limits: CodecLimits) {
     this.#limits = limits;
@@ -54,15 +54,15 @@ export class Encoder {
    * @throws NotEncodableError for too many values; another error for anything else
    */
   encode(value: unknown): Uint8Array {
-    if (this.#isBusy) return new Encoder(this.#limits).encode(value); // re-entered from a getter of the value
-    this.#isBusy = true;
+    if (this.#isEncoding) return new Encoder(this.#limits).encode(value); // re-entered from a getter of the value
+    this.#isEncoding = true;
     this.#offset = 0;
     this.#valuesLeft = this.#limits.maxValues - 1;
     try {
       this.#writeValue(value, this.#limits.maxDepth);
       return new Uint8Array(this.#bytes.buffer, 0, this.#offset);
     } finally {
-      this.#isBusy = false;
+      this.#isEncoding = false;
       if (this.#bytes.length > MAX_RETAINED_BYTES) this.#allocate(INITIAL_BYTES);
     }
   }

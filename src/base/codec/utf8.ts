@@ -13,9 +13,9 @@ export const MIN_NATIVE_BYTES = 24;
  * it becomes U+FFFD. This matches `@msgpack/msgpack`, and must not change: nodes of all versions must decode the same
  * strings.
  */
-const MAX_SURROGATE_TEXT = 50;
+const MAX_SURROGATE_CHARS = 50;
 /** The maximum encoded size of a string whose lone surrogates are preserved. */
-const MAX_SURROGATE_BYTES = 3 * MAX_SURROGATE_TEXT;
+const MAX_SURROGATE_BYTES = 3 * MAX_SURROGATE_CHARS;
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
@@ -25,8 +25,8 @@ const SURROGATE_WARNING =
 /** The first of the three bytes that encode a lone surrogate. */
 const SURROGATE_LEAD = 0xed;
 
-const KEY_SLOTS = 256;
-const MAX_KEY_BYTES = 24;
+const KEY_CACHE_SLOTS = 256;
+const MAX_CACHED_KEY_BYTES = 24;
 
 const nativeDecoder = /* @__PURE__ */ createDecoder({ fatal: true, ignoreBOM: true });
 
@@ -49,7 +49,7 @@ export function encodeText(text: string, bytes: Uint8Array, start: number): numb
 export function encodeKeepingSurrogates(text: string, bytes: Uint8Array, start: number): number {
   const written = encodeText(text, bytes, start);
   if (written === text.length || isWellFormed(text)) return written;
-  if (text.length > MAX_SURROGATE_TEXT) {
+  if (text.length > MAX_SURROGATE_CHARS) {
     warnOnce(SURROGATE_WARNING, 'not-encodable', () => SURROGATE_WARNING);
     return written;
   }
@@ -65,7 +65,7 @@ export function encodeKeepingSurrogates(text: string, bytes: Uint8Array, start: 
 
 /** Whether {@link encodeKeepingSurrogates} would replace a lone surrogate in this string. */
 export function losesSurrogate(text: string): boolean {
-  return text.length > MAX_SURROGATE_TEXT && !isWellFormed(text);
+  return text.length > MAX_SURROGATE_CHARS && !isWellFormed(text);
 }
 
 /** Whether a string has no lone surrogate. The native method is faster, but older browsers lack it. */
@@ -130,15 +130,15 @@ function decodeWithSurrogates(bytes: Uint8Array): string | undefined {
 
 /** Interns recently decoded short keys, so that objects with the same key share one string. Purely an optimization. */
 export class KeyCache {
-  readonly #keys = new Array<string>(KEY_SLOTS).fill('');
+  readonly #keys = new Array<string>(KEY_CACHE_SLOTS).fill('');
 
   /** Like {@link decodeText}, but returns the cached string if there is one. */
   decode(bytes: Uint8Array, start: number, end: number): string | undefined {
     const length = end - start;
-    if (length > MAX_KEY_BYTES) return decodeText(bytes, start, end);
+    if (length > MAX_CACHED_KEY_BYTES) return decodeText(bytes, start, end);
     let hash = length;
     for (let at = start; at < end; at++) hash = (Math.imul(hash, 31) + bytes[at]!) | 0;
-    const slot = (hash ^ (hash >>> 8)) & (KEY_SLOTS - 1);
+    const slot = (hash ^ (hash >>> 8)) & (KEY_CACHE_SLOTS - 1);
     const cached = this.#keys[slot]!;
     if (equalsAscii(cached, bytes, start, length)) return cached;
     const text = decodeText(bytes, start, end);

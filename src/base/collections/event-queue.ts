@@ -9,9 +9,9 @@ export class EventQueue<T> {
   // The heap is stored in three parallel arrays, to avoid allocating an object per event. The sequence numbers record
   // the insertion order, which breaks ties.
   readonly #times: number[] = [];
-  readonly #orders: number[] = [];
+  readonly #sequences: number[] = [];
   readonly #events: T[] = [];
-  #added = 0;
+  #nextSequence = 0;
 
   /** The number of queued events. */
   get size(): number {
@@ -30,16 +30,16 @@ export class EventQueue<T> {
 
   /** Adds an event. O(log n). */
   add(at: number, event: T): void {
-    const order = this.#added++;
+    const sequence = this.#nextSequence++;
     let index = this.#times.length;
-    this.#put(index, at, order, event);
+    this.#put(index, at, sequence, event);
     while (index > 0) {
       const parent = (index - 1) >> 1;
       if (this.#times[parent]! <= at) break; // on a tie, the parent was added earlier and stays ahead
       this.#move(parent, index);
       index = parent;
     }
-    this.#put(index, at, order, event);
+    this.#put(index, at, sequence, event);
   }
 
   /** Removes and returns the earliest event, `undefined` when there is none. O(log n). */
@@ -47,9 +47,9 @@ export class EventQueue<T> {
     if (this.#times.length === 0) return undefined;
     const first = this.#events[0];
     const at = this.#times.pop()!;
-    const order = this.#orders.pop()!;
+    const sequence = this.#sequences.pop()!;
     const event = this.#events.pop() as T;
-    if (this.#times.length > 0) this.#siftDown(0, at, order, event);
+    if (this.#times.length > 0) this.#siftDown(0, at, sequence, event);
     return first;
   }
 
@@ -59,36 +59,36 @@ export class EventQueue<T> {
     for (let index = 0; index < this.size; index++) {
       if (isWanted(this.#events[index]!, this.#times[index]!)) this.#move(index, kept++);
     }
-    for (const array of [this.#times, this.#orders, this.#events]) array.length = kept;
+    for (const array of [this.#times, this.#sequences, this.#events]) array.length = kept;
     for (let index = (kept >> 1) - 1; index >= 0; index--) {
-      this.#siftDown(index, this.#times[index]!, this.#orders[index]!, this.#events[index]!);
+      this.#siftDown(index, this.#times[index]!, this.#sequences[index]!, this.#events[index]!);
     }
   }
 
-  #siftDown(from: number, at: number, order: number, event: T): void {
+  #siftDown(from: number, at: number, sequence: number, event: T): void {
     const { size } = this;
     let index = from;
     for (let child = 2 * index + 1; child < size; child = 2 * index + 1) {
-      if (child + 1 < size && this.#isBefore(child + 1, this.#times[child]!, this.#orders[child]!)) child++;
-      if (!this.#isBefore(child, at, order)) break;
+      if (child + 1 < size && this.#isBefore(child + 1, this.#times[child]!, this.#sequences[child]!)) child++;
+      if (!this.#isBefore(child, at, sequence)) break;
       this.#move(child, index);
       index = child;
     }
-    this.#put(index, at, order, event);
+    this.#put(index, at, sequence, event);
   }
 
-  #isBefore(index: number, at: number, order: number): boolean {
+  #isBefore(index: number, at: number, sequence: number): boolean {
     const other = this.#times[index]!;
-    return other < at || (other === at && this.#orders[index]! < order);
+    return other < at || (other === at && this.#sequences[index]! < sequence);
   }
 
   #move(from: number, to: number): void {
-    this.#put(to, this.#times[from]!, this.#orders[from]!, this.#events[from]!);
+    this.#put(to, this.#times[from]!, this.#sequences[from]!, this.#events[from]!);
   }
 
-  #put(index: number, at: number, order: number, event: T): void {
+  #put(index: number, at: number, sequence: number, event: T): void {
     this.#times[index] = at;
-    this.#orders[index] = order;
+    this.#sequences[index] = sequence;
     this.#events[index] = event;
   }
 }

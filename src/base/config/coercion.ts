@@ -55,8 +55,8 @@ export function coercionsOf(value: unknown): unknown[] {
  */
 function bestForError({ readings: candidates, errorMessages }: CoercionAttempts): unknown {
   const [first = '', last = ''] = [errorMessages[0], errorMessages.at(-1)];
-  const common = Array.from(first).findIndex((letter, i) => letter !== last[i]);
-  const isAboutType = common < 0 || common > first.length / 2;
+  const commonPrefixLength = Array.from(first).findIndex((letter, i) => letter !== last[i]);
+  const isAboutType = commonPrefixLength < 0 || commonPrefixLength > first.length / 2;
   return isAboutType && candidates.length > 2 ? candidates[1] : candidates[0];
 }
 

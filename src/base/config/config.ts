@@ -83,7 +83,7 @@ export class Config<Value> implements AsyncDisposable {
   readonly #unwatch: (() => void)[] = [];
   #current: { readonly value: Value } | null = null;
   #status: ConfigStatus = { version: 0, changedAt: 0, error: null, ignored: [] };
-  #warned: ReadonlySet<string> = new Set();
+  #loggedWarnings: ReadonlySet<string> = new Set();
   /**
    * The contents of the sources when they were last applied or rejected. An automatic reload that finds the same
    * contents does nothing.
@@ -111,7 +111,7 @@ export class Config<Value> implements AsyncDisposable {
       refreshMs:
         refreshMs === Infinity ? refreshMs : checkNumber('refreshMs', refreshMs, { min: 1, max: MAX_DELAY_MS }),
       timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, max: MAX_DELAY_MS, integer: false }),
-      reload: (signal, isRequested) => this.#load(signal, isRequested),
+      reload: (signal, isExplicit) => this.#load(signal, isExplicit),
     });
   }
 
@@ -158,11 +158,11 @@ export class Config<Value> implements AsyncDisposable {
     return this.value;
   }
 
-  async #load(signal: AbortSignal, isRequested: boolean): Promise<void> {
+  async #load(signal: AbortSignal, isExplicit: boolean): Promise<void> {
     const snapshot = await readSources(this.#sources, signal);
     const previous = this.#lastRead;
     this.#lastRead = snapshot;
-    if (!isRequested) {
+    if (!isExplicit) {
       if (isSameSnapshot(snapshot, this.#lastHandled)) return;
       const isSettled = isSameSnapshot(snapshot, previous);
       if (!isSettled) return this.#scheduler.changed();
@@ -174,7 +174,7 @@ export class Config<Value> implements AsyncDisposable {
     } catch (error) {
       if (isQuorateError(signal.reason, 'closed')) throw error;
       this.#lastHandled = snapshot;
-      if (isRequested) this.#status = { ...this.#status, error };
+      if (isExplicit) this.#status = { ...this.#status, error };
       else this.#onError(error);
       throw error;
     }
@@ -182,8 +182,8 @@ export class Config<Value> implements AsyncDisposable {
 
   #apply({ value, ignored, warnings }: BuiltSettings<Value>): void {
     for (const warning of warnings)
-      if (!this.#warned.has(warning)) warn(this.#logOptions, 'ambiguous-setting', warning);
-    this.#warned = new Set(warnings);
+      if (!this.#loggedWarnings.has(warning)) warn(this.#logOptions, 'ambiguous-setting', warning);
+    this.#loggedWarnings = new Set(warnings);
     const previous = this.#current;
     if (previous !== null && isDeepEqual(previous.value, value)) {
       this.#status = { ...this.#status, error: null, ignored };
@@ -280,9 +280,9 @@ interface ReloadSchedulerOptions {
   /**
    * Reads the sources and applies the settings.
    *
-   * @param isRequested - true for an explicit reload, false if a change or polling triggered it
+   * @param isExplicit - true for an explicit reload, false if a change or polling triggered it
    */
-  readonly reload: (signal: AbortSignal, isRequested: boolean) => Promise<void>;
+  readonly reload: (signal: AbortSignal, isExplicit: boolean) => Promise<void>;
 }
 
 /** Schedules a reload after each change. It runs one reload at a time, and uses a single timer. */
@@ -291,7 +291,7 @@ class ReloadScheduler {
   #current: Promise<void> | null = null;
   /** The reload that is queued behind the current one. */
   #next: Promise<void> | null = null;
-  #isNextRequested = false;
+  #isNextExplicit = false;
   /** Whether something changed after the last reload began. */
   #isStale = false;
   readonly #closing = new AbortController();
@@ -311,23 +311,23 @@ class ReloadScheduler {
 
   /** Runs a reload that starts no earlier than this call. Concurrent callers share the queued reload. */
   run(): Promise<void> {
-    this.#isNextRequested = true;
+    this.#isNextExplicit = true;
     return (this.#next ??= this.#begin());
   }
 
   async #begin(): Promise<void> {
     await this.#current?.catch(() => {});
     this.#closing.signal.throwIfAborted();
-    const isRequested = this.#isNextRequested;
+    const isExplicit = this.#isNextExplicit;
     this.#current = this.#next;
     this.#next = null;
-    this.#isNextRequested = false;
+    this.#isNextExplicit = false;
     this.#isStale = false;
     this.#cancelTimer();
     const { clock, timeoutMs, reload } = this.#options;
     const limit = { clock, timeoutMs, signal: this.#closing.signal, awaitsAction: true, letsProcessExit: true };
     try {
-      await withTimeout({ ...limit, what: 'a source or the schema' }, (signal) => reload(signal, isRequested));
+      await withTimeout({ ...limit, what: 'a source or the schema' }, (signal) => reload(signal, isExplicit));
     } catch (error) {
       this.#closing.signal.throwIfAborted();
       throw error;

@@ -64,11 +64,11 @@ export async function coerceBehindFallbacks<Value>(
     if (result.issues === undefined) value = result.value;
   }
   // Do not report a setting that is absent from the output, because the schema may have renamed it.
-  const lost = remaining.filter(
+  const replacedByFallback = remaining.filter(
     ({ readings: candidates, output }) =>
       output !== undefined && !candidates.some((candidate) => isDeepEqual(candidate, output)),
   );
-  return { value, replaced: lost.map(({ path }) => path) };
+  return { value, replaced: replacedByFallback.map(({ path }) => path) };
 }
 
 /**
@@ -84,7 +84,7 @@ async function findFallbackHits(
   schema: StandardSchema,
   input: unknown,
   strings: readonly StringSetting[],
-  splits = { left: MAX_SPLITS },
+  splitBudget = { left: MAX_SPLITS },
 ): Promise<readonly StringSetting[]> {
   if (strings.length === 0) return [];
   const result = await tryValidate(
@@ -93,16 +93,16 @@ async function findFallbackHits(
   );
   if (result.issues === undefined)
     return strings.filter(({ path, output }) => isDeepEqual(valueAt(result.value, path), output));
-  const refused = new Set(result.issues.map((issue) => pathKey(pathOf(issue))));
-  const others = strings.filter(({ path }) => !path.some((_, i) => refused.has(pathKey(path.slice(0, i + 1)))));
-  if (others.length < strings.length) return findFallbackHits(schema, input, others, splits);
-  if (strings.length === 1 || splits.left-- <= 0) return [];
+  const rejectedPaths = new Set(result.issues.map((issue) => pathKey(pathOf(issue))));
+  const others = strings.filter(({ path }) => !path.some((_, i) => rejectedPaths.has(pathKey(path.slice(0, i + 1)))));
+  if (others.length < strings.length) return findFallbackHits(schema, input, others, splitBudget);
+  if (strings.length === 1 || splitBudget.left-- <= 0) return [];
   // The schema threw, or its issues name none of these paths, so it is unknown which string caused the failure. Test
   // each half separately.
   const half = strings.length >> 1;
   return [
-    ...(await findFallbackHits(schema, input, strings.slice(0, half), splits)),
-    ...(await findFallbackHits(schema, input, strings.slice(half), splits)),
+    ...(await findFallbackHits(schema, input, strings.slice(0, half), splitBudget)),
+    ...(await findFallbackHits(schema, input, strings.slice(half), splitBudget)),
   ];
 }
 

@@ -22,8 +22,8 @@ export function isVariableName(name: string): boolean {
  * Detects the shell's substring syntax, as in `${SHA:0:7}`. Times, port pairs and ratios, such as `12:30`, `80:8080`
  * and `${ratio:16:9}`, are default values instead.
  */
-function isSubstring(name: string, word: string): boolean {
-  return /^0:[1-9]\d?$/.test(word) || (isVariableName(name) && /^ ?-?\d\d?: ?-?\d$/.test(word));
+function isSubstring(name: string, operand: string): boolean {
+  return /^0:[1-9]\d?$/.test(operand) || (isVariableName(name) && /^ ?-?\d\d?: ?-?\d$/.test(operand));
 }
 
 /**
@@ -32,21 +32,21 @@ function isSubstring(name: string, word: string): boolean {
  * @param exists - whether a setting or variable has this name. An existing name may contain operator characters
  */
 export function parseReference(reference: string, exists: (name: string) => boolean): ParsedReference | null {
-  const [, rawName = '', operator = '', word = ''] = /^([^:]*)(:[-+=?]?)?([^]*)$/.exec(reference) ?? [];
+  const [, rawName = '', operator = '', operand = ''] = /^([^:]*)(:[-+=?]?)?([^]*)$/.exec(reference) ?? [];
   const name = rawName.trim();
-  const [start, head = '', symbol = ''] = /^\s*(\w*)([-+=?#%/^,@[!*])/.exec(rawName) ?? [];
-  if (start === undefined || exists(name) || (symbol === '-' && isHyphenated(name, head, word)))
-    return operator === ':' && isSubstring(name, word) ? null : { name, operator, operand: word };
-  return head !== '' && '-+=?'.includes(symbol)
-    ? { name: head, operator: symbol, operand: reference.slice(start.length) }
+  const [start, leadingWord = '', symbol = ''] = /^\s*(\w*)([-+=?#%/^,@[!*])/.exec(rawName) ?? [];
+  if (start === undefined || exists(name) || (symbol === '-' && isHyphenated(name, leadingWord, operand)))
+    return operator === ':' && isSubstring(name, operand) ? null : { name, operator, operand };
+  return leadingWord !== '' && '-+=?'.includes(symbol)
+    ? { name: leadingWord, operator: symbol, operand: reference.slice(start.length) }
     : null;
 }
 
 /**
  * Distinguishes the hyphenated name in `${max-size:5}` from the default values in `${HOST-db}` and `${api-http://api}`.
  */
-function isHyphenated(name: string, head: string, word: string): boolean {
-  if (!/^[\p{L}\d_.-]+$/u.test(name) || word.startsWith('//')) return false;
-  if (isVariableName(head)) return word !== '' && /^[A-Z_-]+$/.test(name);
+function isHyphenated(name: string, leadingWord: string, operand: string): boolean {
+  if (!/^[\p{L}\d_.-]+$/u.test(name) || operand.startsWith('//')) return false;
+  if (isVariableName(leadingWord)) return operand !== '' && /^[A-Z_-]+$/.test(name);
   return true;
 }

@@ -10,13 +10,13 @@ import { isGroup, pathKey, valueAt, type Path } from './tree.js';
 /**
  * Limits the expanded size, in characters and values. A few lines of references could otherwise expand to gigabytes.
  */
-const MAX_WEIGHT = 10_000_000;
+const MAX_EXPANDED_SIZE = 10_000_000;
 /** The maximum length of a chain of references. */
 const MAX_CHAIN_LENGTH = 100;
 
 /** Matches text that is ambiguous after `:-` or `:+`: it may be a signed number, or an offset such as `-05:00`. */
-const NUMBER = /^(?!0$)\d+(?:[.:]\d+)?$/;
-const SIGN_REMEDY = 'write ${name:5} for a default of five, or ${name: -5} for minus five';
+const AMBIGUOUS_NUMBER = /^(?!0$)\d+(?:[.:]\d+)?$/;
+const SIGN_HINT = 'write ${name:5} for a default of five, or ${name: -5} for minus five';
 
 /** A resolved `${...}` reference: the setting at `from` refers to the setting at `to`. */
 export interface Reference {
@@ -51,7 +51,7 @@ const FAILED: Expansion = { value: undefined, weight: 0 };
  */
 export class ReferenceResolver {
   /** The references between settings that were resolved. */
-  readonly followed: Reference[] = [];
+  readonly resolvedReferences: Reference[] = [];
   readonly uses: ValueUse[] = [];
   readonly #settings: ConfigValues;
   /** The layers in order of precedence: the last source comes first. */
@@ -97,7 +97,7 @@ export class ReferenceResolver {
     if (cached !== undefined) return cached;
     this.#resolved.set(key, 'open');
     const found = typeof value === 'string' ? this.#resolveSetting(value, path) : this.#resolveChildren(value, path);
-    const resolved = found.weight > MAX_WEIGHT ? this.#fail(path, 'is too large after expansion') : found;
+    const resolved = found.weight > MAX_EXPANDED_SIZE ? this.#fail(path, 'is too large after expansion') : found;
     this.#resolved.set(key, resolved);
     return resolved;
   }
@@ -155,7 +155,7 @@ export class ReferenceResolver {
       if (found.value === undefined || (start === 0 && end === text.length - 1)) return found;
       if (typeof found.value === 'object') return this.#fail(path, 'inserts an object or a list into a string');
       result += `${found.value as string | number}`;
-      if (result.length > MAX_WEIGHT) return this.#fail(path, 'is too large after expansion');
+      if (result.length > MAX_EXPANDED_SIZE) return this.#fail(path, 'is too large after expansion');
       at = end + 1;
     }
     return { value: result + text.slice(at), weight: text.length + result.length };
@@ -173,7 +173,7 @@ export class ReferenceResolver {
       (name) => this.#settingOf(name) !== null || this.#originOf(name) !== undefined,
     );
     if (parsed === null) return this.#fail(from, 'uses shell syntax that is not supported; write $${ for the text ${');
-    const { name, operator, operand: word } = parsed;
+    const { name, operator, operand } = parsed;
     const found = this.#find(parsed, from);
     if (found === FAILED) return found;
     const isSet = found !== null && !(found.value === '' && operator.length === 2);
@@ -181,27 +181,27 @@ export class ReferenceResolver {
       this.uses.push({ path: from, name, value: found.value });
       return found;
     }
-    if ((operator === ':-' || operator === ':+') && NUMBER.test(word)) {
-      const isMinusOne = operator + word === ':-1';
+    if ((operator === ':-' || operator === ':+') && AMBIGUOUS_NUMBER.test(operand)) {
+      const isMinusOne = operator + operand === ':-1';
       if (!isVariableName(name) && (isMinusOne || operator === ':+')) {
-        if (!isMinusOne) this.#warn(from, `has :+, which is read as a sign; ${SIGN_REMEDY}`);
-        return found ?? this.#expand(operator.slice(1) + word, from);
+        if (!isMinusOne) this.#warn(from, `has :+, which is read as a sign; ${SIGN_HINT}`);
+        return found ?? this.#expand(operator.slice(1) + operand, from);
       }
       if (!isVariableName(name) || isMinusOne)
-        return this.#fail(from, `has :- before a number, which may be a minus sign; ${SIGN_REMEDY}`);
-      this.#warn(from, `has ${operator} before a number, which is read as in a shell, not as a sign; ${SIGN_REMEDY}`);
+        return this.#fail(from, `has :- before a number, which may be a minus sign; ${SIGN_HINT}`);
+      this.#warn(from, `has ${operator} before a number, which is read as in a shell, not as a sign; ${SIGN_HINT}`);
     }
-    if (operator.endsWith('+')) return this.#expand(isSet ? word : '', from);
-    if (operator.endsWith('?')) return this.#fail(from, `needs ${name}: ${word || 'set it'}`);
+    if (operator.endsWith('+')) return this.#expand(isSet ? operand : '', from);
+    if (operator.endsWith('?')) return this.#fail(from, `needs ${name}: ${operand || 'set it'}`);
     // Leave the name out of the message: it may be part of a password that happens to contain `${`.
     if (operator === '') return this.#fail(from, 'refers to an unknown setting or variable; write $${ for the text ${');
-    const fallback = this.#expand(word, from);
+    const fallback = this.#expand(operand, from);
     if (operator.endsWith('=')) this.#assigned.set(name, fallback);
     return fallback;
   }
 
   /** Looks up the setting or variable that a reference names; null if there is none. */
-  #find({ name, operator, operand: word }: ParsedReference, from: Path): Expansion | null {
+  #find({ name, operator, operand }: ParsedReference, from: Path): Expansion | null {
     const to = name.split('.');
     // In `port: ${PORT}`, PORT is the variable and not the setting itself.
     const setting = pathKey(to) === pathKey(from) ? null : this.#settingOf(name);
@@ -217,7 +217,7 @@ export class ReferenceResolver {
         if (operator !== '') return null;
       }
     }
-    if (!operator.endsWith('+') || NUMBER.test(word)) this.followed.push({ from, to });
+    if (!operator.endsWith('+') || AMBIGUOUS_NUMBER.test(operand)) this.resolvedReferences.push({ from, to });
     return this.#resolveAt(to, setting);
   }
 

@@ -37,10 +37,10 @@ export class SchemaNames {
    */
   #track(value: unknown): unknown {
     if (!Array.isArray(value) && !isGroup(value)) return value;
-    let wasListed = false;
+    let wasEnumerated = false;
     const read = (key: string | symbol): unknown => {
       if (typeof key === 'symbol' || !isSetting(value, key)) return Reflect.get(value, key);
-      if (isGroup(value) && !(wasListed && Object.hasOwn(value, key)))
+      if (isGroup(value) && !(wasEnumerated && Object.hasOwn(value, key)))
         this.#declared.set(pathKey([key]), (this.#declared.get(pathKey([key])) ?? new Set<string>()).add(key));
       const part = this.#children.get(key) ?? new SchemaNames();
       this.#children.set(key, part);
@@ -50,7 +50,7 @@ export class SchemaNames {
       get: (_, key) => read(key),
       has: (_, key) => read(key) !== undefined,
       ownKeys: () => {
-        wasListed = true;
+        wasEnumerated = true;
         return Reflect.ownKeys(value);
       },
     });

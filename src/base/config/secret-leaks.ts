@@ -12,14 +12,17 @@ import { valueAt } from './tree.js';
  */
 export function checkSecrets(
   settings: unknown,
-  { followed, uses }: ReferenceResolver,
+  { resolvedReferences: followed, uses }: ReferenceResolver,
   reportProblem: ReportProblem,
   warn: ReportProblem,
 ): void {
   for (const { from, to } of followed)
-    for (const [part] of stringsIn(valueAt(settings, from), []))
-      if (valueAt(settings, [...to, ...part]) instanceof Secret)
-        reportProblem([...from, ...part], `contains the secret ${[...to, ...part].join('.')}: mark it as secret, too`);
+    for (const [subpath] of stringsIn(valueAt(settings, from), []))
+      if (valueAt(settings, [...to, ...subpath]) instanceof Secret)
+        reportProblem(
+          [...from, ...subpath],
+          `contains the secret ${[...to, ...subpath].join('.')}: mark it as secret, too`,
+        );
   const isSecret = ({ path, value }: ValueUse): boolean => {
     const setting = valueAt(settings, path);
     return value !== '' && setting instanceof Secret && setting.reveal() === value;

@@ -31,15 +31,16 @@ export function childOf(value: unknown, name: string): unknown {
   return other === undefined ? undefined : value[other];
 }
 
-const spellings = /* @__PURE__ */ new WeakMap<object, ReadonlyMap<string, readonly string[]>>();
+const spellingCache = /* @__PURE__ */ new WeakMap<object, ReadonlyMap<string, readonly string[]>>();
 
 /**
  * The names in `owner` that equal `name` after normalization. They are cached per object, so `owner` must not gain keys
  * later.
  */
 export function matchingNames(name: string, owner: object, namesOf: () => readonly string[]): readonly string[] {
-  if (!spellings.has(owner)) spellings.set(owner, groupByName(namesOf().map((key) => [normalizeName(key), key])));
-  return spellings.get(owner)!.get(normalizeName(name)) ?? [];
+  if (!spellingCache.has(owner))
+    spellingCache.set(owner, groupByName(namesOf().map((key) => [normalizeName(key), key])));
+  return spellingCache.get(owner)!.get(normalizeName(name)) ?? [];
 }
 
 /** Groups values by name. */

@@ -6,6 +6,6 @@ export function sum(numbers: Iterable<number>): number {
 }
 
 /** The greatest common divisor. */
-export function commonDivisor(a: number, b: number): number {
-  return b === 0 ? a : commonDivisor(b, a % b);
+export function greatestCommonDivisor(a: number, b: number): number {
+  return b === 0 ? a : greatestCommonDivisor(b, a % b);
 }

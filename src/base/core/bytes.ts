@@ -14,10 +14,10 @@ const SLAB_BYTES = 4096;
 const MAX_POOLED_BYTES = 1024;
 
 /** Arrays up to this size are not pooled. JavaScript engines keep them on the heap, where allocation is almost free. */
-const HEAP_BYTES = 64;
+const MAX_ON_HEAP_BYTES = 64;
 
 let slab = /* @__PURE__ */ new Uint8Array(0);
-let used = 0;
+let slabOffset = 0;
 
 /**
  * Allocates zeroed bytes quickly, for frequent allocations such as commands. On V8, a `new Uint8Array` of more than 64
@@ -29,13 +29,13 @@ let used = 0;
  */
 export function allocateBytes(length: number): Uint8Array<ArrayBuffer> {
   // Negated so that NaN also takes this branch. It would corrupt the slab offset, which the whole process shares.
-  if (!(length > HEAP_BYTES && length <= MAX_POOLED_BYTES)) return new Uint8Array(length);
-  if (used + length > slab.length) {
+  if (!(length > MAX_ON_HEAP_BYTES && length <= MAX_POOLED_BYTES)) return new Uint8Array(length);
+  if (slabOffset + length > slab.length) {
     slab = new Uint8Array(SLAB_BYTES);
-    used = 0;
+    slabOffset = 0;
   }
-  const chunk = slab.subarray(used, used + length);
-  used += length;
+  const chunk = slab.subarray(slabOffset, slabOffset + length);
+  slabOffset += length;
   return chunk;
 }
 
@@ -47,12 +47,12 @@ export function copyBytes(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
 }
 
 /** Concatenates byte arrays into memory from {@link allocateBytes}. */
-export function joinBytes(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
+export function joinBytes(chunks: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   let length = 0;
-  for (const chunk of pieces) length += chunk.length;
+  for (const chunk of chunks) length += chunk.length;
   const bytes = allocateBytes(length);
   let at = 0;
-  for (const chunk of pieces) {
+  for (const chunk of chunks) {
     bytes.set(chunk, at);
     at += chunk.length;
   }

@@ -10,7 +10,7 @@ import { IS_FAILURE_STATUS, isErrorResponse } from './response.js';
  * The statuses that a healthy replica returns for a missing key, an unchanged value or an outdated write. They cause no
  * warning in callbacks that talk to a replica.
  */
-const REPLICA_STATUSES: readonly number[] = [304, 404, 409, 410, 412];
+const EXPECTED_REPLICA_STATUSES: readonly number[] = [304, 404, 409, 410, 412];
 
 /**
  * Throws if a callback's result is an HTTP response with a failure status. A returned Error, or any other unexpected
@@ -26,16 +26,16 @@ export function checkResponse(
   component: keyof typeof IS_FAILURE_STATUS = 'repair',
   warnOnce = warnProcessOnce,
 ): void {
-  const warnOfSuccess = (problem: string, remedy: string): void =>
+  const warnTreatedAsSuccess = (problem: string, remedy: string): void =>
     warnOnce(problem, 'invalid-option', () => `${problem}, which counts as a success; ${remedy}`);
-  if (result instanceof Error) warnOfSuccess(`${name} returned an error`, 'throw it');
+  if (result instanceof Error) warnTreatedAsSuccess(`${name} returned an error`, 'throw it');
   if (!isErrorResponse(result)) return;
   const { status } = result;
   const message = `${name} was answered with HTTP status ${status}`;
   if (IS_FAILURE_STATUS[component](status))
     throw new QuorateError('not-received', message, { cause: result, outcome: status < 500 ? 'failed' : 'unknown' });
-  if (component !== 'handler' && REPLICA_STATUSES.includes(status)) return;
-  warnOfSuccess(message, `check the status in ${name}, and throw or return the body`);
+  if (component !== 'handler' && EXPECTED_REPLICA_STATUSES.includes(status)) return;
+  warnTreatedAsSuccess(message, `check the status in ${name}, and throw or return the body`);
 }
 
 /**

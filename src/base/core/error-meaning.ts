@@ -64,7 +64,7 @@ export function meaningOf(error: unknown): ErrorMeaning {
 /** Whether a platform error means that a request failed to connect, lost its connection, timed out or was aborted. */
 export function isInterruption(error: PlatformError): boolean {
   return (
-    /^(Timeout|Abort)Error$/.test(error.name) || CONNECTION_LOST.test(String(error.code)) || isBeforeRequest(error)
+    /^(Timeout|Abort)Error$/.test(error.name) || CONNECTION_LOST.test(String(error.code)) || failedBeforeSending(error)
   );
 }
 
@@ -137,12 +137,12 @@ function provesNotSent(error: unknown, isRelevant: (cause: PlatformError) => boo
       if (classifyQuorateError(cause).kind === 'not-taken') return true;
     } else if (Array.isArray(errors) && errors.length > 0) {
       return depth > 0 && errors.every((inner) => provesNotSent(inner, isRelevant, depth - 1));
-    } else if (isBeforeRequest(cause)) return isRelevant(cause);
+    } else if (failedBeforeSending(cause)) return isRelevant(cause);
   }
   return false;
 }
 
-function isBeforeRequest({ code: rawCode, syscall, message }: PlatformError): boolean {
+function failedBeforeSending({ code: rawCode, syscall, message }: PlatformError): boolean {
   const code = String(rawCode);
   if (syscall === 'connect' || syscall === 'getaddrinfo' || matches(BAD_CERTIFICATE, code)) return true;
   if (/^ERR_(SSL|TLS)_/.test(code)) return matches(BAD_HANDSHAKE, code);

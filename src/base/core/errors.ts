@@ -3,7 +3,7 @@ import { isError } from './reason.js';
 
 /** Marks every error of this library. A registered symbol is shared by all loaded copies of the package. */
 const BRAND = Symbol.for('quorate.error');
-const CLASS = /* @__PURE__ */ Symbol.for('quorate.error.class');
+const CLASS_BRAND = /* @__PURE__ */ Symbol.for('quorate.error.class');
 
 /**
  * Whether a request that ended in an error took effect. `failed`: it had no effect and will have none. `unknown`: it
@@ -69,7 +69,7 @@ type BrandedClass = 'RequestError' | 'MalformedError' | 'OverloadedError' | 'Ref
 
 /** Marks an error for {@link hasBrand}. Called by constructors, so that subclasses inherit the mark. */
 export function brand(error: QuorateError, name: BrandedClass): void {
-  Object.defineProperty(error, CLASS, { value: name });
+  Object.defineProperty(error, CLASS_BRAND, { value: name });
 }
 
 /**
@@ -77,7 +77,7 @@ export function brand(error: QuorateError, name: BrandedClass): void {
  * versions have no brand, so their `name` is compared instead.
  */
 export function hasBrand(error: QuorateError, name: BrandedClass): boolean {
-  return (CLASS in error ? error[CLASS] : error.name) === name;
+  return (CLASS_BRAND in error ? error[CLASS_BRAND] : error.name) === name;
 }
 
 /**
@@ -110,8 +110,8 @@ export class ClosedError extends QuorateError {
     return 'ClosedError';
   }
 
-  constructor(what: string, options: QuorateErrorOptions = {}) {
-    super('closed', `${what} is closed`, options);
+  constructor(subject: string, options: QuorateErrorOptions = {}) {
+    super('closed', `${subject} is closed`, options);
   }
 }
 
@@ -124,9 +124,9 @@ export class TimeoutError extends QuorateError {
     return 'TimeoutError';
   }
 
-  constructor(what: string, timeoutMs: number, options: QuorateErrorOptions = {}) {
+  constructor(subject: string, timeoutMs: number, options: QuorateErrorOptions = {}) {
     const last = isError(options.cause) ? `; the last error was: ${options.cause.message}` : '';
-    super('timeout', `${what} had no answer within ${Math.ceil(timeoutMs)} ms${last}`, {
+    super('timeout', `${subject} had no answer within ${Math.ceil(timeoutMs)} ms${last}`, {
       outcome: 'unknown',
       ...options,
     });
@@ -139,8 +139,8 @@ export class OverloadedError extends QuorateError {
     return 'OverloadedError';
   }
 
-  constructor(what: string, limit: number | string, options: QuorateErrorOptions = {}) {
-    super('overloaded', `${what} reached its limit of ${limit}; try again later`, options);
+  constructor(subject: string, limit: number | string, options: QuorateErrorOptions = {}) {
+    super('overloaded', `${subject} reached its limit of ${limit}; try again later`, options);
     brand(this, 'OverloadedError');
   }
 }

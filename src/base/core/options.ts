@@ -152,27 +152,28 @@ export function parseKeys(keys: string): ReadonlySet<string> {
  * Warns of each unknown option, and suggests the closest name. It never throws, since programs pass whole sections of
  * their settings. Values are never shown. Takes about 20 ns per key.
  *
- * @param call - the name of the public function or class that accepts the options
+ * @param apiName - the name of the public function or class that accepts the options
  * @param keys - all keys of `Options`, separated by whitespace; the compiler checks the list
  * @param owner - the object whose method is called. Each warning is emitted once per owner, unless the options include
  *   their own `log`.
  * @returns the options
  */
 export function checkOptionKeys<Options extends object | undefined, const Keys extends string>(
-  call: string,
+  apiName: string,
   options: Options,
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
   owner?: WarningOwner,
 ): Options {
   if (typeof options !== 'object' || options === null) return options;
-  const known = parseKeys(keys);
+  const knownKeys = parseKeys(keys);
   const values = options as Readonly<Record<string, unknown>>;
   for (const key of Object.keys(values)) {
-    if (known.has(key) || values[key] === undefined) continue;
-    const securityOption = misspelledSecurityOption(key, values, known);
-    const message = describeUnknown(call, key, securityOption ?? suggestName(key, [...known]));
+    if (knownKeys.has(key) || values[key] === undefined) continue;
+    const securityOption = misspelledSecurityOption(key, values, knownKeys);
+    const message = describeUnknown(apiName, key, securityOption ?? suggestName(key, [...knownKeys]));
     const danger = securityOption === undefined ? '' : ` It runs WITHOUT ${securityOption}.`;
-    const warnOnce = known.has('log') && values['log'] !== undefined ? createWarnOnce(options) : warnerOf(owner ?? {});
+    const warnOnce =
+      knownKeys.has('log') && values['log'] !== undefined ? createWarnOnce(options) : warnerOf(owner ?? {});
     warnOnce(message + danger, 'unknown-option', () => message + danger);
   }
   return options;
@@ -183,16 +184,16 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
  * suggestions and logger adapters out of the bundle. Do not use it for a call that accepts `log` or a security option.
  */
 export function checkOptionKeysLite<Options extends object | undefined, const Keys extends string>(
-  call: string,
+  apiName: string,
   options: Options,
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
 ): Options {
   if (typeof options !== 'object' || options === null) return options;
-  const known = parseKeys(keys);
+  const knownKeys = parseKeys(keys);
   for (const key of Object.keys(options)) {
-    if (known.has(key) || Reflect.get(options, key) === undefined) continue;
-    const problem = `${key} is not an option of ${call}`;
-    warnOnce(problem, 'unknown-option', () => `${problem}; it takes ${[...known].join(', ')}`);
+    if (knownKeys.has(key) || Reflect.get(options, key) === undefined) continue;
+    const problem = `${key} is not an option of ${apiName}`;
+    warnOnce(problem, 'unknown-option', () => `${problem}; it takes ${[...knownKeys].join(', ')}`);
   }
   return options;
 }
@@ -203,8 +204,8 @@ export function checkOptionKeysLite<Options extends object | undefined, const Ke
  *
  * @throws QuorateError with code `unknown-option`
  */
-export function checkProtectedKeys<Options extends object, const Keys extends string>(
-  call: string,
+export function checkOptionKeysStrict<Options extends object, const Keys extends string>(
+  apiName: string,
   options: Options,
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
 ): Options {
@@ -212,9 +213,9 @@ export function checkProtectedKeys<Options extends object, const Keys extends st
   for (const key of Object.keys(values)) {
     const securityOption = misspelledSecurityOption(key, values, parseKeys(keys));
     if (securityOption !== undefined)
-      throw new QuorateError('unknown-option', describeUnknown(call, key, securityOption));
+      throw new QuorateError('unknown-option', describeUnknown(apiName, key, securityOption));
   }
-  return checkOptionKeys<Options, Keys>(call, options, keys);
+  return checkOptionKeys<Options, Keys>(apiName, options, keys);
 }
 
 /**
@@ -224,10 +225,10 @@ export function checkProtectedKeys<Options extends object, const Keys extends st
 function misspelledSecurityOption(
   key: string,
   values: Readonly<Record<string, unknown>>,
-  known: ReadonlySet<string>,
+  knownKeys: ReadonlySet<string>,
 ): string | undefined {
-  if (known.has(key) || !values[key] || typeof values[key] === 'number') return undefined;
-  const missing = SECURITY_OPTIONS.filter((name) => known.has(name) && values[name] === undefined);
+  if (knownKeys.has(key) || !values[key] || typeof values[key] === 'number') return undefined;
+  const missing = SECURITY_OPTIONS.filter((name) => knownKeys.has(name) && values[name] === undefined);
   return suggestName(key, missing);
 }
 
@@ -251,39 +252,39 @@ export function pickOptions<Options extends object, const Keys extends string>(
   options: Options,
   keys: Keys,
 ): Pick<Options, Words<Keys> & keyof Options> {
-  const known = parseKeys(keys);
-  return Object.fromEntries(Object.entries(options).filter(([key]) => known.has(key))) as never;
+  const knownKeys = parseKeys(keys);
+  return Object.fromEntries(Object.entries(options).filter(([key]) => knownKeys.has(key))) as never;
 }
 
 /**
  * Throws for any unknown option.
  *
- * @param call - the name of the function that takes the options, for the error message
+ * @param apiName - the name of the function that takes the options, for the error message
  * @throws QuorateError with code `unknown-option`, whose message omits the option's value; InvalidOptionError if
  * `options` is not an object
  * @deprecated an internal helper; it stays for programs that use it
  */
-export function checkOptionNames(call: string, options: object, names: Readonly<Record<string, true>>): void {
+export function checkOptionNames(apiName: string, options: object, names: Readonly<Record<string, true>>): void {
   const key = Object.keys(checkOptions('options', options)).find((name) => !Object.hasOwn(names, name));
   if (key === undefined) return;
-  throw new QuorateError('unknown-option', describeUnknown(call, key, suggestName(key, Object.keys(names))));
+  throw new QuorateError('unknown-option', describeUnknown(apiName, key, suggestName(key, Object.keys(names))));
 }
 
-function describeUnknown(call: string, key: string, suggestion: string | undefined): string {
+function describeUnknown(apiName: string, key: string, suggestion: string | undefined): string {
   const remedy =
     suggestion === undefined ? 'remove it, or look up the options in the API docs' : `did you mean ${suggestion}?`;
-  return `${key} is not an option of ${call}; ${remedy}`;
+  return `${key} is not an option of ${apiName}; ${remedy}`;
 }
 
 /**
  * Suggests the name that was probably meant. Prefers at most one typo, then the shortest substring match, then two
  * typos.
  */
-export function suggestName(name: string, known: readonly string[]): string | undefined {
+export function suggestName(name: string, knownKeys: readonly string[]): string | undefined {
   const normalize = (text: string): string => text.toLowerCase().replace(/[-_]/g, '');
   const target = Object.hasOwn(SYNONYMS, normalize(name)) ? SYNONYMS[normalize(name)]! : normalize(name);
   const contains = (whole: string, part: string): boolean => part.length > 2 && whole.includes(part);
-  const byLength = [...known].sort((a, b) => a.length - b.length);
+  const byLength = [...knownKeys].sort((a, b) => a.length - b.length);
   const within = (typos: number): string | undefined =>
     byLength.find((other) => other.length > 2 * typos && isWithinEditDistance(target, normalize(other), typos));
   return (

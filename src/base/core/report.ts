@@ -58,7 +58,7 @@ export function reporter<Details extends readonly unknown[] = []>(
   if (onError) return (error, ...details) => callListeners(() => onError(error as never, ...details));
   if (log !== undefined)
     return (error, ...details) => callListeners(() => log('error', event, { ...fieldsOf?.(...details), error }));
-  const isDue = createThrottle(REPEAT_AFTER_MS);
+  const shouldWarn = createThrottle(REPEAT_AFTER_MS);
   let deadCount = 0;
   const printSummary = (): void => {
     warnProcess(`${event}: ${deadCount} more are dead; set onError or log to see each`, {});
@@ -69,7 +69,7 @@ export function reporter<Details extends readonly unknown[] = []>(
     const kind = typeof code === 'string' ? code : reasonOf(error).replace(/\d+/g, '');
     const logFields = fieldsOf?.(...details) ?? {};
     const isDead = logFields['isDead'] === true;
-    if (!isDue(isDead ? `dead ${kind}` : kind, clock.now())) {
+    if (!shouldWarn(isDead ? `dead ${kind}` : kind, clock.now())) {
       if (isDead && deadCount++ === 0) clock.after(SUMMARY_AFTER_MS, printSummary);
       return;
     }
@@ -81,21 +81,21 @@ export function reporter<Details extends readonly unknown[] = []>(
 
 /** Creates a throttle that returns true at most once every `ms` milliseconds for each kind. */
 function createThrottle(ms: number): (kind: string, now: number) => boolean {
-  const times = new Map<string, number>();
+  const lastAllowedAt = new Map<string, number>();
   return (kind, now) => {
-    if (times.has(kind) && now - times.get(kind)! < ms) return false;
-    times.delete(kind);
-    if (times.size === MAX_KINDS) times.delete(times.keys().next().value!);
-    times.set(kind, now);
+    if (lastAllowedAt.has(kind) && now - lastAllowedAt.get(kind)! < ms) return false;
+    lastAllowedAt.delete(kind);
+    if (lastAllowedAt.size === MAX_KINDS) lastAllowedAt.delete(lastAllowedAt.keys().next().value!);
+    lastAllowedAt.set(kind, now);
     return true;
   };
 }
 
-let isNew = /* @__PURE__ */ createThrottle(Infinity);
+let isFirstOccurrence = /* @__PURE__ */ createThrottle(Infinity);
 
 /** Resets the deduplication of {@link warn}, for tests that share a process. */
 export function resetWarnings(): void {
-  isNew = createThrottle(Infinity);
+  isFirstOccurrence = createThrottle(Infinity);
 }
 
 /** Warns of a problem, such as an unknown option: through `log` if given, otherwise once as a process warning. */
@@ -109,7 +109,7 @@ export function warn(options: LogOptions, code: string, message: string): void {
 export type WarnOnce = (kind: string, code: string, describe: () => string) => void;
 
 const warnProcessOnce: WarnOnce = (kind, code, describe) => {
-  if (isNew(kind, 0)) warnProcess(describe(), { code });
+  if (isFirstOccurrence(kind, 0)) warnProcess(describe(), { code });
 };
 
 let activeWarnOnce = warnProcessOnce;

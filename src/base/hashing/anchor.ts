@@ -51,7 +51,7 @@ export class AnchorHash extends BucketHash {
   readonly #W: Uint32Array;
   readonly #L: Uint32Array;
   readonly #R: Uint32Array;
-  #used: number;
+  #workingCount: number;
 
   /** @throws InvalidOptionError for an invalid option, or more nodes than the capacity */
   constructor(nodes: NodesLike, options: AnchorHashOptions) {
@@ -63,7 +63,7 @@ export class AnchorHash extends BucketHash {
     this.#K = Uint32Array.from(this.#A, (_, bucket) => bucket);
     this.#W = this.#K.slice();
     this.#L = this.#K.slice();
-    this.#used = this.capacity;
+    this.#workingCount = this.capacity;
     const names = this.checked(nodes);
     if (names.length > this.capacity) throw this.#capacityError(names.length);
     for (let bucket = this.capacity - 1; bucket >= names.length; bucket--) this.removeBucket(bucket);
@@ -76,26 +76,26 @@ export class AnchorHash extends BucketHash {
    * @throws MalformedError if `state` is not the state of an AnchorHash; InvalidOptionError if it has too many buckets
    */
   static from(state: unknown, options: Omit<AnchorHashOptions, 'capacity'> = {}): AnchorHash {
-    const checked = checkBucketState(state, 'anchor');
-    const hash = new AnchorHash([], { ...options, capacity: checked.buckets });
+    const savedState = checkBucketState(state, 'anchor');
+    const hash = new AnchorHash([], { ...options, capacity: savedState.buckets });
     // An empty instance has all buckets removed. Restore them, then repeat the state's removals in order.
-    for (let bucket = 0; bucket < checked.buckets; bucket++) hash.addBucket();
-    for (const bucket of checked.removed) hash.removeBucket(bucket);
-    hash.nameAll(checked);
+    for (let bucket = 0; bucket < savedState.buckets; bucket++) hash.addBucket();
+    for (const bucket of savedState.removed) hash.removeBucket(bucket);
+    hash.nameAll(savedState);
     return hash;
   }
 
   /** The state as plain data, for {@link AnchorHash.from}. */
   toJSON(): BucketState {
     // Reverse the stack to list the buckets in order of removal.
-    const removed = Array.from(this.#R.subarray(this.#used)).reverse();
+    const removed = Array.from(this.#R.subarray(this.#workingCount)).reverse();
     return { algorithm: 'anchor', buckets: this.capacity, nodes: this.nodesByBucket(), removed };
   }
 
   /** @internal */
   protected addBucket(): number {
-    if (this.#used === this.capacity) throw this.#capacityError(this.capacity + 1);
-    const count = this.#used++;
+    if (this.#workingCount === this.capacity) throw this.#capacityError(this.capacity + 1);
+    const count = this.#workingCount++;
     const bucket = this.#R[count]!;
     this.#A[bucket] = 0;
     // Undo the removal: the bucket that took this bucket's position in the working list W returns to the end of that
@@ -108,7 +108,7 @@ export class AnchorHash extends BucketHash {
 
   /** @internal */
   protected removeBucket(bucket: number): void {
-    const count = --this.#used;
+    const count = --this.#workingCount;
     this.#R[count] = bucket;
     this.#A[bucket] = count;
     // The last working bucket in W replaces the removed bucket.

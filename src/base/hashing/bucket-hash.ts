@@ -64,10 +64,10 @@ export abstract class BucketHash implements ConsistentHash {
   /** The bucket of each node. Not a `#private` field, so that `console.log` shows it. @internal */
   private readonly bucketsByNode = new Map<string, number>();
   readonly #hash: LookupHash;
-  readonly #name: string;
+  readonly #algorithmName: string;
 
   constructor(name: string, hash: KeyHash) {
-    this.#name = name;
+    this.#algorithmName = name;
     this.#hash = lookupHash(hash);
   }
 
@@ -84,7 +84,7 @@ export abstract class BucketHash implements ConsistentHash {
 
   add(node: string, weight = 1): void {
     checkNode([node, weight]);
-    checkEqualWeight(node, weight, this.#name);
+    checkEqualWeight(node, weight, this.#algorithmName);
     if (!this.bucketsByNode.has(node)) this.name(this.addBucket(), node);
   }
 
@@ -114,7 +114,7 @@ export abstract class BucketHash implements ConsistentHash {
   /** Validates the initial nodes, and returns their names, sorted and without duplicates. @internal */
   protected checked(nodes: NodesLike): string[] {
     const checked = checkNodes(nodes);
-    for (const [node, weight] of checked) checkEqualWeight(node, weight, this.#name);
+    for (const [node, weight] of checked) checkEqualWeight(node, weight, this.#algorithmName);
     return sortedNames(new Set(checked.map(([node]) => node)));
   }
 

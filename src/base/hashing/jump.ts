@@ -14,9 +14,9 @@ const MULTIPLIER_HIGH = 0x27bb_2ee6;
 /** The low 32 bits of the multiplier. */
 const MULTIPLIER_LOW = 0x87b0_b0fd;
 /** The upper 16 bits of `MULTIPLIER_LOW`. */
-const LOW_1 = 0x87b0;
+const MULTIPLIER_BITS_16_31 = 0x87b0;
 /** The lower 16 bits of `MULTIPLIER_LOW`. */
-const LOW_0 = 0xb0fd;
+const MULTIPLIER_BITS_0_15 = 0xb0fd;
 
 /** Salt that derives the high half of a 64-bit key from a 32-bit hash. */
 const HIGH_HALF_SALT = 0x6a09_e667;
@@ -58,10 +58,10 @@ function jumpHalves(high: number, low: number, buckets: number): number {
     // partial products.
     const low1 = low >>> 16;
     const low0 = low & 0xffff;
-    const product00 = Math.imul(low0, LOW_0);
-    const carried = (Math.imul(low1, LOW_0) + (product00 >>> 16)) >>> 0; // at most (2^16 - 1)^2 + 2^16 - 1: no overflow
-    const middle = (Math.imul(low0, LOW_1) + (carried & 0xffff)) >>> 0;
-    const upper = Math.imul(low1, LOW_1) + (carried >>> 16) + (middle >>> 16);
+    const product00 = Math.imul(low0, MULTIPLIER_BITS_0_15);
+    const carried = (Math.imul(low1, MULTIPLIER_BITS_0_15) + (product00 >>> 16)) >>> 0; // at most (2^16 - 1)^2 + 2^16 - 1: no overflow
+    const middle = (Math.imul(low0, MULTIPLIER_BITS_16_31) + (carried & 0xffff)) >>> 0;
+    const upper = Math.imul(low1, MULTIPLIER_BITS_16_31) + (carried >>> 16) + (middle >>> 16);
     const product = Math.imul(low, MULTIPLIER_LOW);
     high = (upper + Math.imul(low, MULTIPLIER_HIGH) + Math.imul(high, MULTIPLIER_LOW)) | 0;
     low = (product + 1) | 0;

@@ -63,11 +63,11 @@ export class KetamaRing extends Ring {
   /** Adds the virtual nodes (points on the ring) of all nodes. @internal */
   protected addPoints(nodes: readonly string[], digests: readonly number[], points: PointList): void {
     nodes.forEach((node, index) => {
-      for (let i = 0; i < digests[index]!; i++) this.#add(points, `${node}-${i}`, index);
+      for (let i = 0; i < digests[index]!; i++) this.#addDigestPoints(points, `${node}-${i}`, index);
     });
   }
 
-  #add(points: PointList, text: Key, node: number): void {
+  #addDigestPoints(points: PointList, text: Key, node: number): void {
     const digest = this.#md5(bytesOf(text));
     for (let offset = 0; offset < 16; offset += 4) points.add(wordAt(digest, offset) >>> 0, node);
   }

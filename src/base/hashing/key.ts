@@ -32,7 +32,7 @@ export type KeyHash = (key: Key, seed?: number) => number;
  * @throws InvalidOptionError for anything but a number: a hash without `return` would place all keys on one node
  */
 export function toUint32(value: number, name = 'the result of hash', remedy = ''): number {
-  const bits = refuseBigint(value, name) >>> 0;
+  const bits = checkNotBigint(value, name) >>> 0;
   if (bits === 0) reportAccidentalZero(value, name, remedy);
   return bits;
 }
@@ -42,7 +42,7 @@ export function toUint32(value: number, name = 'the result of hash', remedy = ''
  *
  * @throws InvalidOptionError
  */
-export function refuseBigint(value: number, name = 'the result of hash'): number {
+export function checkNotBigint(value: number, name = 'the result of hash'): number {
   if (typeof value !== 'bigint') return value;
   throw new InvalidOptionError(name, value, 'a number, not a bigint; use Number(BigInt.asUintN(32, value))');
 }
@@ -62,8 +62,8 @@ function normalizeSeed(seed: number): number {
   return toUint32(Number.isNaN(Number(seed)) ? NaN : seed, 'seed', '; use 0 to keep stored hashes');
 }
 
-const BUFFER_BYTES = 1024;
-const buffer = new Uint8Array(BUFFER_BYTES);
+const SCRATCH_BYTES = 1024;
+const scratch = new Uint8Array(SCRATCH_BYTES);
 /** Cached views of the buffer, by length, since `subarray` allocates. */
 const views: Uint8Array[] = [];
 
@@ -106,9 +106,9 @@ export function bytesOf(key: KeyLike): Uint8Array {
   for (let i = 0; i < key.length; i++) {
     const unit = key.charCodeAt(i);
     if (unit > 0x7f) return encodeKey(key);
-    buffer[i] = unit;
+    scratch[i] = unit;
   }
-  return view(key.length);
+  return scratchView(key.length);
 }
 
 function bytesOfNonString(key: Exclude<KeyLike, string>): Uint8Array {
@@ -120,9 +120,9 @@ function bytesOfNonString(key: Exclude<KeyLike, string>): Uint8Array {
 
 function encodeKey(key: string): Uint8Array {
   // One UTF-16 code unit takes at most three bytes.
-  return key.length * 3 > BUFFER_BYTES ? encoder.encode(key) : view(encoder.encodeInto(key, buffer).written);
+  return key.length * 3 > SCRATCH_BYTES ? encoder.encode(key) : scratchView(encoder.encodeInto(key, scratch).written);
 }
 
-function view(length: number): Uint8Array {
-  return (views[length] ??= buffer.subarray(0, length));
+function scratchView(length: number): Uint8Array {
+  return (views[length] ??= scratch.subarray(0, length));
 }

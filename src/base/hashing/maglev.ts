@@ -6,7 +6,7 @@ import { InvalidOptionError } from '../core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { checkSync } from '../core/callback-results.js';
 import type { NodesLike } from './consistent-hash.js';
-import { hashKey32, refuseBigint, type KeyHash } from './key.js';
+import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './layout-hash.js';
 import { mix32 } from './mix.js';
 
@@ -103,7 +103,7 @@ export class Maglev extends LaidOut {
 
 function defaultPermutation(hash: KeyHash): (node: string, tableSize: number) => MaglevPermutation {
   return (node, size) => {
-    const nodeHash = refuseBigint(hash(node)) >>> 0;
+    const nodeHash = checkNotBigint(hash(node)) >>> 0;
     return { offset: nodeHash % size, skip: (mix32(nodeHash ^ SKIP_SALT) % (size - 1)) + 1 };
   };
 }

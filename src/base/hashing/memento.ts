@@ -31,7 +31,7 @@ export interface MementoHashOptions {
  */
 export class MementoHash extends BucketHash {
   /** The number of buckets, including removed ones. */
-  #buckets = 0;
+  #bucketCount = 0;
   /** For each removed bucket, the number of buckets that remained in use just after its removal. */
   readonly #remainingAfter = new Map<number, number>();
   /** The removed buckets, in order of removal. */
@@ -50,37 +50,37 @@ export class MementoHash extends BucketHash {
    * @throws MalformedError when it is not a state of a MementoHash
    */
   static from(state: unknown, options: MementoHashOptions = {}): MementoHash {
-    const checked = checkBucketState(state, 'memento');
+    const savedState = checkBucketState(state, 'memento');
     const hash = new MementoHash([], options);
-    hash.#buckets = checked.buckets;
-    for (const bucket of checked.removed) hash.#markRemoved(bucket);
-    hash.nameAll(checked);
+    hash.#bucketCount = savedState.buckets;
+    for (const bucket of savedState.removed) hash.#markRemoved(bucket);
+    hash.nameAll(savedState);
     return hash;
   }
 
   /** The state as plain data, for {@link MementoHash.from}. */
   toJSON(): BucketState {
     const removed = [...this.#removed];
-    return { algorithm: 'memento', buckets: this.#buckets, nodes: this.nodesByBucket(), removed };
+    return { algorithm: 'memento', buckets: this.#bucketCount, nodes: this.nodesByBucket(), removed };
   }
 
   /** @internal */
   protected addBucket(): number {
     const bucket = this.#removed.pop();
-    if (bucket === undefined) return this.#buckets++;
+    if (bucket === undefined) return this.#bucketCount++;
     this.#remainingAfter.delete(bucket);
     return bucket;
   }
 
   /** @internal */
   protected removeBucket(bucket: number): void {
-    if (this.#removed.length === 0 && bucket === this.#buckets - 1) this.#buckets--;
+    if (this.#removed.length === 0 && bucket === this.#bucketCount - 1) this.#bucketCount--;
     else this.#markRemoved(bucket);
   }
 
   /** @internal */
   protected bucketOf(hash: number): number {
-    let bucket = jumpOfHash(hash, this.#buckets);
+    let bucket = jumpOfHash(hash, this.#bucketCount);
     if (this.#remainingAfter.size === 0) return bucket;
     const secondHash = mix32(hash ^ REHASH_SALT);
     for (let count = this.#remainingAfter.get(bucket); count !== undefined; count = this.#remainingAfter.get(bucket)) {
@@ -101,6 +101,6 @@ export class MementoHash extends BucketHash {
 
   #markRemoved(bucket: number): void {
     this.#removed.push(bucket);
-    this.#remainingAfter.set(bucket, this.#buckets - this.#removed.length);
+    this.#remainingAfter.set(bucket, this.#bucketCount - this.#removed.length);
   }
 }

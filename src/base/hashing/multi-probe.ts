@@ -1,6 +1,6 @@
 import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
-import { hashKey32, refuseBigint, type KeyHash } from './key.js';
+import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './layout-hash.js';
 import { derive32 } from './mix.js';
 import { PointCache, type Points } from './points.js';
@@ -57,7 +57,7 @@ export class MultiProbe extends LaidOut {
    */
   protected layOut(names: readonly string[], weights: readonly number[]): Layout {
     const points = this.#pointCache.update(names, weights, (nodes, _, list) =>
-      nodes.forEach((name, node) => list.add(refuseBigint(this.#nodeHash(name)), node)),
+      nodes.forEach((name, node) => list.add(checkNotBigint(this.#nodeHash(name)), node)),
     );
     return new ProbeLayout(points, this.#probes);
   }

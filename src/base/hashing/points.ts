@@ -162,10 +162,10 @@ export class Points {
       const node = point < this.length ? numbers[this.#nodes[point]!]! : REMOVED;
       const otherHash = other < others.length ? others.#hashes[other]! : Infinity;
       const otherNode = other < others.length ? otherNumbers[others.#nodes[other]!]! : REMOVED;
-      const takesThis = hash < otherHash || (hash === otherHash && node < otherNode);
-      hashes[length] = takesThis ? hash : otherHash;
-      nodes[length] = takesThis ? node : otherNode;
-      if (takesThis) point++;
+      const isOwnPointFirst = hash < otherHash || (hash === otherHash && node < otherNode);
+      hashes[length] = isOwnPointFirst ? hash : otherHash;
+      nodes[length] = isOwnPointFirst ? node : otherNode;
+      if (isOwnPointFirst) point++;
       else other++;
     }
     return new Points(hashes.slice(0, length), nodes.slice(0, length));

@@ -1,6 +1,6 @@
 import { checkOptionKeysLite, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
-import { hashKey32, refuseBigint, type KeyHash } from './key.js';
+import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './layout-hash.js';
 import { mix32 } from './mix.js';
 
@@ -40,9 +40,9 @@ export class RendezvousHash extends LaidOut {
    * @internal
    */
   protected layOut(names: readonly string[], weights: readonly number[]): Layout {
-    const hashes = Uint32Array.from(names, (name) => refuseBigint(this.#nodeHash(name, 0)));
+    const hashes = Uint32Array.from(names, (name) => checkNotBigint(this.#nodeHash(name, 0)));
     // A second hash separates nodes whose first hashes collide. Otherwise one of them would get no keys.
-    const offsets = Uint32Array.from(names, (name) => refuseBigint(this.#nodeHash(name, 1)));
+    const offsets = Uint32Array.from(names, (name) => checkNotBigint(this.#nodeHash(name, 1)));
     const hasEqualWeights = weights.every((weight) => weight === weights[0]);
     return hasEqualWeights
       ? new UnweightedLayout(hashes, offsets)

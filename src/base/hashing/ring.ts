@@ -6,7 +6,7 @@ import { sum } from '../core/arithmetic.js';
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
-import { hashKey32, refuseBigint, type KeyHash } from './key.js';
+import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './layout-hash.js';
 import { hashSequence } from './hash-sequence.js';
 import { PointCache, type PointList, type Points } from './points.js';
@@ -182,7 +182,7 @@ export class HashRing extends Ring {
       const count = counts[index]!;
       if (count >= MIN_SEQUENCE_POINTS && this.#pointHash === hashKey32)
         points.addAll(hashSequence(`${node}#`, count), index);
-      else for (let i = 0; i < count; i++) points.add(refuseBigint(this.#pointHash(`${node}#${i}`)), index);
+      else for (let i = 0; i < count; i++) points.add(checkNotBigint(this.#pointHash(`${node}#${i}`)), index);
     });
   }
 }

@@ -13,8 +13,8 @@ import {
   checkSignal,
   deferred,
   holdProcess,
-  holdsBody,
-  keepLinked,
+  hasStreamingBody,
+  linkAbortToBody,
   onAbort,
   onDeadline,
   type Deferred,
@@ -152,7 +152,7 @@ const YES = 1;
 const PENDING = 0;
 const NOT_ASKED = -1;
 /** The member refused or failed, or may not be asked. */
-const NOT_YES = -2;
+const RULED_OUT = -2;
 
 /** The state of one `gather` call: which members were asked, and how they responded. */
 class GatherCall<Answer> {
@@ -172,7 +172,7 @@ class GatherCall<Answer> {
   /** The state of each member, in the order of `system.members`. */
   readonly #states: number[];
   readonly #settled = deferred<Gathered<Answer>>();
-  readonly #releaseProcess: Cancel;
+  readonly #releaseKeepAlive: Cancel;
   readonly #cancelTimeout: Cancel;
   #cancelHedge: Cancel | undefined;
   readonly #unwatch: Cancel | undefined;
@@ -204,10 +204,10 @@ class GatherCall<Answer> {
     this.#states = members.map(() => NOT_ASKED);
     if (lacksMembers(system)) {
       this.#settled.resolve(this.#snapshot());
-      throw this.#notReached();
+      throw this.#notReachedError();
     }
-    this.#releaseProcess = holdProcess(clock);
-    const timeOut = (error: TimeoutError): void => this.#giveUp(error, () => this.#notReached(error));
+    this.#releaseKeepAlive = holdProcess(clock);
+    const timeOut = (error: TimeoutError): void => this.#giveUp(error, () => this.#notReachedError(error));
     const askOneMore = (): boolean => members.some((_, index) => this.#ask(index));
     this.#cancelTimeout = onDeadline(clock, timeoutMs, () => timeOut(new TimeoutError('a quorum', timeoutMs)));
     const hedge = (ms: number): void => {
@@ -227,7 +227,7 @@ class GatherCall<Answer> {
     const states = this.#states;
     const member = this.#system.members[index]!;
     if (this.#isDecided || states[index] !== NOT_ASKED) return false;
-    states[index] = this.#mayAsk(member) ? PENDING : NOT_YES;
+    states[index] = this.#mayAsk(member) ? PENDING : RULED_OUT;
     if (states[index] !== PENDING) return false;
     const controller = new AbortController();
     this.#pending.add(member);
@@ -235,9 +235,9 @@ class GatherCall<Answer> {
     const record = (result: Map<NodeId, unknown>, answer: unknown): void => {
       if (!this.#pending.delete(member)) return; // the call has already timed out or been aborted
       result.set(member, answer);
-      if (result === this.#yes && holdsBody(answer)) this.#abortable.delete(controller);
-      keepLinked(answer, controller, this.#options.signal);
-      states[index] = result === this.#yes ? YES : NOT_YES;
+      if (result === this.#yes && hasStreamingBody(answer)) this.#abortable.delete(controller);
+      linkAbortToBody(answer, controller, this.#options.signal);
+      states[index] = result === this.#yes ? YES : RULED_OUT;
       this.#advance();
     };
     const onAnswer = (answer: Answer): void | PromiseLike<void> => {
@@ -279,10 +279,10 @@ class GatherCall<Answer> {
     if (!this.#isDecided && (canReach(YES) || !canReach(PENDING))) {
       this.#isDecided = true;
       if (canReach(YES)) this.#decision.resolve(this.#snapshot());
-      else this.#decision.reject(this.#notReached());
+      else this.#decision.reject(this.#notReachedError());
       if (this.#options.stopRest) for (const controller of this.#abortable) controller.abort();
     }
-    if (this.#isDecided) this.#releaseProcess();
+    if (this.#isDecided) this.#releaseKeepAlive();
     if (this.#pending.size > 0) return;
     this.#cancelTimeout();
     this.#cancelHedge?.();
@@ -315,7 +315,7 @@ class GatherCall<Answer> {
     };
   }
 
-  #notReached(cause?: unknown): QuorumNotReachedError {
+  #notReachedError(cause?: unknown): QuorumNotReachedError {
     return new QuorumNotReachedError(this.#system, this.#snapshot(), cause);
   }
 }
@@ -350,7 +350,7 @@ function membersToAsk(system: QuorumSystem, states: readonly number[]): number[]
   const trialStates = states.slice();
   const unasked = [...states.keys()].filter((index) => states[index] === NOT_ASKED);
   const leaveOut = (from: number, to: number): void => {
-    for (let i = from; i < to; i++) trialStates[unasked[i]!] = NOT_YES;
+    for (let i = from; i < to; i++) trialStates[unasked[i]!] = RULED_OUT;
     if (from === to || hasReached(system, trialStates, NOT_ASKED)) return;
     for (let i = from; i < to; i++) trialStates[unasked[i]!] = NOT_ASKED;
     if (to - from === 1) return;

@@ -47,8 +47,10 @@ export class Hints<Value> {
 
   /** @throws InvalidOptionError; OverloadedError when there are more entries than the limits allow */
   constructor(options: HintsOptions<Value> = {}) {
-    const least = checkNumber('maxHintsPerMember', checkOptions('options', options).maxHintsPerMember ?? 1, { min: 1 });
-    this.#maxHints = checkNumber('maxHints', options.maxHints ?? Math.max(10_000, least), { min: 1 });
+    const perMemberLimit = checkNumber('maxHintsPerMember', checkOptions('options', options).maxHintsPerMember ?? 1, {
+      min: 1,
+    });
+    this.#maxHints = checkNumber('maxHints', options.maxHints ?? Math.max(10_000, perMemberLimit), { min: 1 });
     checkOptionKeys('Hints', options, 'maxHints maxHintsPerMember entries');
     this.#maxPerMember = options.maxHintsPerMember ?? Math.ceil(this.#maxHints / 2);
     for (const [home, value] of options.entries ?? []) this.add(home, value);

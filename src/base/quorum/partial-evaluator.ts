@@ -57,16 +57,17 @@ export class PartialEvaluator {
     this.#hasSmallWeights = this.#nodes.every(({ total }) => total < MAX_SMALL_WEIGHT);
     const weights = new Array<number>(2 * this.#nodes.length).fill(0);
     // Some systems are decided from the start, because every set or no set is a quorum.
-    for (let at = this.#nodes.length; at-- > 0;) for (const isIn of [true, false]) this.#add(weights, at, 0, isIn);
+    for (let at = this.#nodes.length; at-- > 0;)
+      for (const isIncluded of [true, false]) this.#add(weights, at, 0, isIncluded);
     this.start = this.#stateOf(weights);
   }
 
   /** Returns the state after one more member is included or excluded. O(nested systems). */
-  assign(state: PartialState, member: NodeId, isIn: boolean): PartialState {
+  assign(state: PartialState, member: NodeId, isIncluded: boolean): PartialState {
     const occurrences = this.#occurrences.get(member);
     if (occurrences === undefined) return state;
     const weights = state.weights.slice();
-    for (const { at, weight } of occurrences) this.#add(weights, at, weight, isIn);
+    for (const { at, weight } of occurrences) this.#add(weights, at, weight, isIncluded);
     return this.#stateOf(weights);
   }
 
@@ -83,17 +84,17 @@ export class PartialEvaluator {
   }
 
   /** Adds included or excluded weight to a system. If that decides the system, propagates the result to its parent. */
-  #add(weights: number[], at: number, weight: number, isIn: boolean): void {
+  #add(weights: number[], at: number, weight: number, isIncluded: boolean): void {
     if (weights[at]! < 0) return;
     const { length } = this.#nodes;
-    const index = isIn ? at : at + length;
+    const index = isIncluded ? at : at + length;
     const sum = (weights[index] = weights[index]! + weight);
     const node = this.#nodes[at]!;
-    if (isIn ? sum < node.threshold : node.total - sum >= node.threshold) return;
+    if (isIncluded ? sum < node.threshold : node.total - sum >= node.threshold) return;
     weights.fill(IRRELEVANT, at, node.end);
     weights.fill(0, at + length, node.end + length);
-    weights[at] = isIn ? WON : LOST;
-    if (at > 0) this.#add(weights, node.parent, node.weight, isIn);
+    weights[at] = isIncluded ? WON : LOST;
+    if (at > 0) this.#add(weights, node.parent, node.weight, isIncluded);
   }
 
   #stateOf(weights: readonly number[]): PartialState {

@@ -40,12 +40,13 @@ export function hasReached({ program }: QuorumSystem, memberValues: ArrayLike<nu
  *
  * Exact for every system. `Infinity` if every set is a quorum. Allocates nothing. O(n²) in the parts of a threshold.
  *
- * @param of - one value for each of `system.members`, in that order. `undefined`, `null` and NaN count as `-Infinity`
+ * @param memberValues - one value for each of `system.members`, in that order. `undefined`, `null` and NaN count as `-Infinity`
  * @throws InvalidOptionError for a value that cannot be compared, such as a promise
  */
-export function reached(system: QuorumSystem, of: ArrayLike<number>): number {
-  if (of?.length === undefined) throw new InvalidOptionError('values', of, 'an array in the order of system.members');
-  return highestReached(checkSystem('system', system), of, -Infinity);
+export function reached(system: QuorumSystem, memberValues: ArrayLike<number>): number {
+  if (memberValues?.length === undefined)
+    throw new InvalidOptionError('values', memberValues, 'an array in the order of system.members');
+  return highestReached(checkSystem('system', system), memberValues, -Infinity);
 }
 
 /** {@link reached}, where a member without a value counts as `missing`. */

@@ -56,23 +56,23 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
   checkOptionKeys('readRepair', options, `${QUORUM_KEYS} systems read write compare first`);
   checkSystem('systems.read', checkOptions('systems', systems, 'a pair of systems from readWrite').read);
   checkSystem('systems.write', systems.write);
-  const shared = pickOptions(options, `${QUORUM_KEYS} first`);
+  const gatherOptions = pickOptions(options, `${QUORUM_KEYS} first`);
   const clock = checkClock(options.clock);
   const deadline = clock.now() + timeoutMs;
-  const { yes } = await gather(checkFunction('read', read), systems.read, { ...shared, stopRest: true });
+  const { yes } = await gather(checkFunction('read', read), systems.read, { ...gatherOptions, stopRest: true });
   const order = (a: Answer, b: Answer): number => checkNumber('compare(a, b)', compare(a, b), ANY_NUMBER);
   const value = [...yes.values()].reduce((newest, answer) => (order(answer, newest) < 0 ? newest : answer));
   const { members } = systems.write;
-  const holders = members.filter((member) => yes.has(member) && order(yes.get(member)!, value) === 0);
-  if (isQuorum(systems.write, holders)) return { value, repaired: [] };
+  const upToDateMembers = members.filter((member) => yes.has(member) && order(yes.get(member)!, value) === 0);
+  if (isQuorum(systems.write, upToDateMembers)) return { value, repaired: [] };
 
   const store = async (member: NodeId, signal: AbortSignal): Promise<void> => {
-    if (!holders.includes(member)) checkResponse('write', await write(member, value, signal));
+    if (!upToDateMembers.includes(member)) checkResponse('write', await write(member, value, signal));
   };
   const written = await gather(store, systems.write, {
-    ...shared,
+    ...gatherOptions,
     first: members.filter((member) => yes.has(member)),
     timeoutMs: Math.max(1, deadline - clock.now()),
   });
-  return { value, repaired: [...written.yes.keys()].filter((member) => !holders.includes(member)) };
+  return { value, repaired: [...written.yes.keys()].filter((member) => !upToDateMembers.includes(member)) };
 }

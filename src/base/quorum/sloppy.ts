@@ -57,7 +57,7 @@ export async function sloppyQuorum<Answer>(
   checkFunction('request', request);
   const fallbacks = checkList('fallbacks', options.fallbacks, 'members');
   checkMembers('fallbacks', [...checkSystem('homes', homes).members, ...fallbacks]);
-  const taken = new Set<NodeId>();
+  const usedMembers = new Set<NodeId>();
   const writeForHome = async (home: NodeId, signal: AbortSignal): Promise<Held<Answer>> => {
     const { yes } = await gather(
       (member, abort) => request(member, abort, member === home ? null : home),
@@ -66,7 +66,7 @@ export async function sloppyQuorum<Answer>(
         ...pickOptions(options, `${QUORUM_KEYS} accepts`),
         signal,
         first: [home],
-        mayAsk: (member) => !taken.has(member) && !!taken.add(member),
+        mayAsk: (member) => !usedMembers.has(member) && !!usedMembers.add(member),
       },
     );
     const [[by, answer]] = yes as unknown as [[NodeId, Answer]];

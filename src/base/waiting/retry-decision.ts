@@ -28,7 +28,7 @@ export class FinalError extends QuorateError {
 const MAX_DELAY_MS = 3_153_600_000_000;
 
 /** A delay of at least this length, over 31 years, is most likely a Unix timestamp that was passed by mistake. */
-export const UNIX_TIME_MS = 1e12;
+export const LIKELY_TIMESTAMP_MS = 1e12;
 
 /** The backoff after an attempt that a process shutdown interrupted. */
 const SHUTDOWN_BACKOFF_MS = 1000;
@@ -54,7 +54,7 @@ export class RetryLaterError extends QuorateError {
     const { delayMs } = checkOptions('options', options, 'an object with delayMs');
     super('rate-limited', `the handler asked to run again in ${delayMs} ms`);
     this.retryAfterMs = checkNumber('delayMs', delayMs, { min: 0, max: MAX_DELAY_MS, integer: false });
-    if (delayMs >= UNIX_TIME_MS)
+    if (delayMs >= LIKELY_TIMESTAMP_MS)
       throw new InvalidOptionError('delayMs', delayMs, 'a duration; subtract the current time from a Unix time');
     Object.defineProperty(this, RETRY_LATER, { value: true });
   }
@@ -96,18 +96,18 @@ export function decideRetry(thrown: unknown, attempt: number, rules: RetryRules,
   const {
     isFinal,
     retryAfterMs = 0,
-    requestedDelayMs: laterMs,
+    requestedDelayMs,
     isCutOff: wasInterruptedByShutdown = false,
   } = retryHintsOf(thrown);
   const plannedMs = pausesMs?.[Math.min(attempt, pausesMs.length) - 1] ?? backOffMs(rules, attempt, random);
   if (wasInterruptedByShutdown && !isFinal)
     return { isDead: false, backoffMs: SHUTDOWN_BACKOFF_MS, postponeMs: SHUTDOWN_BACKOFF_MS };
-  const requestedMs = retryAfterMs < UNIX_TIME_MS ? retryAfterMs : 0; // some services send a Unix time as Retry-After
+  const requestedMs = retryAfterMs < LIKELY_TIMESTAMP_MS ? retryAfterMs : 0; // some services send a Unix time as Retry-After
   return {
     isDead: (isFinal && !retriesFinal) || attempt >= maxAttempts,
     backoffMs: Math.min(Math.ceil(Math.max(plannedMs, requestedMs)), MAX_DELAY_MS),
     // At least 1 ms, or a job that is always postponed could keep its worker in a busy loop.
-    postponeMs: isFinal || laterMs === undefined ? undefined : Math.max(1, Math.ceil(laterMs)),
+    postponeMs: isFinal || requestedDelayMs === undefined ? undefined : Math.max(1, Math.ceil(requestedDelayMs)),
   };
 }
 

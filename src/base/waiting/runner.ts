@@ -170,7 +170,7 @@ interface AttemptOptions {
    * How long to keep waiting for a handler that still runs after the grace period: `maxStuckMs` if later work with the
    * same key must wait for it, and otherwise 0.
    */
-  readonly holdMs: number;
+  readonly stuckWaitMs: number;
   /** Aborts the attempt. */
   readonly signal?: AbortSignal;
   /** Ends the wait for a stuck handler, but does not abort the attempt. */
@@ -235,10 +235,10 @@ export class Runner {
       timeout = createTimeoutError?.(what, cause) ?? new TimeoutError(what, timeoutMs, { cause });
       attempt.abort(timeout);
     });
-    let endHold: Cancel | undefined;
+    let cancelAbandon: Cancel | undefined;
     try {
       const result = await new Promise((resolve, reject) => {
-        attempt.onAbort = () => (endHold = this.#scheduleAbandon(attemptOptions, attempt, reject));
+        attempt.onAbort = () => (cancelAbandon = this.#scheduleAbandon(attemptOptions, attempt, reject));
         const activity = () => ({ code: name, item: attemptOptions.item ?? what });
         Promise.resolve(runObserved(clock, activity, () => call(attempt))).then(resolve, reject);
       });
@@ -252,7 +252,7 @@ export class Runner {
       attempt.onAbort = undefined;
       cancel();
       unwatch?.();
-      endHold?.();
+      cancelAbandon?.();
     }
   }
 
@@ -276,16 +276,20 @@ export class Runner {
   }
 
   /** Waits up to `stuckWaitMs` for a stuck handler, and reports it periodically. */
-  async #awaitStuck({ what, holdMs, onStuck }: AttemptOptions, attempt: Attempt, signal: AbortSignal): Promise<void> {
+  async #awaitStuck(
+    { what, stuckWaitMs: holdMs, onStuck }: AttemptOptions,
+    attempt: Attempt,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { clock, report } = this.#options;
     this.#stuckCount++;
-    for (let heldMs = 0; heldMs < holdMs && !signal.aborted; heldMs += REMINDER_MS) {
-      if (heldMs === 0 && this.#stuckCount <= MAX_STUCK) onStuck?.();
-      const limit = holdMs === Infinity ? 'until it ends' : `up to ${holdMs - heldMs} ms more`;
-      const problem = `${what} has not stopped ${GRACE_MS + heldMs} ms after its signal aborted, and the work behind it waits ${limit}`;
+    for (let waitedMs = 0; waitedMs < holdMs && !signal.aborted; waitedMs += REMINDER_MS) {
+      if (waitedMs === 0 && this.#stuckCount <= MAX_STUCK) onStuck?.();
+      const limit = holdMs === Infinity ? 'until it ends' : `up to ${holdMs - waitedMs} ms more`;
+      const problem = `${what} has not stopped ${GRACE_MS + waitedMs} ms after its signal aborted, and the work behind it waits ${limit}`;
       const remedy = 'pass the signal to all that the handler awaits';
       report(new QuorateError('timeout', `${problem}; ${remedy}`, { cause: attempt.reason, outcome: 'unknown' }));
-      await sleepInBackground(clock, Math.min(REMINDER_MS, holdMs - heldMs), signal);
+      await sleepInBackground(clock, Math.min(REMINDER_MS, holdMs - waitedMs), signal);
     }
     this.#stuckCount--;
   }

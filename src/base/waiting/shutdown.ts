@@ -100,7 +100,7 @@ function onSignal(signal: NodeJS.Signals): void {
     stopped = scope.run(true, runHooks);
     void resumeUntilStopped();
     if (!isOnlyHandler && graceMs !== Infinity)
-      void stopped.then(() => systemClock.after(graceMs, () => exitLate(signal, logging)));
+      void stopped.then(() => systemClock.after(graceMs, () => exitAfterGracePeriod(signal, logging)));
   } else if (isOnlyHandler) {
     if (!mayBeRaisedAgain) exit(signal);
     mayBeRaisedAgain = false;
@@ -126,7 +126,7 @@ function exitDelayMs(): number {
  * Ends the process if the program's own signal handler has not done so in time. Otherwise it would keep accepting
  * requests after its components have closed.
  */
-function exitLate(signal: NodeJS.Signals, logging: LogOptions): void {
+function exitAfterGracePeriod(signal: NodeJS.Signals, logging: LogOptions): void {
   const problem = `the program's handler of ${signal} did not end the process in time, so it ends now`;
   warn(logging, 'timeout', `${problem}; end it in that handler, or set exitAfterMs of stopOnSignals`);
   setImmediate(exit, signal);

@@ -93,7 +93,7 @@ function isBody(value: unknown): boolean {
  * Whether a result is or contains a streaming body. Clients such as undici and axios return the body as a field.
  * Getters are not called.
  */
-export function holdsBody(result: unknown): result is object {
+export function hasStreamingBody(result: unknown): result is object {
   if (typeof result !== 'object' || result === null) return false;
   if (Array.isArray(result)) return result.some(isBody);
   if (ArrayBuffer.isView(result)) return false;
@@ -109,8 +109,8 @@ export function holdsBody(result: unknown): result is object {
  *
  * Compatibility: other results are not linked, since a late abort could undo finished work.
  */
-export function keepLinked(result: unknown, controller: AbortController, signal: AbortSignal | undefined): void {
-  if (signal === undefined || !holdsBody(result)) return;
+export function linkAbortToBody(result: unknown, controller: AbortController, signal: AbortSignal | undefined): void {
+  if (signal === undefined || !hasStreamingBody(result)) return;
   if (signal.aborted) return controller.abort(signal.reason);
   // In nested calls, keep the first (innermost) signal, which references the outer ones.
   if (!retained.has(result)) retained.set(result, controller.signal);

@@ -70,9 +70,9 @@ function registeredWork(): DrainableWork[] {
 }
 
 /** Drains the components that serve requests first, then handlers and background work concurrently. Never rejects. */
-export async function drainTogether(works: readonly DrainableWork[]): Promise<void> {
+export async function drainTogether(components: readonly DrainableWork[]): Promise<void> {
   const drain = (kind: DrainableWork['kind'], handlersEnded?: Promise<unknown>): Promise<unknown> =>
-    Promise.allSettled(works.filter((work) => work.kind === kind).map((work) => work.drain(handlersEnded)));
+    Promise.allSettled(components.filter((work) => work.kind === kind).map((work) => work.drain(handlersEnded)));
   await drain('requests');
   const handlersEnded = drain('handlers');
   await Promise.all([handlersEnded, drain('background', handlersEnded)]);
@@ -133,11 +133,11 @@ export function closeAfterDrain(
   appWork: readonly DrainableWork[] = [],
 ): Promise<void> {
   if (isInStopFunction?.() !== true) return close();
-  const works = registeredWork().filter((work) => 'isBusy' in work || appWork.includes(work));
-  const isBusy = works.some((work) => work.owner !== owner && work.isBusy?.());
-  if (isBusy) for (const work of works) drained.add(work);
+  const components = registeredWork().filter((work) => 'isBusy' in work || appWork.includes(work));
+  const isBusy = components.some((work) => work.owner !== owner && work.isBusy?.());
+  if (isBusy) for (const work of components) drained.add(work);
   closingEngines++;
-  return (isBusy ? drainTogether(works).then(close) : close()).finally(() => closingEngines--);
+  return (isBusy ? drainTogether(components).then(close) : close()).finally(() => closingEngines--);
 }
 
 /**

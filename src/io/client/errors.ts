@@ -9,8 +9,8 @@ import type { Report } from '../../base/core/report.js';
  *
  * @group Inner
  */
-export function unavailableError(engine: string, why: string, options?: QuorateErrorOptions): QuorateError {
-  return new QuorateError('unavailable', `${engine} is unavailable: ${why}`, { outcome: 'unknown', ...options });
+export function unavailableError(engine: string, reason: string, options?: QuorateErrorOptions): QuorateError {
+  return new QuorateError('unavailable', `${engine} is unavailable: ${reason}`, { outcome: 'unknown', ...options });
 }
 
 /** Returns the result of a request, or `null` if the request fails with the given error code. */
@@ -30,12 +30,12 @@ const REPORT_INTERVAL_MS = 60_000;
 
 /** Throttles the error reports of a retry loop: ignores outages shorter than `quietMs`, then reports once a minute. */
 export function throttleReports(clock: Clock, report: Report, quietMs = QUIET_MS): Report {
-  let due = -Infinity;
+  let nextReportAt = -Infinity;
   return (error) => {
     const now = clock.now();
-    if (now > due + 2 * REPORT_INTERVAL_MS) due = now + quietMs; // the first error of a new outage
-    if (now < due) return;
-    due = now + REPORT_INTERVAL_MS;
+    if (now > nextReportAt + 2 * REPORT_INTERVAL_MS) nextReportAt = now + quietMs; // the first error of a new outage
+    if (now < nextReportAt) return;
+    nextReportAt = now + REPORT_INTERVAL_MS;
     report(error);
   };
 }
@@ -54,11 +54,11 @@ export class UnconfirmedError extends QuorateError {
 type ServerErrorTag = 'compacted' | 'future-revision' | 'auth-disabled' | 'unknown-node';
 
 /** Tags an error while the server's response is parsed, so that callers need not match the error message. */
-export function tagRefusal(refusal: ServerErrorTag | undefined, error: QuorateError): QuorateError {
+export function tagServerError(refusal: ServerErrorTag | undefined, error: QuorateError): QuorateError {
   return refusal === undefined ? error : Object.assign(error, { refusal });
 }
 
-/** Whether {@link tagRefusal} has tagged the error with `refusal`. */
-export function isRefusal(error: unknown, refusal: ServerErrorTag): boolean {
+/** Whether {@link tagServerError} has tagged the error with `refusal`. */
+export function hasServerErrorTag(error: unknown, refusal: ServerErrorTag): boolean {
   return (Object(error) as { readonly refusal?: ServerErrorTag }).refusal === refusal;
 }

@@ -7,10 +7,10 @@ import { isBackgroundSignal, onAbort } from '../../base/waiting/index.js';
  * How long an idle connection stays open. It is shorter than the servers' idle timeouts, so the client closes first. If
  * a server closed the connection just as a write was sent, the outcome of that write would be unknown.
  */
-const IDLE_MS = 4000;
+const IDLE_TIMEOUT_MS = 4000;
 
 /** The idle time before TCP keep-alive probes start. A watch may receive nothing for hours. */
-const PROBE_MS = 30_000;
+const KEEP_ALIVE_DELAY_MS = 30_000;
 
 type HttpRequestOptions = Omit<Https.RequestOptions, 'signal'> & {
   readonly body: unknown;
@@ -31,7 +31,7 @@ export class HttpsClient {
   /** @param https - the module `node:https`, which is not imported here so that browsers can load this file */
   constructor(https: HttpModule, tls: Https.AgentOptions = {}) {
     this.#https = https;
-    this.#agent = new https.Agent({ ...tls, keepAlive: true, timeout: IDLE_MS, rejectUnauthorized: true });
+    this.#agent = new https.Agent({ ...tls, keepAlive: true, timeout: IDLE_TIMEOUT_MS, rejectUnauthorized: true });
   }
 
   /** Resolves when the response headers arrive. Background requests do not keep the process alive. */
@@ -45,7 +45,7 @@ export class HttpsClient {
         request.once('close', unwatch);
         if (isBackgroundSignal(signal)) request.once('socket', (socket) => socket.unref());
       }
-      request.setSocketKeepAlive(true, PROBE_MS);
+      request.setSocketKeepAlive(true, KEEP_ALIVE_DELAY_MS);
       request.end(body);
     });
   }

@@ -2,27 +2,27 @@ import type { Journal, JournalRecord } from '../../base/core/journal.js';
 import { checkWrite } from './check-methods.js';
 
 /** The size limit of one append, unless a single record is larger. A slow disk writes this in under a second. */
-const MAX_CALL_BYTES = 1024 * 1024;
+const MAX_APPEND_BYTES = 1024 * 1024;
 
 /**
  * Appends the records of one turn, and resolves when all are durable. Large batches are written in chunks, so that a
  * slow disk shows progress within an election timeout.
  *
- * @param stored - called with the number of durable records while others are still pending
+ * @param onDurable - called with the number of durable records while others are still pending
  */
 export function appendRecords(
   journal: Journal,
   records: readonly JournalRecord[],
-  stored: (count: number) => void,
+  onDurable: (count: number) => void,
 ): Promise<void> {
   let earlierAppends: Promise<void> | undefined;
   let first = 0;
   let bytes = 0;
   for (let i = 0; i < records.length; i++) {
     const { data } = records[i]!;
-    if (i > first && bytes + data.length > MAX_CALL_BYTES) {
+    if (i > first && bytes + data.length > MAX_APPEND_BYTES) {
       const append = checkWrite('append', journal.append(records.slice(first, i)));
-      earlierAppends = Promise.all([earlierAppends, append]).then(() => stored(i));
+      earlierAppends = Promise.all([earlierAppends, append]).then(() => onDurable(i));
       first = i;
       bytes = 0;
     }

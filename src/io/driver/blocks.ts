@@ -15,10 +15,10 @@ export function encodeBlock(block: Uint8Array): Uint8Array {
  * Yields the blocks in a stream of chunks, whose boundaries may fall anywhere. Buffers at most one block and one chunk,
  * and joins the parts of a block only once.
  *
- * @param what - names the data in the error message
+ * @param label - names the data in the error message
  * @throws MalformedError if the last block is truncated
  */
-export async function* decodeBlocks(chunks: AsyncIterable<Uint8Array>, what: string): AsyncGenerator<Uint8Array> {
+export async function* decodeBlocks(chunks: AsyncIterable<Uint8Array>, label: string): AsyncGenerator<Uint8Array> {
   let parts: Uint8Array[] = [];
   let [bufferedBytes, neededBytes] = [0, LENGTH_BYTES];
   for await (const chunk of chunks) {
@@ -33,7 +33,7 @@ export async function* decodeBlocks(chunks: AsyncIterable<Uint8Array>, what: str
     parts = [bytes];
     bufferedBytes = bytes.length;
   }
-  if (bufferedBytes > 0) throw new MalformedError(`${what} is cut off`);
+  if (bufferedBytes > 0) throw new MalformedError(`${label} is cut off`);
 }
 
 /** The end offset of the first block, or of its length prefix if that prefix is still incomplete. */

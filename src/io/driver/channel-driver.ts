@@ -88,14 +88,14 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
   /** @throws QuorateError with code `channel-in-use` when the channel already has a listener */
   constructor(options: ChannelDriverOptions<Message, Command, Output, Write, State>) {
     this.#options = options;
-    const { channel, dropped, holds, sent, peerChanged, gate } = options;
+    const { channel, dropped: onDropped, holds: shouldHold, sent: onSent, peerChanged, gate } = options;
     this.#driver = new Driver({
       ...options,
       send: (to, message) => {
-        if (holds?.(to, message) === true) return;
-        sent?.(to, message);
+        if (shouldHold?.(to, message) === true) return;
+        onSent?.(to, message);
         const reason = trySend(channel, to, gate?.stamp(to, message) ?? message);
-        if (reason !== null) dropped?.(to, message, reason);
+        if (reason !== null) onDropped?.(to, message, reason);
       },
       failed: (error) => this.fail(error),
     });
@@ -150,8 +150,8 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
   /** @throws ClosedError once the node has stopped; if a failure stopped the node, the error names that failure */
   requireOpen(): void {
     if (this.#stopReason === null) return;
-    const what = this.#failure === null ? 'the node' : `${this.#failure.message}. The node`;
-    throw new ClosedError(what, { cause: this.#stopReason });
+    const subject = this.#failure === null ? 'the node' : `${this.#failure.message}. The node`;
+    throw new ClosedError(subject, { cause: this.#stopReason });
   }
 
   /** Stops the node because of a fatal error. */

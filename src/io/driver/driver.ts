@@ -62,7 +62,7 @@ export class Driver<Message, Command, Output, Write, State> {
    */
   readonly #storeCalls: { storedUpTo: number; readonly end: number }[] = [];
   /** When the disk last completed a write, or got a new write while idle. */
-  #storedAt = 0;
+  #lastDiskProgressAt = 0;
   #heldMessages: Outgoing<Message>[] = [];
   #droppedMessages = 0;
   #heldOutputs: Decision<Output>[] = [];
@@ -85,7 +85,7 @@ export class Driver<Message, Command, Output, Write, State> {
 
   /** How long pending writes have made no progress, in milliseconds; 0 if none are pending. */
   get diskSilentMs(): number {
-    return this.#writeCount === this.#durableCount ? 0 : this.#options.clock.now() - this.#storedAt;
+    return this.#writeCount === this.#durableCount ? 0 : this.#options.clock.now() - this.#lastDiskProgressAt;
   }
 
   /** Starts the machine's timers. */
@@ -133,7 +133,7 @@ export class Driver<Message, Command, Output, Write, State> {
    */
   readonly #resume = (): void => {
     try {
-      this.#release();
+      this.#releaseHeld();
     } catch (error) {
       this.#fail(error);
     }
@@ -162,15 +162,15 @@ export class Driver<Message, Command, Output, Write, State> {
       else if (this.#heldMessages.length < MAX_HELD_MESSAGES) this.#heldMessages.push(outgoing);
       else this.#droppedMessages++;
     }
-    let isDone = true;
+    let deliversNow = true;
     for (let i = 0; i < effects.outputs.length; i++) {
       const decision = effects.outputs[i]!;
       const isDue = decision.after <= this.#durableCount;
-      if (isDue && effects.writes.length > 0) isDone = false;
-      if (isDue && isDone) this.#deliver(decision);
+      if (isDue && effects.writes.length > 0) deliversNow = false;
+      if (isDue && deliversNow) this.#deliver(decision);
       else this.#heldOutputs.push(decision);
     }
-    return isDone;
+    return deliversNow;
   }
 
   /** Checks `#isClosed` for each message, because an earlier effect may have closed the driver. */
@@ -192,7 +192,7 @@ export class Driver<Message, Command, Output, Write, State> {
       while (calls[0] !== undefined && calls[0].storedUpTo >= calls[0].end) calls.shift();
       this.#onStored(calls[0]?.storedUpTo ?? this.#writeCount);
     };
-    if (before === this.#durableCount) this.#storedAt = this.#options.clock.now();
+    if (before === this.#durableCount) this.#lastDiskProgressAt = this.#options.clock.now();
     this.#writeCount += writes.length;
     this.#options.store(writes, stored).then(
       () => stored(writes.length),
@@ -203,9 +203,9 @@ export class Driver<Message, Command, Output, Write, State> {
   #onStored(upTo: number): void {
     if (this.#isClosed || upTo <= this.#durableCount) return;
     this.#durableCount = upTo;
-    if (upTo < this.#writeCount) this.#storedAt = this.#options.clock.now();
+    if (upTo < this.#writeCount) this.#lastDiskProgressAt = this.#options.clock.now();
     try {
-      this.#release();
+      this.#releaseHeld();
     } catch (error) {
       return this.#fail(error);
     }
@@ -213,7 +213,7 @@ export class Driver<Message, Command, Output, Write, State> {
   }
 
   /** Sends the held messages and delivers the held outputs whose writes are now durable. */
-  #release(): void {
+  #releaseHeld(): void {
     const mustWait = (effect: { readonly after: number }): boolean => effect.after > this.#durableCount;
     const messages = this.#heldMessages;
     const outputs = this.#heldOutputs;

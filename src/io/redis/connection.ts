@@ -47,10 +47,7 @@ export type Dial = (url: string, signal: AbortSignal) => Promise<Redis>;
 const KEEP_ALIVE_MS = 10_000;
 
 /** Creates an engine's {@link Dial} function. */
-export function createDial(
-  Client: RedisClient,
-  { tls, report, lua, letsProcessExit: letsProcessEnd }: DialOptions,
-): Dial {
+export function createDial(Client: RedisClient, { tls, report, lua, letsProcessExit }: DialOptions): Dial {
   const newClient = (url: string): Redis => {
     try {
       return new Client(url, {
@@ -82,7 +79,7 @@ export function createDial(
     });
     await client.connect().catch((error: unknown) => void (failure ??= error));
     isReady = failure === null;
-    if (isReady && letsProcessEnd === true) client.stream.unref();
+    if (isReady && letsProcessExit === true) client.stream.unref();
     if (isReady) return client;
     client.disconnect(); // the client would fall back to database 0 if the server rejects the URL's database
     throw redisError(failure, 'failed');

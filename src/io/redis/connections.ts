@@ -13,7 +13,7 @@ import { requirePrimary, Sentinels } from './sentinels.js';
 export interface RedisConnectionsOptions extends DialOptions {
   readonly address: RedisAddress;
   /** Called with each hint: a change notification that arrives through pub/sub. */
-  readonly hint: (message: string) => void;
+  readonly onHint: (message: string) => void;
   /** Called when hints (pub/sub change notifications) may have been missed. */
   readonly onGap?: () => void;
 }
@@ -52,7 +52,7 @@ export class RedisConnections {
   #isOpen = true;
 
   constructor(Client: RedisClient, options: RedisConnectionsOptions) {
-    const { address, keys, clock, report, hint, onGap } = options;
+    const { address, keys, clock, report, onHint: hint, onGap } = options;
     const dial = createDial(Client, options);
     this.#options = options;
     this.#dial = dial;
@@ -66,13 +66,13 @@ export class RedisConnections {
   /**
    * Runs an operation of the script. Retries only if the server refused to execute it.
    *
-   * @param form - how strings in the reply are returned
+   * @param replyFormat - how strings in the reply are returned
    * @param moreKeys - additional keys for this call, in the same slot as the store's keys
    * @throws QuorateError as documented on `CoordinationStore`
    */
   run(
     args: readonly (string | number | Uint8Array)[],
-    form: 'text' | 'bytes',
+    replyFormat: 'text' | 'bytes',
     signal: AbortSignal,
     moreKeys: readonly string[] = [],
   ): Promise<unknown> {
@@ -80,7 +80,7 @@ export class RedisConnections {
     const values = args.map((arg) => (typeof arg === 'object' ? Buffer.from(arg) : arg));
     const scriptArgs = [keys.length + moreKeys.length, ...keys, ...moreKeys, ...values];
     const send: Send = (client) =>
-      (client as unknown as WithScript)[form === 'text' ? 'quorate' : 'quorateBuffer'](scriptArgs);
+      (client as unknown as WithScript)[replyFormat === 'text' ? 'quorate' : 'quorateBuffer'](scriptArgs);
     const giveUpAt = clock.now() + callTimeoutMs / 2; // the server's error is more informative than a timeout
     const mayRetry = (error: unknown): boolean => {
       const reason = rawMessageOf(error);

@@ -18,7 +18,7 @@ export interface ScriptSettings extends ServerSettings {
 }
 
 /** The names of the Redis connection options. */
-export const SCRIPT_KEYS = `${ACCESS_KEYS} prefix tls`;
+export const SCRIPT_OPTION_KEYS = `${ACCESS_KEYS} prefix tls`;
 
 /** Validates the connection options and parses the URL. @throws InvalidOptionError */
 export function checkScriptOptions(
@@ -64,7 +64,7 @@ export class ScriptClient {
       lua,
       keys,
       letsProcessExit: true,
-      hint: notify,
+      onHint: notify,
       onGap: () => notify(null),
     });
   }
@@ -88,16 +88,16 @@ export class ScriptClient {
     }
   }
 
-  /** Describes the settings of the server that may cause data loss. @param what - such as `jobs` */
-  findDataLossRisks(what: string): Promise<readonly string[]> {
+  /** Describes the settings of the server that may cause data loss. @param dataName - such as `jobs` */
+  findDataLossRisks(dataName: string): Promise<readonly string[]> {
     return this.#calls.run(undefined, async (signal) => {
       const policy = await this.#connections.evictionPolicy(signal);
-      const hasNoLog = /^aof_enabled:0/m.test(await this.#connections.info('persistence', signal));
+      const isAofDisabled = /^aof_enabled:0/m.test(await this.#connections.info('persistence', signal));
       return [
         policy &&
-          `Redis has maxmemory-policy ${policy}, so it may throw away all ${what} when it is full; set it to noeviction`,
-        hasNoLog &&
-          `Redis has appendonly no, so a restart loses all ${what} since its last snapshot, if any; set it to yes`,
+          `Redis has maxmemory-policy ${policy}, so it may throw away all ${dataName} when it is full; set it to noeviction`,
+        isAofDisabled &&
+          `Redis has appendonly no, so a restart loses all ${dataName} since its last snapshot, if any; set it to yes`,
       ].filter((risk) => typeof risk === 'string');
     });
   }

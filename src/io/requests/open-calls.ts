@@ -22,15 +22,15 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
   /** Resolves when no call is left. */
   #drained: Deferred | null = null;
 
-  /** @param what - the name of the calls in timeout errors */
-  constructor(clock: Clock, what: string, timeoutMs: number) {
+  /** @param label - the name of the calls in timeout errors */
+  constructor(clock: Clock, label: string, timeoutMs: number) {
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
     this.#deadlines = new Deadlines({
       clock,
       count: () => this.#calls.size,
       isOpen: (key, deadline) => this.#calls.get(key)?.deadline === deadline,
-      expire: (key) => this.take(key)?.reject(new TimeoutError(what, timeoutMs)),
+      expire: (key) => this.take(key)?.reject(new TimeoutError(label, timeoutMs)),
     });
   }
 
@@ -71,10 +71,10 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
     return calls;
   }
 
-  /** Rejects all calls, or only those for whose key `fits` returns `true`. */
-  rejectAll(reason: unknown, fits: (key: Key) => boolean = () => true): void {
+  /** Rejects all calls, or only those for whose key `matches` returns `true`. */
+  rejectAll(reason: unknown, matches: (key: Key) => boolean = () => true): void {
     for (const [key, call] of this.#calls) {
-      if (!fits(key)) continue;
+      if (!matches(key)) continue;
       this.#calls.delete(key);
       call.reject(reason);
     }

@@ -40,7 +40,7 @@ export interface ErrorEnvelope {
 /** The cluster that a requester calls. Requests and answers carry its id in the field `$clusterId`. */
 export interface CalledCluster {
   /** The id of the cluster to which a peer must belong, if that is known. */
-  expected(to: NodeId): number | undefined;
+  expectedId(to: NodeId): number | undefined;
   /** Called with the cluster id that a peer has reported in a reply. */
   onClusterId?(from: NodeId, id: number): void;
 }
@@ -50,7 +50,7 @@ export interface ServedCluster {
   /** Returns the cluster id to report in replies. */
   reportedId(): number | undefined;
   /** Why a request for the cluster `expected` is refused; `null` if it is served. */
-  refusal(expected: number): string | null;
+  refusalReason(expected: number): string | null;
 }
 
 /** Adds a cluster id, if there is one, to an envelope that is about to be sent. Older versions ignore it. */

@@ -312,7 +312,7 @@ export class ChannelRequests implements Requests {
     const id = ++this.#lastId;
     const envelope = addClusterId(
       { type: 'request', run: this.#incarnation, id, body },
-      this.calledCluster?.expected(to),
+      this.calledCluster?.expectedId(to),
     );
     const reason = trySend(this.#channel, to, traceparent === undefined ? envelope : { ...envelope, traceparent });
     if (reason !== null) throw notSentError(this.#channel, to, reason);
@@ -322,10 +322,10 @@ export class ChannelRequests implements Requests {
   }
 
   /** Runs `action`. Requests that it makes synchronously do not keep the process alive. */
-  inBackground<Result>(ask: () => Result): Result {
+  inBackground<Result>(action: () => Result): Result {
     this.#isInBackground = true;
     try {
-      return ask();
+      return action();
     } finally {
       this.#isInBackground = false;
     }
@@ -395,12 +395,12 @@ export class ChannelRequests implements Requests {
   /** Refuses a request for another cluster, and ignores a result from another cluster. */
   #matchesCluster(from: NodeId, { type, run, id }: Envelope, clusterId: number): boolean {
     if (type === 'request') {
-      const refusal = this.servedCluster?.refusal(clusterId) ?? null;
+      const refusal = this.servedCluster?.refusalReason(clusterId) ?? null;
       if (refusal !== null) this.#server.refuse(from, run, id, 'not-served', refusal);
       return refusal === null;
     }
     if (run === this.#incarnation) this.calledCluster?.onClusterId?.(from, clusterId);
-    return type === 'error' || clusterId === (this.calledCluster?.expected(from) ?? clusterId);
+    return type === 'error' || clusterId === (this.calledCluster?.expectedId(from) ?? clusterId);
   }
 
   #add(pending: PendingRequest): void {

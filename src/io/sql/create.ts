@@ -84,7 +84,7 @@ const MAX_RETRIES = 10;
 export async function createMissing(
   database: Database,
   schema: readonly string[],
-  owner = database.ownerLogging,
+  logOptions = database.ownerLogging,
 ): Promise<readonly string[]> {
   const { dialect, clock } = database;
   const parts = schema.map(parseDdl);
@@ -101,7 +101,7 @@ export async function createMissing(
       await runDdl(dialect, query, [part]).catch((error: unknown) => {
         if (classifySqlError(error) === 'duplicate') return;
         reporter(
-          { clock, log: owner.log },
+          { clock, log: logOptions.log },
           `an index is missing, so queries are slow until you run "${part.text}"`,
         )(error);
       });

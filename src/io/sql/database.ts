@@ -302,15 +302,15 @@ async function runAndCommit<Result>(
   connection: LeasedConnection,
   work: (query: Query) => Promise<Result>,
 ): Promise<Result> {
-  let [sent, committed, hasWritten] = [0, 0, false];
+  let [sentCount, committedCount, hasWritten] = [0, 0, false];
   const query: Query = async (text, values) => {
-    const number = ++sent;
+    const statementNumber = ++sentCount;
     hasWritten ||= !/^\s*SELECT\b/i.test(text);
     const rows = await connection.query(text, values);
-    if (hasCommitted(rows)) committed = number;
+    if (hasCommitted(rows)) committedCount = statementNumber;
     return rows;
   };
-  const mayBeOpen = (): boolean => committed < sent && !connection.isBroken;
+  const mayBeOpen = (): boolean => committedCount < sentCount && !connection.isBroken;
   let result: Result;
   try {
     result = await work(query);

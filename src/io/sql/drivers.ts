@@ -11,8 +11,8 @@ import { Preparer, queryPg, type Unsafe } from './prepared.js';
 import { sqliteQuery, type SqliteHandle } from './sqlite-query.js';
 
 /** How long SQLite's only connection may be held before waiting callers trigger a deadlock warning. */
-const BLOCKED_MS = 3000;
-const BLOCKED_WARNING =
+const SQLITE_BLOCKED_MS = 3000;
+const SQLITE_BLOCKED_WARNING =
   'calls wait for a transaction that has held the only connection of SQLite for seconds; ' +
   'if that transaction awaits one of them, it waits for itself: pass its query to the call';
 
@@ -134,7 +134,7 @@ export interface MysqlPool {
  * Adds `AND NO CHAIN NO RELEASE` to a COMMIT or ROLLBACK. Otherwise the server setting `completion_type` could make the
  * statement start a new transaction or close the connection.
  */
-const withPlainEnd = (text: string): string =>
+const withNoChain = (text: string): string =>
   text === 'COMMIT' || text === 'ROLLBACK' ? `${text} AND NO CHAIN NO RELEASE` : text;
 
 /**
@@ -163,7 +163,7 @@ function mysqlConnector(pool: MysqlPool, warnOnce: WarnOnce): Connect {
     });
     return {
       driver: connection,
-      query: (text, values) => connection.query(withPlainEnd(text), escape(values)),
+      query: (text, values) => connection.query(withNoChain(text), escape(values)),
       release(isBroken) {
         if (!isBroken) return connection.release();
         const closing = connection.destroy();
@@ -193,8 +193,9 @@ export function sqliteDatabase(handle: SqliteHandle, settings: DatabaseSettings 
     const [previous, released] = [queueTail, deferred()];
     queueTail = released.promise;
     await previous;
-    const cancel = after(database.clock, BLOCKED_MS, () => {
-      if (queueTail !== released.promise) database.warnOnce(BLOCKED_WARNING, 'sqlite-blocked', () => BLOCKED_WARNING);
+    const cancel = after(database.clock, SQLITE_BLOCKED_MS, () => {
+      if (queueTail !== released.promise)
+        database.warnOnce(SQLITE_BLOCKED_WARNING, 'sqlite-blocked', () => SQLITE_BLOCKED_WARNING);
     });
     const release = (): void => {
       cancel();

@@ -29,9 +29,13 @@ const keyOf = (table: string): string => `'${table.slice(table.indexOf('.') + 1)
  * @param schema - as for {@link createMissing}; all its tables are in one database schema
  * @throws QuorateError with code `unknown-format`, before anything is changed
  */
-export async function prepareTables(database: Database, schema: readonly string[], owner?: LogOptions): Promise<void> {
+export async function prepareTables(
+  database: Database,
+  schema: readonly string[],
+  logOptions?: LogOptions,
+): Promise<void> {
   await checkFormat(database, schema);
-  const created = await createMissing(database, schema, owner);
+  const created = await createMissing(database, schema, logOptions);
   // A user who may create tables may lack the INSERT permission. That is harmless: a missing row means format 1.
   if (created.length > 0) await recordFormat(database, created).catch(() => {});
 }
@@ -41,12 +45,12 @@ export async function locateAndPrepare(
   database: Database,
   schema: readonly string[],
   honorsSessionPath = setsUpConnections(database),
-  owner?: LogOptions,
+  logOptions?: LogOptions,
 ): Promise<TableLocation> {
   const location = await database.connection((query) =>
-    locate(database, query, tablesOf(schema)[0]!, honorsSessionPath, owner),
+    locate(database, query, tablesOf(schema)[0]!, honorsSessionPath, logOptions),
   );
-  await prepareTables(database, qualifyTables(schema, location), owner);
+  await prepareTables(database, qualifyTables(schema, location), logOptions);
   return location;
 }
 

@@ -76,7 +76,7 @@ export async function locate(
   query: Query,
   table: string,
   honorsSessionPath = false,
-  owner: LogOptions = database.ownerLogging,
+  logOptions: LogOptions = database.ownerLogging,
 ): Promise<TableLocation> {
   const { dialect } = database;
   if (dialect === 'sqlite' || table.includes('.')) return UNQUALIFIED;
@@ -86,35 +86,35 @@ export async function locate(
     const configured = configuredNameOf(database);
     const differs = String(name).toLowerCase() !== configured?.toLowerCase();
     const hasDuplicate = !configured && (await query(MYSQL_LOOKUP, [table])).length > 1;
-    const follows = configured === undefined ? hasDuplicate : differs;
+    const followsSession = configured === undefined ? hasDuplicate : differs;
     if (differs && (configured || (configured === '' && hasDuplicate)))
-      warnAmbiguousSchema(owner, table, name, ` instead of ${configured || 'another'}, because of USE`);
-    return { qualifier: qualifierIn(dialect, name), mayVary: true, ...(follows && FOLLOWS_SESSION) };
+      warnAmbiguousSchema(logOptions, table, name, ` instead of ${configured || 'another'}, because of USE`);
+    return { qualifier: qualifierIn(dialect, name), mayVary: true, ...(followsSession && FOLLOWS_SESSION) };
   }
   const {
     schema,
-    first,
+    first: currentSchema,
     switched: isPathSetBySession,
     apart: isIsolated,
-    visible,
-    other,
+    visible: visibleSchema,
+    other: otherSchema,
   } = await findInPostgres(query, table, honorsSessionPath);
-  const hasDuplicate = typeof other === 'string' && other !== schema;
-  const isNew = schema !== visible;
+  const hasDuplicate = typeof otherSchema === 'string' && otherSchema !== schema;
+  const isNew = schema !== visibleSchema;
   const isAmbiguous =
     isPathSetBySession === true
-      ? isNew || hasDuplicate || schema !== first
-      : isNew && hasDuplicate && (isIsolated !== true || visible !== null);
+      ? isNew || hasDuplicate || schema !== currentSchema
+      : isNew && hasDuplicate && (isIsolated !== true || visibleSchema !== null);
   if (isAmbiguous) {
-    const detail = hasDuplicate ? `, and the schema ${other} has a separate one` : ', because of SET search_path';
-    warnAmbiguousSchema(owner, table, schema, detail);
+    const detail = hasDuplicate ? `, and the schema ${otherSchema} has a separate one` : ', because of SET search_path';
+    warnAmbiguousSchema(logOptions, table, schema, detail);
   }
-  const isFromSession = isPathSetBySession === true && schema === first;
-  const follows = isFromSession && (hasDuplicate || !honorsSessionPath);
+  const isFromSession = isPathSetBySession === true && schema === currentSchema;
+  const followsSession = isFromSession && (hasDuplicate || !honorsSessionPath);
   return {
     qualifier: qualifierIn(dialect, schema),
     mayVary: hasDuplicate || isFromSession,
-    ...(follows && FOLLOWS_SESSION),
+    ...(followsSession && FOLLOWS_SESSION),
   };
 }
 
@@ -128,9 +128,16 @@ export async function findInPostgres(query: Query, table: string, honorsSessionP
     throw error;
   });
   if (row === undefined) return {};
-  const { first, writable, switched: isPathSetBySession, visible, inherited } = row;
-  const usesVisible = (isPathSetBySession === true && !honorsSessionPath) || writable !== true || visible === inherited;
-  return { ...row, schema: usesVisible ? (visible ?? first) : first };
+  const {
+    first: currentSchema,
+    writable,
+    switched: isPathSetBySession,
+    visible: visibleSchema,
+    inherited: inheritedSchema,
+  } = row;
+  const usesVisible =
+    (isPathSetBySession === true && !honorsSessionPath) || writable !== true || visibleSchema === inheritedSchema;
+  return { ...row, schema: usesVisible ? (visibleSchema ?? currentSchema) : currentSchema };
 }
 
 /** The qualifier of the schema that a connection is switched to now, or `undefined` if that schema lacks the table. */
@@ -143,9 +150,9 @@ export async function currentQualifier(dialect: SqlDialect, query: Query, table:
   return row && qualifierIn(dialect, textOf(row['name']));
 }
 
-function warnAmbiguousSchema(owner: LogOptions, table: string, schema: unknown, detail: string): void {
+function warnAmbiguousSchema(logOptions: LogOptions, table: string, schema: unknown, detail: string): void {
   const remedy = 'so that all processes use the same table, name the schema in the option prefix or table';
-  warn(owner, 'unsafe-setting', `the table ${table} in the schema ${String(schema)} is used${detail}; ${remedy}`);
+  warn(logOptions, 'unsafe-setting', `the table ${table} in the schema ${String(schema)} is used${detail}; ${remedy}`);
 }
 
 /**

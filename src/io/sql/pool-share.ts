@@ -78,13 +78,13 @@ export function withSeparateShare(database: Database, share: number): Database {
 export async function drainStatements(database: Database): Promise<void> {
   const pool = knownPoolOf(database);
   const share = pool && shares.get(pool)?.inPool;
-  if (share) await Promise.all(share.watches);
+  if (share) await Promise.all(share.pendingReleases);
 }
 
 /** A quota of a pool's connections. An aborted call keeps its slot until its statement has stopped on the server. */
 class PoolShare {
   /** One promise per acquired connection, which resolves when its slot is freed. */
-  readonly watches = new Set<Promise<unknown>>();
+  readonly pendingReleases = new Set<Promise<unknown>>();
   readonly #database: Database;
   readonly #slots: Slots;
   readonly #pool: KnownPool;
@@ -109,8 +109,10 @@ class PoolShare {
       throw error;
     });
     const lease = new RevocableConnection(connection, this.#database.dialect, tag);
-    const watch: Promise<unknown> = this.#watch(lease, tag, signal).then(() => this.watches.delete(watch));
-    this.watches.add(watch);
+    const watch: Promise<unknown> = this.#freeSlotWhenDone(lease, tag, signal).then(() =>
+      this.pendingReleases.delete(watch),
+    );
+    this.pendingReleases.add(watch);
     return lease;
   }
 
@@ -119,7 +121,7 @@ class PoolShare {
     const served = new AbortController();
     return withAnySignal([signal, served.signal], async (waitSignal) => {
       const primary = this.acquire(signal, waitSignal);
-      const earlyLease = await waitAtMost(this.#limit(STARVED_MS), primary);
+      const earlyLease = await waitAtMost(this.#waitLimit(STARVED_MS), primary);
       if (earlyLease !== undefined) return earlyLease;
       const attempts = [primary, fallback.acquire(signal, waitSignal)];
       const first = await Promise.any(attempts).catch(() => primary);
@@ -131,7 +133,7 @@ class PoolShare {
   }
 
   /** Frees the slot once the connection is released or revoked. Never rejects. */
-  async #watch(lease: RevocableConnection, tag: string, signal: AbortSignal | undefined): Promise<void> {
+  async #freeSlotWhenDone(lease: RevocableConnection, tag: string, signal: AbortSignal | undefined): Promise<void> {
     if (await this.#isReleasedInTime(lease, signal)) return this.#slots.free(tag);
     const revoking = this.#revoke(lease, tag, isMaintenance(signal) ? RENEWAL_GRACE_MS : GRACE_MS);
     // A call that timed out will be retried. Hold back new calls until its statement is killed, so that the retry
@@ -152,12 +154,12 @@ class PoolShare {
 
   async #isReleasedInTime(lease: RevocableConnection, signal: AbortSignal | undefined): Promise<boolean> {
     if (signal !== undefined) return unlessAborted(lease.released, signal).catch(() => false);
-    return (await waitAtMost(this.#limit(MAX_HOLD_MS), lease.released)) ?? (lease.hasRunDdl && lease.released);
+    return (await waitAtMost(this.#waitLimit(MAX_HOLD_MS), lease.released)) ?? (lease.hasRunDdl && lease.released);
   }
 
   /** Revokes the connection after the grace period. Resolves with whether the statement may still be running. */
   async #revoke(lease: RevocableConnection, tag: string, graceMs: number): Promise<boolean> {
-    if (await waitAtMost(this.#limit(graceMs), lease.released)) return false;
+    if (await waitAtMost(this.#waitLimit(graceMs), lease.released)) return false;
     lease.release(true);
     return this.#killOnServer(tag);
   }
@@ -172,7 +174,7 @@ class PoolShare {
       let isRunning: boolean | undefined;
       try {
         isRunning = await waitAtMost(
-          this.#limit(KILL_TIMEOUT_MS),
+          this.#waitLimit(KILL_TIMEOUT_MS),
           killStatement(this.#database.dialect, connection, tag),
         );
       } finally {
@@ -184,7 +186,7 @@ class PoolShare {
   }
 
   #connectWithin(timeoutMs: number, connect?: Connect): Promise<SqlConnection> {
-    return withTimeout({ ...this.#limit(timeoutMs), what: 'the pool' }, (signal) =>
+    return withTimeout({ ...this.#waitLimit(timeoutMs), what: 'the pool' }, (signal) =>
       this.#connectUnlessAborted(signal, connect),
     );
   }
@@ -197,7 +199,7 @@ class PoolShare {
     });
   }
 
-  #limit(timeoutMs: number): WaitLimit {
+  #waitLimit(timeoutMs: number): WaitLimit {
     return { clock: this.#database.clock, timeoutMs, letsProcessExit: true };
   }
 }

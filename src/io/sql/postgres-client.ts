@@ -66,10 +66,10 @@ export class PostgresClient {
   onReplaced = (): void => {};
   readonly #postgres: Postgres;
   readonly #options: PostgresClientOptions;
-  readonly #max: number;
+  readonly #maxConnections: number;
   readonly #target: SecuredUrl;
   /** Replaces `reserve()` in version 3 of the package. */
-  readonly #pool3: Postgres3Pool | undefined;
+  readonly #version3Pool: Postgres3Pool | undefined;
   readonly #preparer = new Preparer();
   #sql: postgres.Sql;
   #arrayTypes: Promise<postgres.Sql['options']> | undefined;
@@ -81,11 +81,11 @@ export class PostgresClient {
   constructor(postgres: Postgres, options: PostgresClientOptions, max: number) {
     this.#postgres = postgres;
     this.#options = options;
-    this.#max = max;
+    this.#maxConnections = max;
     this.#target = readUrlTls(options.url, options.tls);
     // The version can be detected only on a client. This client is never used, so it never connects.
     if (isPostgres3(postgres({ max: 1 })))
-      this.#pool3 = new Postgres3Pool(max, (onclose) =>
+      this.#version3Pool = new Postgres3Pool(max, (onclose) =>
         this.#connect({ max: 1, max_lifetime: null, idle_timeout: 0, onclose }),
       );
     this.#sql = this.#connect();
@@ -118,7 +118,7 @@ export class PostgresClient {
    * @param infersTypes - whether the server also infers the types of string values, as user statements expect
    */
   async reserve(infersTypes = false): Promise<SqlConnection> {
-    if (this.#pool3 !== undefined) return this.#reserveFrom(this.#pool3, infersTypes);
+    if (this.#version3Pool !== undefined) return this.#reserveFrom(this.#version3Pool, infersTypes);
     const sql = this.#sql;
     const connection = await sql.reserve();
     let lastQuery: PromiseLike<readonly Row[]> | undefined;
@@ -139,7 +139,7 @@ export class PostgresClient {
 
   async close(): Promise<void> {
     this.#isOpen = false;
-    await Promise.all([this.#sql.end({ timeout: 0 }), this.#pool3?.close()]).catch(this.#options.report);
+    await Promise.all([this.#sql.end({ timeout: 0 }), this.#version3Pool?.close()]).catch(this.#options.report);
   }
 
   async #reserveFrom(pool: Postgres3Pool, infersTypes: boolean): Promise<SqlConnection> {
@@ -196,14 +196,14 @@ export class PostgresClient {
   #connect(overrides: object = {}): postgres.Sql {
     const { callTimeoutMs, random } = this.#options;
     const { url, ssl } = this.#target;
-    const isVersion3 = this.#pool3 !== undefined;
+    const isVersion3 = this.#version3Pool !== undefined;
     const isRemoved = (name: string): boolean => isForeignParameter(name) || (isVersion3 && SINCE_VERSION_4.test(name));
     const { before, hosts, after } = splitHosts(withoutParameters(url, isRemoved));
     // Rotate, so that a dead host is not always first.
     hosts.push(...hosts.splice(0, this.#replacements % hosts.length));
     const list = hosts.join() || (isVersion3 && parametersOf(url).has('host') ? 'localhost' : '');
     return this.#postgres(`${before}${list}${after}`, {
-      max: this.#max,
+      max: this.#maxConnections,
       onclose: () => void (this.isConnected = false),
       onnotice: (notice) => void (isUnconfirmedNotice(notice) && this.#unconfirmedCommits++),
       connect_timeout: callTimeoutMs / hosts.length / 1000,

@@ -23,10 +23,10 @@ const NO_REPLICA_IDENTITY: ErrorRule = {
 };
 
 /** The SQLSTATE that connection poolers, such as PgBouncer, use for all of their errors. */
-const POOLER = /^08P01/;
+const POOLER_CODE = /^08P01/;
 
 const POOLER_LOGIN: ErrorRule = {
-  codes: POOLER,
+  codes: POOLER_CODE,
   messagePattern: /authentication failed|no such user|login rejected|SSL required/i,
   code: 'unauthorized',
   outcome: 'failed',
@@ -37,14 +37,14 @@ const RULES: readonly ErrorRule[] = [
   NO_REPLICA_IDENTITY,
   POOLER_LOGIN,
   {
-    codes: POOLER,
+    codes: POOLER_CODE,
     messagePattern: /no such database/,
     code: 'wrong-server',
     outcome: 'failed',
     remedy: 'check the database in the url',
   },
   {
-    codes: POOLER,
+    codes: POOLER_CODE,
     messagePattern: /no more connections|query_wait_timeout/,
     code: 'unavailable',
     outcome: 'failed',
@@ -118,9 +118,10 @@ export function needsSchemaSetup(error: unknown): boolean {
   return /^(3F000|42P01|42883)$/.test(codeOf(error)) || matchesRule(error, NO_REPLICA_IDENTITY);
 }
 
-function matchesRule(error: unknown, { codes, messagePattern: words }: ErrorRule): boolean {
+function matchesRule(error: unknown, { codes, messagePattern }: ErrorRule): boolean {
   return (
-    codes.test(codeOf(error)) && (words === undefined || causesOf(error).some(({ message }) => words.test(message)))
+    codes.test(codeOf(error)) &&
+    (messagePattern === undefined || causesOf(error).some(({ message }) => messagePattern.test(message)))
   );
 }
 

@@ -32,21 +32,22 @@ interface PgClient {
  * `Database.transaction` ignores the mark. Never send a marked statement in any other transaction: if a pooler has lost
  * the prepared statement, the error would abort that transaction.
  */
-export const prepared = (text: string): string => text + PREPARE_MARKER;
+export const markPrepared = (text: string): string => text + PREPARE_MARKER;
 
-/** Undoes {@link prepared}. */
-export const unmarked = (text: string): string => (isMarked(text) ? text.slice(0, -PREPARE_MARKER.length) : text);
+/** Undoes {@link markPrepared}. */
+export const withoutPrepareMark = (text: string): string =>
+  hasPrepareMark(text) ? text.slice(0, -PREPARE_MARKER.length) : text;
 
 /**
- * Whether {@link prepared} has marked the statement. A JavaScript caller may pass its driver's query object instead of
+ * Whether {@link markPrepared} has marked the statement. A JavaScript caller may pass its driver's query object instead of
  * a string.
  */
-export const isMarked = (text: unknown): boolean => typeof text === 'string' && text.endsWith(PREPARE_MARKER);
+export const hasPrepareMark = (text: unknown): boolean => typeof text === 'string' && text.endsWith(PREPARE_MARKER);
 
-/** Runs a statement on a client of `pg`, under a name if {@link prepared} has marked it. */
+/** Runs a statement on a client of `pg`, under a name if {@link markPrepared} has marked it. */
 export function queryPg(pool: object, client: PgClient, text: string, values: unknown[]): Promise<unknown> {
   const supportsNames = 'connectionParameters' in client; // a custom pool may accept only strings
-  const name = isMarked(text) && supportsNames && !poolsBehindPooler.has(pool) ? nameOf(client, text) : undefined;
+  const name = hasPrepareMark(text) && supportsNames && !poolsBehindPooler.has(pool) ? nameOf(client, text) : undefined;
   if (name === undefined) return client.query(text, values);
   return client.query({ name, text }, values).catch((error: unknown) => {
     if (!SESSION_MISMATCH_CODES.includes((error as { readonly code?: unknown }).code)) throw error;
@@ -88,7 +89,9 @@ export class Preparer {
   readonly #connections = new WeakSet<object>();
 
   query<Result>(unsafe: Unsafe<Result>, text: string, values: never[]): PromiseLike<Result> {
-    return isMarked(text) && this.#isDirect !== false ? this.#prepare(unsafe, text, values) : unsafe(text, values);
+    return hasPrepareMark(text) && this.#isDirect !== false
+      ? this.#prepare(unsafe, text, values)
+      : unsafe(text, values);
   }
 
   async #prepare<Result>(unsafe: Unsafe<Result>, text: string, values: never[]): Promise<Result> {

@@ -31,17 +31,17 @@ const VACUUM = ' WITH (autovacuum_vacuum_scale_factor = 0.02)';
 export function createTableSql(
   dialect: SqlDialect,
   name: string,
-  { columns, indexes = [], isBusy }: TableShape,
+  { columns, indexes = [], isBusy: hasHighChurn }: TableShape,
 ): string[] {
   const create = `CREATE TABLE IF NOT EXISTS ${name} (${columns.replace(/\s+/g, ' ')}`;
   if (dialect === 'mysql')
-    return [`${create}${indexes.map(([index, list]) => `, INDEX by_${index} (${list})`).join('')})`];
+    return [`${create}${indexes.map(([index, indexColumns]) => `, INDEX by_${index} (${indexColumns})`).join('')})`];
   const unqualifiedName = name.slice(name.indexOf('.') + 1);
   return [
-    `${create})${dialect === 'postgres' && isBusy === true ? VACUUM : ''}`,
+    `${create})${dialect === 'postgres' && hasHighChurn === true ? VACUUM : ''}`,
     ...indexes.map(
-      ([index, list, only]) =>
-        `CREATE INDEX IF NOT EXISTS ${unqualifiedName}_${index} ON ${name} (${list})${only ? ` WHERE ${only}` : ''}`,
+      ([index, indexColumns, only]) =>
+        `CREATE INDEX IF NOT EXISTS ${unqualifiedName}_${index} ON ${name} (${indexColumns})${only ? ` WHERE ${only}` : ''}`,
     ),
   ];
 }

@@ -1,7 +1,7 @@
 import type { SqlDialect } from './database.js';
 import type { DriverQuery, Row } from './query.js';
 import { toBatches, joinSql, raw, sql, type Sql, type Value } from './template.js';
-import { MICROS } from './time.js';
+import { NOW_MICROS_SQL } from './time.js';
 
 /** Values keyed by column name. */
 export type Columns = Readonly<Record<string, Value | undefined>>;
@@ -36,7 +36,7 @@ export class SqlSession<Table extends string> {
 
   /** A SQL expression for the current time, in milliseconds since the Unix epoch. */
   get now(): Sql {
-    return raw(`(${MICROS[this.dialect]} ${this.dialect === 'mysql' ? 'DIV' : '/'} 1000)`);
+    return raw(`(${NOW_MICROS_SQL[this.dialect]} ${this.dialect === 'mysql' ? 'DIV' : '/'} 1000)`);
   }
 
   /** A table reference. MySQL gets an index hint, because a full scan would block on every uncommitted inserted row. */

@@ -17,7 +17,7 @@ import {
 } from './transaction-state.js';
 import { fullReasonOf, hasCode } from './errors.js';
 import type { LeasedConnection } from './leased-connection.js';
-import { unmarked } from './prepared.js';
+import { withoutPrepareMark } from './prepared.js';
 import type { DriverQuery, Query } from './query.js';
 
 /** Maps each transaction's query function to the transaction, across all databases. */
@@ -78,7 +78,7 @@ export class Statements {
 
   readonly run: Query = async (text, values = []) => {
     const parameters = [...values];
-    return this.#send(text, () => this.#connection.query(unmarked(text), parameters));
+    return this.#send(text, () => this.#connection.query(withoutPrepareMark(text), parameters));
   };
 
   /** Whether a statement has failed, even if the user's code caught the error. */

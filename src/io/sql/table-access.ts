@@ -146,7 +146,7 @@ export class TableAccess<Session> {
   async #prepareAgain(isExplicit = false): Promise<void> {
     this.#checkOpen();
     this.#prepared = this.#prepare(isExplicit);
-    return this.#guard(
+    return this.#runWithTables(
       undefined,
       () => 'failed',
       () => Promise.resolve(),
@@ -160,7 +160,7 @@ export class TableAccess<Session> {
     outcomeIfLost: Outcome = 'failed',
   ): Promise<Result> {
     const database = scopeToCall(this.database, signal);
-    return this.#guard(
+    return this.#runWithTables(
       signal,
       () => outcomeIfLost,
       () => database.retryConflicts(() => database.connection(this.#withSession(signal, work))),
@@ -172,7 +172,7 @@ export class TableAccess<Session> {
     const database = scopeToCall(this.database, signal);
     let outcome: Outcome = 'failed';
     const run = this.#withSession(signal, (session) => ((outcome = 'unknown'), work(session)));
-    return this.#guard(
+    return this.#runWithTables(
       signal,
       () => outcome,
       () =>
@@ -189,7 +189,7 @@ export class TableAccess<Session> {
     outcomeIfLost: Outcome = 'failed',
   ): Promise<Result> {
     const database = scopeToCall(this.database, signal);
-    return this.#guard(
+    return this.#runWithTables(
       signal,
       () => outcomeIfLost,
       () => database.transaction(this.#withSession(signal, work), this.#bounds),
@@ -267,9 +267,9 @@ export class TableAccess<Session> {
 
   async #prepare(isExplicit = false): Promise<void> {
     const database = scopeToCall(this.database);
-    const { what, isDurable = false, aroundCreation = (create) => create() } = this.#tables;
+    const { what: contentName, isDurable = false, aroundCreation = (create) => create() } = this.#tables;
     await database.connection(async (query) => {
-      await checkServer(database.dialect, query, what);
+      await checkServer(database.dialect, query, contentName);
       const location = await this.#locate(query, isExplicit);
       this.#location = isExplicit ? location : (locations.get(this.#connections) ?? location);
       locations.set(this.#connections, this.#location);
@@ -278,10 +278,10 @@ export class TableAccess<Session> {
       prepareTables(database, qualifyTables(this.schema, this.#location), this.#connections),
     ).catch((cause: unknown) => {
       if (!isForbidden(cause)) throw cause;
-      const message = `the tables of the ${what} cannot be created: ${fullReasonOf(cause)}`;
+      const message = `the tables of the ${contentName} cannot be created: ${fullReasonOf(cause)}`;
       throw new QuorateError(
         'no-permission',
-        `${message}; as a user who may create tables, run the statements in ${what}.schema`,
+        `${message}; as a user who may create tables, run the statements in ${contentName}.schema`,
         {
           cause,
         },
@@ -298,7 +298,7 @@ export class TableAccess<Session> {
    *
    * @param outcomeIfLost - the outcome to report if the connection is lost during `call`
    */
-  async #guard<Result>(
+  async #runWithTables<Result>(
     signal: AbortSignal | undefined,
     outcomeIfLost: () => Outcome,
     call: () => Promise<Result>,
@@ -329,20 +329,20 @@ async function selectValue(query: Query, expression: string): Promise<string> {
  * Rejects a server whose encoding or limits cannot handle every valid value. Otherwise a worker would retry an
  * impossible write forever, which blocks its other writes.
  */
-async function checkServer(dialect: SqlDialect, query: Query, what: string): Promise<void> {
+async function checkServer(dialect: SqlDialect, query: Query, contentName: string): Promise<void> {
   if (dialect === 'postgres') {
     const encoding = await selectValue(query, "current_setting('server_encoding')");
     if (encoding === 'UTF8' || encoding === 'SQL_ASCII') return;
     throw new QuorateError(
       'wrong-server',
-      `the database has the encoding ${encoding}; keep the ${what} in a UTF8 database`,
+      `the database has the encoding ${encoding}; keep the ${contentName} in a UTF8 database`,
     );
   }
   if (dialect !== 'mysql') return;
   const [row] = await query('SELECT @@max_allowed_packet AS bytes, @@sql_select_limit AS most LIMIT 1');
   const [bytes, rowLimit] = [Number(row!['bytes']), Number(row!['most'])];
   const refuse = (problem: string, remedy: string): QuorateError =>
-    new QuorateError('wrong-server', `${problem}; for the ${what}, ${remedy}`);
+    new QuorateError('wrong-server', `${problem}; for the ${contentName}, ${remedy}`);
   if (Number.isNaN(bytes))
     throw refuse('the pool returns rows without column names', 'use a pool without rowsAsArray and nestTables');
   if (bytes < MIN_PACKET_BYTES) throw refuse(`max_allowed_packet is ${bytes}`, `set it to ${MIN_PACKET_BYTES} or more`);

@@ -196,7 +196,7 @@ export class MemoryJournal implements Journal {
 }
 
 function recordsOf(groups: Iterable<Pick<MemoryGroup, 'entries' | 'unindexed'>>): JournalRecord[] {
-  const stored = Array.from(groups, ({ entries, unindexed: loose }) => [entries, loose]).flat(2);
+  const stored = Array.from(groups, ({ entries, unindexed }) => [entries, unindexed]).flat(2);
   return stored.sort((a, b) => a.position - b.position).map(({ record }) => record);
 }
 

@@ -26,14 +26,14 @@ export interface TcpTransport extends SecureTransport {
 export async function openTcpTransport(
   options: TcpTransportOptions | (Omit<TcpTransportOptions, 'id'> & { readonly listen: null }),
 ): Promise<TcpTransport> {
-  return openTcpTransportIn(undefined, withClientId(options));
+  return openTcpTransportInDomain(undefined, withClientId(options));
 }
 
 /**
  * Like {@link openTcpTransport}. If `domain`, the DNS domain of a Kubernetes pod, is given, it refuses peers from
  * another domain.
  */
-export async function openTcpTransportIn(
+export async function openTcpTransportInDomain(
   domain: string | undefined,
   options: TcpTransportOptions,
 ): Promise<TcpTransport> {

@@ -25,7 +25,7 @@ export interface CausalBroadcastOptions extends BroadcastOptions, ReportOptions 
   readonly clock?: Clock;
 }
 
-const KEYS = 'transport members channelName clock exchangeEveryMs giveUpAfterMs maxKept onError log';
+const OPTION_KEYS = 'transport members channelName clock exchangeEveryMs giveUpAfterMs maxKept onError log';
 
 /** The events of a {@link CausalBroadcast}, with the arguments of their listeners. */
 export interface CausalBroadcastEvents {
@@ -67,17 +67,17 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     super();
     const allowed = 'an object with transport and members';
     const { transport, members, channelName = 'causal-broadcast', clock } = checkOptions('options', options, allowed);
-    this.#report = reporter(checkOptionKeys('CausalBroadcast', options, KEYS), 'causal broadcast failed');
+    this.#report = reporter(checkOptionKeys('CausalBroadcast', options, OPTION_KEYS), 'causal broadcast failed');
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
-    const time = checkClock(clock ?? systemClock);
+    const checkedClock = checkClock(clock ?? systemClock);
     const ids = checkMembers(members);
     // Sequence numbers start at the current time in microseconds, which also serves as the incarnation number. So a
     // restarted process never reuses a sequence number, unless it sent a million values a second.
-    const state = initialState(transport.id, Math.max(0, Math.floor(time.wall() * 1000)));
+    const state = initialState(transport.id, Math.max(0, Math.floor(checkedClock.wall() * 1000)));
     this.#driver = new ChannelDriver({
       machine: new CausalBroadcastMachine(options, state),
-      clock: time,
+      clock: checkedClock,
       channel: transport.channel(channelName),
       parse: parseMessage,
       store: async () => {}, // the machine persists nothing
@@ -137,9 +137,9 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     });
   }
 
-  #reportTooLarge(to: NodeId, number: number): void {
-    if (number <= this.#lastTooLarge) return;
-    this.#lastTooLarge = number;
+  #reportTooLarge(to: NodeId, sequence: number): void {
+    if (sequence <= this.#lastTooLarge) return;
+    this.#lastTooLarge = sequence;
     const remedy = 'send smaller values, or raise maxFrameBytes or maxMessageBytes of the transport';
     this.#report(new QuorateError('too-large', `a value does not fit into a message to ${to}; ${remedy}`));
   }

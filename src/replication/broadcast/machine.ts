@@ -248,9 +248,9 @@ export class CausalBroadcastMachine extends BaseMachine<
     const { sender, number } = message;
     if (peers[sender] === undefined || number <= (seen[sender] ?? 0)) return;
     const waiting = (early[sender] ??= []);
-    const at = waiting.findLastIndex((other) => other.number <= number) + 1;
-    if (waiting[at - 1]?.number === number) return;
-    waiting.splice(at, 0, message);
+    const insertAt = waiting.findLastIndex((other) => other.number <= number) + 1;
+    if (waiting[insertAt - 1]?.number === number) return;
+    waiting.splice(insertAt, 0, message);
     // Buffer full: the dropped value is requested again later.
     if (waiting.length > this.#options.maxKept) waiting.pop();
   }
@@ -263,7 +263,7 @@ export class CausalBroadcastMachine extends BaseMachine<
       for (const sender in early) {
         const waiting = early[sender]!;
         while (waiting.length > 0 && waiting[0]!.number <= (seen[sender] ?? 0)) waiting.shift(); // already skipped
-        while (waiting.length > 0 && this.#isNext(waiting[0]!)) {
+        while (waiting.length > 0 && this.#isDeliverable(waiting[0]!)) {
           const message = waiting.shift()!;
           seen[sender] = message.number;
           if (Object.keys(peers).length > 1) this.#retain(message);
@@ -275,7 +275,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     }
   }
 
-  #isNext({ sender, number, after }: BroadcastValue): boolean {
+  #isDeliverable({ sender, number, after }: BroadcastValue): boolean {
     const { peers, seen } = this.state();
     if (number !== seen[sender]! + 1) return false;
     for (const peer in peers) if (peer !== sender && (after[peer] ?? 0) > (seen[peer] ?? 0)) return false;

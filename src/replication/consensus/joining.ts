@@ -16,7 +16,7 @@ export interface Position {
 }
 
 /** This member's join position: the leader's term and commit index when it first replicated to this member. */
-function joinedAt(state: MarkerState, id: NodeId): Position {
+function joinPosition(state: MarkerState, id: NodeId): Position {
   return joinMarker(id).read(state) ?? { term: 0, index: 0 };
 }
 
@@ -27,7 +27,7 @@ export function isBefore(a: Position, b: Position): boolean {
 
 /** Whether `position` is before the position at which this member joined. Always false for an initial member. */
 export function isBeforeJoining(state: MarkerState, id: NodeId, position: Position): boolean {
-  return isBefore(position, joinedAt(state, id));
+  return isBefore(position, joinPosition(state, id));
 }
 
 /**
@@ -35,7 +35,7 @@ export function isBeforeJoining(state: MarkerState, id: NodeId, position: Positi
  * to a former member.
  */
 export function existedAtJoin(state: MarkerState, id: NodeId, entry: Position): boolean {
-  return !isBefore(joinedAt(state, id), entry);
+  return !isBefore(joinPosition(state, id), entry);
 }
 
 /**

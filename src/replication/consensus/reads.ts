@@ -111,7 +111,7 @@ export class ReadRules<Node extends ReadContext> {
   }
 
   /** On a heartbeat: repeats a request that has had no reply for a heartbeat interval, since it may have been lost. */
-  askAgain(node: Node, leader: NodeId): void {
+  retryRequest(node: Node, leader: NodeId): void {
     const { state, options, now } = node;
     if (state.asked.length > 0 && now - state.askedAt >= options.heartbeatIntervalMs) this.#ask(node, leader);
   }

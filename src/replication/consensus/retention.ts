@@ -14,6 +14,6 @@ export function firstToKeep(
   firstIndex: number,
   needed: readonly number[],
 ): number {
-  const farthest = Math.max(Math.min(...needed), index + 1 - options.maxTrailingEntries);
-  return Math.max(Math.min(farthest, index + 1 - options.trailingEntries), firstIndex);
+  const oldestNeeded = Math.max(Math.min(...needed), index + 1 - options.maxTrailingEntries);
+  return Math.max(Math.min(oldestNeeded, index + 1 - options.trailingEntries), firstIndex);
 }

@@ -74,9 +74,15 @@ export class ClusterGate<Message> {
   readonly #contacts = new Map<NodeId, LastContact>();
 
   constructor(node: GatedNode<Message>, report: Report, save: ClusterIdOptions['save']) {
-    const { identity, machine, divergenceChecks: evidence, currentMembers, transport } = node;
+    const { identity, machine, divergenceChecks, currentMembers, transport } = node;
     const others = (): NodeId[] => idsOf(currentMembers()).filter((id) => id !== transport.id);
-    this.id = new ClusterId({ state: machine.state(), identity, leaderTerm: evidence.leaderTerm, others, save });
+    this.id = new ClusterId({
+      state: machine.state(),
+      identity,
+      leaderTerm: divergenceChecks.leaderTerm,
+      others,
+      save,
+    });
     this.#node = node;
     this.#report = report;
     this.#memberListCheck = new MemberListCheck(node);
@@ -148,8 +154,8 @@ export class ClusterGate<Message> {
   }
 
   #problem(member: NodeId, stamp: ClusterStamp): MemberProblem {
-    const own = `${this.#node.transport.id} to the cluster ${formatClusterId(this.id.stamp)}`;
-    const message = `${member} belongs to the cluster ${formatClusterId(stamp)}, and ${own}, so they ignore each other`;
+    const ownCluster = `${this.#node.transport.id} to the cluster ${formatClusterId(this.id.stamp)}`;
+    const message = `${member} belongs to the cluster ${formatClusterId(stamp)}, and ${ownCluster}, so they ignore each other`;
     const remedy = `check the directories and addresses of both ${seeRecoveryGuide('other-cluster')}`;
     return { member, reason: 'other-cluster', message, remedy };
   }

@@ -21,7 +21,7 @@ export function serveOwnCluster(requests: Requests, node: object): void {
   if (id === undefined || !(requests instanceof ChannelRequests)) return;
   requests.servedCluster = {
     reportedId: () => id.advertised,
-    refusal: (expected) => (id.matches(expected) ? null : mismatchMessage('this member', id.final, expected)),
+    refusalReason: (expected) => (id.matches(expected) ? null : mismatchMessage('this member', id.final, expected)),
   };
 }
 
@@ -30,7 +30,7 @@ export function keepInCluster(requests: Requests, node: object): void {
   const id = internalsOf(node).clusterId;
   if (id === undefined || !(requests instanceof ChannelRequests)) return;
   serveOwnCluster(requests, node);
-  requests.calledCluster = { expected: () => id.final };
+  requests.calledCluster = { expectedId: () => id.final };
 }
 
 /**
@@ -56,28 +56,29 @@ export class ClientCluster implements CalledCluster {
     this.#clock = clock;
   }
 
-  expected(to: NodeId): number | undefined {
+  expectedId(to: NodeId): number | undefined {
     return this.#members.has(to) ? this.#expected : undefined;
   }
 
   /** Records the cluster id that a member reported in a response. */
-  onClusterId(from: NodeId, found: number): void {
+  onClusterId(from: NodeId, actualId: number): void {
     if (!this.#members.has(from)) return;
-    this.#expected ??= found;
-    if (found === this.#expected) return void this.#candidate?.members.delete(from);
-    if (found !== this.#candidate?.id) {
-      this.#candidate = { id: found, since: this.#clock.now(), members: new Set() };
-      this.report?.(new QuorateError('wrong-cluster', mismatchMessage(from, found, this.#expected)));
+    this.#expected ??= actualId;
+    if (actualId === this.#expected) return void this.#candidate?.members.delete(from);
+    if (actualId !== this.#candidate?.id) {
+      this.#candidate = { id: actualId, since: this.#clock.now(), members: new Set() };
+      this.report?.(new QuorateError('wrong-cluster', mismatchMessage(from, actualId, this.#expected)));
     }
     const { since, members } = this.#candidate;
     members.add(from);
     if (this.#members.size === 1 && this.#clock.now() - since < SINGLE_MEMBER_DELAY_MS) return;
-    if ([...this.#members].every((id) => members.has(id))) this.#expected = found;
+    if ([...this.#members].every((id) => members.has(id))) this.#expected = actualId;
   }
 }
 
-function mismatchMessage(member: string, found: number | undefined, expected: number): string {
-  const has = found === undefined ? 'has no cluster id yet' : `belongs to the cluster ${formatClusterId(found)}`;
+function mismatchMessage(member: string, actualId: number | undefined, expected: number): string {
+  const actual =
+    actualId === undefined ? 'has no cluster id yet' : `belongs to the cluster ${formatClusterId(actualId)}`;
   const remedy = 'check its directory and address; a client follows a new cluster only if all members belong to it';
-  return `${member} ${has}, but the caller uses the cluster ${formatClusterId(expected)}; ${remedy} ${seeRecoveryGuide('other-cluster')}`;
+  return `${member} ${actual}, but the caller uses the cluster ${formatClusterId(expected)}; ${remedy} ${seeRecoveryGuide('other-cluster')}`;
 }

@@ -114,9 +114,9 @@ export class LocalSnapshot {
       if (blockedMs > WARN_AFTER_MS) warn(`commands wait while a slow snapshot is read; ${REMEDY}`);
       if (pausesCommands || this.#blocksInstall) this.#stalledMs += CHECK_MS;
       if (this.#stalledMs <= stalledMs) return;
-      const found = `a snapshot made no progress for ${stalledMs} ms while commands waited, so it is dropped and the log is kept`;
+      const problem = `a snapshot made no progress for ${stalledMs} ms while commands waited, so it is dropped and the log is kept`;
       this.#interrupt(
-        new QuorateError('state-machine', `${found}; check what snapshot or the journal waits for; ${REMEDY}`),
+        new QuorateError('state-machine', `${problem}; check what snapshot or the journal waits for; ${REMEDY}`),
       );
     };
     this.#unwatch = onDeadline(clock, CHECK_MS, check);

@@ -89,11 +89,11 @@ export function noLiveMajorityError(silent: readonly NodeId[], moved: readonly N
     ...(silent.length > 0 ? [`${silent.join(', ')} cannot be reached`] : []),
     ...(moved.length > 0 ? [`${moved.join(', ')} may not be reachable at the new address`] : []),
   ].join(', and ');
-  const first =
+  const firstStep =
     silent.length > 0
       ? `start or remove ${silent.join(', ')} first ("quorate cluster remove ID")`
       : 'move fewer voters at a time';
-  const remedy = `${first}, or use force (--force) if you accept that the cluster may stop`;
+  const remedy = `${firstStep}, or use force (--force) if you accept that the cluster may stop`;
   return new QuorateError(
     'no-live-majority',
     `the change would leave no live majority of voters: ${detail}; ${remedy}`,
@@ -153,10 +153,10 @@ const MEMORY_JOURNAL_HINT = '(a MemoryJournal does not outlast its process or pa
 /** Another member remembers a different journal for this member. Code `journal-lost`. */
 export function journalLostError(id: NodeId, by: NodeId, hasWrittenAlone = false): QuorateError {
   const detail = `${id} has a new journal, but ${by} remembers a different journal for it`;
-  const why = 'the old journal holds votes and acknowledgements that the member must not forget';
+  const reason = 'the old journal holds votes and acknowledgements that the member must not forget';
   const remedy = `put that journal back ${MEMORY_JOURNAL_HINT}; if it is lost, ${rejoinRemedy(id, 'lost-disk')}`;
   const loss = `${id} has run alone on the new journal, and the cluster lacks the writes that it acknowledged there: keep a copy of it`;
-  return new QuorateError('journal-lost', `${detail}: ${why}; ${hasWrittenAlone ? `${loss}, and ` : ''}${remedy}`);
+  return new QuorateError('journal-lost', `${detail}: ${reason}; ${hasWrittenAlone ? `${loss}, and ` : ''}${remedy}`);
 }
 
 /** The recovery instructions for a member whose journal cannot be trusted. */
@@ -176,17 +176,17 @@ export function seeRecoveryGuide(
 /** The leader's log conflicts with an entry that this member has committed. Code `journal-diverged`. */
 export function divergedError(id: NodeId, leader: NodeId, index: number): QuorateError {
   const detail = `${id} has committed entry ${index}, and the log of the leader ${leader} lacks it`;
-  const why =
+  const reason =
     'a member has run on an old copy of its folder or was promoted with force, and acknowledged commands may be lost';
   const remedy = `keep a copy of the folder of ${id}, which may hold those commands; then ${rejoinRemedy(id, 'old-copy')}`;
-  return new QuorateError('journal-diverged', `${detail}: ${why}; ${remedy}`);
+  return new QuorateError('journal-diverged', `${detail}: ${reason}; ${remedy}`);
 }
 
 /** A new voter does not answer. Code `timeout`, outcome `unknown`. */
 export function silentVoterError(id: NodeId, timeoutMs: number, problems: readonly MemberProblem[]): QuorateError {
   const problem = problems.find(({ member }) => member === id);
-  const why = problem === undefined ? '' : ` (${problem.message})`;
+  const reason = problem === undefined ? '' : ` (${problem.message})`;
   const remedy = 'it stays a learner: start it and make the change again, or remove it ("quorate cluster remove ID")';
-  const message = `the change of members was abandoned, since ${id} did not answer for ${timeoutMs} ms${why}; ${remedy}`;
+  const message = `the change of members was abandoned, since ${id} did not answer for ${timeoutMs} ms${reason}; ${remedy}`;
   return new QuorateError('timeout', message, { outcome: 'unknown' });
 }

@@ -83,15 +83,15 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly #roundTrips: RoundTrips<Message>;
   readonly #livenessProbe: LivenessProbe<Message>;
   readonly #changes: MemberChanges;
-  readonly #notices: CommitNotices<Message>;
+  readonly #commitNotices: CommitNotices<Message>;
   readonly #options: LogHostOptions<Message, Command, Output, Write, State, Entry, Result>;
   readonly #firstCommand: Uint8Array | null;
   readonly #closeController = new AbortController();
   readonly #limits: LogLimits;
   readonly #report: Report;
-  readonly #watch: ProblemWatch;
+  readonly #problemWatch: ProblemWatch;
   readonly #checkMemberList: () => void;
-  readonly #gate: ClusterGate<Message>;
+  readonly #clusterGate: ClusterGate<Message>;
   /** The number of pending `snapshot` calls. Their callers receive any error, so it is not reported separately. */
   #snapshotCalls = 0;
 
@@ -101,12 +101,12 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const state = machine.state();
     this.#options = options;
     this.#report = reporter(options, `a task of the log ${group} failed`);
-    this.#watch = new ProblemWatch(options, this.#report);
+    this.#problemWatch = new ProblemWatch(options, this.#report);
     this.#checkMemberList = watchIgnoredMembers(options);
-    this.#gate = new ClusterGate(options, this.#report, (encoded) =>
+    this.#clusterGate = new ClusterGate(options, this.#report, (encoded) =>
       this.driver.command({ type: 'noteCluster', note: encoded }),
     );
-    internalsOf(events).clusterId = this.#gate.id;
+    internalsOf(events).clusterId = this.#clusterGate.id;
     this.#limits = { reads: options.maxPendingReads, proposedBytes: options.maxProposedBytes };
     this.messageLimits = new MessageLimits(options, (limit) => this.driver.command(limit));
     this.log = new AppliedLog<Command, Entry, Result>({
@@ -119,14 +119,14 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       submit: (command) => this.driver.command(options.prepare?.(command) ?? command),
       applied: (entries, bytes) => {
         options.applied?.(entries);
-        this.#gate.id.tryFinalize();
+        this.#clusterGate.id.tryFinalize();
         this.snapshots.applied(bytes);
       },
       failed: (error) => this.driver.fail(error),
     });
-    const first = stateMachine.firstCommand?.();
-    if (first !== undefined) this.log.checkCommand(checkBytes('what firstCommand returned', first));
-    this.#firstCommand = first === undefined ? null : copyBytes(first);
+    const firstCommand = stateMachine.firstCommand?.();
+    if (firstCommand !== undefined) this.log.checkCommand(checkBytes('what firstCommand returned', firstCommand));
+    this.#firstCommand = firstCommand === undefined ? null : copyBytes(firstCommand);
     this.snapshots = this.#openSnapshots();
     const { clock, commitRoleOf: roleOf } = options;
     this.#roundTrips = new RoundTrips(clock, options.roundsOf);
@@ -134,19 +134,19 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#livenessProbe = new LivenessProbe({ ...options, triggerHeartbeat });
     this.#changes = this.#openChanges();
     this.divergenceDetector = this.#openDivergenceDetector();
-    const send = (to: NodeId, notice: Message): void => void trySend(channel, to, this.#gate.stamp(to, notice));
-    this.#notices = new CommitNotices({ clock, roleOf, send });
+    const send = (to: NodeId, notice: Message): void => void trySend(channel, to, this.#clusterGate.stamp(to, notice));
+    this.#commitNotices = new CommitNotices({ clock, roleOf, send });
     this.driver = new ChannelDriver({
       ...options,
       startsAfter: isOnlyVoter(transport.id, options.diagnostics(0)) ? waitForOpenToReturn() : undefined,
-      gate: this.#gate,
-      holds: (to, message) => this.#notices.tryDelay(to, message),
+      gate: this.#clusterGate,
+      holds: (to, message) => this.#commitNotices.tryDelay(to, message),
       sent: (to, message) => this.#onSent(to, message),
       received: (from, message) => this.#onReceived(from, message),
-      store: (writes, stored) => this.#gate.id.watch(storeWrites(options, writes, stored)),
+      store: (writes, stored) => this.#clusterGate.id.watch(storeWrites(options, writes, stored)),
       peerChanged: () => this.#onPeerChanged(),
       ended: (reason) => this.#onClosed(reason),
-      failed: (error) => callListeners(() => events.emit('failed', error) || this.unheard(error)),
+      failed: (error) => callListeners(() => events.emit('failed', error) || this.reportUnhandled(error)),
     });
     this.addresses = new MemberAddresses(transport);
     try {
@@ -171,7 +171,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       isDiskLow: () => internalsOf(this.#options.events).diskGuard?.isLow() === true,
       hasBacklog: () => this.log.hasBacklog,
       submit: (index) => this.driver.command({ type: 'snapshot', index }),
-      failed: (error) => callListeners(() => events.emit('snapshotFailed', error) || this.unheard(error)),
+      failed: (error) => callListeners(() => events.emit('snapshotFailed', error) || this.reportUnhandled(error)),
       fail: (error) => this.driver.fail(error),
     });
   }
@@ -187,9 +187,9 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   }
 
   #openDivergenceDetector(): DivergenceDetector<Message> {
-    const { divergenceChecks: evidence, machine, currentMembers, transport } = this.#options;
+    const { divergenceChecks, machine, currentMembers, transport } = this.#options;
     return new DivergenceDetector({
-      divergenceChecks: evidence,
+      divergenceChecks,
       state: machine.state(),
       isMember: (id) => idsOf(currentMembers()).includes(id),
       reverted: ({ message, remedy }) => this.#report(new QuorateError('journal-reverted', `${message}; ${remedy}`)),
@@ -214,7 +214,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#livenessProbe.received(from, message);
     this.divergenceDetector.received(from, message);
     if (this.#options.roundsOf.answered(message) > 0) {
-      this.#watch.heartbeatAnswered();
+      this.#problemWatch.heartbeatAnswered();
       this.messageLimits.forgetOldRefusals();
     }
     this.#options.received?.(from, message);
@@ -280,7 +280,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   }
 
   /** Handles the error of a `failed` or `snapshotFailed` event that has no listener. */
-  unheard(error: unknown): void {
+  reportUnhandled(error: unknown): void {
     if (this.driver.failed !== null && !this.#options.onError) throw error;
     if (this.driver.failed !== null || this.#snapshotCalls === 0) this.#report(error);
   }
@@ -412,10 +412,10 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const { id } = this.#options.transport;
     if (this.driver.failed !== null) return [failureProblem(id, this.driver.failed)];
     if (this.driver.over !== null) return [];
-    const problems = this.#watch.find(this.driver.diskSilentMs);
+    const problems = this.#problemWatch.find(this.driver.diskSilentMs);
     const explained = this.steward?.explain(problems) ?? problems;
     const added = internalsOf(this.#options.events).findProblems?.() ?? [];
-    return [...this.#gate.problems, ...explained, ...this.divergenceDetector.problems, ...added];
+    return [...this.#clusterGate.problems, ...explained, ...this.divergenceDetector.problems, ...added];
   }
 
   /** Combines the status of machine, queues and host. A node that has stopped shows as a follower. */
@@ -423,7 +423,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     machine: Machine,
     queues: Queues,
   ): Machine & HostStatus & { readonly queues: Queues & CallQueues } {
-    const findNow = (): MemberProblem[] => this.#problems();
+    const readProblems = (): MemberProblem[] => this.#problems();
     const readMetrics = (): LogNodeMetrics => this.#metrics();
     return {
       ...machine,
@@ -431,7 +431,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       ...this.driver.status,
       // A getter, since finding problems is slow, and programs read the status at each call to find the leader.
       get problems() {
-        return findNow();
+        return readProblems();
       },
       get metrics() {
         return readMetrics();
@@ -456,7 +456,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
 
   #onClosed(reason: Error): void {
     void storeLastCommit(this.#options);
-    this.#notices.flush();
+    this.#commitNotices.flush();
     this.#closeController.abort();
     this.log.close(reason);
     this.snapshots.close(reason);

@@ -89,9 +89,13 @@ export function resolveLogNodeOptions<Result>(
   const { stateMachine } = options;
   checkStateMachine(stateMachine);
   routeWrapperWarnings(stateMachine, options);
-  const time = { min: 1, integer: false };
-  const hour = { ...time, max: 3_600_000 };
-  const electionTimeoutMs = checkNumber('electionTimeoutMs', options.electionTimeoutMs ?? ELECTION_TIMEOUT_MS, hour);
+  const durationRange = { min: 1, integer: false };
+  const upToOneHour = { ...durationRange, max: 3_600_000 };
+  const electionTimeoutMs = checkNumber(
+    'electionTimeoutMs',
+    options.electionTimeoutMs ?? ELECTION_TIMEOUT_MS,
+    upToOneHour,
+  );
   return {
     ...node,
     ...checkReporting(options),
@@ -100,7 +104,7 @@ export function resolveLogNodeOptions<Result>(
     stateMachine: stateMachine as StateMachine<Result>,
     newCluster: checkBoolean('newCluster', options.newCluster ?? false),
     identity: newIdentity(node.transport.id),
-    callTimeoutMs: checkNumber('callTimeoutMs', options.callTimeoutMs ?? 10 * electionTimeoutMs, time),
+    callTimeoutMs: checkNumber('callTimeoutMs', options.callTimeoutMs ?? 10 * electionTimeoutMs, durationRange),
     snapshotEveryEntries: checkNumber('snapshotEveryEntries', options.snapshotEveryEntries ?? 100_000, { min: 0 }),
     snapshotEveryBytes: checkNumber('snapshotEveryBytes', options.snapshotEveryBytes ?? 256 * 1024 * 1024, { min: 0 }),
   };

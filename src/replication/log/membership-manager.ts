@@ -5,5 +5,5 @@ export interface MembershipManager {
   /** Whether the node has reached its target role, which may be learner. */
   hasRole(): boolean;
   /** Returns the problems to show instead of the problems that the node detected. */
-  explain(found: readonly MemberProblem[]): MemberProblem[];
+  explain(detected: readonly MemberProblem[]): MemberProblem[];
 }

@@ -23,14 +23,14 @@ export interface Membership {
 /** The members that result from applying a change to the current members. */
 export function targetOf({ voters, learners }: Membership, change: MembershipChange): Membership {
   if (change.type === 'set') {
-    const named = idsOf(change.voters);
-    const others = change.learners.filter(({ id }) => !named.includes(id));
+    const listedIds = idsOf(change.voters);
+    const others = change.learners.filter(({ id }) => !listedIds.includes(id));
     return { voters: inOrder(change.voters), learners: inOrder(others) };
   }
-  const changed = change.type === 'add' ? change.member.id : change.member;
+  const changedId = change.type === 'add' ? change.member.id : change.member;
   const target = {
-    voters: voters.filter(({ id }) => id !== changed),
-    learners: learners.filter(({ id }) => id !== changed),
+    voters: voters.filter(({ id }) => id !== changedId),
+    learners: learners.filter(({ id }) => id !== changedId),
   };
   if (change.type === 'add') target[`${change.as}s`].push(change.member);
   return { voters: inOrder(target.voters), learners: inOrder(target.learners) };
@@ -40,10 +40,10 @@ export function targetOf({ voters, learners }: Membership, change: MembershipCha
  * Whether the members can be changed to the target: the target has a voter, no member is both voter and learner, and
  * old and new members together do not exceed `MAX_MEMBERS`.
  */
-export function isReachable(present: readonly NodeId[], { voters, learners }: Membership): boolean {
-  const named = idsOf(voters, learners);
-  const peakSize = new Set([...present, ...named]).size;
-  return voters.length > 0 && named.length === voters.length + learners.length && peakSize <= MAX_MEMBERS;
+export function isReachable(currentIds: readonly NodeId[], { voters, learners }: Membership): boolean {
+  const listedIds = idsOf(voters, learners);
+  const peakSize = new Set([...currentIds, ...listedIds]).size;
+  return voters.length > 0 && listedIds.length === voters.length + learners.length && peakSize <= MAX_MEMBERS;
 }
 
 /**

@@ -250,11 +250,13 @@ function addressProblem(
   return { reason: 'no-address', message: 'no address is known for it here, and it has not connected', remedy };
 }
 
-function bootstrapRemedy({ state, members, initialMembersNeeded: foundersNeeded }: NodeDiagnostics): string {
+function bootstrapRemedy({ state, members, initialMembersNeeded }: NodeDiagnostics): string {
   if (state.admitted) return 'start it';
-  const all =
-    foundersNeeded === members.length ? 'all its members' : `${foundersNeeded} of its ${members.length} members`;
-  return `a new cluster begins once ${all} were up once, or with newCluster: true`;
+  const requiredMembers =
+    initialMembersNeeded === members.length
+      ? 'all its members'
+      : `${initialMembersNeeded} of its ${members.length} members`;
+  return `a new cluster begins once ${requiredMembers} were up once, or with newCluster: true`;
 }
 
 function peerOf({ transport }: NodeDiagnostics, id: NodeId): PeerStatus | undefined {

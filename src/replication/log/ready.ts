@@ -26,8 +26,8 @@ export class NotReadyError extends QuorateError {
   /** The problems that keep the node from working, as in its status. */
   readonly problems: readonly MemberProblem[];
 
-  constructor(what: string, problems: readonly MemberProblem[], options: QuorateErrorOptions = {}) {
-    super('not-ready', `${what}: ${explain(problems)}`, options);
+  constructor(summary: string, problems: readonly MemberProblem[], options: QuorateErrorOptions = {}) {
+    super('not-ready', `${summary}: ${explain(problems)}`, options);
     this.problems = problems;
   }
 }

@@ -52,7 +52,7 @@ export class Dissemination {
   }
 
   /** The lengths of the two queues. */
-  get waiting(): { readonly updates: number; readonly events: number } {
+  get queueLengths(): { readonly updates: number; readonly events: number } {
     return { updates: this.#updates.size, events: this.#events.size };
   }
 
@@ -62,7 +62,7 @@ export class Dissemination {
    *
    * @param incoming - the number of events that were accepted but have not reached the queue yet
    */
-  takesEvent(incoming: number): boolean {
+  canQueueEvent(incoming: number): boolean {
     const { size } = this.#events;
     if (size + incoming < MAX_EVENTS) return true;
     return size < MAX_EVENTS && (this.#group.size === 1 || this.#events.unsent + incoming < MAX_EVENTS);
@@ -81,14 +81,14 @@ export class Dissemination {
   enqueue(update: MemberUpdate, now: number): void {
     if (!this.#shouldGossip(update.member.name, update.member.state)) return;
     this.#updates.add(update.member.name, update, updateBytes(update));
-    this.#arm(now);
+    this.#scheduleGossip(now);
   }
 
   /** Queues the first update about a previously unknown member. */
   enqueueNew(update: MemberUpdate, now: number): void {
     if (!this.#shouldGossip(update.member.name, update.member.state)) return;
     this.#updates.addNew(update.member.name, update, updateBytes(update));
-    this.#arm(now);
+    this.#scheduleGossip(now);
   }
 
   /**
@@ -109,7 +109,7 @@ export class Dissemination {
     if (!this.#shouldGossip(event.origin)) return;
     if (this.#events.size >= MAX_EVENTS) this.#events.evict();
     this.#events.add(eventKey(event), event, eventBytes(event));
-    this.#arm(now);
+    this.#scheduleGossip(now);
   }
 
   /**
@@ -148,7 +148,7 @@ export class Dissemination {
     const updates: MemberUpdate[] = isAccused ? [accusation] : [];
     const events: GroupEvent[] = [];
     const bytes = this.#group.options.maxPacketBytes - MESSAGE_BYTES - (isAccused ? updateBytes(accusation) : 0);
-    const limit = this.#retransmits();
+    const limit = this.#retransmitLimit();
     if (this.#events.size > 0) this.#eventsFirst = !this.#eventsFirst;
     if (this.#eventsFirst) this.#updates.take(updates, this.#events.take(events, bytes, limit), limit);
     else this.#events.take(events, this.#updates.take(updates, bytes, limit), limit);
@@ -180,13 +180,13 @@ export class Dissemination {
     return this.#updates.size + this.#events.size === 0;
   }
 
-  #arm(now: number): void {
+  #scheduleGossip(now: number): void {
     if (this.#gossipAt !== Infinity) return;
     this.#gossipAt = now + this.#group.options.gossipIntervalMs * nextRandom(this.#group.random);
   }
 
   /** How many times each item is sent. */
-  #retransmits(): number {
+  #retransmitLimit(): number {
     return this.#group.options.retransmitMultiplier * Math.ceil(Math.log10(this.#group.size + 1));
   }
 }

@@ -54,11 +54,11 @@ export function memberEndpoints(
     },
     stop() {
       unwatch();
-      for (const name of MEMBER_CHANGE_EVENTS) membership.off(name, changed);
+      for (const name of MEMBER_CHANGE_EVENTS) membership.off(name, onChange);
     },
   });
-  const changed = (): void => feed.changed();
-  for (const name of MEMBER_CHANGE_EVENTS) membership.on(name, changed);
+  const onChange = (): void => feed.changed();
+  for (const name of MEMBER_CHANGE_EVENTS) membership.on(name, onChange);
   const unwatch = onAbort(membership.ended, () => feed.end());
   if (membership.ended.aborted) feed.end();
   // Makes `followEndpoints` skip an invalid endpoint, so that one misconfigured member does not invalidate the whole

@@ -66,7 +66,7 @@ export class Exchange {
    * Called when a newer process has taken this member's name. Only checks periodically whether that process is still
    * alive.
    */
-  wait(now: number): void {
+  onDisplaced(now: number): void {
     this.#syncAt = Infinity;
     this.#healAt = this.#nextHeal(now);
   }
@@ -77,7 +77,7 @@ export class Exchange {
     this.#healAt = now;
   }
 
-  expire(now: number): void {
+  runDueTimers(now: number): void {
     if (this.#syncAt <= now) {
       this.#syncAt = this.#nextSync(now);
       this.#syncWithRandomMember();
@@ -153,12 +153,12 @@ export class Exchange {
    * Sends member records, split over as many messages as needed. The last message has the digest. If a reply is wanted,
    * the first message has `ask` set.
    */
-  #send(to: NodeId, ask: boolean, members: readonly Member[], digest?: Uint8Array): void {
+  #send(to: NodeId, wantsReply: boolean, members: readonly Member[], digest?: Uint8Array): void {
     const { time } = this.#group;
     const capacity = this.#payloadBytes;
     let batch: Member[] = [];
     let bytes = 0;
-    let isRequest = ask;
+    let isRequest = wantsReply;
     const flush = (): void => {
       this.#group.send(to, { type: 'sync', ask: isRequest, time, members: batch });
       [batch, bytes, isRequest] = [[], 0, false];

@@ -67,26 +67,26 @@ export class MembershipMachine implements Machine<
   step(input: Input<MembershipMessage, MembershipCommand>, now: number): void {
     if (now !== this.#now) this.#advanceTime(now);
     if (input.type === 'message') this.#receive(input.from, input.message, now);
-    else if (input.type === 'command') this.#command(input.command, now);
+    else if (input.type === 'command') this.#runCommand(input.command, now);
   }
 
   take(): Effects<MembershipMessage, MembershipOutput, never> {
     // Fire timers only after all received messages were processed, so that an answer that has already arrived does not
     // time out.
-    if (this.#isStarted && this.wakeAt <= this.#now) this.#expire(this.#now);
+    if (this.#isStarted && this.wakeAt <= this.#now) this.#runDueTimers(this.#now);
     const { messages, outputs } = this.#group.takeEffects();
     return messages.length + outputs.length === 0 ? NOTHING : { writes: NOTHING.writes, messages, outputs };
   }
 
   state(): MembershipState {
     const { random, self, status, time, members, counters } = this.#group;
-    const { timers, ...known } = members.state();
+    const { timers, ...tableState } = members.state();
     return {
       random: { ...random },
       self,
       standing: status,
       time,
-      ...known,
+      ...tableState,
       ...this.#exchange.state(),
       ...this.#gossip.state(),
       ...this.#events.state(),
@@ -131,12 +131,12 @@ export class MembershipMachine implements Machine<
 
   /** How many updates and events wait to be gossiped. */
   get waiting(): { readonly updates: number; readonly events: number } {
-    return this.#gossip.waiting;
+    return this.#gossip.queueLengths;
   }
 
   /** Whether the gossip queue can accept another event, given that `incoming` events are already about to be queued. */
-  takesEvent(coming: number): boolean {
-    return this.#gossip.takesEvent(coming);
+  takesEvent(incoming: number): boolean {
+    return this.#gossip.canQueueEvent(incoming);
   }
 
   /** The current counters. */
@@ -170,11 +170,11 @@ export class MembershipMachine implements Machine<
   #pause(now: number): void {
     this.#probing.start(Infinity);
     this.#gossip.stop();
-    this.#exchange.wait(now);
+    this.#exchange.onDisplaced(now);
   }
 
   /** Runs a host command: `describe` sets the metadata, `tell` broadcasts, and `locate` sets the network coordinate. */
-  #command(command: MembershipCommand, now: number): void {
+  #runCommand(command: MembershipCommand, now: number): void {
     switch (command.type) {
       case 'join':
         return this.#join(command.seeds, now);
@@ -281,19 +281,19 @@ export class MembershipMachine implements Machine<
         this.#applyUpdate({ member: withState(member, 'suspect'), accuser: from }, from, now);
     }
     if (ask) return this.#exchange.answer(from, digest);
-    if (this.#exchange.onResponse(from, sync, this.#gossip.waiting.updates, now)) this.#gossip.dropSent();
+    if (this.#exchange.onResponse(from, sync, this.#gossip.queueLengths.updates, now)) this.#gossip.dropSent();
     this.#group.output({ type: 'synced', peer: from });
   }
 
   /** Runs the timers that are due. */
-  #expire(now: number): void {
-    this.#probing.expire(now);
+  #runDueTimers(now: number): void {
+    this.#probing.runDueTimers(now);
     this.#memberUpdates.expire(now);
     if (this.#gossip.gossipAt <= now) {
       const isDone = this.#gossip.gossip(now);
       if (isDone && this.#group.status === 'leaving') this.#depart();
     }
-    this.#exchange.expire(now);
+    this.#exchange.runDueTimers(now);
   }
 }
 

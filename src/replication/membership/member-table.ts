@@ -52,8 +52,8 @@ const MAX_STALE = 64;
  * entries.
  */
 export class MemberTable {
-  readonly #living: Member[] = [];
-  /** The index of each member in `#living`. Not a `Map`, which is slower to look up a freshly decoded string. */
+  readonly #liveMembers: Member[] = [];
+  /** The index of each member in `#liveMembers`. Not a `Map`, which is slower to look up a freshly decoded string. */
   readonly #indexes = Object.create(null) as Record<NodeId, number>;
   #cursor: number;
   readonly #suspects = new Map<NodeId, Suspect>();
@@ -66,7 +66,7 @@ export class MemberTable {
   constructor(members: readonly KnownMember[], cursor: number, timers: Readonly<Record<string, number>>) {
     for (const { update, suspicion, goneAt } of members) {
       const { name } = update.member;
-      if (goneAt === Infinity) this.#addLiving(update.member);
+      if (goneAt === Infinity) this.#addLive(update.member);
       else this.#gone.set(name, { update, goneAt });
       if (suspicion !== null)
         this.#addSuspect({ update, suspicion, deadline: timers[`suspect ${name}`]!, isStale: false });
@@ -75,25 +75,25 @@ export class MemberTable {
   }
 
   get size(): number {
-    return this.#living.length + this.#gone.size;
+    return this.#liveMembers.length + this.#gone.size;
   }
 
   /** How many others are alive or suspected. */
   get liveCount(): number {
-    return this.#living.length;
+    return this.#liveMembers.length;
   }
 
   /** How many others have failed or left. */
-  get gone(): number {
+  get goneCount(): number {
     return this.#gone.size;
   }
 
   get(name: NodeId): Member | undefined {
     const index = this.#indexes[name];
-    return index === undefined ? this.#gone.get(name)?.update.member : this.#living[index];
+    return index === undefined ? this.#gone.get(name)?.update.member : this.#liveMembers[index];
   }
 
-  update(name: NodeId): MemberUpdate | undefined {
+  latestUpdate(name: NodeId): MemberUpdate | undefined {
     const member = this.get(name);
     return this.accusation(name) ?? (member && { member, accuser: null });
   }
@@ -110,7 +110,7 @@ export class MemberTable {
   /** All members, in the same order as in `state()`, so that a restored table iterates identically. */
   *members(): Generator<Member, void> {
     yield* this.goneMembers();
-    yield* this.#living;
+    yield* this.#liveMembers;
   }
 
   /** The members that failed or left, oldest first. */
@@ -120,7 +120,7 @@ export class MemberTable {
 
   /** The digest of the live members and `self`. O(n) on the first call. */
   digest(self: Member | null, buckets: number): Uint8Array {
-    const digest = (this.#digest ??= new Digest(this.#living));
+    const digest = (this.#digest ??= new Digest(this.#liveMembers));
     if (self === null) return digest.bytes(buckets);
     digest.toggle(self);
     const bytes = digest.bytes(buckets);
@@ -132,9 +132,9 @@ export class MemberTable {
   differing(a: Uint8Array, b: Uint8Array): Member[] | null {
     const differs = differenceOf(a, b);
     if (differs === null) return null;
-    const digest = (this.#digest ??= new Digest(this.#living));
+    const digest = (this.#digest ??= new Digest(this.#liveMembers));
     const gone = [...this.goneMembers()].filter((member) => differs(nameHashOf(member)));
-    return gone.concat(this.#living.filter((_, index) => differs(digest.bucketAt(index))));
+    return gone.concat(this.#liveMembers.filter((_, index) => differs(digest.bucketAt(index))));
   }
 
   /** Extends all suspicion deadlines by `ms`, the time for which this process was paused. */
@@ -173,7 +173,7 @@ export class MemberTable {
   /** Adds a live member that is not in the table yet. */
   add(update: MemberUpdate, suspicion: Suspicion | null): void {
     if (suspicion !== null) this.#addSuspect(suspectOf(update, suspicion));
-    this.#addLiving(update.member);
+    this.#addLive(update.member);
   }
 
   /** Replaces a member's record and suspicion. */
@@ -187,13 +187,13 @@ export class MemberTable {
       const known = this.#gone.get(name);
       if (known === undefined) this.#gone.set(name, { update, goneAt: now });
       else known.update = update;
-      if (index !== undefined) this.#removeLiving(name, index);
+      if (index !== undefined) this.#removeLive(name, index);
     } else if (index === undefined) {
       this.#gone.delete(name);
-      this.#addLiving(member);
+      this.#addLive(member);
     } else {
-      const known = this.#living[index]!;
-      this.#living[index] = member;
+      const known = this.#liveMembers[index]!;
+      this.#liveMembers[index] = member;
       if (member.incarnation === known.incarnation && member.run === known.run) return;
       this.#digest?.toggle(known);
       this.#digest?.toggle(member);
@@ -202,31 +202,31 @@ export class MemberTable {
 
   delete(name: NodeId): void {
     const index = this.#indexes[name];
-    if (index !== undefined) this.#removeLiving(name, index);
+    if (index !== undefined) this.#removeLive(name, index);
     this.#clearSuspicion(name);
     this.#gone.delete(name);
   }
 
   /** The next member to probe; `undefined` if no other member is alive. */
-  next(random: RandomState): Member | undefined {
-    const { length } = this.#living;
+  nextProbeTarget(random: RandomState): Member | undefined {
+    const { length } = this.#liveMembers;
     if (length === 0) return undefined;
     if (this.#cursor >= length) this.#cursor = 0;
     const drawn = this.#cursor + Math.floor(nextRandom(random) * (length - this.#cursor));
     this.#swap(drawn, this.#cursor);
-    return this.#living[this.#cursor++];
+    return this.#liveMembers[this.#cursor++];
   }
 
   /** Picks up to `count` distinct live members at random, excluding `without`. */
   sample(count: number, random: RandomState, without: NodeId | null = null): Member[] {
-    const { length } = this.#living;
+    const { length } = this.#liveMembers;
     const found: Member[] = [];
     const excluded = without === null ? undefined : this.#indexes[without];
     const limit = Math.min(count, length - (excluded === undefined ? 0 : 1));
     // Draw at random first. After too many duplicates, as in a small group, scan from the last index.
     for (let index = 0, tries = 0; found.length < limit; tries++) {
       index = tries < 2 * count ? Math.floor(nextRandom(random) * length) : (index + 1) % length;
-      const member = this.#living[index]!;
+      const member = this.#liveMembers[index]!;
       if (index !== excluded && !found.includes(member)) found.push(member);
     }
     return found;
@@ -235,7 +235,7 @@ export class MemberTable {
   state(): { members: KnownMember[]; cursor: number; timers: Record<string, number> } {
     const gone = Array.from(this.#gone.values(), (known) => ({ ...known, suspicion: null }));
     const timers: Record<string, number> = {};
-    const living = this.#living.map((member): KnownMember => {
+    const living = this.#liveMembers.map((member): KnownMember => {
       const suspect = this.#suspects.get(member.name);
       if (suspect === undefined) return { update: { member, accuser: null }, suspicion: null, goneAt: Infinity };
       timers[`suspect ${member.name}`] = suspect.deadline;
@@ -250,8 +250,7 @@ export class MemberTable {
     if (former !== undefined) former.isStale = true;
     this.#suspects.set(name, suspect);
     this.#deadlines.add(suspect.deadline, suspect);
-    if (this.#deadlines.size > 2 * this.#suspects.size + MAX_STALE)
-      this.#deadlines.retain(({ isStale: isOver }) => !isOver);
+    if (this.#deadlines.size > 2 * this.#suspects.size + MAX_STALE) this.#deadlines.retain(({ isStale }) => !isStale);
   }
 
   /** Ends the suspicion of a member. */
@@ -262,28 +261,28 @@ export class MemberTable {
     this.#suspects.delete(name);
   }
 
-  #addLiving(member: Member): void {
-    this.#indexes[member.name] = this.#living.length;
-    this.#digest?.add(member, this.#living.length);
-    this.#living.push(member);
+  #addLive(member: Member): void {
+    this.#indexes[member.name] = this.#liveMembers.length;
+    this.#digest?.add(member, this.#liveMembers.length);
+    this.#liveMembers.push(member);
   }
 
-  #removeLiving(name: NodeId, index: number): void {
-    this.#digest?.toggle(this.#living[index]!);
+  #removeLive(name: NodeId, index: number): void {
+    this.#digest?.toggle(this.#liveMembers[index]!);
     // Fill the slot with the last probed member, so that exactly the probed members stay before the cursor.
     let last = index;
     if (index < this.#cursor) this.#swap(index, (last = --this.#cursor));
-    this.#swap(last, this.#living.length - 1);
-    this.#living.pop();
+    this.#swap(last, this.#liveMembers.length - 1);
+    this.#liveMembers.pop();
     delete this.#indexes[name];
   }
 
   #swap(a: number, b: number): void {
     if (a === b) return;
-    const first = this.#living[a]!;
-    const second = this.#living[b]!;
-    this.#living[a] = second;
-    this.#living[b] = first;
+    const first = this.#liveMembers[a]!;
+    const second = this.#liveMembers[b]!;
+    this.#liveMembers[a] = second;
+    this.#liveMembers[b] = first;
     this.#indexes[second.name] = a;
     this.#indexes[first.name] = b;
     this.#digest?.swap(a, b);

@@ -64,7 +64,7 @@ export class MemberUpdates {
    * has the name, the `namesake` output asks the host to deliver the record to the old address.
    */
   #correct({ name, run, address }: Member, known: Member): void {
-    const message = { type: 'gossip', updates: [this.#group.members.update(name)!], events: [] } as const;
+    const message = { type: 'gossip', updates: [this.#group.members.latestUpdate(name)!], events: [] } as const;
     this.#group.send(name, message);
     if (run !== known.run && address !== null && address !== known.address)
       this.#group.output({ type: 'namesake', name, address, message });

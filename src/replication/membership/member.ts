@@ -114,16 +114,16 @@ export function startTimeOf(run: string): number | null {
   }
 }
 
-const BYTE = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
+const IP_OCTET = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
 const PORT = '(?:6[0-4]\\d{3}|[1-5]\\d{4}|[1-9]\\d{0,3}|0)';
-const START = '[1-7]\\d{15}';
+const START_TIME = '[1-7]\\d{15}';
 const NUMBER = '(?:[1-9]\\d{0,8}|[1-3]\\d{9})';
 /**
  * Matches the common form of a gpid: an IPv4 address, and numbers well within their limits. Matching is cheaper than
  * parsing.
  */
 const COMMON_GPID = /* @__PURE__ */ new RegExp(
-  `^${BYTE}\\.${BYTE}\\.${BYTE}\\.${BYTE}:${PORT}:${START}:${NUMBER}(?:-${NUMBER})?$`,
+  `^${IP_OCTET}\\.${IP_OCTET}\\.${IP_OCTET}\\.${IP_OCTET}:${PORT}:${START_TIME}:${NUMBER}(?:-${NUMBER})?$`,
 );
 
 /** Whether {@link startTimeOf} would return a start time for this run. */

@@ -129,8 +129,8 @@ export class Membership extends Emitter<MembershipEvents> {
   readonly #broadcasts: Broadcasts;
   readonly #stopListening: () => void;
   /** Members whose address change has not been passed to the transport yet. */
-  #moved: Member[] = [];
-  readonly #joining = new Set<Deferred<true>>();
+  #pendingAddresses: Member[] = [];
+  readonly #joinWaiters = new Set<Deferred<true>>();
   #leaving: Deferred | null = null;
   readonly #report: Report;
   readonly #warnOnce: WarnOnce;
@@ -171,8 +171,8 @@ export class Membership extends Emitter<MembershipEvents> {
       ...(maxBytes === Infinity ? {} : { maxMessageBytes: maxBytes }),
       ...(maxDatagramBytes === undefined ? {} : { maxPacketBytes: maxDatagramBytes }),
     };
-    const complete = { ...options, ...limits, name: transport.id, address, seed };
-    this.#machine = new MembershipMachine(complete, initialState(complete));
+    const machineOptions = { ...options, ...limits, name: transport.id, address, seed };
+    this.#machine = new MembershipMachine(machineOptions, initialState(machineOptions));
     this.#metadata = new OwnMetadata(this.#machine.self.metadata);
     this.#addresses = new MemberAddresses(transport);
     this.#driver = new Driver({
@@ -184,7 +184,7 @@ export class Membership extends Emitter<MembershipEvents> {
       failed: (error) => this.#fail(error),
     });
     const command = (input: MembershipCommand): void => this.#command(input);
-    const { gossipIntervalMs } = resolveOptions(complete);
+    const { gossipIntervalMs } = resolveOptions(machineOptions);
     this.#broadcasts = new Broadcasts(this.#machine, command, this.#clock, gossipIntervalMs);
     this.#stopListening = this.#channel.listen({ message: (from, message) => this.#receive(from, message) });
     this.#driver.start();
@@ -246,7 +246,7 @@ export class Membership extends Emitter<MembershipEvents> {
    * @throws InvalidOptionError when the metadata is too large, {@link ClosedError} once closed
    */
   setMetadata(metadata: MemberMetadata): void {
-    void this.#publishMetadata(this.#metadata.with(metadata));
+    void this.#publishMetadata(this.#metadata.withBase(metadata));
   }
 
   /**
@@ -346,12 +346,12 @@ export class Membership extends Emitter<MembershipEvents> {
   /** Waits until a seed answers. */
   async #waitForSeed(names: readonly NodeId[], timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     const answer = deferred<true>();
-    this.#joining.add(answer);
+    this.#joinWaiters.add(answer);
     try {
       if (await waitAtMost({ clock: this.#clock, timeoutMs, signal }, answer.promise)) return;
-      throw this.#machine.standing === 'displaced' ? nameTaken(this.#nameHolder!) : noSeed(names, timeoutMs);
+      throw this.#machine.standing === 'displaced' ? nameTakenError(this.#nameHolder!) : noSeedError(names, timeoutMs);
     } finally {
-      this.#joining.delete(answer);
+      this.#joinWaiters.delete(answer);
     }
   }
 
@@ -374,7 +374,7 @@ export class Membership extends Emitter<MembershipEvents> {
     this.#driver.close();
     this.#addresses.close();
     this.#broadcasts.close();
-    for (const { reject } of this.#joining) reject(reason);
+    for (const { reject } of this.#joinWaiters) reject(reason);
     this.#leaving?.resolve();
     this.#ended.abort(new ClosedError('this Membership'));
   }
@@ -400,7 +400,7 @@ export class Membership extends Emitter<MembershipEvents> {
   #deliver(output: MembershipOutput): void {
     switch (output.type) {
       case 'synced':
-        for (const { resolve } of this.#joining) resolve(true);
+        for (const { resolve } of this.#joinWaiters) resolve(true);
         return;
       case 'departed':
         this.#leaving?.resolve();
@@ -445,8 +445,10 @@ export class Membership extends Emitter<MembershipEvents> {
 
   #onConflict(holder: Member): void {
     this.#nameHolder = holder;
-    for (const { reject } of this.#joining) reject(nameTaken(holder));
-    callListeners(() => this.emit('conflict', holder) || this.#joining.size > 0 || this.#report(nameTaken(holder)));
+    for (const { reject } of this.#joinWaiters) reject(nameTakenError(holder));
+    callListeners(
+      () => this.emit('conflict', holder) || this.#joinWaiters.size > 0 || this.#report(nameTakenError(holder)),
+    );
   }
 
   #emitError(error: QuorateError): void {
@@ -461,9 +463,9 @@ export class Membership extends Emitter<MembershipEvents> {
 
   /** Updates a member's address in the transport. Batched per microtask, because each update scans all addresses. */
   #updateAddress(member: Member): void {
-    if (this.#moved.push(member) > 1) return;
+    if (this.#pendingAddresses.push(member) > 1) return;
     queueMicrotask(() => {
-      const moved = this.#moved.splice(0);
+      const moved = this.#pendingAddresses.splice(0);
       if (this.#isClosed) return;
       const isPresent = ({ name }: Member): boolean => (this.member(name)?.state ?? 'left') !== 'left';
       this.#addresses.add(
@@ -482,15 +484,15 @@ export class Membership extends Emitter<MembershipEvents> {
 /** Further methods inherited from `Emitter`. */
 export interface Membership extends NodeEmitter {}
 
-function noSeed(names: readonly NodeId[], timeoutMs: number): QuorateError {
-  const all = names.length > 5 ? `${names.slice(0, 5).join(', ')} and ${names.length - 5} more` : names.join(', ');
+function noSeedError(names: readonly NodeId[], timeoutMs: number): QuorateError {
+  const seedList = names.length > 5 ? `${names.slice(0, 5).join(', ')} and ${names.length - 5} more` : names.join(', ');
   return new QuorateError(
     'no-seed',
-    `no seed answered within ${timeoutMs} ms (${all}); still retrying: start a seed, or check the addresses, transport.status(), and that no other process has this name`,
+    `no seed answered within ${timeoutMs} ms (${seedList}); still retrying: start a seed, or check the addresses, transport.status(), and that no other process has this name`,
   );
 }
 
-function nameTaken({ name, address, run }: Member): QuorateError {
+function nameTakenError({ name, address, run }: Member): QuorateError {
   const problem = `the name ${JSON.stringify(name)} belongs to a running member${address === null ? '' : ` at ${address}`} (gpid ${run})`;
   const remedy = 'give this process another name, or stop the other process so that this one can join';
   return new QuorateError('same-id', `${problem}; ${remedy}`);

@@ -124,7 +124,7 @@ const MAX_TIME = 2 ** 48;
 /** How many relays an answer may have. */
 export const MAX_RELAYS = 8;
 /** How many numbers a coordinate may have. */
-const MAX_COORDINATE = 16;
+const MAX_COORDINATE_LENGTH = 16;
 
 /** An upper bound on the size of a message without updates, including its framing and a process id, in bytes. */
 export const MESSAGE_BYTES = 256;
@@ -181,8 +181,8 @@ export function packMessage(message: MembershipMessage): readonly unknown[] {
  */
 export function parseMessage(value: unknown): MembershipMessage | undefined {
   if (!Array.isArray(value)) return undefined;
-  const [number, sequence, ...fields] = value as readonly unknown[];
-  const type = TYPES[number as number];
+  const [typeCode, sequence, ...fields] = value as readonly unknown[];
+  const type = TYPES[typeCode as number];
   if (type === undefined || !isCount(sequence)) return undefined;
   switch (type) {
     case 'nack':
@@ -202,19 +202,19 @@ export function parseMessage(value: unknown): MembershipMessage | undefined {
 function parsePiggybacked(
   type: 'ping' | 'ack' | 'pingRequest' | 'gossip',
   sequence: number,
-  [first, second, detail, target]: readonly unknown[],
+  [rawUpdates, rawEvents, runOrCoordinate, target]: readonly unknown[],
 ): MembershipMessage | undefined {
-  const updates = parseList(first, parseUpdate, MAX_UPDATES);
-  const events = parseList(second, parseEvent, MAX_UPDATES);
+  const updates = parseList(rawUpdates, parseUpdate, MAX_UPDATES);
+  const events = parseList(rawEvents, parseEvent, MAX_UPDATES);
   if (updates === undefined || events === undefined) return undefined;
   if (type === 'gossip') return { type, updates, events };
   if (type === 'ack') {
-    const coordinate = detail ?? null;
+    const coordinate = runOrCoordinate ?? null;
     return isCoordinate(coordinate) ? { type, sequence, updates, events, coordinate } : undefined;
   }
-  if (!isRun(detail)) return undefined;
-  if (type === 'ping') return { type, sequence, run: detail, updates, events };
-  return isNodeId(target) ? { type, sequence, run: detail, target, updates, events } : undefined;
+  if (!isRun(runOrCoordinate)) return undefined;
+  if (type === 'ping') return { type, sequence, run: runOrCoordinate, updates, events };
+  return isNodeId(target) ? { type, sequence, run: runOrCoordinate, target, updates, events } : undefined;
 }
 
 function parseSync(time: number, [ask, list, digest]: readonly unknown[]): Sync | undefined {
@@ -243,7 +243,9 @@ function parseEvent(value: unknown): GroupEvent | undefined {
 }
 
 function isCoordinate(value: unknown): value is readonly number[] | null {
-  return value === null || (Array.isArray(value) && value.length <= MAX_COORDINATE && value.every(Number.isFinite));
+  return (
+    value === null || (Array.isArray(value) && value.length <= MAX_COORDINATE_LENGTH && value.every(Number.isFinite))
+  );
 }
 
 function packUpdate({ member, accuser }: MemberUpdate): readonly unknown[] {
@@ -271,8 +273,8 @@ function parseUpdate(value: unknown): MemberUpdate | undefined {
 
 function parseMember(value: unknown): Member | undefined {
   if (!Array.isArray(value)) return undefined;
-  const [name, run, address, number, incarnation, metadata] = value as readonly unknown[];
-  const state = STATES[number as number];
+  const [name, run, address, stateCode, incarnation, metadata] = value as readonly unknown[];
+  const state = STATES[stateCode as number];
   if (!isNodeId(name) || !isRun(run) || state === undefined) return undefined;
   if (address !== null && !(typeof address === 'string' && address.length <= MAX_ADDRESS_LENGTH)) return undefined;
   if (!isCount(incarnation) || incarnation > MAX_INCARNATION || !isMetadata(metadata)) return undefined;

@@ -20,11 +20,11 @@ export class OwnMetadata {
    *
    * @throws InvalidOptionError
    */
-  with(metadata: MemberMetadata): OwnMetadata {
+  withBase(metadata: MemberMetadata): OwnMetadata {
     const pairs = Object.entries(checkMetadata(metadata));
     const base = Object.fromEntries(pairs.filter(([name, value]) => this.#entries[name] !== value));
-    const rest = '; the rest is used by setMetadataEntry, which a MemberRegistry also calls';
-    checkSize({ ...base, ...this.#entries }, this.#entries, rest);
+    const remark = '; the rest is used by setMetadataEntry, which a MemberRegistry also calls';
+    checkSize({ ...base, ...this.#entries }, this.#entries, remark);
     return new OwnMetadata(base, this.#entries);
   }
 
@@ -39,7 +39,7 @@ export class OwnMetadata {
 }
 
 const bytesOf = (metadata: MemberMetadata): number => utf8Length(Object.entries(metadata).flat().join(''));
-const entriesOf = (metadata: MemberMetadata): number => Object.keys(metadata).length;
+const entryCountOf = (metadata: MemberMetadata): number => Object.keys(metadata).length;
 
 /**
  * Checks that the metadata is within the size limits.
@@ -50,7 +50,7 @@ const entriesOf = (metadata: MemberMetadata): number => Object.keys(metadata).le
 function checkSize(all: MemberMetadata, unchanged: MemberMetadata, remark = ''): void {
   for (const [unit, sizeOf, limit] of [
     ['bytes', bytesOf, MAX_METADATA_BYTES],
-    ['entries', entriesOf, MAX_METADATA_ENTRIES],
+    ['entries', entryCountOf, MAX_METADATA_ENTRIES],
   ] as const) {
     if (sizeOf(all) <= limit) continue;
     const figures = `it needs ${sizeOf(all) - sizeOf(unchanged)} ${unit}, and ${limit - sizeOf(unchanged)} of ${limit} are free`;

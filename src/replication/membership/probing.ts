@@ -124,7 +124,7 @@ export class Probing {
   }
 
   /** Runs the timers that are due. Call it after all received messages have been processed. */
-  expire(now: number): void {
+  runDueTimers(now: number): void {
     for (let ping = this.#relayed.first; ping !== undefined && ping.nackAt <= now; ping = this.#relayed.first) {
       this.#relayed.delete(ping.sequence);
       this.#group.send(ping.from, { type: 'nack', sequence: ping.theirs });
@@ -162,11 +162,11 @@ export class Probing {
   }
 
   /** Pings a target on behalf of another member. */
-  relayPing(from: NodeId, { sequence: theirs, target, run }: PingRequest, now: number): void {
+  relayPing(from: NodeId, { sequence: requesterSequence, target, run }: PingRequest, now: number): void {
     if (this.#relayed.size >= MAX_RELAYED) return;
     const sequence = ++this.#sequence;
     const nackAt = now + NACK_FRACTION * this.#group.options.probeTimeoutMs;
-    this.#relayed.set(sequence, { sequence, target, from, theirs, nackAt });
+    this.#relayed.set(sequence, { sequence, target, from, theirs: requesterSequence, nackAt });
     this.#ping(target, run, sequence);
   }
 
@@ -191,7 +191,7 @@ export class Probing {
     const stretch = this.#slowness + 1;
     this.#nextAt = now + probeIntervalMs * stretch;
     this.#indirectPingAt = Infinity;
-    const target = this.#group.members.next(this.#group.random);
+    const target = this.#group.members.nextProbeTarget(this.#group.random);
     if (target === undefined) return;
     const { name, run } = target;
     const sequence = ++this.#sequence;

@@ -25,7 +25,7 @@ export const MAX_DEPTH = 16;
 /** The type tags of a path's keys: a short Latin-1 string, any string, a non-negative integer, any number. */
 const KEY_SHORT_TEXT = 1;
 const KEY_TEXT = 2;
-const KEY_COUNT = 3;
+const KEY_UINT = 3;
 const KEY_NUMBER = 4;
 
 const writer = /* @__PURE__ */ new ByteWriter();
@@ -76,7 +76,7 @@ function writeKey(key: Key): void {
     if (isShort) writer.ascii(key);
     else writer.text(key);
   } else if (Number.isSafeInteger(key) && key >= 0) {
-    writer.byte(KEY_COUNT);
+    writer.byte(KEY_UINT);
     writer.count(key);
   } else {
     writer.byte(KEY_NUMBER);
@@ -133,7 +133,7 @@ function readKey(reader: ByteReader): Key {
   const kind = reader.byte();
   if (kind === KEY_SHORT_TEXT) return reader.ascii();
   if (kind === KEY_TEXT) return wellFormed(reader.text());
-  if (kind === KEY_COUNT) return reader.count();
+  if (kind === KEY_UINT) return reader.count();
   const number = kind === KEY_NUMBER ? reader.number() : NaN;
   if (!Number.isFinite(number) || Object.is(number, -0)) throw malformed();
   return number;

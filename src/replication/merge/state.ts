@@ -37,7 +37,7 @@ export interface MergeStateOptions {
 }
 
 /** The length of the random suffix that distinguishes the incarnations of a replica: 41 bits in base 36. */
-const RUN_LENGTH = 8;
+const SUFFIX_LENGTH = 8;
 
 /**
  * Values that several replicas change concurrently, without coordination (CRDTs). Replicas are equal once each has
@@ -116,7 +116,7 @@ const MAX_OFFSET_MS = 500;
  * is set back. A hybrid clock never goes back, so one reading far in the future would otherwise let this replica win
  * all conflicts until that time. Replacing it is safe, because timestamps only decide between concurrent writes.
  */
-function createRegisterClock(clock: Clock, wentBack: (ms: number) => void): () => HybridClock {
+function createRegisterClock(clock: Clock, onClockSetBack: (ms: number) => void): () => HybridClock {
   const start = (): HybridClock => new HybridClock({ clock, maxOffsetMs: MAX_OFFSET_MS });
   let hybrid = start();
   return () => {
@@ -124,7 +124,7 @@ function createRegisterClock(clock: Clock, wentBack: (ms: number) => void): () =
     if (aheadMs <= MAX_OFFSET_MS) return hybrid;
     const hasWritten = hybrid.last.ms > 0;
     hybrid = start();
-    if (hasWritten && aheadMs > JUMP_MS) wentBack(aheadMs);
+    if (hasWritten && aheadMs > JUMP_MS) onClockSetBack(aheadMs);
     return hybrid;
   };
 }
@@ -133,13 +133,13 @@ const ALLOWED_TYPE = 'a kind of value, such as counter()';
 
 /** Extracts the replica id from an actor id. */
 export function replicaOf(actor: NodeId): NodeId {
-  return actor.slice(0, -RUN_LENGTH - 1);
+  return actor.slice(0, -SUFFIX_LENGTH - 1);
 }
 
 function newActor(id: NodeId, random: () => number): NodeId {
   checkNodeId('id', id);
-  const maxLength = MAX_NODE_ID_LENGTH - RUN_LENGTH - 1;
+  const maxLength = MAX_NODE_ID_LENGTH - SUFFIX_LENGTH - 1;
   if (id.length > maxLength) throw new InvalidOptionError('id', id, `at most ${maxLength} characters`);
-  const run = Math.floor(random() * 36 ** RUN_LENGTH);
-  return checkNodeId('id with its random suffix', `${id}~${run.toString(36).padStart(RUN_LENGTH, '0')}`);
+  const suffix = Math.floor(random() * 36 ** SUFFIX_LENGTH);
+  return checkNodeId('id with its random suffix', `${id}~${suffix.toString(36).padStart(SUFFIX_LENGTH, '0')}`);
 }

@@ -1,6 +1,6 @@
 import { checkOptionKeys } from '../../base/core/options.js';
 import {
-  FLOW_KEYS,
+  FLOW_CONTROL_KEYS,
   resolveLeaderLogNodeOptions,
   type LeaderLogNodeOptions,
   type ResolvedNodeOptions,
@@ -15,7 +15,7 @@ export interface RaftNodeOptions<Result = unknown, Machine = StateMachine<Result
 
 /** The options that replicas and members pass on to their node. */
 export const RAFT_TUNING_KEYS =
-  `${LOG_TUNING_KEYS} ${FLOW_KEYS} preVote checkQuorum electionPriority failback` as const;
+  `${LOG_TUNING_KEYS} ${FLOW_CONTROL_KEYS} preVote checkQuorum electionPriority failback` as const;
 
 /**
  * Validates a node's options and fills in the defaults.

@@ -91,7 +91,7 @@ type CausalPositions = (
   needed: SessionToken,
 ) => Readonly<Record<string, Position & { readonly isCovered?: true; readonly isLost?: true }>>;
 
-const KEYS = 'positions onChange settle flush endOf isRetired maxTokenBytes timeoutMs maxWaiting clock';
+const OPTION_KEYS = 'positions onChange settle flush endOf isRetired maxTokenBytes timeoutMs maxWaiting clock';
 
 /**
  * Rejects unknown option keys. A replica may be passed as the options, or spread into them, so its own fields are
@@ -100,7 +100,11 @@ const KEYS = 'positions onChange settle flush endOf isRetired maxTokenBytes time
 function checkKeys(options: SessionReplicaOptions): void {
   const replicaFields = { data: undefined, _events: undefined, _eventsCount: undefined };
   if (isPlain(options))
-    checkOptionKeys<SessionReplicaOptions, typeof KEYS>('SessionReplica', { ...options, ...replicaFields }, KEYS);
+    checkOptionKeys<SessionReplicaOptions, typeof OPTION_KEYS>(
+      'SessionReplica',
+      { ...options, ...replicaFields },
+      OPTION_KEYS,
+    );
 }
 
 /** What {@link SessionReplica.run} resolves with. */
@@ -354,7 +358,11 @@ export function positionsOf(
   shard = 'state',
   epoch = 0,
 ): Pick<SessionReplicaOptions, 'positions' | 'onChange' | 'settle'> {
-  checkFunction('member.onApplied', checkOptions('member', member, MEMBER).onApplied, `a method of ${MEMBER}`);
+  checkFunction(
+    'member.onApplied',
+    checkOptions('member', member, MEMBER_DESCRIPTION).onApplied,
+    `a method of ${MEMBER_DESCRIPTION}`,
+  );
   return {
     positions: () => ({ [shard]: { epoch, index: member.status().appliedIndex } }),
     onChange: (listener) => member.onApplied(listener),
@@ -362,4 +370,4 @@ export function positionsOf(
   };
 }
 
-const MEMBER = 'a member of a replicated state, from openMember';
+const MEMBER_DESCRIPTION = 'a member of a replicated state, from openMember';

@@ -158,10 +158,10 @@ function partsOf(text: string): string[] {
   return parts[0] === '' ? [] : parts;
 }
 
-const SHARD = /^([^=;]*)=(\d{1,16})\.(\d{1,16})$/;
+const SHARD_PATTERN = /^([^=;]*)=(\d{1,16})\.(\d{1,16})$/;
 
 function parseShard(part: string): [string, Position] {
-  const [, name, epoch, index] = SHARD.exec(part) ?? [];
+  const [, name, epoch, index] = SHARD_PATTERN.exec(part) ?? [];
   const position = { epoch: Number(epoch), index: Number(index) };
   if (name === undefined || !isPosition(position)) throw malformed();
   try {

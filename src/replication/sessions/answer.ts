@@ -52,7 +52,7 @@ export type SessionAnswer<Result = unknown> =
       readonly reason?: SessionRefusal;
     };
 
-const reasons: Readonly<Record<SessionRefusal, string>> = {
+const REFUSAL_MESSAGES: Readonly<Record<SessionRefusal, string>> = {
   'session-expired': 'the session is not open any more: it was closed, idle for too long, or evicted for a new session',
   'already-answered': 'the command was answered before: another client uses the same session',
   overloaded: 'too many commands of the session are waiting for an answer; try again later',
@@ -72,7 +72,7 @@ export class SessionExpiredError extends QuorateError {
 
   /** @param outcome - `unknown` when an earlier attempt at the same command may have been applied */
   constructor(outcome: Outcome, cause?: unknown) {
-    super('session-expired', reasons['session-expired'], { outcome, cause });
+    super('session-expired', REFUSAL_MESSAGES['session-expired'], { outcome, cause });
   }
 }
 
@@ -84,9 +84,9 @@ export function refusalError(code: SessionRefusal, outcome: Outcome): QuorateErr
   if (code === 'session-expired') return new SessionExpiredError(outcome);
   // This is a definite failure even after retries: opening is idempotent, so had an earlier attempt opened the session,
   // this attempt would have succeeded too.
-  if (code === 'too-many-sessions') return new QuorateError(code, reasons[code]);
-  const applied = ERRORS[code].outcome === 'unknown';
-  return new QuorateError(code, reasons[code], { outcome: applied ? 'unknown' : outcome });
+  if (code === 'too-many-sessions') return new QuorateError(code, REFUSAL_MESSAGES[code]);
+  const mayBeApplied = ERRORS[code].outcome === 'unknown';
+  return new QuorateError(code, REFUSAL_MESSAGES[code], { outcome: mayBeApplied ? 'unknown' : outcome });
 }
 
 /** The error for an answer whose type does not match the command. */
@@ -130,5 +130,5 @@ export function parseAnswer<Result>(value: unknown): SessionAnswer<Result> {
 }
 
 function isRefusal(value: unknown): value is SessionRefusal {
-  return typeof value === 'string' && Object.hasOwn(reasons, value);
+  return typeof value === 'string' && Object.hasOwn(REFUSAL_MESSAGES, value);
 }

@@ -23,8 +23,8 @@ export interface SearchingRoute {
   readonly retrySignal: () => AbortSignal;
   /** Called with the member addresses that a member has reported. */
   readonly learn: (addresses: unknown) => void;
-  /** Called when the member `by` has reported the leader. */
-  readonly onLeader: (by: NodeId, leader: NodeId) => void;
+  /** Called when the member `reporter` has reported the leader. */
+  readonly onLeader: (reporter: NodeId, leader: NodeId) => void;
   /** Called when a member refused a poll or did not respond. */
   readonly onFailure: (id: NodeId) => void;
   /** Called when the current target has not answered a ping. */
@@ -155,18 +155,18 @@ export class LeaderSearch {
     const route = this.#route;
     const backoff = { ...BACKOFF, clock: this.#clock, signal: this.#closeController.signal };
     this.#polling.add(id);
-    let known: NodeId | null = null;
+    let knownLeader: NodeId | null = null;
     for (let failures = 0; this.#isNeeded && !route.isConfirmed(id) && route.members().includes(id);) {
       const retrySignal = route.retrySignal();
       try {
-        const leader = await this.#poll(id, known);
+        const leader = await this.#poll(id, knownLeader);
         if (leader === null) {
           failures = await backOffUntilWoken(backoff, 1, retrySignal);
           continue;
         }
-        if (this.#reportLeader(id, (known = leader))) break;
+        if (this.#reportLeader(id, (knownLeader = leader))) break;
       } catch (error) {
-        known = null;
+        knownLeader = null;
         route.onFailure(id);
         // Polling resumes when the member connects, or when another request is late.
         if (isQuorateError(error, 'unreachable')) break;
@@ -183,13 +183,13 @@ export class LeaderSearch {
   }
 
   /** Reports the leader to the route. Returns whether the responding member is the leader itself. */
-  #reportLeader(by: NodeId, leader: NodeId): boolean {
-    if (by === leader) {
+  #reportLeader(reporter: NodeId, leader: NodeId): boolean {
+    if (reporter === leader) {
       this.#repeatCount = leader === this.#lastLeader ? this.#repeatCount + 1 : 0;
       this.#lastLeader = leader;
     }
-    this.#route.onLeader(by, leader);
-    return by === leader;
+    this.#route.onLeader(reporter, leader);
+    return reporter === leader;
   }
 
   /**
@@ -198,15 +198,15 @@ export class LeaderSearch {
    *
    * @returns `null` if the member knows no new leader
    */
-  async #poll(id: NodeId, known: NodeId | null): Promise<NodeId | null> {
+  async #poll(id: NodeId, knownLeader: NodeId | null): Promise<NodeId | null> {
     this.#route.learn(await this.#request(id, 'members', MEMBERS_TIMEOUT_MS));
     this.#pollAll(); // there may be new members
     if (!this.#route.supportsPolls(id)) throw new Error(`${id} did not name a leader`);
-    const poll: LeaderPoll = { $leader: known };
+    const poll: LeaderPoll = { $leader: knownLeader };
     const { leader } = Object(
       await this.#request(id, poll, LEADER_POLL_MS + PING_TIMEOUT_MS),
     ) as Partial<LeaderPollReply>;
-    if (leader === null || (typeof leader === 'string' && leader !== known)) return leader;
+    if (leader === null || (typeof leader === 'string' && leader !== knownLeader)) return leader;
     throw new Error(`${id} did not name a leader`);
   }
 

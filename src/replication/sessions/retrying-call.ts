@@ -105,7 +105,7 @@ export function isTooLarge(error: QuorateError): boolean {
 export interface CallOwner<Call, Result> {
   readonly proposer: Proposer<Result>;
   readonly rules: SessionRetryRules;
-  readonly open: PendingCallTracker;
+  readonly pendingCalls: PendingCallTracker;
   /** Encodes the next attempt, with the current timestamp and lowest pending sequence number. */
   encode(call: Call): Uint8Array;
   answered(call: Call, answer: SessionAnswer<Result>): void;
@@ -141,7 +141,7 @@ export class RetryingCall<Call, Result> {
   #cancelBackoff: Cancel | null = null;
 
   constructor(owner: CallOwner<Call, Result>, call: Call, options: CallOptions | undefined) {
-    const { rules, open } = owner;
+    const { rules, pendingCalls: open } = owner;
     this.#owner = owner;
     this.#call = call;
     this.#options = options;
@@ -162,7 +162,7 @@ export class RetryingCall<Call, Result> {
 
   /** Stops retrying; `answered` and `failed` are no longer called. An attempt in flight may still take effect. */
   cancel(): void {
-    if (!this.isEnded) this.#owner.open.remove();
+    if (!this.isEnded) this.#owner.pendingCalls.remove();
     this.#isSettled = this.isEnded = true;
     this.#cancelBackoff?.();
   }

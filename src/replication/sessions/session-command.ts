@@ -146,11 +146,11 @@ function parseOrdered(bytes: Uint8Array, cursor: Cursor): OrderedCommand | null 
   const stampMs = readCount(bytes, cursor);
   const session = readCount(bytes, cursor);
   const sequence = readCount(bytes, cursor);
-  const ahead = readCount(bytes, cursor);
+  const aboveLowest = readCount(bytes, cursor);
   // The last test also catches an unreadable `sequence`, which is -1.
-  if (stampMs < 0 || session < 0 || ahead < 0 || ahead >= sequence) return null;
+  if (stampMs < 0 || session < 0 || aboveLowest < 0 || aboveLowest >= sequence) return null;
   const payload = bytes.subarray(cursor.at);
-  return { type: 'command', stampMs, session, sequence, lowest: sequence - ahead, payload };
+  return { type: 'command', stampMs, session, sequence, lowest: sequence - aboveLowest, payload };
 }
 
 /**

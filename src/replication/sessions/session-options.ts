@@ -51,7 +51,7 @@ export interface ResolvedOptions {
   readonly report: Report;
 }
 
-const KEYS =
+const OPTION_KEYS =
   'clock random minPauseMs maxPauseMs callTimeoutMs repeat signal id maxOutstanding maxWaiting keepAlive onError log';
 
 /**
@@ -59,7 +59,7 @@ const KEYS =
  * @throws InvalidOptionError
  */
 export function resolveOptions(options: SessionOptions): ResolvedOptions {
-  checkOptionKeys('openSession', options, KEYS);
+  checkOptionKeys('openSession', options, OPTION_KEYS);
   const { random = systemRandom, repeat = isWorthRepeating, keepAlive = false, signal } = options;
   const { id = randomId(random) } = options;
   if (!isSessionId(id)) throw new InvalidOptionError('id', id, '1 to 128 printable ASCII characters without spaces');

@@ -172,7 +172,7 @@ async function proposeWithRetries<Result>(
       const owner: CallOwner<null, Result> = {
         proposer,
         rules,
-        open,
+        pendingCalls: open,
         encode: command,
         answered: (_, answer) => resolve(answer),
         failed: (_, error) => reject(error),
@@ -256,7 +256,7 @@ class ClientSession<Result> implements Session<Result> {
     this.#owner = {
       proposer,
       rules,
-      open: new PendingCallTracker(rules.clock),
+      pendingCalls: new PendingCallTracker(rules.clock),
       encode: (call) => this.#encode(call),
       answered: (call, answer) => this.#handleAnswer(call, answer),
       failed: (call, error) => this.#handleFailure(call, error),
@@ -450,7 +450,7 @@ class ClientSession<Result> implements Session<Result> {
     for (const call of this.#outstanding.values()) {
       this.#reject(call, new ClosedError('the session', { outcome: 'unknown' }));
     }
-    this.#owner.open.close();
+    this.#owner.pendingCalls.close();
     if (this.#expired) return;
     const { clock } = this.#options.rules;
     const command = { type: 'close', stampMs: stampMs(clock), session: this.number } as const;

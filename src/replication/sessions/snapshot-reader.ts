@@ -62,6 +62,6 @@ export function encodeCount(count: number): Uint8Array {
 }
 
 /** The error for an invalid snapshot. */
-export function malformed(why: string): MalformedError {
-  return new MalformedError(`the snapshot was not written by a state machine with sessions: ${why}`);
+export function malformed(reason: string): MalformedError {
+  return new MalformedError(`the snapshot was not written by a state machine with sessions: ${reason}`);
 }

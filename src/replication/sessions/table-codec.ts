@@ -55,10 +55,10 @@ function clockCounts({ usedAtMs, aheadMs, furthestMs }: ClientClock): number[] {
   return [usedAtMs + aheadMs, furthestMs - aheadMs];
 }
 
-function encodeResult(ahead: number, bytes: Uint8Array | null): Uint8Array {
-  if (bytes === NO_RESULT) return packCounts([ahead, NOTHING_RETURNED]);
-  if (bytes === null) return packCounts([ahead, NOT_KEPT]);
-  return packCounts([ahead, bytes.length + LENGTH_OFFSET], bytes);
+function encodeResult(aboveLowest: number, bytes: Uint8Array | null): Uint8Array {
+  if (bytes === NO_RESULT) return packCounts([aboveLowest, NOTHING_RETURNED]);
+  if (bytes === null) return packCounts([aboveLowest, NOT_KEPT]);
+  return packCounts([aboveLowest, bytes.length + LENGTH_OFFSET], bytes);
 }
 
 /**
@@ -119,6 +119,6 @@ async function readResult(reader: SnapshotReader): Promise<Uint8Array | null> {
   return reader.bytes('a result', length - LENGTH_OFFSET);
 }
 
-function fail(why: string): never {
-  throw malformed(why);
+function fail(reason: string): never {
+  throw malformed(reason);
 }

@@ -133,7 +133,7 @@ interface Batch<Result> {
   readonly cached: (CachedResult | null)[];
 }
 
-const NOT_APPLIED =
+const NOT_APPLIED_WARNING =
   'a command in the log is not a command of a session, so it is not applied; propose through openSession or plainCommand, and use withSessions from the first entry of a log';
 
 const DONE: SessionAnswer<never> = { type: 'done' };
@@ -203,7 +203,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   }
 
   /** The cached answer to a command that was already applied; otherwise `null`. Has no side effects. */
-  recall(command: SessionCommand | null): SessionAnswer<Result> | null {
+  cachedAnswerFor(command: SessionCommand | null): SessionAnswer<Result> | null {
     if (command?.type !== 'command') return null;
     const cached = this.#table.find(command.session)?.results.get(command.sequence);
     return cached === undefined ? null : this.#decodeAnswer(cached.bytes);
@@ -273,7 +273,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
         table.upgradeRules(command.rules);
         return command.payload === null ? DONE : addToBatch(batch, { index, data: command.payload }, null);
       case undefined:
-        if (this.#warnsOfMalformed) this.#warnOnce(NOT_APPLIED, 'malformed', () => NOT_APPLIED);
+        if (this.#warnsOfMalformed) this.#warnOnce(NOT_APPLIED_WARNING, 'malformed', () => NOT_APPLIED_WARNING);
         return refused('malformed');
     }
   }
@@ -309,10 +309,10 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
       cached.setValue(result);
       return answerOf(result);
     }
-    const leastBytes = this.#minResultBytes?.(result, maxResultBytes);
-    const bytes = (leastBytes ?? 0) > maxResultBytes ? null : this.#encode(result, maxResultBytes);
+    const minBytes = this.#minResultBytes?.(result, maxResultBytes);
+    const bytes = (minBytes ?? 0) > maxResultBytes ? null : this.#encode(result, maxResultBytes);
     cached.setBytes(bytes);
-    return bytes === null && leastBytes === undefined ? refused('result-not-kept') : answerOf(result);
+    return bytes === null && minBytes === undefined ? refused('result-not-kept') : answerOf(result);
   }
 
   /**

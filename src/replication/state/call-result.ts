@@ -86,6 +86,6 @@ export function isRefused(result: CallResult): result is { readonly error: Refus
  * so an `unknown` outcome becomes `failed`.
  */
 export function notRunError(reason: unknown): unknown {
-  const isUnsure = isQuorateError(reason) && reason.outcome === 'unknown';
-  return isUnsure ? new QuorateError(reason.code, reason.message, { cause: reason }) : reason;
+  const isOutcomeUnknown = isQuorateError(reason) && reason.outcome === 'unknown';
+  return isOutcomeUnknown ? new QuorateError(reason.code, reason.message, { cause: reason }) : reason;
 }

@@ -64,7 +64,7 @@ interface PendingQuery {
 /** A session that is open or being opened. */
 interface PendingSession {
   readonly session: Promise<Session<CallResult>>;
-  readonly end: AbortController;
+  readonly controller: AbortController;
   /** How many calls are waiting for the session to open. */
   calls: number;
 }
@@ -223,12 +223,12 @@ export class Caller {
     const { clock, random, callTimeoutMs, route, keepAlive = false, reporting } = this.#options;
     const end = new AbortController();
     const options = { clock, random, callTimeoutMs, keepAlive, signal: end.signal, ...reporting };
-    return { session: openSession(new CommandRequests(route, clock), options), end, calls: 0 };
+    return { session: openSession(new CommandRequests(route, clock), options), controller: end, calls: 0 };
   }
 
   async #abandonSession(opening: PendingSession): Promise<void> {
     if (this.#opening === opening) this.#opening = null;
-    opening.end.abort(this.#closed.signal.reason);
+    opening.controller.abort(this.#closed.signal.reason);
     await (await opening.session.catch(() => null))?.close();
   }
 
@@ -310,9 +310,9 @@ export class Caller {
     const { callTimeoutMs, route } = this.#options;
     const lastFailure = error.code === 'timeout' && error.cause instanceof Error ? error.cause : error;
     const { problems, leader } = route;
-    const why =
+    const reason =
       problems.length > 0 ? problems.join('. ') : `the last attempt, at ${leader}, failed: ${lastFailure.message}`;
-    const message = `${name} had no answer within ${callTimeoutMs} ms. ${why}`;
+    const message = `${name} had no answer within ${callTimeoutMs} ms. ${reason}`;
     return new QuorateError('timeout', message, { cause: error, outcome: error.outcome });
   }
 

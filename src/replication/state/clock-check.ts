@@ -31,7 +31,7 @@ const COMPARE_EVERY_MS = 30_000;
 /** How often a member checks whether its clock has jumped. */
 const POLL_EVERY_MS = 1000;
 /** The interval between clock comparisons after a jump. */
-const DISAGREEING_EVERY_MS = 5000;
+const COMPARE_AFTER_JUMP_MS = 5000;
 
 /**
  * Commands can be held back until a majority of members has reported its clocks. This is the timeout of each round of
@@ -63,7 +63,7 @@ export class ClockCheck {
     this.#comparedAt = clock.now() + FIRST_COMPARE_MS - COMPARE_EVERY_MS;
     this.#cancel = every(clock, POLL_EVERY_MS, async () => {
       const { disagrees } = time;
-      const everyMs = !disagrees ? COMPARE_EVERY_MS : this.#disagreed ? DISAGREEING_EVERY_MS : 0;
+      const everyMs = !disagrees ? COMPARE_EVERY_MS : this.#disagreed ? COMPARE_AFTER_JUMP_MS : 0;
       this.#disagreed = disagrees;
       if (clock.now() - this.#comparedAt >= everyMs) await this.#compare();
     });
@@ -100,10 +100,10 @@ export class ClockCheck {
     }
     // The log reaches its quorum without the silent members, like a primary without its backup, so continue without
     // them.
-    this.#agree(offsets);
+    this.#adoptOffsets(offsets);
   }
 
-  #agree(offsets: ReadonlyMap<NodeId, number>): void {
+  #adoptOffsets(offsets: ReadonlyMap<NodeId, number>): void {
     const { time, others } = this.#options;
     time.agree([...offsets.values()], Math.max(others().length, offsets.size) + 1);
     this.#hasAgreed = true;
@@ -113,21 +113,21 @@ export class ClockCheck {
    * Measures the other members' clock offsets, and passes them to the state clock once a majority has answered.
    *
    * @param offsets - collects how far each member's clock is ahead
-   * @param agreed - called once a majority agrees with the local clock
+   * @param onAgreed - called once a majority agrees with the local clock
    */
-  async #compare(offsets = new Map<NodeId, number>(), agreed = (): void => {}): Promise<void> {
+  async #compare(offsets = new Map<NodeId, number>(), onAgreed = (): void => {}): Promise<void> {
     const { id, clock } = this.#options;
     const others = this.#options.others();
     this.#comparedAt = clock.now();
     const isMajority = (count: number): boolean => 2 * (count + 1) > others.length + 1;
     const measure = async (member: NodeId): Promise<void> => {
-      const aheadMs = await this.#aheadMs(member);
+      const aheadMs = await this.#measureOffset(member);
       if (aheadMs !== null) offsets.set(member, aheadMs);
       if (aheadMs === null || !isMajority(offsets.size)) return;
-      this.#agree(offsets);
-      if (isMajority([...offsets.values()].filter((ms) => Math.abs(ms) <= JUMP_MS).length)) agreed();
+      this.#adoptOffsets(offsets);
+      if (isMajority([...offsets.values()].filter((ms) => Math.abs(ms) <= JUMP_MS).length)) onAgreed();
     };
-    if (others.length === 0) this.#agree(offsets);
+    if (others.length === 0) this.#adoptOffsets(offsets);
     await Promise.all(others.map(measure));
     this.#differences = others.flatMap((member) => skewProblems(id, member, offsets.get(member) ?? 0));
   }
@@ -136,7 +136,7 @@ export class ClockCheck {
    * How far a member's clock is ahead. The result is 0 if the member's time lies between the local times of the request
    * and the response, so latency never looks like skew.
    */
-  async #aheadMs(member: NodeId): Promise<number | null> {
+  async #measureOffset(member: NodeId): Promise<number | null> {
     const { time, timeOf } = this.#options;
     const askedAt = time.localTime();
     const theirs = await timeOf(member).catch(() => null); // the member may be down, or run an older version

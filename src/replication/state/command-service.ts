@@ -53,7 +53,7 @@ export class CommandService {
   gate: Gate | null = null;
   readonly #options: CommandServiceOptions;
   readonly #batcher: Batcher<CommandAnswer>;
-  #changingOver: Promise<void> | null = null;
+  #switching: Promise<void> | null = null;
 
   constructor(options: CommandServiceOptions) {
     const { log } = (this.#options = options);
@@ -76,7 +76,7 @@ export class CommandService {
     const { kind } = this.#options;
     // If the log is due to switch from calls to updates, do that first, but only in a new log. In an existing log an
     // unavailable member can delay the switch, so `Housekeeping` performs it in the background.
-    if (!kind.isChangeoverDue || kind.announced.length > 0) return this.#propose(command, options);
+    if (!kind.isChangeoverDue || kind.announcedMembers.length > 0) return this.#propose(command, options);
     return this.#proposeAfter(this.switchToUpdates(), command, options);
   }
 
@@ -89,15 +89,15 @@ export class CommandService {
 
   /** Switches the log to updates. The log refuses if a member has since announced that it needs calls. */
   switchToUpdates(): Promise<void> {
-    return (this.#changingOver ??= this.#changeOver().finally(() => (this.#changingOver = null)));
+    return (this.#switching ??= this.#runSwitch().finally(() => (this.#switching = null)));
   }
 
-  async #changeOver(): Promise<void> {
+  async #runSwitch(): Promise<void> {
     const { log, kind, peers } = this.#options;
     await log.read(); // a member that has just started may be behind
     // Switch only once every member has applied the logged calls. An unavailable member could come back with other
     // code, and get different results from the calls that it has yet to replay.
-    const answers = await Promise.allSettled(kind.announced.map((member) => peers.ask(member, READ)));
+    const answers = await Promise.allSettled(kind.announcedMembers.map((member) => peers.ask(member, READ)));
     if (answers.some(({ status }) => status === 'rejected')) return;
     if (kind.isChangeoverDue)
       await log.propose(withTimestamp(plainCommand(encodeCall({ name: UPDATES, args: [] })), 0));
@@ -107,7 +107,7 @@ export class CommandService {
     const { machine, dispatcher } = this.#options;
     if (machine.contents.chain === null) return this.#proposeCalls(command, options);
     if (isBatch(command)) return dispatcher.submit(splitBatch(command)) as Promise<unknown> as Promise<CommandAnswer>;
-    return trace(batchChannel, { bytes: command.length }, () => dispatcher.submit([command]).then(first));
+    return trace(batchChannel, { bytes: command.length }, () => dispatcher.submit([command]).then(firstAnswer));
   }
 
   #proposeCalls(command: Uint8Array, options: CallOptions | undefined): Promise<CommandAnswer> {
@@ -130,6 +130,6 @@ export class CommandService {
   }
 }
 
-function first(answers: readonly CommandAnswer[]): CommandAnswer {
+function firstAnswer(answers: readonly CommandAnswer[]): CommandAnswer {
   return answers[0]!;
 }

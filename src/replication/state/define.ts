@@ -74,7 +74,7 @@ export interface StateDefinition<
   /** The built-in component, such as the job queues, that keeps its data in this state, if any. @internal */
   readonly part?: Part;
   /** Returns a cheap lower bound of a result's encoded size. See `SessionTraits.minResultBytes`. @internal */
-  readonly leastResultBytes?: (result: unknown, mostBytes: number) => number;
+  readonly leastResultBytes?: (result: unknown, maxBytes: number) => number;
   /** The built-in states that `combineStates` has added to this one, by name. @internal */
   readonly parts?: Readonly<Record<string, AnyState>>;
   /** Implements `context.addJob`. Set only in the built-in state that holds the job queues. @internal */

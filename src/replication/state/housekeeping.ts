@@ -63,15 +63,15 @@ export class Housekeeping {
     if (this.#isRunning) return this.#pause.wake();
     this.#isRunning = true;
     const { done, report } = this.#options;
-    const failed = (error: unknown): void =>
+    const onError = (error: unknown): void =>
       void (isExpectedError(error) || this.#closed.signal.aborted || report(error));
     for (let task = this.#nextTask(); !this.#closed.signal.aborted; task = this.#nextTask()) {
       if (task === null && this.#hasSessionLimits()) break;
-      await task?.().catch(failed);
+      await task?.().catch(onError);
       await this.#pause.wait(RETRY_MS, this.#closed.signal); // until the proposal is applied here, or should be retried
     }
     this.#isRunning = false;
-    if (!this.#closed.signal.aborted) await done().catch(failed);
+    if (!this.#closed.signal.aborted) await done().catch(onError);
   }
 
   /** Whether the log has the required session limits. */
@@ -85,17 +85,17 @@ export class Housekeeping {
   /** The next pending task; `null` if there is none. */
   #nextTask(): (() => Promise<unknown>) | null {
     const { log, machine, versions, kind, commands, propose } = this.#options;
-    const { id, leader, addresses, failed } = log.status();
+    const { id, leader, addresses, failed: failure } = log.status();
     const { programs, chain: updateChain } = machine.contents;
     const proposalOf = (call: StateCall) => () => propose(plainCommand(encodeCall(call)));
-    if (failed !== null || !Object.hasOwn(addresses, id)) return null; // a failed or removed member proposes nothing
+    if (failure !== null || !Object.hasOwn(addresses, id)) return null; // a failed or removed member proposes nothing
     if (!versions.isAnnounced) return proposalOf(announcement(id, versions.commands, versions.facts));
     if (updateChain === null && programs.areReadyForBatches(Object.keys(addresses)))
       return proposalOf({ name: BATCHES, args: [] });
     if (leader !== id) return null;
     if (!this.#hasSessionLimits()) return () => propose(sessionLimits(SESSION_LIMITS));
-    const gone = programs.members.find((member) => !Object.hasOwn(addresses, member));
-    if (gone !== undefined) return proposalOf(announcement(gone, null));
+    const departedMember = programs.members.find((member) => !Object.hasOwn(addresses, member));
+    if (departedMember !== undefined) return proposalOf(announcement(departedMember, null));
     return kind.isChangeoverDue ? () => commands.switchToUpdates() : null;
   }
 

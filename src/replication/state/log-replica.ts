@@ -83,7 +83,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly #settings: CheckedSettings;
   readonly #parts: ReplicaParts<Node>;
   readonly #maintenance: ReplicaMaintenance;
-  readonly #hub: WatchHub;
+  readonly #watchHub: WatchHub;
   readonly #service: StateService;
   readonly #route: LeaderRoute<CallResult>;
   readonly #caller: Caller;
@@ -105,8 +105,8 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       done: (): Promise<void> => this.#caller.open(),
     }));
     const { peers, versions, dispatcher, commands } = maintenance;
-    const serves = (call: Uint8Array): boolean => versions.refusalOfQuery(call) === null;
-    const hub = (this.#hub = new WatchHub({ ...settings, id, machine, serves }));
+    const canServe = (call: Uint8Array): boolean => versions.refusalOfQuery(call) === null;
+    const hub = (this.#watchHub = new WatchHub({ ...settings, id, machine, serves: canServe }));
     machine.observer = hub;
     const leaderNotifier = new LeaderNotifier(node, clock, MAX_LEADER_WAITERS);
     const service = (this.#service = new StateService({
@@ -123,7 +123,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       leaderNotifier,
       onRequest,
     }));
-    const self = async (body: unknown, signal?: AbortSignal, timeoutMs?: number): Promise<unknown> => {
+    const answerLocally = async (body: unknown, signal?: AbortSignal, timeoutMs?: number): Promise<unknown> => {
       if (isBytes(body)) return commands.propose(body, signal && { signal });
       return withTimeout({ clock, signal, timeoutMs, what: 'onRequest' }, (end) => service.answerOther(body, end));
     };
@@ -131,7 +131,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       transport,
       requests,
       members: [id],
-      self,
+      self: answerLocally,
       leader: () => node.status().leader,
     }));
     this.retrySignal = route.news;
@@ -247,8 +247,8 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     try {
       await this.#caller.withRetries('the read after the call', () => this.node.read());
     } catch (error) {
-      const [code, why] = isQuorateError(error) ? [error.code, error.message] : ['timeout', String(error)];
-      const message = `the call was made, but this member cannot confirm that it has applied the changes: ${why}`;
+      const [code, reason] = isQuorateError(error) ? [error.code, error.message] : ['timeout', String(error)];
+      const message = `the call was made, but this member cannot confirm that it has applied the changes: ${reason}`;
       throw new QuorateError(code, message, { cause: error, outcome: 'unknown' });
     }
   }
@@ -264,7 +264,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       replicates,
       programVersion: versions.program,
       dataVersion: versions.data,
-      watches: this.#hub.size,
+      watches: this.#watchHub.size,
     };
     return Object.assign(status, { sessions: machine.sessions(), state, capacity: this.capacity.read() });
   }
@@ -321,7 +321,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     this.#maintenance.dispatcher.close();
     await this.#caller.close();
     await Promise.all(this.#servers.map((requests) => requests.close()));
-    this.#hub.close();
+    this.#watchHub.close();
     await this.#parts.closeOthers();
   }
 

@@ -169,7 +169,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
   apply(entries: readonly CommittedCommand[]): readonly CommandAnswer[] {
     const answers: CommandAnswer[] = [];
     while (answers.length < entries.length) {
-      if (this.contents.chain !== null) answers.push(this.#applyToChain(entries[answers.length]!));
+      if (this.contents.chain !== null) answers.push(this.#applyUpdate(entries[answers.length]!));
       else if (this.#calls.apply(entries, answers)) this.#beginUpdates(entries[answers.length - 1]!.index);
     }
     this.#applied();
@@ -186,7 +186,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
   /**
    * Applies an entry once the log holds updates: the start of a primary's epoch, a part of an update, or a late call.
    */
-  #applyToChain(entry: CommittedCommand): CommandAnswer {
+  #applyUpdate(entry: CommittedCommand): CommandAnswer {
     if (!isEpochStart(entry.data) && !isPart(entry.data)) return this.#answerCalls(entry.data);
     const answer = this.#updates.apply(entry);
     if (this.contents.chain === null) this.changeover = { needsSnapshot: true, work: [] };
@@ -199,7 +199,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
    */
   #answerCalls(entry: Uint8Array): CommandAnswer {
     const answers = splitBatch(entry).map(
-      (command) => this.#sessions.recall(parseSessionCommand(command, startOfCommand(command))) ?? NOT_APPLIED,
+      (command) => this.#sessions.cachedAnswerFor(parseSessionCommand(command, startOfCommand(command))) ?? NOT_APPLIED,
     );
     return isBatch(entry) ? (answers as unknown as CommandAnswer) : answers[0]!;
   }
@@ -235,7 +235,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
     return splitBatch(data).flatMap((bytes) => {
       const command = parseSessionCommand(bytes);
       if (command === null || !('payload' in command) || command.payload === null) return [];
-      const call = this.#sessions.recall(command) === null ? readCall(command.payload) : null;
+      const call = this.#sessions.cachedAnswerFor(command) === null ? readCall(command.payload) : null;
       return call === null || 'error' in call ? [] : [call];
     });
   }

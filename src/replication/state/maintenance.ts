@@ -49,14 +49,14 @@ export class ReplicaMaintenance {
   readonly versions: Versions;
   readonly dispatcher: Dispatcher;
   readonly commands: CommandService;
-  readonly #kind: LogKind;
+  readonly #logKind: LogKind;
   /** Resolves when a snapshot covers the entries before the last changeover; `null` if no such snapshot is pending. */
   #changingOver: Promise<void> | null = null;
   readonly #settings: CheckedSettings;
   readonly #parts: ReplicaParts<ReplicaNode>;
   readonly #report: Report;
   readonly #housekeeping: Housekeeping;
-  readonly #clocks: ClockCheck;
+  readonly #clockCheck: ClockCheck;
   readonly #rollback: RollbackGuard | undefined;
   readonly #stopPolling: Cancel | undefined;
   readonly #comparison: EffectComparison | undefined;
@@ -75,23 +75,32 @@ export class ReplicaMaintenance {
     const { id } = transport;
     const report = (this.#report = reporter({ clock, ...settings.reporting }, 'a background task of a replica failed'));
     const peers = (this.peers = new Peers(log, transport, requests));
-    const kind = (this.#kind = new LogKind(machine, peers, wantsCalls));
+    const kind = (this.#logKind = new LogKind(machine, peers, wantsCalls));
     const rollback = (this.#rollback = definition.revert && revertTo === undefined ? this.#newRollback() : undefined);
     this.#stopPolling = rollback && every(clock, POLL_MS, () => rollback.check());
     const versions = (this.versions = new Versions({ id, definition, machine, kind, revertTo, peers, rollback }));
     const others = (): NodeId[] => peers.others;
-    const asking = (body: string) => (member: NodeId) => peers.ask(member, body);
-    this.#clocks = new ClockCheck({
+    const requesterOf = (body: string) => (member: NodeId) => peers.ask(member, body);
+    this.#clockCheck = new ClockCheck({
       id,
       clock,
       time: machine.time,
       others,
-      timeOf: asking(TIME_OF_DAY),
+      timeOf: requesterOf(TIME_OF_DAY),
       reachQuorum: () => log.read(),
     });
     this.#comparison =
-      warn && new EffectComparison({ effects: machine.effects, clock, warn, others, effectsOf: asking(EFFECTS) });
-    const shared = { log, machine, versions, kind, peers, clock, report, confirmTime: () => this.#clocks.confirm() };
+      warn && new EffectComparison({ effects: machine.effects, clock, warn, others, effectsOf: requesterOf(EFFECTS) });
+    const shared = {
+      log,
+      machine,
+      versions,
+      kind,
+      peers,
+      clock,
+      report,
+      confirmTime: () => this.#clockCheck.confirm(),
+    };
     this.dispatcher = new Dispatcher({
       ...shared,
       migrated: (from, to) =>
@@ -134,9 +143,9 @@ export class ReplicaMaintenance {
   /** The problems found by comparing the members' clocks, versions and states. */
   get problems(): MemberProblem[] {
     return [
-      ...this.#clocks.problems,
+      ...this.#clockCheck.problems,
       ...this.versions.problems,
-      ...this.#kind.problems,
+      ...this.#logKind.problems,
       ...(this.#comparison?.problems ?? []),
     ];
   }
@@ -193,12 +202,12 @@ export class ReplicaMaintenance {
   #reportProblems(): void {
     const { versions } = this;
     const isNew = (text: string): boolean => !this.#reported.has(text) && this.#reported.add(text).has(text);
-    for (const { reason, message, remedy } of [...versions.problems, ...this.#kind.problems]) {
+    for (const { reason, message, remedy } of [...versions.problems, ...this.#logKind.problems]) {
       const code = reason === 'state-differs' ? 'not-deterministic' : versions.differenceCode;
       if (isNew(message)) this.#report(new QuorateError(code, `${message}; ${remedy}`));
     }
     if (versions.data !== versions.program) return;
-    for (const { name, kind } of this.#parts.machine.contents.store.foreign) {
+    for (const { name, kind } of this.#parts.machine.contents.store.undeclared) {
       const problem = `the state has data in the ${kind} ${name}, which this program does not declare`;
       const remedy =
         'the data is kept: check that this is not the directory of another state, then declare the collection, or move the data in a migration';
@@ -225,6 +234,6 @@ export class ReplicaMaintenance {
   close(): void {
     this.stop();
     this.#comparison?.close();
-    this.#clocks.close();
+    this.#clockCheck.close();
   }
 }

@@ -23,7 +23,7 @@ export const BATCHES = '$batches';
 export const UPDATES = '$updates';
 
 /** The version information that a member announces with its commands. */
-export interface ProgramFacts {
+export interface ProgramVersionInfo {
   /** The state version of the member's program. */
   readonly version: number;
   /** The data version that the member wants: `revertTo` if set, or else `version`. */
@@ -43,7 +43,11 @@ export interface ProgramFacts {
 const MAX_MEMBERS = 256;
 
 /** Builds the call that announces a member's commands. `null` forgets a removed member. */
-export function announcement(member: NodeId, commands: readonly string[] | null, facts?: ProgramFacts): StateCall {
+export function announcement(
+  member: NodeId,
+  commands: readonly string[] | null,
+  facts?: ProgramVersionInfo,
+): StateCall {
   return { name: ANNOUNCEMENT, args: facts === undefined ? [member, commands] : [member, commands, facts] };
 }
 
@@ -56,7 +60,7 @@ export class Programs {
   readonly #commands = new Map<NodeId, ReadonlySet<string>>();
   /** A cache of the commands that all members are known to have. */
   readonly #available = new Set<string>();
-  readonly #facts: Map<NodeId, ProgramFacts>;
+  readonly #facts: Map<NodeId, ProgramVersionInfo>;
   #batches: boolean | undefined;
   /** Counts the announcements that were applied here. */
   announcements = 0;
@@ -65,7 +69,7 @@ export class Programs {
   constructor(
     all: Readonly<Record<NodeId, readonly string[]>>,
     batches: boolean | undefined,
-    facts: Readonly<Record<NodeId, ProgramFacts>> = {},
+    facts: Readonly<Record<NodeId, ProgramVersionInfo>> = {},
   ) {
     for (const [member, commands] of Object.entries(all)) this.#commands.set(member, new Set(commands));
     this.#batches = batches;
@@ -101,7 +105,7 @@ export class Programs {
     if (this.#batches === false && !commands.includes(BATCHES)) this.#batches = undefined;
     if (this.#commands.size >= MAX_MEMBERS && !this.#commands.has(member)) return;
     this.#commands.set(member, new Set(commands));
-    if (isFacts(facts)) this.#facts.set(member, facts);
+    if (isVersionInfo(facts)) this.#facts.set(member, facts);
   }
 
   /** Returns an error naming a member whose program lacks this command; `null` if all members have it. */
@@ -133,12 +137,12 @@ export class Programs {
   }
 
   /** A member's announced version information; `undefined` if there is none. */
-  factsOf(member: NodeId): ProgramFacts | undefined {
+  factsOf(member: NodeId): ProgramVersionInfo | undefined {
     return this.#facts.get(member);
   }
 
   /** The version information of all members, as plain data for a snapshot. */
-  get allFacts(): Record<NodeId, ProgramFacts> {
+  get allFacts(): Record<NodeId, ProgramVersionInfo> {
     return Object.fromEntries(this.#facts);
   }
 
@@ -148,8 +152,10 @@ export class Programs {
   }
 }
 
-function isFacts(value: unknown): value is ProgramFacts {
-  const { version, wanted, reverts, failure, origin } = Object(value) as Partial<Record<keyof ProgramFacts, unknown>>;
+function isVersionInfo(value: unknown): value is ProgramVersionInfo {
+  const { version, wanted, reverts, failure, origin } = Object(value) as Partial<
+    Record<keyof ProgramVersionInfo, unknown>
+  >;
   const areStrings = [failure, origin].every((text) => text === null || typeof text === 'string');
   return [version, wanted].every(Number.isSafeInteger) && typeof reverts === 'boolean' && areStrings;
 }

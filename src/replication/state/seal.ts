@@ -17,7 +17,7 @@ const MAX_LOSSLESS_KEY_LENGTH = 50;
  * Sealed objects that contain byte arrays. `null` until the first such object, so that most programs skip the lookup.
  */
 let objectsWithBytes: WeakSet<object> | null = null;
-let sealedBytes = 0;
+let byteArrayCount = 0;
 
 /**
  * Returns a deep-frozen copy of a value, for storage in a state. The copy survives encoding unchanged, so a member
@@ -27,9 +27,9 @@ let sealedBytes = 0;
  * @throws NotEncodableError for what is not plain data
  */
 export function seal<V>(value: V): V {
-  const before = sealedBytes;
+  const before = byteArrayCount;
   const sealed = sealPart(value, '', MAX_DEPTH) as V;
-  if (sealedBytes !== before && !isBytes(sealed)) (objectsWithBytes ??= new WeakSet()).add(sealed as object);
+  if (byteArrayCount !== before && !isBytes(sealed)) (objectsWithBytes ??= new WeakSet()).add(sealed as object);
   return sealed;
 }
 
@@ -56,7 +56,7 @@ function sealPart(value: unknown, path: string, depthLeft: number): unknown {
       if (value === null) return value;
       if (depthLeft === 0) throw new NotEncodableError(path, 'is nested too deep, or holds itself');
       if (!isBytes(value)) return Object.freeze(sealObject(value, path, depthLeft - 1));
-      sealedBytes++;
+      byteArrayCount++;
       return new Uint8Array(value);
     case 'undefined':
       throw new NotEncodableError(path, 'is undefined; store null, or delete the key');
@@ -67,7 +67,7 @@ function sealPart(value: unknown, path: string, depthLeft: number): unknown {
 
 function sealObject(value: object, path: string, depthLeft: number): object {
   if (Array.isArray(value)) return sealArray(value, path, depthLeft);
-  if (!isPlain(value)) throw notPlain(value, path);
+  if (!isPlain(value)) throw notPlainError(value, path);
   const sealed: Record<string, unknown> = {};
   for (const name of Object.keys(value)) {
     const part = (value as Record<string, unknown>)[name];
@@ -95,7 +95,7 @@ function sealArray(value: readonly unknown[], path: string, depthLeft: number): 
   return sealed;
 }
 
-function notPlain(value: object, path: string): NotEncodableError {
+function notPlainError(value: object, path: string): NotEncodableError {
   if ('next' in value) return new NotEncodableError(path, 'is an iterator; make an array of it: [...it]');
   const name = (value.constructor as { readonly name?: string } | undefined)?.name || 'special object';
   const allowed = 'null, booleans, numbers, strings, Uint8Arrays, arrays and plain objects';

@@ -14,7 +14,7 @@ import type { RequestContext } from '../../io/requests/serve.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import { isLeaderPoll, type LeaderNotifier } from '../sessions/leader-notifier.js';
 import type { CommandAnswer } from './call-result.js';
-import { answerOperator, isClusterRequest, notAnOperatorError, type ClusterParts } from './cluster/service.js';
+import { handleClusterRequest, isClusterRequest, notAnOperatorError, type ClusterParts } from './cluster/service.js';
 import { belongsToPart } from './combine.js';
 import { decodeCall } from './command.js';
 import type { CommandService } from './command-service.js';
@@ -22,7 +22,7 @@ import type { CollectionMachine } from './machine.js';
 import type { Peers } from './peers.js';
 import type { Dispatcher, MemberRequest } from './updates/dispatcher.js';
 import { parseSlowRun } from './updates/lost-runs.js';
-import { isClash, type Versions } from './versions.js';
+import { isKindConflict, type Versions } from './versions.js';
 import { WatchForwarder } from './watches/forwarder.js';
 import type { WatchHub } from './watches/hub.js';
 import { READ, type ReadAnswer, type WatchRequest } from './watches/protocol.js';
@@ -82,7 +82,7 @@ export class StateService {
   /** Counts each client's open watch requests, so that the client can detect a lost request. */
   readonly #rounds = new HeldRounds();
   readonly #forwarders = new Map<NodeId, WatchForwarder>();
-  #forwarded = 0;
+  #forwardCount = 0;
 
   constructor(options: StateServiceOptions) {
     this.#options = options;
@@ -135,14 +135,14 @@ export class StateService {
     const { peers, versions } = this.#options;
     const answer = this.ask(read, signal, isInternal && peers.all.includes(from));
     if (read === READ)
-      return answer.then((): ReadAnswer => ({ rounds: this.#rounds.of(from), wanted: versions.facts.wanted }));
-    return 'round' in read ? this.#rounds.during(from, read.round, answer) : answer;
+      return answer.then((): ReadAnswer => ({ rounds: this.#rounds.countsOf(from), wanted: versions.facts.wanted }));
+    return 'round' in read ? this.#rounds.track(from, read.round, answer) : answer;
   }
 
   /** Answers an administrative request, or passes the request to `onRequest`. */
   answerOther(body: unknown, signal?: AbortSignal): unknown {
     const { onRequest, cluster } = this.#options;
-    if (isClusterRequest(body)) return answerOperator(cluster, body, signal);
+    if (isClusterRequest(body)) return handleClusterRequest(cluster, body, signal);
     if (onRequest !== undefined) return onRequest(body, signal);
     const remedy = 'the client may have a newer version: upgrade the members';
     throw new MalformedError(`unknown request; ${remedy}`);
@@ -163,9 +163,9 @@ export class StateService {
     if (refusal === null) {
       return 'query' in read ? machine.query(decodeCall(read.query)) : hub.answer(read, signal);
     }
-    const candidates = isForwarded || isClash(refusal) ? [] : peers.reachable(versions.serving);
+    const candidates = isForwarded || isKindConflict(refusal) ? [] : peers.reachable(versions.serving);
     if (candidates.length === 0) throw versions.refusalOfCall()!;
-    return this.#forward(candidates[this.#forwarded++ % candidates.length]!, read, signal);
+    return this.#forward(candidates[this.#forwardCount++ % candidates.length]!, read, signal);
   }
 
   #forward(member: NodeId, read: QueryRequest | WatchRequest, signal?: AbortSignal): Promise<unknown> {

@@ -41,8 +41,12 @@ export class SharedMachine implements Machine {
       const tag = tagOf(entries[answers.length]!.data);
       let end = answers.length + 1;
       while (end < entries.length && tagOf(entries[end]!.data) === tag) end++;
-      const run = entries.slice(answers.length, end).map(({ index, data }) => ({ index, data: untagged(data) }));
-      const [results] = this.#machinesOf(tag).map((machine) => machine.apply(run) as readonly CommandAnswer[]);
+      const sameTagEntries = entries
+        .slice(answers.length, end)
+        .map(({ index, data }) => ({ index, data: untagged(data) }));
+      const [results] = this.#machinesOf(tag).map(
+        (machine) => machine.apply(sameTagEntries) as readonly CommandAnswer[],
+      );
       for (const result of results!) answers.push(result);
     }
     return answers;
@@ -78,9 +82,9 @@ export class SharedMachine implements Machine {
     for (const machine of this.#machines) await machine.restore(unframed(reader));
   }
 
-  #unknownFormat(found: string): QuorateError {
+  #unknownFormat(problem: string): QuorateError {
     const remedy = 'install the version of quorate that wrote it';
-    return new QuorateError('unknown-format', `${found}, and this member has ${this.#machines.length}; ${remedy}`);
+    return new QuorateError('unknown-format', `${problem}, and this member has ${this.#machines.length}; ${remedy}`);
   }
 }
 

@@ -6,7 +6,7 @@ import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
 import { MalformedError } from '../../base/core/errors.js';
 import { decodeBlocks, encodeBlock } from '../../io/driver/blocks.js';
 import type { Collection } from './collections/collection.js';
-import type { ProgramFacts } from './programs.js';
+import type { ProgramVersionInfo } from './programs.js';
 import type { Store } from './store.js';
 import type { UpdateChain } from './updates/update.js';
 import { readValue, writeValue } from './values.js';
@@ -22,7 +22,7 @@ export interface SnapshotHead {
   /** The number of the last command, in a log that may hold batches. */
   readonly number?: number;
   /** The version information ("facts") that each member has announced. */
-  readonly facts?: Readonly<Record<string, ProgramFacts>>;
+  readonly facts?: Readonly<Record<string, ProgramVersionInfo>>;
   /** The position in a log of updates; absent in a log of calls. */
   readonly chain?: UpdateChain;
 }
@@ -51,7 +51,7 @@ const BLOCK_BYTES = 65_536;
  * Records read per turn of the event loop. Each takes a few microseconds, or ten times that in a process that has just
  * started.
  */
-const STEP_RECORDS = 128;
+const RECORDS_PER_YIELD = 128;
 
 /** Captures the state now, and encodes it lazily, one block at a time. */
 export function encodeSnapshot(head: SnapshotHead, collections: readonly NamedCollection[]): Iterable<Uint8Array> {
@@ -117,8 +117,8 @@ export async function readSnapshot(
 function readHead(reader: ByteReader): SnapshotHead {
   const format = reader.byte();
   if (format >= FORMAT && format <= FORMAT_WITH_UPDATES) return readValue(reader) as SnapshotHead;
-  const found = `the snapshot of the state has format ${format}, and this version of quorate reads up to ${FORMAT_WITH_UPDATES}`;
-  throw new MalformedError(`${found}; install the version that the other members have`);
+  const problem = `the snapshot of the state has format ${format}, and this version of quorate reads up to ${FORMAT_WITH_UPDATES}`;
+  throw new MalformedError(`${problem}; install the version that the other members have`);
 }
 
 async function readRecords(
@@ -130,6 +130,6 @@ async function readRecords(
     const record = new Array<unknown>(reader.byte()); // preallocated: a growing array would reserve 17 slots
     for (let at = 0; at < record.length; at++) record[at] = readValue(reader);
     collection.load(record);
-    if (count % STEP_RECORDS === 0) await yieldToLoop();
+    if (count % RECORDS_PER_YIELD === 0) await yieldToLoop();
   }
 }

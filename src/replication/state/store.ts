@@ -54,7 +54,7 @@ export class Store {
   /** The collections that this program declares, by name. */
   readonly #declared: Readonly<Record<string, Collection>>;
   /** The collections that only another release declares. */
-  readonly #foreign: NamedCollection[] = [];
+  readonly #undeclared: NamedCollection[] = [];
   /** The first argument of commands, for the definition and for each of its parts. */
   readonly #states = new Map<AnyState, object>();
   readonly #commands = new Map<string, BoundFunction>();
@@ -120,14 +120,14 @@ export class Store {
     const builtIn = KINDS.map((make) => make()).find((candidate) => candidate.kind === kind);
     if (builtIn === undefined) throw unknownCollection(name, kind);
     const added = this.#add(name, builtIn);
-    if (!name.startsWith('$') && !belongsToPart(name)) this.#foreign.push(added);
+    if (!name.startsWith('$') && !belongsToPart(name)) this.#undeclared.push(added);
     return added.collection;
   }
 
   /** Returns a collection that this program declares. @throws QuorateError with code `unknown-collection` */
   declared(name: string, kind: string): Collection {
     const existing = this.#all.get(`${kind} ${name}`);
-    if (existing === undefined || this.#foreign.includes(existing)) throw unknownCollection(name, kind);
+    if (existing === undefined || this.#undeclared.includes(existing)) throw unknownCollection(name, kind);
     return existing.collection;
   }
 
@@ -144,13 +144,13 @@ export class Store {
   }
 
   /** The collections that hold data, and that the program does not declare. */
-  get foreign(): NamedCollection[] {
-    return this.#foreign.filter(({ collection }) => !isEmpty(collection));
+  get undeclared(): NamedCollection[] {
+    return this.#undeclared.filter(({ collection }) => !isEmpty(collection));
   }
 
   /** Whether another release uses one of this program's collection names with a different kind. */
   get mayHaveKindConflict(): boolean {
-    return this.#foreign.some(({ name }) => Object.hasOwn(this.#declared, name));
+    return this.#undeclared.some(({ name }) => Object.hasOwn(this.#declared, name));
   }
 
   /**
@@ -158,7 +158,7 @@ export class Store {
    * queue; otherwise `null`. The collection would look empty, so this error blocks all commands and queries.
    */
   get kindConflict(): QuorateError | null {
-    const named = this.#foreign.find(
+    const named = this.#undeclared.find(
       ({ name, collection }) => Object.hasOwn(this.#declared, name) && !isEmpty(collection),
     );
     if (named === undefined) return null;
@@ -194,16 +194,16 @@ export class Store {
   /**
    * Runs `migrate` or `revert`, as a command.
    *
-   * @param other - the source version for `migrate`, or the target version for `revert`
+   * @param otherVersion - the source version for `migrate`, or the target version for `revert`
    */
-  migrate(name: 'migrate' | 'revert', other: number, index: number, time: number): CallResult {
+  migrate(name: 'migrate' | 'revert', otherVersion: number, index: number, time: number): CallResult {
     const collectionOf = ((collectionName: string, kind: CollectionKind) => {
       if (typeof kind !== 'object') throw new InvalidOptionError('kind', kind, 'a collection, such as map()');
       if (!isName(collectionName)) throw new InvalidOptionError('name', collectionName, 'the name of a collection');
       return this.collection(collectionName, kind.kind);
     }) as CollectionOf;
     const migration = (state: object): void => {
-      requireSync(name, this.#definition[name]?.(state as never, other, collectionOf));
+      requireSync(name, this.#definition[name]?.(state as never, otherVersion, collectionOf));
       this.#requireMoved(name);
     };
     this.scheduler.keepsExpiries = true;
@@ -223,7 +223,7 @@ export class Store {
 
   /** Throws if a migration left data in a collection whose kind changes, since that would block all functions. */
   #requireMoved(name: 'migrate' | 'revert'): void {
-    for (const { name: sharedName, collection } of this.#foreign) {
+    for (const { name: sharedName, collection } of this.#undeclared) {
       if (!Object.hasOwn(this.#declared, sharedName) || isEmpty(collection)) continue;
       const left = name === 'migrate' ? collection : this.#declared[sharedName]!;
       if (!isEmpty(left))

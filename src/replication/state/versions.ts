@@ -11,7 +11,7 @@ import { nameOfCall } from './command.js';
 import type { AnyState } from './define.js';
 import type { CollectionMachine } from './machine.js';
 import type { Peers } from './peers.js';
-import { BATCHES, UPDATES, type ProgramFacts } from './programs.js';
+import { BATCHES, UPDATES, type ProgramVersionInfo } from './programs.js';
 import type { RollbackGuard } from './rollback-guard.js';
 import { divergedProblem, type LogKind } from './updates/log-kind.js';
 
@@ -62,7 +62,7 @@ export class Versions {
   }
 
   /** The version information that this member announces. */
-  get facts(): ProgramFacts {
+  get facts(): ProgramVersionInfo {
     const { definition, machine, rollback, revertTo: wanted = this.program } = this.#options;
     const origin = machine.contents.chain?.origin ?? null;
     const reverts = definition.revert !== undefined && rollback?.isRefused !== true;
@@ -74,7 +74,7 @@ export class Versions {
     const { id, machine } = this.#options;
     const [announced, current] = [machine.programs.factsOf(id), this.facts];
     const isSame = (name: string): boolean =>
-      announced?.[name as keyof ProgramFacts] === current[name as keyof ProgramFacts];
+      announced?.[name as keyof ProgramVersionInfo] === current[name as keyof ProgramVersionInfo];
     // Compare the version information only if the log replicates changes (`chain` is set). A log in which every member
     // runs each command does not need it, and may lose it, because members of version 0.1 omit it from snapshots.
     return (
@@ -120,13 +120,13 @@ export class Versions {
   /**
    * The reason why this member must not run functions; `null` if it may.
    *
-   * @param ahead - the data version including a primary's uncommitted updates. Default: the committed version
+   * @param uncommitted - the data version including a primary's uncommitted updates. Default: the committed version
    */
-  refusal(ahead?: { readonly version: number }): QuorateError | null {
+  refusal(uncommitted?: { readonly version: number }): QuorateError | null {
     const { id, kind, machine } = this.#options;
     const { contents } = machine;
-    const data = ahead?.version ?? this.data;
-    if (ahead === undefined && contents.store.mayHaveKindConflict) contents.showCommitted();
+    const data = uncommitted?.version ?? this.data;
+    if (uncommitted === undefined && contents.store.mayHaveKindConflict) contents.showCommitted();
     const isOutvoted = kind.isOutvoted(id);
     if (!isOutvoted && (data === 0 || data === this.program)) return contents.store.kindConflict;
     const { message, remedy } = isOutvoted ? divergedProblem(id, 'most members') : this.#difference(data);
@@ -166,9 +166,9 @@ export class Versions {
    * Like {@link refusal}, but returns a retryable error if the mismatch is temporary, or another member can serve the
    * call.
    */
-  refusalOfCall(ahead?: { readonly version: number }): QuorateError | null {
-    const refusal = this.refusal(ahead);
-    if (refusal === null || isClash(refusal)) return refusal;
+  refusalOfCall(uncommitted?: { readonly version: number }): QuorateError | null {
+    const refusal = this.refusal(uncommitted);
+    if (refusal === null || isKindConflict(refusal)) return refusal;
     const isTemporary = this.#isChanging || this.serving.some((member) => member !== this.#options.id);
     return isTemporary ? new QuorateError('transferring', refusal.message, { cause: refusal }) : refusal;
   }
@@ -240,7 +240,7 @@ export class Versions {
    * A member's announced version information. A member that has announced nothing is assumed to have the data's
    * version.
    */
-  #factsOf(member: NodeId, data: number): ProgramFacts {
+  #factsOf(member: NodeId, data: number): ProgramVersionInfo {
     const { id, machine } = this.#options;
     if (member === id) return this.facts;
     return (
@@ -253,6 +253,6 @@ export class Versions {
  * Whether an error means that the program declares a collection with another kind than the stored data has. Forwarding
  * the call would not help: members with the same program fail too.
  */
-export function isClash({ code }: QuorateError): boolean {
+export function isKindConflict({ code }: QuorateError): boolean {
   return code === 'unknown-collection';
 }

@@ -1,6 +1,6 @@
 import { checkOptionKeys } from '../../base/core/options.js';
 import {
-  FLOW_KEYS,
+  FLOW_CONTROL_KEYS,
   resolveLeaderLogNodeOptions,
   type LeaderLogNodeOptions,
   type ResolvedNodeOptions,
@@ -25,8 +25,8 @@ export type ZabNodeEvents = LeaderLogEvents<ZabRole>;
 /** The status of a {@link ZabNode}. `term` is the last epoch that the node has promised. */
 export type ZabNodeStatus = LeaderLogStatus<ZabRole>;
 
-const KEYS =
-  `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} ${FLOW_KEYS} checkQuorum finalizeWaitMs forwardProposals failback` as const;
+const OPTION_KEYS =
+  `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} ${FLOW_CONTROL_KEYS} checkQuorum finalizeWaitMs forwardProposals failback` as const;
 
 /**
  * One server of a Zab ensemble: runs a {@link ZabMachine} on a transport, a journal and a clock, and drives a state
@@ -43,7 +43,7 @@ export class ZabNode<Result = unknown> extends LeaderLogNode<Result, ZabRole, Za
    * another member or protocol wrote it, `malformed` when it holds invalid records
    */
   static async open<Result>(options: ZabNodeOptions<Result, AnyStateMachine<Result>>): Promise<ZabNode<Result>> {
-    checkOptionKeys('ZabNode.open', options, KEYS);
+    checkOptionKeys('ZabNode.open', options, OPTION_KEYS);
     const resolved = resolveLeaderLogNodeOptions('Zab', options, resolveOptions);
     return new ZabNode(resolved, await recover(initialState(resolved.tuning), resolved));
   }

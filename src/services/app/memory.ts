@@ -41,9 +41,9 @@ class MemoryRateLimiter extends SharedRateLimiter {
       const fullAt = new KeyedNumbers(1, (rule.windowMs * rule.burst) / rule.limit, options.maxKeys ?? 1_000_000);
       const chargeKey = (charge: Charge, capacity: number): number => {
         const now = Math.floor(clock.now() * 1000);
-        const at = fullAt.offsetOf(charge.key, clock.now());
-        const debt = fullAt.numbers[at]! > now ? fullAt.numbers[at]! - now : 0;
-        fullAt.numbers[at] = now + Math.floor(debtAfter(debt, charge, capacity));
+        const offset = fullAt.offsetOf(charge.key, clock.now());
+        const debt = fullAt.numbers[offset]! > now ? fullAt.numbers[offset]! - now : 0;
+        fullAt.numbers[offset] = now + Math.floor(debtAfter(debt, charge, capacity));
         return debt;
       };
       return {

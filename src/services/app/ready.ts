@@ -38,9 +38,9 @@ export async function waitForEngine(
   } catch (error) {
     if (callerSignal?.aborted === true || !isQuorateError(error, 'timeout')) throw error;
     const problem = `the app is not ready after ${timeoutMs} ms: ${reasonOf(cause ?? error)}`;
-    const asClient = '. This process is only a client, because the option id is undefined; set it to start a member';
-    const check = connectionProblems?.().join('. ') || 'check that the servers of its URL are running';
-    const remedy = `${check}${store.engine === 'quorate' ? asClient : ''}`;
+    const clientHint = '. This process is only a client, because the option id is undefined; set it to start a member';
+    const advice = connectionProblems?.().join('. ') || 'check that the servers of its URL are running';
+    const remedy = `${advice}${store.engine === 'quorate' ? clientHint : ''}`;
     throw new QuorateError('not-ready', `${problem}; ${remedy}`, { cause });
   }
 }

@@ -60,7 +60,7 @@ export function logOf(store: CoordinationStore): StoreOptions['log'] {
  * Chooses where warnings are logged: to the `log` option passed here (for example a lock's) if it is set, otherwise to
  * the store's.
  */
-export function loggingOf(store: CoordinationStore, { log }: LogOptions = {}): LogOptions {
+export function logOptionsOf(store: CoordinationStore, { log }: LogOptions = {}): LogOptions {
   return log ? { log } : (settingsByStore.get(store) ?? {});
 }
 
@@ -92,11 +92,11 @@ export function reporterOf<Details extends readonly unknown[] = []>(
   const create = (target: ReportOptions): Report<Details> =>
     reporter<Details>({ onError: target.onError as never, log: target.log, clock: store.clock }, event, fieldsOf);
   if (resolveOnError({ onError }) || log !== undefined) return create({ onError, log });
-  const background: BackgroundSettings = settingsByStore.get(store) ?? { reporters: new Map<string, Report<never>>() };
-  const { reporters } = background;
+  const settings: BackgroundSettings = settingsByStore.get(store) ?? { reporters: new Map<string, Report<never>>() };
+  const { reporters } = settings;
   if (!reporters.has(event)) {
-    settingsByStore.set(store, background);
-    reporters.set(event, create(background));
+    settingsByStore.set(store, settings);
+    reporters.set(event, create(settings));
   }
   return reporters.get(event) as Report<Details>;
 }

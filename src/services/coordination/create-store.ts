@@ -7,7 +7,7 @@ import { closeAfterDrain } from '../../base/waiting/work.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import {
   setStoreOptions,
-  loggingOf,
+  logOptionsOf,
   randomOf,
   reporterOf,
   SESSION_FAILED,
@@ -110,14 +110,14 @@ class EngineStore implements CoordinationStore {
   async openSession(options: SessionOptions = {}): Promise<Session> {
     const { clock, minTtlMs } = this.#engine;
     const signal = this.#checkCall(
-      checkOptionKeys('openSession', options, 'ttlMs signal onError log', loggingOf(this)),
+      checkOptionKeys('openSession', options, 'ttlMs signal onError log', logOptionsOf(this)),
     );
     const ttlMs = checkTtl(options, minTtlMs);
     const report = reporterOf(this, options, SESSION_FAILED);
     const requestedAt = clock.now();
     const opened = await this.#engine.openSession(ttlMs, signal);
-    const isLate = clock.now() - requestedAt >= opened.ttlMs * SLOW_OPEN_FRACTION;
-    const openedAt = (isLate ? await renewEarly(opened, clock) : null) ?? requestedAt;
+    const wasSlowToOpen = clock.now() - requestedAt >= opened.ttlMs * SLOW_OPEN_FRACTION;
+    const openedAt = (wasSlowToOpen ? await renewEarly(opened, clock) : null) ?? requestedAt;
     const session = new RenewingSession({ clock, openedAt, session: opened, report, random: randomOf(this) });
     this.#sessions.add(session);
     onAbort(session.signal, () => this.#sessions.delete(session));
@@ -127,7 +127,7 @@ class EngineStore implements CoordinationStore {
 
   async get(key: string, options: CallOptions = {}): Promise<Entry | null> {
     checkKey(this, key);
-    return this.#engine.get(key, this.#checkCall(checkOptionKeys('get', options, 'signal', loggingOf(this))));
+    return this.#engine.get(key, this.#checkCall(checkOptionKeys('get', options, 'signal', logOptionsOf(this))));
   }
 
   /** Not `async`, to save a stack frame and a promise per put. */
@@ -136,7 +136,7 @@ class EngineStore implements CoordinationStore {
       checkKey(this, key);
       checkValue(this, value);
       const signal = this.#checkCall(
-        checkOptionKeys('put', options, 'ifRevision guard session signal', loggingOf(this)),
+        checkOptionKeys('put', options, 'ifRevision guard session signal', logOptionsOf(this)),
       );
       const { ifRevision, guard, session } = checkWriteOptions(this, options);
       const written = this.#engine.put(key, value, { ifRevision, guard, session: session?.id }, signal);
@@ -150,13 +150,13 @@ class EngineStore implements CoordinationStore {
 
   async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
     checkKey(this, key);
-    const signal = this.#checkCall(checkOptionKeys('delete', options, 'ifRevision guard signal', loggingOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('delete', options, 'ifRevision guard signal', logOptionsOf(this)));
     return this.#engine.delete(key, checkWriteOptions(this, options), signal);
   }
 
   async list(prefix: string, options: ListOptions = {}): Promise<Listing> {
     checkPrefix(this, prefix);
-    const signal = this.#checkCall(checkOptionKeys('list', options, 'limit signal', loggingOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('list', options, 'limit signal', logOptionsOf(this)));
     const { limit } = options;
     if (limit === undefined) return this.#engine.list(prefix, signal);
     const { entries, revision } = await this.#engine.list(prefix, signal, checkNumber('limit', limit, { min: 1 }));
@@ -166,7 +166,7 @@ class EngineStore implements CoordinationStore {
   async previous(prefix: string, revision: bigint, options: CallOptions = {}): Promise<Entry | null> {
     checkPrefix(this, prefix);
     checkRevision('revision', revision);
-    const signal = this.#checkCall(checkOptionKeys('previous', options, 'signal', loggingOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('previous', options, 'signal', logOptionsOf(this)));
     if (this.#engine.previous !== undefined) return this.#engine.previous(prefix, revision, signal);
     let last: Entry | null = null;
     for (const entry of (await this.#engine.list(prefix, signal)).entries) {
@@ -182,7 +182,7 @@ class EngineStore implements CoordinationStore {
     options: EnqueueOptions = {},
   ): Promise<Enqueued> {
     checkPrefix(this, prefix);
-    const signal = this.#checkCall(checkOptionKeys('enqueue', options, 'session signal', loggingOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('enqueue', options, 'session signal', logOptionsOf(this)));
     const { session } = options;
     if (this.#engine.enqueue === undefined) {
       const revision = await this.put(prefix + name, value, { ...(session && { session }), signal, ifRevision: 0n });
@@ -200,7 +200,7 @@ class EngineStore implements CoordinationStore {
 
   watch(prefix: string, options: WatchOptions = {}): AsyncIterable<WatchEvent> {
     checkPrefix(this, prefix);
-    const signal = this.#checkCall(checkOptionKeys('watch', options, 'signal onError log', loggingOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('watch', options, 'signal onError log', logOptionsOf(this)));
     return this.#watchUntil(prefix, signal, reporterOf(this, options, WATCH_FAILED));
   }
 
@@ -242,7 +242,7 @@ class EngineStore implements CoordinationStore {
   async untilGone(key: string, options: CallOptions = {}): Promise<void> {
     checkKey(this, key);
     const engine = this.#engine;
-    const callerSignal = this.#checkCall(checkOptionKeys('untilGone', options, 'signal', loggingOf(this)));
+    const callerSignal = this.#checkCall(checkOptionKeys('untilGone', options, 'signal', logOptionsOf(this)));
     if (engine.untilGone !== undefined) {
       const report = reporterOf(this, {}, WATCH_FAILED);
       return withAnySignal([callerSignal, this.#shutdown.signal], (signal) =>

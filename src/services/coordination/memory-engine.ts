@@ -57,7 +57,7 @@ export class MemoryEngine implements StoreEngine {
       if (isAlive) extend();
       return isAlive;
     };
-    return { id, ttlMs, renew, end: async () => this.#end(id) };
+    return { id, ttlMs, renew, end: async () => this.#endSession(id) };
   }
 
   async #expireLater(id: string): Promise<void> {
@@ -67,12 +67,12 @@ export class MemoryEngine implements StoreEngine {
       expiresAt = this.#sessionDeadlines.get(id)
     ) {
       const remainingMs = expiresAt - this.clock.now();
-      if (remainingMs <= 0) return this.#end(id);
+      if (remainingMs <= 0) return this.#endSession(id);
       await sleepInBackground(this.clock, remainingMs);
     }
   }
 
-  #end(id: string): void {
+  #endSession(id: string): void {
     this.#sessionDeadlines.delete(id);
     for (const [key, { session }] of this.#rows) if (session === id) this.#remove(key);
   }
@@ -130,6 +130,6 @@ export class MemoryEngine implements StoreEngine {
   }
 
   async close(): Promise<void> {
-    for (const id of this.#sessionDeadlines.keys()) this.#end(id);
+    for (const id of this.#sessionDeadlines.keys()) this.#endSession(id);
   }
 }

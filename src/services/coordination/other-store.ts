@@ -22,13 +22,13 @@ const hasSibling = (name: string): string =>
   `EXISTS (SELECT FROM pg_class s WHERE s.relnamespace = c.relnamespace AND s.relname = (${name})::name)`;
 
 /** An SQL expression for the table prefix of an `sqlStore`, derived from the name of its `_head` table. */
-const PREFIX = "left(c.relname, -length('_head'))";
+const TABLE_PREFIX_SQL = "left(c.relname, -length('_head'))";
 
 /**
  * The SQL fragments that find each kind of store in the catalog. `where` matches the store's main table, `place`
  * describes its location for the warning, and `usual` tests whether it has the default name.
  */
-const KINDS = {
+const STORE_KINDS = {
   connectPostgres: {
     other: 'sqlStore',
     option: 'schema',
@@ -39,10 +39,10 @@ const KINDS = {
   sqlStore: {
     other: 'connectPostgres',
     option: 'prefix',
-    place: `'the tables ' || nspname || '.' || ${PREFIX} || '_*'`,
+    place: `'the tables ' || nspname || '.' || ${TABLE_PREFIX_SQL} || '_*'`,
     usual: "c.relname = 'quorate_store_head' AND pg_table_is_visible(c.oid)",
     // Exclude the private store that a stream keeps next to its records.
-    where: `c.relname ~ '_head$' AND ${hasSibling(`${PREFIX} || '_entries'`)} AND NOT ${hasSibling(`${PREFIX} || '_records'`)}`,
+    where: `c.relname ~ '_head$' AND ${hasSibling(`${TABLE_PREFIX_SQL} || '_entries'`)} AND NOT ${hasSibling(`${TABLE_PREFIX_SQL} || '_records'`)}`,
   },
 } as const;
 
@@ -55,14 +55,14 @@ const KINDS = {
  */
 export async function createAndWarnOfOtherStore(target: StoreTarget, create: () => Promise<void>): Promise<void> {
   const { opener, isNamed } = target;
-  const { other, option } = KINDS[opener];
+  const { other, option } = STORE_KINDS[opener];
   const describe = (location: string): string =>
     `the database has a store of ${other} in ${location}, and ${opener} shares no data with it, so a lock can have two owners and ids can repeat; ` +
     `use ${other} in all processes, or drop its tables once none uses it, or pass the option ${option} if you want two stores`;
-  const before = await findOther(target);
+  const before = await findOtherStore(target);
   await create();
   // Another process may have created the other store meanwhile.
-  const found = before ?? (await findOther(target));
+  const found = before ?? (await findOtherStore(target));
   if (found !== undefined && (found.isOwnMissing || !isNamed)) warn(target, 'unsafe-setting', describe(found.location));
 }
 
@@ -73,8 +73,8 @@ interface OtherStore {
 }
 
 /** Looks for a store of the other kind. Finds nothing if the role may not read the catalog. */
-async function findOther({ opener, table, query }: StoreTarget): Promise<OtherStore | undefined> {
-  const { place: location, usual: hasDefaultName, where } = KINDS[KINDS[opener].other];
+async function findOtherStore({ opener, table, query }: StoreTarget): Promise<OtherStore | undefined> {
+  const { place: location, usual: hasDefaultName, where } = STORE_KINDS[STORE_KINDS[opener].other];
   const [row] =
     await query(`SELECT ${location} AS place, ${hasDefaultName} AS usual, to_regclass('${table}') IS NULL AS missing
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute ON attrelid = c.oid

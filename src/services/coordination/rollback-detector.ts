@@ -1,7 +1,7 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { Report } from '../../base/core/report.js';
 
-const DEFAULT_EFFECT = 'tokens and ids may repeat; create a new Fence, and check for duplicate ids';
+const DEFAULT_CONSEQUENCES = 'tokens and ids may repeat; create a new Fence, and check for duplicate ids';
 
 /**
  * The consequences to name in a rollback error if the store derives its revisions from the clock. Such a store loses
@@ -13,11 +13,11 @@ export const WRITES_LOST = 'writes are lost; check for duplicate ids, and for wo
 export class RollbackDetector {
   readonly #server: string;
   readonly #report: Report;
-  readonly #effect: string;
+  readonly #consequences: string;
   #highestRevision = 0n;
 
-  constructor(server: string, report: Report, effect = DEFAULT_EFFECT) {
-    this.#effect = effect;
+  constructor(server: string, report: Report, consequences = DEFAULT_CONSEQUENCES) {
+    this.#consequences = consequences;
     this.#server = server;
     this.#report = report;
   }
@@ -26,14 +26,14 @@ export class RollbackDetector {
    * Returns a function that checks a response's revision and returns it. Call this before sending the request, since
    * responses can arrive out of order.
    */
-  expect(): (revision: bigint) => bigint {
-    const seen = this.#highestRevision;
+  beginCheck(): (revision: bigint) => bigint {
+    const highestAtSend = this.#highestRevision;
     return (revision) => {
       // The second condition skips a rollback that another response has already reported.
-      const rolledBack = revision < seen && seen <= this.#highestRevision;
+      const rolledBack = revision < highestAtSend && highestAtSend <= this.#highestRevision;
       if (rolledBack) {
-        const lost = `${this.#server} went back from revision ${seen} to ${revision}`;
-        this.#report(new QuorateError('went-back', `${lost}, so ${this.#effect}`));
+        const lost = `${this.#server} went back from revision ${highestAtSend} to ${revision}`;
+        this.#report(new QuorateError('went-back', `${lost}, so ${this.#consequences}`));
       }
       if (rolledBack || revision > this.#highestRevision) this.#highestRevision = revision;
       return revision;

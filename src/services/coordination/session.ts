@@ -98,8 +98,10 @@ export const SLOW_OPEN_FRACTION = 0.9;
  */
 export async function renewEarly(session: EngineSession, clock: Clock): Promise<number | null> {
   const sentAt = clock.now();
-  const limit = { clock, timeoutMs: session.ttlMs / RENEWALS_PER_TTL, what: 'a renewal of the session' };
-  const isAlive = await withTimeout(limit, (signal) => session.renew(markAsMaintenance(signal))).catch(() => false);
+  const timeoutOptions = { clock, timeoutMs: session.ttlMs / RENEWALS_PER_TTL, what: 'a renewal of the session' };
+  const isAlive = await withTimeout(timeoutOptions, (signal) => session.renew(markAsMaintenance(signal))).catch(
+    () => false,
+  );
   return isAlive ? (session.countedAt?.() ?? sentAt) : null;
 }
 
@@ -167,16 +169,16 @@ export class RenewingSession implements Session {
     const intervalMs = this.#session.ttlMs / RENEWALS_PER_TTL;
     const sentAt = clock.now();
     let delayMs = backOffMs({ backoffMs: intervalMs / 10, maxBackoffMs: Infinity }, 1, this.#random);
-    const limit = { clock, timeoutMs: intervalMs, what: 'a renewal of the session', letsProcessExit: true };
+    const timeoutOptions = { clock, timeoutMs: intervalMs, what: 'a renewal of the session', letsProcessExit: true };
     try {
-      const isAlive = await withTimeout(limit, (signal) => this.#session.renew(markAsMaintenance(signal)));
+      const isAlive = await withTimeout(timeoutOptions, (signal) => this.#session.renew(markAsMaintenance(signal)));
       if (this.#ended.signal.aborted) return;
       if (!isAlive) return this.lose(ENDED_BY_ENGINE);
       const countedAt = this.#session.countedAt?.() ?? sentAt;
       this.#extend(countedAt);
       this.#outage = null;
-      const leftMs = countedAt + this.#session.ttlMs - sentAt;
-      delayMs = Math.max(sentAt + leftMs / RENEWALS_PER_TTL - clock.now(), delayMs);
+      const remainingMs = countedAt + this.#session.ttlMs - sentAt;
+      delayMs = Math.max(sentAt + remainingMs / RENEWALS_PER_TTL - clock.now(), delayMs);
     } catch (error) {
       if (this.#ended.signal.aborted) return;
       if (isQuorateError(error, 'session-lost')) return this.lose(ENDED_BY_ENGINE);
@@ -211,8 +213,8 @@ export class RenewingSession implements Session {
 
   /** Ends the session, with a bounded wait: an unresponsive engine will expire it anyway. */
   #end(): Promise<void> {
-    const limit = { clock: this.#clock, timeoutMs: END_TIMEOUT_MS, letsProcessExit: true };
-    return (this.#ending ??= waitAtMost(limit, this.#session.end().catch(reportUnlessOutage(this.#report))));
+    const timeoutOptions = { clock: this.#clock, timeoutMs: END_TIMEOUT_MS, letsProcessExit: true };
+    return (this.#ending ??= waitAtMost(timeoutOptions, this.#session.end().catch(reportUnlessOutage(this.#report))));
   }
 
   async close(): Promise<void> {

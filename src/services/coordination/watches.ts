@@ -69,11 +69,11 @@ async function* watchByHistory({ store, engine, prefix, signal, report }: Watch)
   for (;;) {
     const listing = await retryWatch(store, signal, report, () => engine.list(prefix, signal));
     yield { type: 'resync', ...listing };
-    for (let known = listing.revision; ;) {
-      const answer = await retryWatch(store, signal, report, () => engine.changesAfter!(prefix, known, signal));
+    for (let lastRevision = listing.revision; ;) {
+      const answer = await retryWatch(store, signal, report, () => engine.changesAfter!(prefix, lastRevision, signal));
       if (answer.changes === null) break;
       yield* markBatch(answer.changes);
-      known = answer.revision;
+      lastRevision = answer.revision;
     }
   }
 }
@@ -82,23 +82,23 @@ async function* watchByHistory({ store, engine, prefix, signal, report }: Watch)
  * Watches an engine that does not report changes, by comparing listings. Several changes of a key may arrive as one.
  */
 async function* watchByPolling({ store, engine, prefix, signal, report }: Watch): Events {
-  let known = await retryWatch(store, signal, report, () => engine.list(prefix, signal));
+  let lastListing = await retryWatch(store, signal, report, () => engine.list(prefix, signal));
   let { cluster } = engine;
-  yield { type: 'resync', ...known };
+  yield { type: 'resync', ...lastListing };
   for (;;) {
     let attempts = 0;
     const listing = await retryWatch(store, signal, report, async () => {
       // After a failure, list without waiting for a change. The server may have lost its data, and would then block
       // until it reaches the known revision again.
-      if (attempts++ === 0) await engine.changed!(prefix, known, signal);
+      if (attempts++ === 0) await engine.changed!(prefix, lastListing, signal);
       signal.throwIfAborted();
       return engine.list(prefix, signal);
     });
     // Revisions of different clusters are not comparable.
     const isReplaced = cluster !== undefined && cluster !== engine.cluster;
     cluster = engine.cluster;
-    yield* isReplaced ? [{ type: 'resync', ...listing } as const] : markBatch(changesBetween(known, listing));
-    known = listing;
+    yield* isReplaced ? [{ type: 'resync', ...listing } as const] : markBatch(changesBetween(lastListing, listing));
+    lastListing = listing;
   }
 }
 
@@ -107,9 +107,9 @@ function changesBetween(before: Listing, after: Listing): StoreChange[] {
   const old = new Map(before.entries.map((entry) => [entry.key, entry]));
   const puts: StoreChange[] = [];
   for (const entry of after.entries) {
-    const known = old.get(entry.key);
+    const oldEntry = old.get(entry.key);
     // Compare values too, because a server that has lost its data reuses revisions.
-    if (known?.revision !== entry.revision || known.text !== entry.text) puts.push({ type: 'put', entry });
+    if (oldEntry?.revision !== entry.revision || oldEntry.text !== entry.text) puts.push({ type: 'put', entry });
     old.delete(entry.key);
   }
   const deletes = Array.from(old.keys(), (key): StoreChange => ({ type: 'delete', key, revision: after.revision }));
@@ -121,7 +121,7 @@ function changesBetween(before: Listing, after: Listing): StoreChange[] {
 async function* watchByPush(watch: Watch): Events {
   const { store, signal, report } = watch;
   for (let disconnects = 0; ;) {
-    const { changes, listing, end } = await retryWatch(store, signal, report, () => subscribe(watch));
+    const { changes, listing, end: unsubscribe } = await retryWatch(store, signal, report, () => subscribe(watch));
     try {
       yield { type: 'resync', ...listing };
       for (let next = await changes.next(signal); next !== null; next = await changes.next(signal)) {
@@ -129,7 +129,7 @@ async function* watchByPush(watch: Watch): Events {
         for (const change of markBatch(next.filter((item) => revisionOf(item) > listing.revision))) yield change;
       }
     } finally {
-      end();
+      unsubscribe();
     }
     // Back off with jitter, since all clients may have been disconnected at once.
     if (changes.isDisconnected) await backOffAfter(store, ++disconnects, signal);
@@ -138,16 +138,16 @@ async function* watchByPush(watch: Watch): Events {
 
 async function subscribe({ store, engine, prefix, signal, report }: Watch): Promise<Subscription> {
   const changes = new ChangeBuffer(store.clock);
-  const end = await engine.subscribe!(
+  const unsubscribe = await engine.subscribe!(
     prefix,
     (change) => changes.push(change),
     () => changes.disconnect(),
     { signal, report },
   );
   try {
-    return { changes, end, listing: await engine.list(prefix, signal) };
+    return { changes, end: unsubscribe, listing: await engine.list(prefix, signal) };
   } catch (error) {
-    end();
+    unsubscribe();
     throw error;
   }
 }

@@ -120,8 +120,8 @@ export class Link<Engine extends LinkedEngine> {
     this.timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false });
     this.pollMs = checkNumber('pollMs', pollMs, { min: 1, integer: false });
     this.#backgroundTimeout = new AdaptiveTimeout(this.clock, ATTEMPT_MS, Math.min(timeoutMs, MAX_ATTEMPT_MS));
-    const seeded = (): string => Math.floor(this.random() * 2 ** 52).toString(36);
-    this.#idPrefix = random === undefined ? systemRandomId().slice(0, 20) : seeded() + seeded();
+    const randomDigits = (): string => Math.floor(this.random() * 2 ** 52).toString(36);
+    this.#idPrefix = random === undefined ? systemRandomId().slice(0, 20) : randomDigits() + randomDigits();
   }
 
   /** Aborts when the engine is about to close. */
@@ -135,9 +135,9 @@ export class Link<Engine extends LinkedEngine> {
    *
    * @internal
    */
-  reportingOf(own: ReportOptions): ReportOptions & { readonly clock: Clock } {
-    const inherited = own.log === undefined ? this.reporting : own;
-    return { clock: this.clock, log: inherited.log, onError: resolveOnError(own) ?? inherited.onError };
+  reportingOf(options: ReportOptions): ReportOptions & { readonly clock: Clock } {
+    const inherited = options.log === undefined ? this.reporting : options;
+    return { clock: this.clock, log: inherited.log, onError: resolveOnError(options) ?? inherited.onError };
   }
 
   /**
@@ -204,12 +204,12 @@ export class Link<Engine extends LinkedEngine> {
    * @throws TimeoutError, ClosedError; the reason of the signal; what the engine throws
    */
   async call<Result>(
-    given: AbortSignal | undefined,
+    callerSignal: AbortSignal | undefined,
     request: (signal: AbortSignal) => Promise<Result>,
     timeoutMs = this.timeoutMs,
   ): Promise<Result> {
     const { clock, random, engine } = this;
-    checkSignal(given);
+    checkSignal(callerSignal);
     if (this.closed.aborted) throw new ClosedError(this.#ownerName);
     let mayHaveHappened = false;
     let timeouts = 0;
@@ -219,7 +219,7 @@ export class Link<Engine extends LinkedEngine> {
       return isTemporary(error) && !(error instanceof UnconfirmedError);
     };
     try {
-      return await withAnySignal([given, this.closed], (combinedSignal) =>
+      return await withAnySignal([callerSignal, this.closed], (combinedSignal) =>
         withTimeout({ clock, signal: combinedSignal, what: engine.name, timeoutMs }, (signal) =>
           retryTemporary(
             { ...BACK_OFF, clock, random, signal },
@@ -229,7 +229,7 @@ export class Link<Engine extends LinkedEngine> {
         ),
       );
     } catch (error) {
-      throw mayHaveHappened && error !== given?.reason ? withUnknownOutcome(error) : error;
+      throw mayHaveHappened && error !== callerSignal?.reason ? withUnknownOutcome(error) : error;
     }
   }
 
@@ -245,9 +245,10 @@ export class Link<Engine extends LinkedEngine> {
 
   async #closeEngine(flush: () => Promise<void>): Promise<void> {
     const { clock } = this;
-    const latest = clock.now() + this.timeoutMs;
+    const hardDeadline = clock.now() + this.timeoutMs;
     const deadline = Math.max(flushDeadlines.get(this.engine) ?? Infinity, clock.now() + CLOSE_MS);
-    const remainingMs = (): number => Math.min(latest, Math.max(deadline, this.#answeredAt + ATTEMPT_MS)) - clock.now();
+    const remainingMs = (): number =>
+      Math.min(hardDeadline, Math.max(deadline, this.#answeredAt + ATTEMPT_MS)) - clock.now();
     const flushed = flush().then(() => true);
     for (let timeoutMs = remainingMs(); timeoutMs > 0; timeoutMs = remainingMs())
       if (await waitAtMost({ clock, timeoutMs }, flushed)) break;

@@ -2,9 +2,9 @@
  * Whether a tenant (a queue, saga or limiter) may add work although the shared quota is full. Tenants that use at most
  * 1/16 of the quota may together exceed it by 1/8, so that one large tenant cannot starve them.
  *
- * @param total - the bytes of all tenants, including the new work
- * @param userBytes - the bytes of this tenant, including the new work
+ * @param totalBytes - the bytes of all tenants, including the new work
+ * @param tenantBytes - the bytes of this tenant, including the new work
  */
-export function fitsReserve(maxBytes: number, total: number, userBytes: number): boolean {
-  return userBytes <= maxBytes / 16 && total <= maxBytes + maxBytes / 8;
+export function fitsReserve(maxBytes: number, totalBytes: number, tenantBytes: number): boolean {
+  return tenantBytes <= maxBytes / 16 && totalBytes <= maxBytes + maxBytes / 8;
 }

@@ -53,9 +53,9 @@ export function shareRequest<Result>(
 ): Promise<Result> {
   const controller = new AbortController();
   let waiting = waits.length;
-  const leave = (): void => {
+  const onCallerGaveUp = (): void => {
     if (--waiting === 0) controller.abort();
   };
-  for (const wait of waits) wait.catch(leave);
+  for (const wait of waits) wait.catch(onCallerGaveUp);
   return request(controller.signal);
 }

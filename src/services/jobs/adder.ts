@@ -6,7 +6,7 @@ import type { NewJob } from './engine.js';
 import type { JobsLink } from './link.js';
 import { maxBatchOf, weightOf } from './values.js';
 
-const MAX_WAITING_MIB = 128;
+const MAX_BUFFERED_MIB = 128;
 
 /**
  * How much of a batch's capacity a job and its children use. A small job counts as 1, and a large one as more, in
@@ -16,8 +16,8 @@ export function weightOfJob({ input, meta, children }: NewJob): number {
   return (children?.jobs ?? []).reduce((sum, child) => sum + weightOfJob(child), weightOf(input, meta));
 }
 
-function lengthOf(jobs: readonly NewJob[]): number {
-  return jobs.reduce((sum, { input, children }) => sum + input.length + lengthOf(children?.jobs ?? []), 0);
+function inputLengthOf(jobs: readonly NewJob[]): number {
+  return jobs.reduce((sum, { input, children }) => sum + input.length + inputLengthOf(children?.jobs ?? []), 0);
 }
 
 /**
@@ -27,7 +27,7 @@ function lengthOf(jobs: readonly NewJob[]): number {
  */
 export class Adder {
   readonly #link: JobsLink;
-  readonly #buffer = new SendBuffer('jobs', MAX_WAITING_MIB);
+  readonly #buffer = new SendBuffer('jobs', MAX_BUFFERED_MIB);
   readonly #fast: Batch<AddRequest>;
   readonly #slow: Batch<AddRequest>;
   /** For each job key, the most recent request with that key that is queued in the slow lane. */
@@ -95,7 +95,7 @@ export class Adder {
   }
 
   #enqueue(lane: Batch<AddRequest>, request: AddRequest): Promise<void> {
-    return this.#buffer.hold(request.weight, lengthOf(request.jobs), lane.add(request));
+    return this.#buffer.hold(request.weight, inputLengthOf(request.jobs), lane.add(request));
   }
 
   async #sendFast(requests: readonly AddRequest[]): Promise<void> {

@@ -78,16 +78,16 @@ function failAll(requests: readonly AddRequest[], error: unknown): void {
 function groupByCall(requests: readonly AddRequest[]): (readonly AddRequest[])[] {
   if (requests.every(({ ifWaiting }) => ifWaiting === undefined)) return [requests];
   const groups: AddRequest[][] = [];
-  const lastOfCall = new Map<string | undefined, number>();
-  const lastOfKey = new Map<string, number>();
+  const lastGroupByCall = new Map<string | undefined, number>();
+  const lastGroupByKey = new Map<string, number>();
   for (const request of requests) {
     const call = request.ifWaiting && request.jobs[0]!.queue;
     const keys = keysOf(request);
-    const last = lastOfCall.get(call) ?? groups.length;
-    const at = keys.some((key) => (lastOfKey.get(key) ?? 0) > last) ? groups.length : last;
-    (groups[at] ??= []).push(request);
-    lastOfCall.set(call, at);
-    for (const key of keys) lastOfKey.set(key, at);
+    const last = lastGroupByCall.get(call) ?? groups.length;
+    const groupIndex = keys.some((key) => (lastGroupByKey.get(key) ?? 0) > last) ? groups.length : last;
+    (groups[groupIndex] ??= []).push(request);
+    lastGroupByCall.set(call, groupIndex);
+    for (const key of keys) lastGroupByKey.set(key, groupIndex);
   }
   return groups;
 }
@@ -105,10 +105,10 @@ async function send(link: JobsLink, group: readonly AddRequest[], failsOnLock: b
   for (const request of group) request.isSent = true;
   const waits = group.map(({ result }) => result.promise);
   const answers = await shareRequest(waits, (signal) => link.call(signal, call));
-  let at = 0;
+  let offset = 0;
   for (const { jobs, result } of group) {
-    result.resolve(answers.slice(at, at + jobs.length));
-    at += jobs.length;
+    result.resolve(answers.slice(offset, offset + jobs.length));
+    offset += jobs.length;
   }
 }
 
@@ -134,6 +134,6 @@ async function findAlsoRejected(
   const states = await link
     .attempt(link.closed, (signal) => link.engine.states(queue, ids, { signal }))
     .catch(() => []); // on failure, each request is sent separately
-  const newIds = new Set(ids.filter((_, at) => states[at] === null));
+  const newIds = new Set(ids.filter((_, index) => states[index] === null));
   return similar.filter(({ jobs }) => newIds.has(jobs[0]!.id));
 }

@@ -3,7 +3,7 @@ import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkList, checkNumber } from '../../base/core/options.js';
 import { warn } from '../../base/core/report.js';
 import type { StandardSchema } from '../../base/core/standard-schema.js';
-import { UNIX_TIME_MS } from '../../base/waiting/retry-decision.js';
+import { LIKELY_TIMESTAMP_MS } from '../../base/waiting/retry-decision.js';
 import { weightOfJob } from './adder.js';
 import { MAX_BATCH, MAX_TEXT_BYTES, type NewJob } from './engine.js';
 import type { JobsLink } from './link.js';
@@ -130,7 +130,7 @@ export function createDraft(
         ? null
         : { group: context.newId(), jobs: children.map(({ job }) => withNewIds(context, job)) },
   };
-  if (job.delayMs >= UNIX_TIME_MS)
+  if (job.delayMs >= LIKELY_TIMESTAMP_MS)
     warn(
       context.reporting,
       'invalid-option',

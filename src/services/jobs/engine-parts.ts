@@ -21,14 +21,14 @@ export function dueAtOf(job: Omit<UpsertedJob, 'ifWaiting'>, now: number, addedA
 export const KEY_FULL_DELAY_MS = 500;
 
 /** The JSON fragment in a job's `meta` which shows that the user chose the job's id. */
-export const OWN_ID = '"hasOwnId":true';
+export const OWN_ID_MARKER = '"hasOwnId":true';
 
 /**
  * Whether `upsert` must not deduplicate against this job, because it has already run (its fencing token is above 0) or
  * has a user-chosen id.
  */
-export function isDistinct(token: number, meta = ''): boolean {
-  return token > 0 || meta.includes(OWN_ID);
+export function isExemptFromDedup(token: number, meta = ''): boolean {
+  return token > 0 || meta.includes(OWN_ID_MARKER);
 }
 
 /**

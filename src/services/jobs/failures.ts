@@ -35,7 +35,7 @@ export class FailureCounter {
     const failed = this.#failed;
     const ids = [...failed].slice(0, MAX_BATCH);
     const states = ids.length === 0 ? [] : await this.#engine.states(this.#queue, ids, { signal });
-    for (const [at, id] of ids.entries()) if (states[at] !== 'dead') failed.delete(id);
+    for (const [index, id] of ids.entries()) if (states[index] !== 'dead') failed.delete(id);
     for (let page = 0; page < MAX_PAGES && failed.size < MAX_BATCH; page++) {
       const range = page === 0 ? { after: null, since: this.#newestFinishedAt - OVERLAP_MS } : this.#unread.at(-1);
       if (range === undefined) break;
@@ -47,7 +47,7 @@ export class FailureCounter {
   async #read(after: string | null, since: number, signal: AbortSignal): Promise<void> {
     const limit = after === null ? 100 : MAX_BATCH;
     const { jobs, next } = await this.#engine.list(this.#queue, { state: 'dead', after, limit }, { signal });
-    const before = this.#newestFinishedAt;
+    const previousNewest = this.#newestFinishedAt;
     for (const { id, outcome, finishedAt } of jobs) {
       this.#newestFinishedAt = Math.max(this.#newestFinishedAt, finishedAt!);
       this.#hasCancelled ||= outcome === CANCELLED_OUTCOME;
@@ -55,7 +55,7 @@ export class FailureCounter {
       else this.#failed.add(id);
     }
     if (after !== null) this.#unread.pop();
-    else if (this.#newestFinishedAt === before) return;
+    else if (this.#newestFinishedAt === previousNewest) return;
     if (next !== null && (jobs.at(-1)?.finishedAt ?? since) >= since) this.#unread.push({ after: next, since });
   }
 }

@@ -113,7 +113,7 @@ async function mostStarved(
 }
 
 /** Implements `Queue.whyWaiting`, without retries. */
-export async function reasonsOf(
+export async function waitReasonsOf(
   { engine, clock }: JobsLink,
   { name, limits: { keyConcurrency = 1 } }: QueueRules,
   jobs: readonly JobInfo[],

@@ -83,10 +83,10 @@ export class Leases {
     this.#deadlines = new Deadlines({
       clock,
       count: () => this.#runs.size,
-      isOpen: (run, deadline) => this.#has(run) && run.validUntil === deadline,
+      isOpen: (run, deadline) => this.#isTracked(run) && run.validUntil === deadline,
       expire: (run) => void this.#expire(run),
     });
-    void this.#renew();
+    void this.#renewLoop();
   }
 
   /** Keeps renewing a run's lease until its result is stored. */
@@ -114,8 +114,8 @@ export class Leases {
    * Piggybacks a claim for new jobs on the next batch of writes, without retrying it. Resolves with `null` if the claim
    * got no response. Call it only if {@link canExchange}.
    */
-  exchange(make: () => Claim): Promise<Claimed | null> {
-    return new Promise((resolve) => (this.#pendingClaim = { createClaim: make, resolve }));
+  exchange(createClaim: () => Claim): Promise<Claimed | null> {
+    return new Promise((resolve) => (this.#pendingClaim = { createClaim, resolve }));
   }
 
   /** Renews expired leases. Await it before a claim, or the worker would reclaim its own running jobs. */
@@ -135,11 +135,11 @@ export class Leases {
     return [...this.#runs.values()].filter(({ validUntil }) => validUntil <= until);
   }
 
-  #has(run: JobRun): boolean {
+  #isTracked(run: JobRun): boolean {
     return this.#runs.get(run.stored.id) === run;
   }
 
-  async #renew(): Promise<void> {
+  async #renewLoop(): Promise<void> {
     const { link, ttlMs, signal } = this.#settings;
     const { clock } = link;
     while (!signal.aborted) {
@@ -192,21 +192,21 @@ export class Leases {
     this.#pendingClaim = undefined;
     this.#hasPendingResult = false;
     this.#isRenewingAll = false;
-    const sent = writes.filter(({ run }) => this.#has(run));
+    const sent = writes.filter(({ run }) => this.#isTracked(run));
     const runs = [...new Set(sent.map(({ run }) => run))];
     if (runs.length === 0) return pendingClaim?.resolve(null);
     const settlements = runs.map((run) => run.takeSettlement(ttlMs));
     const { answers, claimed, sentAt, lossReason } = await this.#settle(settlements, pendingClaim);
-    for (const [at, run] of runs.entries()) {
-      const answer = answers[at] ?? false;
+    for (const [index, run] of runs.entries()) {
+      const answer = answers[index] ?? false;
       run.wasExchanged = claimed !== null;
       if (typeof answer === 'string') run.cancel(answer);
       if (answer === false) this.#lose(run, lossReason);
-      else if (settlements[at]!.type === 'renew') this.#extend(run, sentAt + ttlMs);
+      else if (settlements[index]!.type === 'renew') this.#extend(run, sentAt + ttlMs);
       else run.isStored = true;
-      if (this.#has(run) && (run.isStored || answer === false)) this.#runs.delete(run.stored.id);
+      if (this.#isTracked(run) && (run.isStored || answer === false)) this.#runs.delete(run.stored.id);
     }
-    for (const write of sent) write.holds = write.run.isStored || this.#has(write.run);
+    for (const write of sent) write.holds = write.run.isStored || this.#isTracked(write.run);
     this.#lastError = undefined;
     pendingClaim?.resolve(claimed);
   }

@@ -45,9 +45,10 @@ export async function pageOfKey(
     const page = await link.call(listing.signal, (signal) =>
       ifSupported(link.engine.listKey?.(queue, { key, after, limit }, { signal })),
     );
-    if (page && (cursor !== null || (await areAllRunning(listing, key, page.started)))) return tagged(BY_INDEX, page);
+    if (page && (cursor !== null || (await areAllRunning(listing, key, page.started))))
+      return withCursorPrefix(BY_INDEX, page);
   }
-  return tagged(BY_SCAN, await scan(listing, key, after, limit));
+  return withCursorPrefix(BY_SCAN, await scan(listing, key, after, limit));
 }
 
 /**
@@ -58,7 +59,7 @@ async function areAllRunning(listing: Listing, key: string, started: number): Pr
   return started === 0 || (await scan({ ...listing, state: 'running' }, key, null, started)).jobs.length === started;
 }
 
-function tagged(tag: string, { jobs, next }: JobPage<StoredJob>): JobPage<StoredJob> {
+function withCursorPrefix(tag: string, { jobs, next }: JobPage<StoredJob>): JobPage<StoredJob> {
   return { jobs, next: next === null ? null : tag + next };
 }
 

@@ -13,7 +13,7 @@ import { outcomeOf, type JobInfo } from './values.js';
 export const LISTED_STATES: readonly JobState[] = ['dead', 'running', 'waiting', 'done'];
 
 /** The operator actions: each one's `Queue` method, the job states it applies to, and the key of its result. */
-const CHANGES = {
+const ACTIONS = {
   retry: { method: 'retry', states: ['dead'], result: 'retried' },
   'run-now': { method: 'runNow', states: ['waiting'], result: 'advanced' },
   cancel: { method: 'cancel', states: ['waiting', 'running'], result: 'cancelled' },
@@ -21,7 +21,7 @@ const CHANGES = {
 } as const;
 
 /** The name of an operator action, as used by the inspection page and the CLI. */
-export type JobChange = keyof typeof CHANGES;
+export type JobChange = keyof typeof ACTIONS;
 
 /** The batch size for `whyWaiting`. Each key costs a request, and the whole call has a timeout. */
 const EXPLAIN_BATCH_SIZE = 100;
@@ -58,7 +58,7 @@ export async function changeJobs(
   ids: readonly string[],
   options?: CallOptions,
 ): Promise<Record<string, number>> {
-  const { method, states, result } = CHANGES[change];
+  const { method, states, result } = ACTIONS[change];
   for (const id of ids) {
     const job = await queue.get(id, options);
     if (job === null) throw missingJob(queue, id);
@@ -76,9 +76,9 @@ export async function explainJobs(
   options?: CallOptions,
 ): Promise<ExplainedJob[]> {
   const reasons: (WaitReason | null)[] = [];
-  for (let at = 0; at < jobs.length; at += EXPLAIN_BATCH_SIZE)
-    reasons.push(...(await queue.whyWaiting(jobs.slice(at, at + EXPLAIN_BATCH_SIZE), options)));
-  return jobs.map((job, at) => (reasons[at] ? { ...job, waitsFor: reasons[at] } : job));
+  for (let index = 0; index < jobs.length; index += EXPLAIN_BATCH_SIZE)
+    reasons.push(...(await queue.whyWaiting(jobs.slice(index, index + EXPLAIN_BATCH_SIZE), options)));
+  return jobs.map((job, index) => (reasons[index] ? { ...job, waitsFor: reasons[index] } : job));
 }
 
 const WAIT_DESCRIPTIONS: Readonly<Record<WaitReason, string>> = {

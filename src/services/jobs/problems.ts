@@ -14,7 +14,7 @@ const MAX_DUE_MS = 600_000;
 /** How long a job may keep being postponed. */
 const MAX_STARVED_MS = 1_800_000;
 
-const STARVED_BY = {
+const STARVATION_CAUSES = {
   debounce: 'a debounce; set maxDelayMs',
   'retry-later': 'RetryLaterError; check what its handler waits for',
   key: 'a delayed job of its key; give delayed jobs a key of their own',
@@ -92,7 +92,7 @@ function problemsOfJobs({ name, unattendedMs, blockedKey, starved, oldestDueMs }
   }
   if (starved !== undefined && starved.waitMs > MAX_STARVED_MS) {
     const symptom = `the job ${starved.id} of ${name} has been postponed for ${durationText(starved.waitMs)}`;
-    problems.push({ reason: 'starved', message: `${symptom} by ${STARVED_BY[starved.reason]}` });
+    problems.push({ reason: 'starved', message: `${symptom} by ${STARVATION_CAUSES[starved.reason]}` });
   }
   return problems;
 }

@@ -17,7 +17,7 @@ import {
   type WithIsoTime,
 } from './draft.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.js';
-import { asDebounce, healthOf, reasonsOf, type QueueHealth, type WaitReason } from './health.js';
+import { asDebounce, healthOf, waitReasonsOf, type QueueHealth, type WaitReason } from './health.js';
 import type { JobsLink } from './link.js';
 import { allIds, pageOf, pageOfKey } from './listing.js';
 import { OptionConflicts } from './option-conflicts.js';
@@ -262,7 +262,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   async whyWaiting(jobs: Iterable<JobInfo>, options?: CallOptions): Promise<(WaitReason | null)[]> {
     const list = checkList('jobs', jobs, 'jobs from get or list');
     for (const job of list) checkState(checkOptions('a job', job, 'a job from get or list').state);
-    return this.#call('whyWaiting', options, (_, signal) => reasonsOf(this.#link, this.#rules, list, signal));
+    return this.#call('whyWaiting', options, (_, signal) => waitReasonsOf(this.#link, this.#rules, list, signal));
   }
 
   /**
@@ -299,7 +299,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @throws QuorateError with code `not-supported` if the engine does not support it
    */
   async runNow(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
-    this.#require('runNow');
+    this.#requireFeature('runNow');
     return countChanged(batchesOf(ids), (batch) =>
       this.#call('runNow', options, (engine, signal) => engine.runNow!(this.name, batch, { signal })),
     );
@@ -316,7 +316,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @throws QuorateError with code `not-supported` if the engine does not support it
    */
   async cancel(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
-    this.#require('cancel');
+    this.#requireFeature('cancel');
     // Cancel the batches in order, since dead jobs are retried in the order in which they died.
     return countChanged(batchesOf(ids), (batch) =>
       this.#call('cancel', options, (engine, signal) => engine.cancel!(this.name, batch, 'dead', { signal })),
@@ -348,7 +348,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
       const states = await this.#call('clear', options, (engine, signal) =>
         engine.states(this.name, batch, { signal }),
       );
-      const unchanged = batch.filter((_, at) => states[at] === state);
+      const unchanged = batch.filter((_, index) => states[index] === state);
       return unchanged.length === 0 ? [] : removeJobs(this.#link, this.name, unchanged, options?.signal);
     });
   }
@@ -389,7 +389,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     return new QueueSchedules(this.#link, this.#rules).list(options ?? {});
   }
 
-  #require(member: 'cancel' | 'runNow' | 'upsert' | 'caps.maxDelay'): void {
+  #requireFeature(member: 'cancel' | 'runNow' | 'upsert' | 'caps.maxDelay'): void {
     const { engine } = this.#link;
     if (member === 'caps.maxDelay' ? engine.caps.maxDelay : engine[member] !== undefined) return;
     const remedy = 'implement it, or use an engine of quorate';
@@ -402,7 +402,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   #checkIfWaiting(drafts: readonly JobDraft[], { ifWaiting, maxDelayMs, query }: SendOptions): void {
     if (maxDelayMs !== undefined && ifWaiting !== 'replace')
       warn(this.#link.reporting, 'invalid-option', "maxDelayMs is ignored without ifWaiting: 'replace'");
-    else if (maxDelayMs !== undefined) this.#require('caps.maxDelay');
+    else if (maxDelayMs !== undefined) this.#requireFeature('caps.maxDelay');
     if (ifWaiting === undefined) return;
     if (!['replace', 'keep'].includes(ifWaiting))
       throw new InvalidOptionError('ifWaiting', ifWaiting, 'replace or keep');
@@ -411,7 +411,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
       drafts.some(({ job, hasOwnId }) => job.key === null || job.children !== null || hasOwnId)
     )
       throw new InvalidOptionError('ifWaiting', ifWaiting, 'given with a key, and without id, children and query');
-    this.#require('upsert');
+    this.#requireFeature('upsert');
   }
 
   async #call<Value>(
@@ -454,7 +454,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
       await checkAll(drafts);
       added = await engine.add(jobs, { signal: checkSignal(signal), query });
     }
-    return drafts.map((draft, at) => toAddedJob(draft, added[at]!));
+    return drafts.map((draft, index) => toAddedJob(draft, added[index]!));
   }
 }
 
@@ -468,7 +468,7 @@ function batchesOf(value: string | Iterable<string>): string[][] {
   const list = typeof value === 'string' ? [value] : checkList('ids', value, 'ids of jobs');
   const ids = [...new Set(list.map((id) => checkLabel('id', id)))];
   const batches: string[][] = [];
-  for (let at = 0; at < ids.length; at += MAX_BATCH) batches.push(ids.slice(at, at + MAX_BATCH));
+  for (let index = 0; index < ids.length; index += MAX_BATCH) batches.push(ids.slice(index, index + MAX_BATCH));
   return batches;
 }
 

@@ -49,7 +49,7 @@ export async function removeJobs(
       (await ifSupported(engine.cancel?.(queue, ids, 'removed', { signal }))) ?? engine.remove(queue, ids, { signal }),
   );
   await Promise.all(
-    ids.filter((_, at) => answers[at] === 'marked').map((id) => awaitRemoval(link, queue, id, callerSignal)),
+    ids.filter((_, index) => answers[index] === 'marked').map((id) => awaitRemoval(link, queue, id, callerSignal)),
   );
   return answers.map(Boolean);
 }
@@ -65,7 +65,7 @@ export async function retryJobs(
   callerSignal: AbortSignal | undefined,
 ): Promise<readonly boolean[]> {
   const { engine } = link;
-  const untilDead = async (id: string): Promise<void> => {
+  const waitUntilDead = async (id: string): Promise<void> => {
     if ((await link.call(callerSignal, (signal) => engine.get(queue, id, { signal })))?.cancelled !== 'dead') return;
     await resultPollerOf(link, queue)
       .waitForEnd(id, STOP_TIMEOUT_MS, callerSignal)
@@ -76,7 +76,7 @@ export async function retryJobs(
       });
   };
   const states = await link.call(callerSignal, (signal) => engine.states(queue, ids, { signal }));
-  await Promise.all(ids.filter((_, at) => states[at] === 'running').map(untilDead));
+  await Promise.all(ids.filter((_, index) => states[index] === 'running').map(waitUntilDead));
   return link.call(callerSignal, (signal) => engine.retry(queue, ids, { signal }));
 }
 
@@ -95,16 +95,16 @@ async function awaitRemoval(
   if (marked === null || marked.token === 0) return; // already removed: token 0 means a new, unstarted job that reuses the id
   const callingJob = currentJob?.getStore();
   // A handler that removes its own job cannot stop while it awaits this call, so wait only briefly in that case.
-  const isOwn = callingJob?.queue === queue && callingJob.id === id && callingJob.addedAt === marked.addedAt;
+  const isRemovingItself = callingJob?.queue === queue && callingJob.id === id && callingJob.addedAt === marked.addedAt;
   try {
-    await resultPollerOf(link, queue).waitForEnd(id, isOwn ? GRACE_MS : STOP_TIMEOUT_MS, callerSignal);
+    await resultPollerOf(link, queue).waitForEnd(id, isRemovingItself ? GRACE_MS : STOP_TIMEOUT_MS, callerSignal);
   } catch (error) {
     if (!isQuorateError(error, 'timeout')) throw error;
   }
   const job = await read();
   if (job?.addedAt !== marked.addedAt) return;
   await link.call(callerSignal, (signal) => link.engine.remove(queue, [id], { signal }));
-  if (isOwn || job.state !== 'running') return;
+  if (isRemovingItself || job.state !== 'running') return;
   const problem = `the job ${id} of the queue ${queue} was removed, but its handler did not stop within ${STOP_TIMEOUT_MS} ms`;
   warn(link.reporting, 'timeout', `${problem}, so the next job of its key may run beside it; obey job.signal`);
 }

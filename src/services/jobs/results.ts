@@ -23,7 +23,7 @@ const MAX_WAITERS = 10_000;
  * The maximum number of finished jobs to fetch concurrently. A job can be megabytes in size, and must not delay lease
  * renewals on the same connections.
  */
-const MAX_READS = 16;
+const MAX_CONCURRENT_READS = 16;
 
 /** The minimum gap between polls: 10 ms per 100 waiters, because each poll reads the jobs of all waiters. */
 const pollGapMs = (waiters: number): number => 10 * Math.floor(waiters / 100);
@@ -107,8 +107,8 @@ class ResultPoller {
     for (let failures = 0; this.#waiters.size > 0;) {
       const waiters = [...this.#waiters.keys()];
       try {
-        for (let at = 0; at < waiters.length; at += MAX_BATCH)
-          await this.#resolveFinished(waiters.slice(at, at + MAX_BATCH));
+        for (let index = 0; index < waiters.length; index += MAX_BATCH)
+          await this.#resolveFinished(waiters.slice(index, index + MAX_BATCH));
         failures = 0;
       } catch (error) {
         failures++;
@@ -134,8 +134,8 @@ class ResultPoller {
       const job = await link.attempt(link.closed, (signal) => link.engine.get(queue, id, { signal }));
       if (hasEnded(job?.state)) for (const waiter of byId.get(id)!) this.#take(waiter)?.resolve(job);
     };
-    const ended = ids.filter((_, at) => hasEnded(states[at]));
-    while (ended.length > 0) await Promise.all(ended.splice(0, MAX_READS).map(read));
+    const ended = ids.filter((_, index) => hasEnded(states[index]));
+    while (ended.length > 0) await Promise.all(ended.splice(0, MAX_CONCURRENT_READS).map(read));
   }
 
   /** Rejects a waiter on a permanent error. After a temporary error it keeps waiting until its own timeout. */

@@ -155,9 +155,9 @@ export class JobRun extends Attempt {
       slot: (decode(meta) as Meta | undefined)?.slot,
       lastCheckpoint: decode(checkpoint),
       progress: (value: unknown) => {
-        const isDue = this.#unsent.progress === undefined;
+        const needsWrite = this.#unsent.progress === undefined;
         this.#unsent.progress = encode('the progress', value, MAX_PROGRESS_BYTES);
-        if (isDue) void write(this);
+        if (needsWrite) void write(this);
       },
       checkpoint: async (value: unknown) => {
         const text = (this.#unsent.checkpoint = encode('the checkpoint', value, MAX_TEXT_BYTES));
@@ -183,13 +183,13 @@ export class JobRun extends Attempt {
         const message = `the children of the job ${id} have over ${MAX_CHILDREN_MIB} MiB of results`;
         throw new QuorateError('too-large', `${message}; store them elsewhere, and return their names`);
       }
-      for (const child of page) all.push(settledOf(`${id}/${all.length}`, child));
+      for (const child of page) all.push(toSettledResult(`${id}/${all.length}`, child));
     }
     return all;
   }
 }
 
-function settledOf(name: string, { state, outcome }: ChildOutcome): PromiseSettledResult<unknown> {
+function toSettledResult(name: string, { state, outcome }: ChildOutcome): PromiseSettledResult<unknown> {
   const { result, error } = (decode(outcome) ?? {}) as Outcome;
   if (state === 'done' && error === undefined) return { status: 'fulfilled', value: result };
   return { status: 'rejected', reason: failedError(name, state === 'removed' ? undefined : error) };

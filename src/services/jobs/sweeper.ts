@@ -7,9 +7,9 @@ import type { JobsLink } from './link.js';
 import { MAX_COUNT, type QueueRules } from './rules.js';
 
 /** The sweep interval while jobs are finishing. */
-const BUSY_MS = 1000;
+const BUSY_INTERVAL_MS = 1000;
 /** The sweep interval of an idle queue. */
-const IDLE_MS = 60_000;
+const IDLE_INTERVAL_MS = 60_000;
 
 /**
  * Deletes expired done jobs before an `add` that reuses the id of a done job. With a very short retention (`keep`), the
@@ -22,7 +22,7 @@ export async function freeIds(
   callerSignal?: AbortSignal,
 ): Promise<void> {
   const { name, keep } = rules;
-  if (ids.length === 0 || (keep.done.maxCount > 0 && keep.done.maxAgeMs >= IDLE_MS)) return;
+  if (ids.length === 0 || (keep.done.maxCount > 0 && keep.done.maxAgeMs >= IDLE_INTERVAL_MS)) return;
   const states = await link.call(callerSignal, (signal) => link.engine.states(name, [...new Set(ids)], { signal }));
   if (states.includes('done')) await link.call(callerSignal, (signal) => sweepAll(link, rules, 'done', signal));
 }
@@ -73,10 +73,10 @@ export class Sweeper {
     const signal = this.#signal;
     const { done, dead } = this.#rules.keep;
     for (;;) {
-      await sleepInBackground(this.#link.clock, BUSY_MS, signal);
+      await sleepInBackground(this.#link.clock, BUSY_INTERVAL_MS, signal);
       if (signal.aborted) return;
       await this.#sweep().catch((error: unknown) => signal.aborted || this.#report(error));
-      await this.#idle.wait(Math.min(IDLE_MS, done.maxAgeMs, dead.maxAgeMs), signal);
+      await this.#idle.wait(Math.min(IDLE_INTERVAL_MS, done.maxAgeMs, dead.maxAgeMs), signal);
     }
   }
 
@@ -87,7 +87,7 @@ export class Sweeper {
     if (link.clock.now() < this.#deadDueAt) return;
     const count = await sweepAll(link, this.#rules, 'dead', this.#signal);
     // If only their age is limited, dead jobs need sweeping only at the idle interval, however busy the queue is.
-    if (maxCount === MAX_COUNT) this.#deadDueAt = link.clock.now() + Math.min(IDLE_MS, maxAgeMs);
+    if (maxCount === MAX_COUNT) this.#deadDueAt = link.clock.now() + Math.min(IDLE_INTERVAL_MS, maxAgeMs);
     if (count <= 0) return;
     const message = `${count} dead jobs were removed, since they exceeded the age or count in keep.dead; handle dead jobs sooner, or raise keep.dead`;
     this.#report(new QuorateError('job-failed', message));

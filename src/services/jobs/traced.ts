@@ -31,8 +31,8 @@ export interface TracedAttempt extends TracedWork {
   readonly traceparent: string | undefined;
 }
 
-const adds = /* @__PURE__ */ tracingChannel<TracedAdd>('job-add');
-const attempts = /* @__PURE__ */ tracingChannel<TracedAttempt>('job-run');
+const addChannel = /* @__PURE__ */ tracingChannel<TracedAdd>('job-add');
+const attemptChannel = /* @__PURE__ */ tracingChannel<TracedAttempt>('job-run');
 
 /** Calls `store` inside the `job-add` trace. If a subscriber sets `traceparent`, it is saved in the jobs' metadata. */
 export function traceAdd<Result>(
@@ -40,26 +40,26 @@ export function traceAdd<Result>(
   jobs: readonly NewJob[],
   store: (jobs: readonly NewJob[]) => Promise<Result>,
 ): Promise<Result> {
-  if (adds?.hasSubscribers !== true) return store(jobs);
+  if (addChannel?.hasSubscribers !== true) return store(jobs);
   const context: TracedAdd = { queue, ids: jobs.map(({ id }) => id) };
-  return trace(adds, context, () => {
+  return trace(addChannel, context, () => {
     const { traceparent } = context;
-    return store(typeof traceparent === 'string' ? inTrace(jobs, traceparent) : jobs);
+    return store(typeof traceparent === 'string' ? withTraceparent(jobs, traceparent) : jobs);
   });
 }
 
-function inTrace(jobs: readonly NewJob[], traceparent: string): NewJob[] {
+function withTraceparent(jobs: readonly NewJob[], traceparent: string): NewJob[] {
   return jobs.map(({ meta, children, ...job }) => ({
     ...job,
     meta: JSON.stringify({ ...(decode(meta) as Meta | undefined), traceparent } satisfies Meta),
-    children: children && { ...children, jobs: inTrace(children.jobs, traceparent) },
+    children: children && { ...children, jobs: withTraceparent(children.jobs, traceparent) },
   }));
 }
 
 /** Runs an attempt, and publishes it on the tracing channel. */
 export function traceAttempt(run: JobRun, handle: () => Promise<unknown>): Promise<unknown> {
-  if (attempts?.hasSubscribers !== true) return handle();
+  if (attemptChannel?.hasSubscribers !== true) return handle();
   const { queue, id, attempts: attempt, meta } = run.stored;
   const { traceparent } = (decode(meta) ?? {}) as Meta;
-  return trace(attempts, { queue, id, attempt, traceparent }, handle);
+  return trace(attemptChannel, { queue, id, attempt, traceparent }, handle);
 }

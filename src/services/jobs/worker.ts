@@ -93,7 +93,7 @@ export interface WorkerDurations {
   readonly runSeconds: HistogramStatus;
 }
 
-const LIMITS_SECONDS = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 60, 300, 900, 3600];
+const BUCKET_BOUNDS_SECONDS = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 60, 300, 900, 3600];
 
 /** Runs the jobs of a queue until it is closed, and keeps the process alive. Made by {@link Queue.work}. */
 export class Worker implements AsyncDisposable {
@@ -120,8 +120,8 @@ export class Worker implements AsyncDisposable {
   /** The active runs (attempts at jobs), each until its result is stored. */
   readonly #runs = new Map<JobRun, Promise<void>>();
   readonly #counts = { running: 0, done: 0, retried: 0, dead: 0, lost: 0 };
-  readonly #waitSeconds = new Histogram(LIMITS_SECONDS);
-  readonly #runSeconds = new Histogram(LIMITS_SECONDS);
+  readonly #waitSeconds = new Histogram(BUCKET_BOUNDS_SECONDS);
+  readonly #runSeconds = new Histogram(BUCKET_BOUNDS_SECONDS);
   readonly #release: (() => void)[];
   /** Whether the last claim left jobs behind. */
   #hasMore = true;
@@ -232,7 +232,7 @@ export class Worker implements AsyncDisposable {
   /** Runs jobs until the signal aborts, and then drains them. */
   async #work(draining: AbortSignal): Promise<void> {
     const { clock } = this.#link;
-    const claiming = this.#claimAll().catch((error: unknown) => {
+    const claiming = this.#claimLoop().catch((error: unknown) => {
       if (draining.aborted) return;
       this.#reportEngine(error); // the engine was closed
       void this.close();
@@ -246,7 +246,7 @@ export class Worker implements AsyncDisposable {
     await drained;
   }
 
-  async #claimAll(): Promise<void> {
+  async #claimLoop(): Promise<void> {
     const { clock, pollMs } = this.#link;
     const { signal } = this.#draining;
     for (;;) {
@@ -426,14 +426,14 @@ export class Worker implements AsyncDisposable {
   }
 
   #tryInSlot(run: JobRun): Promise<AttemptResult> {
-    if (this.#prefetched === undefined || this.#draining.signal.aborted) return this.#try(run);
+    if (this.#prefetched === undefined || this.#draining.signal.aborted) return this.#runHandler(run);
     return this.#prefetched.enter(run).then((hasSlot) => {
-      if (hasSlot) return this.#runner.schedule(() => this.#try(run));
+      if (hasSlot) return this.#runner.schedule(() => this.#runHandler(run));
       return run.cancelled === 'dead' ? CANCELLED_UNSTARTED : REQUEUED;
     });
   }
 
-  async #try(run: JobRun): Promise<AttemptResult> {
+  async #runHandler(run: JobRun): Promise<AttemptResult> {
     const { id } = run.stored;
     if (this.#draining.signal.aborted) return REQUEUED;
     const { clock } = this.#link;
@@ -467,26 +467,22 @@ export class Worker implements AsyncDisposable {
     // How long to keep waiting for a handler that ignores its abort. A job without a key only occupies a slot of the
     // queue's `concurrency`, and holding that for long could stall the whole queue.
     const holdMs = key !== null ? maxStuckMs : limits.concurrency === undefined ? 0 : this.#ttlMs;
-    return this.#runner.run({ what: `the job ${id}`, holdMs, onStuck }, start, run);
+    return this.#runner.run({ what: `the job ${id}`, stuckWaitMs: holdMs, onStuck }, start, run);
   }
 
   #failed({ stored }: JobRun, thrown: unknown): AttemptResult {
-    const {
-      isDead,
-      backoffMs: pauseMs,
-      postponeMs: putOffMs,
-    } = decideRetry(thrown, stored.attempts, this.#rules, this.#link.random);
-    if (putOffMs !== undefined) {
+    const { isDead, backoffMs, postponeMs } = decideRetry(thrown, stored.attempts, this.#rules, this.#link.random);
+    if (postponeMs !== undefined) {
       // `putOffUntil` is when the first postponement ended, so that the starvation check excludes earlier time in a
       // backlog. The engine computes that time, so it is copied from `runAt` at the second postponement.
-      const { error, putOffUntil: before } = outcomeOf(stored);
-      const putOffUntil = before === undefined ? null : (before ?? stored.runAt);
+      const { error, putOffUntil: previousDeadline } = outcomeOf(stored);
+      const putOffUntil = previousDeadline === undefined ? null : (previousDeadline ?? stored.runAt);
       const outcome = JSON.stringify({ error, putOffUntil });
-      return { nextState: { type: 'retry', delayMs: putOffMs, outcome, isUncounted: true } };
+      return { nextState: { type: 'retry', delayMs: postponeMs, outcome, isUncounted: true } };
     }
     const outcome = failureOf(thrown);
     return {
-      nextState: isDead ? { type: 'dead', outcome } : { type: 'retry', outcome, delayMs: pauseMs },
+      nextState: isDead ? { type: 'dead', outcome } : { type: 'retry', outcome, delayMs: backoffMs },
       error: { thrown },
     };
   }

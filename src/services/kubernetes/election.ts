@@ -137,12 +137,12 @@ export class LeaseElection implements AsyncDisposable {
   }
 
   async #campaign({ signal: callerSignal, ...options }: LockOptions, stopped: Promise<void>): Promise<LeaseGrant> {
-    const ends = [this.#closing.signal, this.#resignation.signal];
-    const grant = await withAnySignal([signalOf('campaign', { signal: callerSignal }), ...ends], (signal) =>
+    const stopSignals = [this.#closing.signal, this.#resignation.signal];
+    const grant = await withAnySignal([signalOf('campaign', { signal: callerSignal }), ...stopSignals], (signal) =>
       this.#contender.acquire('campaign', { ...options, signal }),
     );
     this.#term = { grant, stopped };
-    const ended = ends.find(({ aborted }) => aborted); // closed or resigned just as the campaign was won
+    const ended = stopSignals.find(({ aborted }) => aborted); // closed or resigned just as the campaign was won
     if (ended === undefined) return grant;
     await grant.release();
     throw ended.reason;
@@ -177,14 +177,14 @@ export class LeaseElection implements AsyncDisposable {
     const stopWork = (): void => grant.stopWork(signal.reason);
     const unwatch = onAbort(signal, stopWork);
     if (signal.aborted) stopWork();
-    await this.#work(work, grant);
+    await this.#runWork(work, grant);
     unwatch();
     stopped.resolve();
     await grant.release();
   }
 
   /** Resolves when the work has thrown, or when it has returned and its signal has aborted. */
-  async #work(work: (grant: Grant) => unknown, grant: LeaseGrant): Promise<void> {
+  async #runWork(work: (grant: Grant) => unknown, grant: LeaseGrant): Promise<void> {
     const { clock, report } = this.#remote.settings;
     const { signal } = grant;
     const unwatch = this.#reportOverrun(grant);
@@ -204,8 +204,8 @@ export class LeaseElection implements AsyncDisposable {
     const { clock, report, ttlMs, renewDeadlineMs } = this.#remote.settings;
     const marginMs = ttlMs - renewDeadlineMs;
     const check = (): void => {
-      const leftMs = grant.validUntil + marginMs - clock.now();
-      if (leftMs > 0) return void (cancel = after(clock, leftMs, check));
+      const remainingMs = grant.validUntil + marginMs - clock.now();
+      if (remainingMs > 0) return void (cancel = after(clock, remainingMs, check));
       const what = `the work of the former leader of ${grant.key} still runs, and another process may lead by now`;
       const remedy = `make it stop within ${marginMs} ms after its signal aborts, or raise ttlMs`;
       report(new QuorateError('timeout', `${what}; ${remedy}`, { outcome: 'unknown' }));

@@ -31,9 +31,9 @@ export class LeaseGrant implements Grant {
   readonly isShared = false;
   readonly #options: GrantOptions;
   /** Stops the holder's work. */
-  readonly #work = new AbortController();
+  readonly #workController = new AbortController();
   /** Stops the renewals, and the request that is in flight. */
-  readonly #renewals = new AbortController();
+  readonly #renewalController = new AbortController();
   #validUntil = 0;
   #cancelExpiry: Cancel = () => {};
   /** The failure since the last successful renewal; `null` if there was none. */
@@ -54,11 +54,11 @@ export class LeaseGrant implements Grant {
   }
 
   get signal(): AbortSignal {
-    return this.#work.signal;
+    return this.#workController.signal;
   }
 
   requireHeld(): void {
-    if (!this.#isHeld()) throw this.#renewals.signal.reason;
+    if (!this.#isHeld()) throw this.#renewalController.signal.reason;
   }
 
   /** The fields that a `Fence` checks. */
@@ -68,7 +68,7 @@ export class LeaseGrant implements Grant {
 
   /** Aborts the signal, but keeps renewing: the holder's work may need time to stop. */
   stopWork(reason: unknown): void {
-    this.#work.abort(reason);
+    this.#workController.abort(reason);
   }
 
   release(): Promise<void> {
@@ -80,7 +80,7 @@ export class LeaseGrant implements Grant {
     this.#released ??= holdProcessUntil(remote.settings.clock, releaseClaim(remote, claim, retryUntil)).then(
       onReleased,
     );
-    if (abortsOnRelease) this.stopWork(this.#renewals.signal.reason);
+    if (abortsOnRelease) this.stopWork(this.#renewalController.signal.reason);
     return this.#released;
   }
 
@@ -94,7 +94,7 @@ export class LeaseGrant implements Grant {
    */
   #isHeld(): boolean {
     if (this.#options.remote.settings.clock.now() >= this.#validUntil) this.#expire();
-    return !this.#renewals.signal.aborted;
+    return !this.#renewalController.signal.aborted;
   }
 
   #extend(sentAt: number): void {
@@ -108,7 +108,7 @@ export class LeaseGrant implements Grant {
   async #keepRenewing(): Promise<void> {
     const { remote, claim } = this.#options;
     const { clock, renewEveryMs } = remote.settings;
-    const { signal } = this.#renewals;
+    const { signal } = this.#renewalController;
     for (let dueAt = this.#options.sentAt + renewEveryMs, failures = 0; ;) {
       await sleepInBackground(clock, dueAt - clock.now(), signal);
       if (!this.#isHeld()) return;
@@ -148,7 +148,7 @@ export class LeaseGrant implements Grant {
   }
 
   #lose(why: string, cause?: unknown): void {
-    if (this.#renewals.signal.aborted) return;
+    if (this.#renewalController.signal.aborted) return;
     const message = `the Lease ${this.key} is lost: ${why}; stop the work, and acquire it again`;
     const error = new SessionLostError(why, { cause, message });
     this.#stop(error);
@@ -159,7 +159,7 @@ export class LeaseGrant implements Grant {
   #stop(reason: unknown): void {
     this.#cancelExpiry();
     this.#validUntil = Math.min(this.#validUntil, this.#options.remote.settings.clock.now());
-    this.#renewals.abort(reason);
+    this.#renewalController.abort(reason);
   }
 }
 

@@ -90,7 +90,7 @@ export function fingerprintOf({ metadata, spec }: Lease): string {
 }
 
 /** A `resourceVersion` that can be a fencing token. */
-export const TOKEN = /^[1-9]\d{0,19}$/;
+export const TOKEN_PATTERN = /^[1-9]\d{0,19}$/;
 
 /**
  * The fencing token of the write that acquired a Lease. `leaseTransitions` is unsuitable, because it resets when the
@@ -99,7 +99,7 @@ export const TOKEN = /^[1-9]\d{0,19}$/;
  * @throws QuorateError with code `no-fencing`
  */
 export function tokenOf(key: string, { metadata: { resourceVersion } }: Lease): bigint {
-  if (TOKEN.test(resourceVersion)) return BigInt(resourceVersion);
+  if (TOKEN_PATTERN.test(resourceVersion)) return BigInt(resourceVersion);
   const found = `the Lease ${key} has the resourceVersion ${describeValue(resourceVersion)}`;
   const remedy = 'use an API server that keeps its objects in etcd, or a Mutex of quorate/coordination';
   throw new QuorateError('no-fencing', `${found}, but a fencing token needs a number of up to 20 digits; ${remedy}`);

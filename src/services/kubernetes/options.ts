@@ -62,7 +62,7 @@ export interface LeaseSettings extends LogOptions {
 const KEYS = 'namespace owner ttlMs renewDeadlineMs retryPeriodMs random onError log';
 
 /** A DNS subdomain, as the names of most objects are. */
-const NAME = /^[a-z\d]([a-z\d-]*[a-z\d])?(\.[a-z\d]([a-z\d-]*[a-z\d])?)*$/;
+const NAME_PATTERN = /^[a-z\d]([a-z\d-]*[a-z\d])?(\.[a-z\d]([a-z\d-]*[a-z\d])?)*$/;
 const MAX_NAME_LENGTH = 253;
 
 /**
@@ -93,7 +93,7 @@ export function checkLeaseOptions(
   options: LeaseOptions = {},
 ): LeaseSettings {
   const { clock } = checkClient(client);
-  if (typeof name !== 'string' || name.length > MAX_NAME_LENGTH || !NAME.test(name)) {
+  if (typeof name !== 'string' || name.length > MAX_NAME_LENGTH || !NAME_PATTERN.test(name)) {
     throw new InvalidOptionError('name', name, 'up to 253 lowercase letters, digits, inner hyphens and dots');
   }
   checkOptionKeys(call, checkOptions('options', options), KEYS);

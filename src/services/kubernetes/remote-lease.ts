@@ -4,7 +4,15 @@ import type { ApiCall } from '../../traffic/kubernetes/calls.js';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
 import { KubernetesError } from '../../traffic/kubernetes/errors.js';
 import { RollbackDetector } from '../coordination/rollback-detector.js';
-import { checkStored, holderOf, parseLease, fingerprintOf, TOKEN, type Lease, type LeaseHolder } from './lease.js';
+import {
+  checkStored,
+  holderOf,
+  parseLease,
+  fingerprintOf,
+  TOKEN_PATTERN,
+  type Lease,
+  type LeaseHolder,
+} from './lease.js';
 import type { LeaseSettings } from './options.js';
 
 /** The result of reading a Lease. */
@@ -96,13 +104,20 @@ export class RemoteLease {
   ): Promise<Lease | null> {
     const { namespace, renewDeadlineMs } = this.settings;
     // Use at most half the deadline, so that a hung request leaves time for a retry.
-    const limit = { signal, timeoutMs: Math.min(renewDeadlineMs / 2, this.#client.timeoutMs), letsProcessExit: true };
-    const observeRevision = this.#revisions.expect();
+    const requestOptions = {
+      signal,
+      timeoutMs: Math.min(renewDeadlineMs / 2, this.#client.timeoutMs),
+      letsProcessExit: true,
+    };
+    const observeRevision = this.#revisions.beginCheck();
     let lease: Lease | null = null;
     try {
-      lease = parseLease(this.key, await this.#client.request({ ...call, resource: LEASES, namespace }, limit));
+      lease = parseLease(
+        this.key,
+        await this.#client.request({ ...call, resource: LEASES, namespace }, requestOptions),
+      );
       const { resourceVersion } = lease.metadata;
-      if (TOKEN.test(resourceVersion)) observeRevision(BigInt(resourceVersion));
+      if (TOKEN_PATTERN.test(resourceVersion)) observeRevision(BigInt(resourceVersion));
     } catch (error) {
       signal?.throwIfAborted();
       if (!isQuorateError(error) || error.code === 'closed') throw error;

@@ -64,9 +64,9 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   readonly #initialSnapshot: readonly Uint8Array[];
   #node!: PrimaryBackupNode<Result>;
   /** Set while the inner node is being restarted for a rollback. */
-  #rewinding: Promise<void> | null = null;
+  #rollback: Promise<void> | null = null;
   /** Counts rollbacks, so that a call can detect one that interrupted it. */
-  #rewinds = 0;
+  #rollbackCount = 0;
   #failed: Error | null = null;
   #isClosed = false;
 
@@ -116,7 +116,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     const node = await PrimaryBackupNode.start(settings, {
       position: this.#position,
       lost: (range) => callListeners(() => this.emit('lost', range) || report(writesLostError(range))),
-      rewind: () => void (this.#rewinding = this.#rewind(settings).finally(() => (this.#rewinding = null))),
+      rewind: () => void (this.#rollback = this.#rollBack(settings).finally(() => (this.#rollback = null))),
     });
     for (const event of FORWARDED_EVENTS) node.on(event, (...values: unknown[]) => this.emit(event, ...(values as [])));
     node.on('failed', (error) => this.emit('failed', error) || node.unheard(error));
@@ -130,9 +130,9 @@ export class AsyncPrimaryBackupNode<Result = unknown>
    * Rolls back applied entries that a failover lost, by restarting the inner node. The restart rebuilds the state
    * machine from the snapshot and the journal, and neither contains the lost entries.
    */
-  async #rewind({ journal, group, stateMachine, onError }: Settings<Result>): Promise<void> {
+  async #rollBack({ journal, group, stateMachine, onError }: Settings<Result>): Promise<void> {
     try {
-      this.#rewinds++;
+      this.#rollbackCount++;
       this.#position.restored(null);
       await this.#node.close();
       await pendingCheckpoint(journal, group);
@@ -156,13 +156,13 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     call: (node: PrimaryBackupNode<Result>) => Promise<Value>,
     onInterrupted = (): Promise<Value> => this.#call(options, call),
   ): Promise<Value> {
-    if (this.#rewinding !== null) await unlessAborted(this.#rewinding, checkSignal(options?.signal));
+    if (this.#rollback !== null) await unlessAborted(this.#rollback, checkSignal(options?.signal));
     if (this.#failed !== null) throw this.#failed;
-    const rewinds = this.#rewinds;
+    const rewinds = this.#rollbackCount;
     try {
       return await call(this.#node);
     } catch (error) {
-      if (this.#rewinds === rewinds || this.#isClosed || !isQuorateError(error, 'closed')) throw error;
+      if (this.#rollbackCount === rewinds || this.#isClosed || !isQuorateError(error, 'closed')) throw error;
       return onInterrupted();
     }
   }
@@ -176,29 +176,29 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     const { timeoutMs = READY_TIMEOUT_MS, signal } = checkOptions('options', options);
     const { clock, tuning } = this.#settings;
     const startedAt = clock.now();
-    const isReady = async (node: PrimaryBackupNode<Result>, leftMs: number): Promise<boolean> => {
-      await node.ready({ ...options, timeoutMs: leftMs });
+    const isReady = async (node: PrimaryBackupNode<Result>, remainingMs: number): Promise<boolean> => {
+      await node.ready({ ...options, timeoutMs: remainingMs });
       if (!node.isAhead) return true;
       await sleep(clock, tuning.heartbeatIntervalMs, signal);
       return false;
     };
-    for (let leftMs = timeoutMs; ; leftMs = Math.max(0, startedAt + timeoutMs - clock.now())) {
-      if (this.#rewinding === null) {
+    for (let remainingMs = timeoutMs; ; remainingMs = Math.max(0, startedAt + timeoutMs - clock.now())) {
+      if (this.#rollback === null) {
         if (
           await this.#call(
             options,
-            (node) => isReady(node, leftMs),
+            (node) => isReady(node, remainingMs),
             async () => false,
           )
         )
           return;
       } else if (
         !(await waitAtMost(
-          { clock, timeoutMs: leftMs, signal },
-          this.#rewinding.then(() => true),
+          { clock, timeoutMs: remainingMs, signal },
+          this.#rollback.then(() => true),
         ))
       ) {
-        throw rewindingError(tuning.id, timeoutMs);
+        throw rollingBackError(tuning.id, timeoutMs);
       }
     }
   }
@@ -266,7 +266,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
 
   /** Closes the node gracefully: a primary hands over first, so that nothing is lost. */
   async stop(): Promise<void> {
-    await this.#rewinding;
+    await this.#rollback;
     await this.#node.stop();
     await this.close();
   }
@@ -275,7 +275,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#node.close();
-    await this.#rewinding;
+    await this.#rollback;
   }
 
   /** Closes the node, for `await using`. */
@@ -284,7 +284,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   }
 }
 
-function rewindingError(member: NodeId, timeoutMs: number): NotReadyError {
+function rollingBackError(member: NodeId, timeoutMs: number): NotReadyError {
   const message = 'it is restoring its state machine, to drop commands that a failover lost';
   const problem = { member, reason: 'no-leader', message, remedy: 'wait until that is done' } as const;
   return new NotReadyError(`${member} is not ready after ${timeoutMs} ms`, [problem]);

@@ -15,7 +15,7 @@ import type { PrimaryBackupState } from './state.js';
 const WAIT_TIMEOUTS = 3;
 
 /** The store and timer operations that {@link CloneCheck} uses. */
-interface RecordCalls {
+interface RecordOperations {
   read(): Promise<{ readonly record: EpochRecord | null }>;
   /** Resolves with the new revision. */
   write(record: EpochRecord, ifRevision: bigint): Promise<bigint>;
@@ -37,10 +37,10 @@ export class CloneCheck {
   refusal: QuorateError | null = null;
   readonly #settings: Settings<unknown>;
   readonly #state: PrimaryBackupState;
-  readonly #calls: RecordCalls;
+  readonly #calls: RecordOperations;
   #hasJoined = false;
 
-  constructor(settings: Settings<unknown>, state: PrimaryBackupState, calls: RecordCalls) {
+  constructor(settings: Settings<unknown>, state: PrimaryBackupState, calls: RecordOperations) {
     this.#settings = settings;
     this.#state = state;
     this.#calls = calls;
@@ -56,20 +56,20 @@ export class CloneCheck {
   /** Writes the record, unless this member turns out to be a clone. @throws QuorateError with code `wrong-cluster` */
   async write(record: EpochRecord, ifRevision: bigint): Promise<bigint> {
     const calls = this.#calls;
-    const before = this.#state.store.record;
-    const skipsCheck = this.#hasJoined || before === null || record.forced === record.epoch;
+    const previous = this.#state.store.record;
+    const skipsCheck = this.#hasJoined || previous === null || record.forced === record.epoch;
     const move = skipsCheck ? null : this.#describeMove();
     if (skipsCheck || move === null) return calls.write(record, ifRevision);
     if (this.refusal !== null) throw this.refusal;
     // Do not mark a record twice. Another member that moved may be waiting on its own mark, and would mistake a new
     // revision for a running primary's write.
-    const revision = isMarked(before) ? ifRevision : await calls.write(withMark(before), ifRevision);
+    const revision = isMarked(previous) ? ifRevision : await calls.write(withMark(previous), ifRevision);
     await calls.pause(WAIT_TIMEOUTS * this.#settings.tuning.electionTimeoutMs);
     try {
       return await calls.write(record, revision);
     } catch (error) {
-      if (!isQuorateError(error, 'conflict') || (await calls.read()).record?.epoch !== before.epoch) throw error;
-      const detail = `the primary ${before.primary} of ${this.#settings.key} was found running out of reach, and ${move}`;
+      if (!isQuorateError(error, 'conflict') || (await calls.read()).record?.epoch !== previous.epoch) throw error;
+      const detail = `the primary ${previous.primary} of ${this.#settings.key} was found running out of reach, and ${move}`;
       const remedy = 'if this is a copy, give it its own key; if it has moved, stop the old members and restart it';
       this.refusal = new QuorateError('wrong-cluster', `${detail}; ${remedy} ${seeRecoveryGuide('new-addresses')}`);
       throw this.refusal;
@@ -81,13 +81,15 @@ export class CloneCheck {
     const { transport, members } = this.#settings;
     const addressIn = (list: readonly Member[]) => list.find(({ id }) => id === transport.id)?.address ?? null;
     const stored = membersIn(currentConfiguration(this.#state));
-    const logged = addressIn(stored);
+    const loggedAddress = addressIn(stored);
     // A node opened with `join` or `rejoin` has no `members` option, so also look for its new address among the
     // transport's address overrides.
     const configured = [members, applyRedirect(transport, stored)]
       .map(addressIn)
-      .find((at) => at !== null && at !== logged);
-    return configured === undefined ? null : `${transport.id} is at ${configured}, but its log has it at ${logged}`;
+      .find((address) => address !== null && address !== loggedAddress);
+    return configured === undefined
+      ? null
+      : `${transport.id} is at ${configured}, but its log has it at ${loggedAddress}`;
   }
 }
 

@@ -2,7 +2,7 @@ import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { checkMethods } from '../../io/driver/check-methods.js';
 import {
-  FLOW_KEYS,
+  FLOW_CONTROL_KEYS,
   resolveLeaderLogNodeOptions,
   type LeaderLogNodeOptions,
   type ResolvedNodeOptions,
@@ -40,11 +40,11 @@ export interface PrimaryBackupNodeOptions<Result = unknown, Machine = StateMachi
   readonly storeTimeoutMs?: number;
 }
 
-const STORE = 'a store of quorate/coordination';
+const EXPECTED_STORE = 'a store of quorate/coordination';
 
 /** The option names that the synchronous and the asynchronous node share. */
 export const KEYS =
-  `${LOG_NODE_KEYS} ${FLOW_KEYS} members newCluster snapshotEveryEntries snapshotEveryBytes electionTimeoutMs
+  `${LOG_NODE_KEYS} ${FLOW_CONTROL_KEYS} members newCluster snapshotEveryEntries snapshotEveryBytes electionTimeoutMs
   heartbeatIntervalMs electionPriority maxApplyBytes maxPendingReads logMemoryBytes trailingEntries maxTrailingEntries stalledWriteMs seed
   store key storeTimeoutMs minInSync maxLagMs failover failback` as const;
 
@@ -64,8 +64,8 @@ export function resolveNodeOptions<Result>(
 ): Settings<Result> {
   const node = resolveLeaderLogNodeOptions('primary-backup', options, resolveOptions);
   const { store, storeTimeoutMs = 2 * node.tuning.electionTimeoutMs } = options;
-  checkMethods('store', store, ['get', 'put'], STORE);
-  checkOptions('store.caps', store.caps, `that of ${STORE}`);
+  checkMethods('store', store, ['get', 'put'], EXPECTED_STORE);
+  checkOptions('store.caps', store.caps, `that of ${EXPECTED_STORE}`);
   requireSafeStore(store);
   if (typeof options.key !== 'string' || options.key === '')
     throw new InvalidOptionError('key', options.key, "a key for the record in the store, such as 'orders/primary'");

@@ -56,7 +56,7 @@ function explain(obstacle: Obstacle, { settings, state, failure }: ProblemContex
       if (lacksReportedCommit(state)) return missingCommit(id, state);
       return {
         message: `other members have a more recent log than ${id}`,
-        remedy: `let ${oneOf(inSync, id)} take over; ${OR_FORCE}`,
+        remedy: `let ${listOthers(inSync, id)} take over; ${OR_FORCE}`,
       };
     case 'tooFew':
       return { message: `too few members answer ${id}`, remedy: `start ${others || 'the other members'}; ${OR_FORCE}` };
@@ -101,7 +101,7 @@ function missingCommit(id: NodeId, { reported, log }: PrimaryBackupState): Expla
   };
 }
 
-function oneOf(members: readonly NodeId[], without: NodeId): string {
+function listOthers(members: readonly NodeId[], without: NodeId): string {
   return members.filter((member) => member !== without).join(' or ');
 }
 
@@ -181,7 +181,7 @@ function whyNoPrimary(context: ProblemContext): Explanation {
   if (settings.tuning.failover === 'manual' && record !== null && record.primary !== settings.tuning.id) {
     return {
       message: `the primary ${record.primary} is silent`,
-      remedy: `start it, or call promote() on ${oneOf(record.inSync, record.primary)}`,
+      remedy: `start it, or call promote() on ${listOthers(record.inSync, record.primary)}`,
     };
   }
   return {

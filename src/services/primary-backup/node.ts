@@ -107,16 +107,16 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   }
 
   /** Recovers and starts a node from validated settings. @internal */
-  static async start<Result>(settings: Settings<Result>, owner?: AsyncNodeHooks): Promise<PrimaryBackupNode<Result>> {
+  static async start<Result>(settings: Settings<Result>, hooks?: AsyncNodeHooks): Promise<PrimaryBackupNode<Result>> {
     const state = await recover(initialState(settings.tuning), settings);
-    return new PrimaryBackupNode(settings, state, new RecordAccess(settings, state), owner);
+    return new PrimaryBackupNode(settings, state, new RecordAccess(settings, state), hooks);
   }
 
   private constructor(
     settings: Settings<Result>,
     state: PrimaryBackupState,
     record: RecordAccess,
-    owner?: AsyncNodeHooks,
+    hooks?: AsyncNodeHooks,
   ) {
     super(settings, {
       machine: new PrimaryBackupMachine(settings.tuning, state),
@@ -134,8 +134,8 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     this.#settings = settings;
     this.#state = state;
     this.#record = record;
-    this.#hooks = owner;
-    this.#position = owner?.position ?? new AppliedPosition();
+    this.#hooks = hooks;
+    this.#position = hooks?.position ?? new AppliedPosition();
     this.#position.restored(state);
   }
 
@@ -151,8 +151,8 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     const startedAt = clock.now();
     await super.ready(options);
     const { timeoutMs = READY_TIMEOUT_MS, signal } = options;
-    const until = Math.min(startedAt + timeoutMs, clock.now() + 2 * (tuning.maxLagMs + tuning.electionTimeoutMs));
-    while (this.#isOutOfSync() && clock.now() < until && signal?.aborted !== true) {
+    const deadline = Math.min(startedAt + timeoutMs, clock.now() + 2 * (tuning.maxLagMs + tuning.electionTimeoutMs));
+    while (this.#isOutOfSync() && clock.now() < deadline && signal?.aborted !== true) {
       await holdProcessUntil(clock, this.host.heartbeat(signal));
       this.host.requireOpen();
     }
@@ -177,14 +177,14 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     const { signal } = options;
     await holdProcessUntil(
       this.#settings.clock,
-      this.#ask((id) => ({ type: 'promote', id, force }), { signal }),
+      this.#request((id) => ({ type: 'promote', id, force }), { signal }),
     );
     await this.read({ signal });
     if (this.#state.role !== 'leader') throw notPromotedError('overtaken', this.#problemContext());
     return this.#state.currentTerm;
   }
 
-  #ask(command: (id: number) => FailoverCommand, options?: CallOptions): Promise<void> {
+  #request(command: (id: number) => FailoverCommand, options?: CallOptions): Promise<void> {
     return this.host.requireOpen().requests.ask((id) => asLogCommand(command(id)), options);
   }
 
@@ -265,11 +265,11 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     signal: AbortSignal | undefined,
   ): Promise<boolean> {
     const { clock } = this.#settings;
-    for (const until = clock.now() + timeoutMs; ; await holdProcessUntil(clock, this.host.heartbeat(signal))) {
+    for (const deadline = clock.now() + timeoutMs; ; await holdProcessUntil(clock, this.host.heartbeat(signal))) {
       const status = this.status();
       if (status.role !== 'leader' || !condition(status)) return true;
       signal?.throwIfAborted();
-      if (clock.now() >= until) return false;
+      if (clock.now() >= deadline) return false;
     }
   }
 
@@ -309,8 +309,8 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
    *
    * @internal
    */
-  protected override deliverOwn(given: { readonly type: string }): boolean {
-    const output = given as FailoverOutput;
+  protected override deliverOwn(machineOutput: { readonly type: string }): boolean {
+    const output = machineOutput as FailoverOutput;
     const { log, driver } = this.host;
     switch (output.type) {
       case 'readRecord':
@@ -363,7 +363,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   protected override async leaving(signal: AbortSignal): Promise<void> {
     if (this.host.driver.over !== null) return;
     // If the node closes first, the primary drops this backup after `maxLagMs` instead.
-    await this.#ask((id) => ({ type: 'leave', id }), { signal }).catch(() => {});
+    await this.#request((id) => ({ type: 'leave', id }), { signal }).catch(() => {});
   }
 }
 

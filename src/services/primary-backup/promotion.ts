@@ -239,7 +239,7 @@ function claimEpoch(member: PrimaryBackupServer, promotion: Promotion): void {
   const before = state.store.record ?? initialRecord(member);
   const seen = Math.max(state.currentTerm, state.store.lost?.epoch ?? 0, state.reported?.term ?? 0);
   const epoch = Math.max(before.epoch, seen) + 1;
-  if (isBusy(member) || !Number.isSafeInteger(epoch)) return endPromotion(member, 'busy');
+  if (cannotLeadNow(member) || !Number.isSafeInteger(epoch)) return endPromotion(member, 'busy');
   Object.assign(promotion, { step: 'claim', resendAt: Infinity, endAt: Infinity });
   writeRecord(member, {
     ...before,
@@ -258,7 +258,7 @@ function forcedFields({ state, options }: PrimaryBackupServer, { ends }: EpochRe
   return { inSync: [options.id], copies: 1, start: ZERO_POSITION, ends: earlierEnds };
 }
 
-function isBusy(member: PrimaryBackupServer): boolean {
+function cannotLeadNow(member: PrimaryBackupServer): boolean {
   return member.state.install !== null || member.state.mustRewind || diskStalled(member);
 }
 
@@ -274,7 +274,7 @@ export function handleRecordClaimed(
   if (record?.primary !== options.id || record.epoch <= state.currentTerm) return endPromotion(member, 'overtaken');
   becomeFollower(member, record.epoch, null);
   if (promotion.cause !== 'force' && lacksReportedCommit(state)) return endPromotion(member, 'behind');
-  if (isBusy(member)) return endPromotion(member, 'busy');
+  if (cannotLeadNow(member)) return endPromotion(member, 'busy');
   state.role = 'candidate';
   state.votedFor = options.id;
   member.turn.hardStateChanged = true;

@@ -48,7 +48,7 @@ export class Cluster {
         database: monitors.get(name) ?? database,
         probe: database.dialect === 'postgres' ? postgresProbe(timelines) : mysqlProbe(onFilter),
         hasWaiters: () => this.waiting.size > 0,
-        onSample: (sample) => (this.topology.observe(name, sample), this.#changed()),
+        onSample: (sample) => (this.topology.observe(name, sample), this.#onTopologyChange()),
         onFailure: (error) => this.fail(name, error),
       });
       this.#pollers.set(name, poller);
@@ -72,7 +72,7 @@ export class Cluster {
     }
     if (this.topology.primary === undefined) throw this.routing.noPrimary();
     this.#reported = new Map();
-    this.#changed();
+    this.#onTopologyChange();
   }
 
   /** Chooses the server for a call; synchronously if a server is available. */
@@ -106,7 +106,7 @@ export class Cluster {
   /** Marks a server as unavailable until it answers a poll. */
   fail(name: string, error: unknown): void {
     this.topology.fail(name, error);
-    this.#changed();
+    this.#onTopologyChange();
   }
 
   close(): void {
@@ -136,7 +136,7 @@ export class Cluster {
     return route;
   }
 
-  #changed(): void {
+  #onTopologyChange(): void {
     this.waiting.check();
     const reported = this.#reported;
     if (reported === undefined) return;

@@ -124,7 +124,7 @@ export interface ReadRouteOptions extends RouteOptions {
 }
 
 const MAX_SERVERS = 32;
-const NAME = /^[\w.:-]{1,64}$/;
+const NAME_PATTERN = /^[\w.:-]{1,64}$/;
 const KEYS =
   'servers replicaOnly monitors prefix balancer pollMs pollTimeoutMs maxLagMs waitMs maxFallbacks maxWaiting timeoutMs clock random onError log';
 
@@ -153,8 +153,8 @@ export function settingsOf(options: ReplicaRouterOptions): RouterSettings {
   const replicaOnly = checkList('replicaOnly', options.replicaOnly ?? [], 'names of servers');
   const balancer = options.balancer ?? new PowerOfTwoChoices([], { random });
   checkFunction('balancer.pick', (Object(balancer) as { pick: () => unknown }).pick, 'a method of a Balancer');
-  const named = { replicaOnly, monitors: [...monitors.keys()], balancer: balancer.nodes };
-  for (const [option, names] of Object.entries(named)) {
+  const namesByOption = { replicaOnly, monitors: [...monitors.keys()], balancer: balancer.nodes };
+  for (const [option, names] of Object.entries(namesByOption)) {
     const unknown = names.find((name) => !servers.has(name));
     if (unknown !== undefined)
       throw new InvalidOptionError(`a name in ${option}`, unknown, `one of ${[...servers.keys()].join(', ')}`);
@@ -176,7 +176,7 @@ export function settingsOf(options: ReplicaRouterOptions): RouterSettings {
 function databasesOf(option: string, byName: Readonly<Record<string, Database | undefined>>): Map<string, Database> {
   const databases = new Map<string, Database>();
   for (const [name, database] of checkRecord(option, byName, 'an object with a Database for each name')) {
-    if (!NAME.test(name))
+    if (!NAME_PATTERN.test(name))
       throw new InvalidOptionError(`a name in ${option}`, name, '1 to 64 letters, digits or any of _.:-');
     if (typeof database?.borrow !== 'function')
       throw new InvalidOptionError(`${option}.${name}`, database, 'a Database, such as postgresDatabase(pool)');

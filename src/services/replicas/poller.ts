@@ -28,7 +28,7 @@ interface PollerOptions {
  */
 export class Poller {
   readonly #options: PollerOptions;
-  readonly #limit: WaitLimit & { readonly what: string };
+  readonly #timeout: WaitLimit & { readonly what: string };
   readonly #pause: WakeablePause;
   readonly #polls = new Batch<undefined>(Infinity, () => this.#poll());
   /**
@@ -40,7 +40,7 @@ export class Poller {
   constructor(options: PollerOptions) {
     const { name, clock, timeoutMs } = options;
     this.#options = options;
-    this.#limit = { clock, timeoutMs, what: `the poll of ${name}`, letsProcessExit: true };
+    this.#timeout = { clock, timeoutMs, what: `the poll of ${name}`, letsProcessExit: true };
     this.#pause = new WakeablePause(clock);
   }
 
@@ -67,7 +67,7 @@ export class Poller {
 
   async #poll(): Promise<void> {
     if (this.#isInFlight) return;
-    await withTimeout(this.#limit, () => this.#query()).catch(this.#options.onFailure);
+    await withTimeout(this.#timeout, () => this.#query()).catch(this.#options.onFailure);
   }
 
   /** Queries the server. The answer is used even if the connection arrived after the poll timed out. */
@@ -78,7 +78,7 @@ export class Poller {
     const sampling = database.borrow(async (query, discard) => {
       const sentAt = clock.now();
       try {
-        return { ...(await withTimeout(this.#limit, () => probe(query))), sentAt, answeredAt: clock.now() };
+        return { ...(await withTimeout(this.#timeout, () => probe(query))), sentAt, answeredAt: clock.now() };
       } catch (error) {
         if (isQuorateError(error, 'timeout')) discard(); // close the connection: the query may still be running
         throw error;

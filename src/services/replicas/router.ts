@@ -219,11 +219,11 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     try {
       result = await (route.fallback ? this.#nesting.run(route.fallback, () => work(route)) : work(route));
     } catch (error) {
-      const isRepeated = attempt < MAX_ATTEMPTS && isWorthRepeating(route, error) && mayRepeat();
+      const willRetry = attempt < MAX_ATTEMPTS && isWorthRepeating(route, error) && mayRepeat();
       // Advance the session even though the call failed: its work may have read data, or committed, before it threw.
-      if (session !== undefined && !isRepeated) this.#recordRead(session, route, seen);
+      if (session !== undefined && !willRetry) this.#recordRead(session, route, seen);
       this.#onFailure(route, error);
-      if (!isRepeated) throw error;
+      if (!willRetry) throw error;
       return this.#call(kind, work, options, mayRepeat, attempt + 1);
     }
     this.#cluster.release(route, false);
@@ -251,11 +251,11 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
   #onFailure(route: Route, error: unknown): void {
     const isUnavailable = isQuorateError(error, 'database-unavailable');
     const cause = isUnavailable ? error.cause : error;
-    const isWrite = route.kind === 'replica' && hasCode(cause, '25006', 1290, 1792, 1836);
-    const isLost = !isWrite && (isUnavailable || classifySqlError(cause) === 'lost');
-    if (isLost) this.#cluster.fail(route.node, error);
-    this.#cluster.release(route, isLost);
-    if (isWrite) {
+    const isWriteOnReplica = route.kind === 'replica' && hasCode(cause, '25006', 1290, 1792, 1836);
+    const isServerLost = !isWriteOnReplica && (isUnavailable || classifySqlError(cause) === 'lost');
+    if (isServerLost) this.#cluster.fail(route.node, error);
+    this.#cluster.release(route, isServerLost);
+    if (isWriteOnReplica) {
       const message = `a read tried to write or lock on the replica ${route.node}: ${fullReasonOf(cause)}`;
       throw new QuorateError('read-only', `${message}; use write() or writeOn() for it`, { cause });
     }

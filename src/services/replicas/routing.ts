@@ -76,16 +76,16 @@ export class Routing {
     const { primary, latest, followers, servers } = this.#topology;
     const { marks, writes } = request.seen;
     if (latest === undefined) return undefined;
-    const isPlausible =
+    const fitsPrimaryHistory =
       marks.every((mark) => mayInclude(latest, mark)) && writes.every(({ by }) => by === latest.writer);
     const route =
-      isPlausible && request.maxAgeMs !== undefined ? this.#toReplica(request, request.maxAgeMs) : undefined;
+      fitsPrimaryHistory && request.maxAgeMs !== undefined ? this.#toReplica(request, request.maxAgeMs) : undefined;
     if (route !== undefined || primary === undefined) return route;
     // The session may be ahead of the last poll, because another process saw later writes or a failover. Then wait for
     // fresh polls before rejecting it. If the primary's polls time out, assume that it has its own later writes.
-    if (!isPlausible || !(isSlow(primary) || marks.every((mark) => includes(latest, mark)))) {
+    if (!fitsPrimaryHistory || !(isSlow(primary) || marks.every((mark) => includes(latest, mark)))) {
       if (primary.failure === undefined && this.#wereAllPolledSince(request.startedAt))
-        throw this.#refusal(request, primary);
+        throw this.#sessionError(request, primary);
       return undefined;
     }
     if (request.maxAgeMs === undefined || servers.size === 1) return routeTo(primary, 'primary', () => {});
@@ -177,14 +177,15 @@ export class Routing {
     return servers.every(({ sample, failure }) => failure !== undefined || (sample?.sentAt ?? -Infinity) > time);
   }
 
-  #refusal({ seen }: RouteRequest, { name, sample }: KnownServer): QuorateError {
-    const lost = (problem: string): QuorateError =>
+  #sessionError({ seen }: RouteRequest, { name, sample }: KnownServer): QuorateError {
+    const sessionLostError = (problem: string): QuorateError =>
       new QuorateError(
         'session-lost',
         `${problem}; tell the user that recent changes may be gone, and begin a new session`,
       );
     const mark = seen.marks.find((each) => !includes(sample, each));
-    if (mark === undefined) return lost("the primary failed before it reported the position of this session's write");
+    if (mark === undefined)
+      return sessionLostError("the primary failed before it reported the position of this session's write");
     const seenText = `the session has seen ${describeMark(mark)}`;
     const down = [...this.#topology.servers.values()].filter(({ failure }) => failure !== undefined);
     // A GTID names the server that wrote it. If that server was last seen as a replica and is now unreachable, it may
@@ -204,7 +205,7 @@ export class Routing {
     if (down.length > 0 && Number(mark.writer) > (sample.timeline ?? Infinity))
       return this.noPrimary(`${seenText}, which is on a later timeline than ${name}; start the newer primary`);
     const end = endOf(sample, mark);
-    return lost(
+    return sessionLostError(
       `${seenText}, but the primary ${name} ${end ? `has that log only up to ${end.index}` : 'cannot confirm that position'}`,
     );
   }

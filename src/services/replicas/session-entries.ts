@@ -36,7 +36,7 @@ export interface SessionHistory {
 
 export const EMPTY_HISTORY: SessionHistory = { token: {}, marks: [], reads: [], writes: [] };
 
-const MARK = /^([\w-]{1,80})\.([\da-f]{1,10})$/;
+const MARK_PATTERN = /^([\w-]{1,80})\.([\da-f]{1,10})$/;
 
 /**
  * Stores a session's history for one cluster in its token. A token maps names, called shards, to an epoch and an index.
@@ -64,7 +64,7 @@ export class SessionEntries {
       const { index } = token[shard]!;
       const kind = shard.slice(this.#prefix.length, this.#prefix.length + 2);
       const by = shard.slice(this.#prefix.length + 2);
-      const mark = kind === 'p.' ? MARK.exec(by) : null;
+      const mark = kind === 'p.' ? MARK_PATTERN.exec(by) : null;
       if (mark !== null) marks.push({ log: mark[1]!, writer: mark[2]!, index });
       else if (kind === 'r.' || kind === 'w.') (kind === 'r.' ? reads : writes).push({ by, timeMs: index });
       else throw malformed('has an invalid entry');
@@ -140,13 +140,13 @@ export function sessionOf(token: unknown): Session {
   if (token === undefined || token === null) return session;
   if (typeof token !== 'string') throw malformed('is not a string');
   if (token.length > MAX_TOKEN_LENGTH) throw malformed(`is longer than ${MAX_TOKEN_LENGTH} characters`);
-  const text = /^1%3A/i.test(token) ? decoded(token) : token;
+  const text = /^1%3A/i.test(token) ? percentDecode(token) : token;
   if (/[^!-~]/.test(text)) throw malformed('has invalid characters');
   session.receive(text);
   return session;
 }
 
-function decoded(text: string): string {
+function percentDecode(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {

@@ -48,9 +48,10 @@ export function describeServers(topology: Topology): RoutedServerStatus[] {
     const found = topology.problemOf(server);
     const problem = found === undefined ? null : fullReasonOf(found.error);
     if (server === topology.primary) return { name, role: 'primary', lagMs: null, problem };
-    const defaultProblem = sample?.isWritable === false ? BEHIND : topology.whyNoPrimary;
+    const defaultProblem = sample?.isWritable === false ? NOT_CAUGHT_UP_MESSAGE : topology.whyNoPrimary;
     return { name, role: 'unused', lagMs: null, problem: problem ?? defaultProblem };
   });
 }
 
-const BEHIND = 'it has not yet reached any position that the router has seen on the primary; check its replication';
+const NOT_CAUGHT_UP_MESSAGE =
+  'it has not yet reached any position that the router has seen on the primary; check its replication';

@@ -127,9 +127,9 @@ export class Topology {
 
   #update(): void {
     const known = [...this.servers.values()].filter(hasAnswered);
-    const ours = known.filter(({ sample }) => !this.#isForeign(sample));
+    const sameCluster = known.filter(({ sample }) => !this.#isForeign(sample));
     // Ignore servers of another cluster, unless all are: then the whole cluster was replaced.
-    const found = findPrimary(ours.length > 0 ? ours : known);
+    const found = findPrimary(sameCluster.length > 0 ? sameCluster : known);
     this.primary = typeof found === 'string' ? undefined : found;
     if (typeof found === 'string') this.whyNoPrimary = found;
     else if (found.sample !== this.latest) this.#addSample(found.sample);
@@ -150,9 +150,9 @@ export class Topology {
    * does not count.
    */
   #findDivergence(server: Server, latest: Sample): LogMark | undefined {
-    const early = this.#unconfirmed.get(server);
-    if (early !== undefined && early.answeredAt < latest.sentAt)
-      return early.position.find((mark) => !includes(latest, mark));
+    const unconfirmedSample = this.#unconfirmed.get(server);
+    if (unconfirmedSample !== undefined && unconfirmedSample.answeredAt < latest.sentAt)
+      return unconfirmedSample.position.find((mark) => !includes(latest, mark));
     return server.sample?.position.find((mark) => !mayInclude(latest, mark));
   }
 
@@ -163,7 +163,7 @@ export class Topology {
       this.#samples = [];
     } else if (latest !== undefined && hasReached(latest, sample.position)) this.#samples.pop(); // nothing was written since
     if (this.#samples.length === MAX_SAMPLES)
-      this.#samples = this.#samples.filter((_, at) => at % 2 === 0 || at >= MAX_SAMPLES / 2);
+      this.#samples = this.#samples.filter((_, index) => index % 2 === 0 || index >= MAX_SAMPLES / 2);
     this.#samples.push(sample);
   }
 

@@ -46,16 +46,16 @@ export class ShardFailures {
 
   /** The shards that are declined, each with the time of its first failure. */
   declined(): Record<number, number> {
-    return Object.fromEntries(this.#current().map(([shard, { since }]) => [shard, since]));
+    return Object.fromEntries(this.#declinedStreaks().map(([shard, { since }]) => [shard, since]));
   }
 
   /** The time until a declined shard is accepted again; `Infinity` if none is declined. */
   get leftMs(): number {
     const now = this.#clock.now();
-    return Math.min(...this.#current().map(([, { declinedUntil }]) => declinedUntil - now));
+    return Math.min(...this.#declinedStreaks().map(([, { declinedUntil }]) => declinedUntil - now));
   }
 
-  #current(): [number, Streak][] {
+  #declinedStreaks(): [number, Streak][] {
     const now = this.#clock.now();
     return [...this.#streaks].filter(([, { declinedUntil }]) => now < declinedUntil);
   }
@@ -65,11 +65,11 @@ export class ShardFailures {
    * It carries over between shards, because a faulty process may get different shards each time.
    */
   #newStreak(now: number): Streak {
-    let pauseMs = INITIAL_BACKOFF_MS;
+    let backoffMs = INITIAL_BACKOFF_MS;
     for (const earlier of this.#streaks.values())
       if (earlier.declinedUntil <= now && now < earlier.declinedUntil + MAX_GAP_MS)
-        pauseMs = Math.max(pauseMs, exponentialMs(earlier.backoffMs, 1, MAX_BACKOFF_MS));
+        backoffMs = Math.max(backoffMs, exponentialMs(earlier.backoffMs, 1, MAX_BACKOFF_MS));
     const since = Math.floor(this.#clock.wall());
-    return { firstAt: now, since, backoffMs: pauseMs, count: 0, lastAt: now, declinedUntil: -Infinity };
+    return { firstAt: now, since, backoffMs, count: 0, lastAt: now, declinedUntil: -Infinity };
   }
 }

@@ -54,11 +54,11 @@ export function planPreferred(
   owners: Owners,
   members: readonly { readonly term: string; readonly prefers?: Preferences | undefined }[],
 ): Owners {
-  const termsOf = (subset: typeof members): string[] => subset.map(({ term }) => term).sort();
+  const sessionIdsOf = (subset: typeof members): string[] => subset.map(({ term }) => term).sort();
   const all = members.flatMap(({ term, prefers }) => (prefers === undefined ? [] : [{ ...prefers, term }]));
-  const terms = termsOf(members);
-  if (all.length < members.length) return plan(owners, terms);
-  const hasOrphans = owners.some((owner) => owner === undefined || !terms.includes(owner));
+  const sessionIds = sessionIdsOf(members);
+  if (all.length < members.length) return plan(owners, sessionIds);
+  const hasOrphans = owners.some((owner) => owner === undefined || !sessionIds.includes(owner));
   const active = all.filter(({ term, waits }) => !waits || hasOrphans || owners.includes(term));
   const declining = owners.map((_, shard) =>
     all
@@ -68,11 +68,11 @@ export function planPreferred(
   );
   // Count a declined shard against the quota of the member that declined it first. Otherwise that possibly faulty
   // member would be given a healthy shard in exchange.
-  const charged = owners.map((owner, shard) => declining[shard]![0] ?? owner);
+  const ownersForQuota = owners.map((owner, shard) => declining[shard]![0] ?? owner);
   const spreads = all.every((member) => member.spreads);
-  return plan(charged, termsOf(active), spreads).map((planned, shard) => {
+  return plan(ownersForQuota, sessionIdsOf(active), spreads).map((planned, shard) => {
     if (planned === undefined || !declining[shard]!.includes(planned)) return planned;
-    const willing = terms.filter((term) => !declining[shard]!.includes(term));
+    const willing = sessionIds.filter((term) => !declining[shard]!.includes(term));
     return willing.find((term) => term === owners[shard]) ?? willing[shard % willing.length] ?? planned;
   });
 }

@@ -15,7 +15,7 @@ import {
 import { addWork } from '../../base/waiting/work.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { RequestError } from '../../io/requests/request.js';
-import { loggingOf, randomOf, reporterOf } from '../coordination/background.js';
+import { logOptionsOf, randomOf, reporterOf } from '../coordination/background.js';
 import { checkName, requireFencing } from '../coordination/checks.js';
 import { checkTtl } from '../coordination/session.js';
 import type { CoordinationStore } from '../coordination/store.js';
@@ -97,7 +97,7 @@ export interface OwnerOptions extends CallOptions {
 }
 
 const MAX_SHARDS = 1024;
-const OPEN_WITHIN_MS = 30_000;
+const OPEN_TIMEOUT_MS = 30_000;
 
 /** The delay before a process rejoins after its store session has ended, in milliseconds. */
 const REJOIN_DELAY_MS = 100;
@@ -141,12 +141,12 @@ export async function joinShards(store: CoordinationStore, options: ShardsOption
     run: checkHandler('run', run),
     drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
     report: reporterOf(store, options, `the shards ${name} have a problem`),
-    logging: loggingOf(store, options),
+    logging: logOptionsOf(store, options),
   };
   const member = { id: checkLabel('id', id), address: address === undefined ? null : checkLabel('address', address) };
   const ttlMs = checkTtl(options);
-  const limit = { clock, signal: checkSignal(options.signal), timeoutMs: OPEN_WITHIN_MS, what: store.engine };
-  await withTimeout(limit, (signal) => retryCall(store, signal, () => agreeOnLayout(store, settings, { signal })));
+  const timeout = { clock, signal: checkSignal(options.signal), timeoutMs: OPEN_TIMEOUT_MS, what: store.engine };
+  await withTimeout(timeout, (signal) => retryCall(store, signal, () => agreeOnLayout(store, settings, { signal })));
   return new Shards(settings, member, owns ? ttlMs : null);
 }
 
@@ -296,8 +296,8 @@ export class Shards implements AsyncDisposable {
     if (owner === undefined || owner.term === '') return undefined;
     const { id, address, token, term } = owner;
     const isLocal = this.owned(shard)?.token === token;
-    const leadsHere = term === this.#term?.record.term || (address !== null && address === this.#address);
-    return leadsHere && !isLocal ? undefined : { id, address, shard, token, isLocal };
+    const pointsToSelf = term === this.#term?.record.term || (address !== null && address === this.#address);
+    return pointsToSelf && !isLocal ? undefined : { id, address, shard, token, isLocal };
   }
 
   /** Counts a failure that `run` has caught, as if it had thrown. @internal */

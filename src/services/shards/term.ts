@@ -51,7 +51,7 @@ type StoreWrite = (signal: AbortSignal) => Promise<unknown>;
 /** How many keys are written at once. */
 const MAX_WRITES = 32;
 
-const WRITE_WITHIN_MS = 5000;
+const WRITE_TIMEOUT_MS = 5000;
 const BACKOFF = { backoffMs: 50, maxBackoffMs: 2000 };
 
 /**
@@ -133,16 +133,19 @@ export class MemberTerm {
   async #reconcileLoop(): Promise<void> {
     const { store, clock, report } = this.#settings;
     const { signal } = this.#session;
-    const limit = { clock, signal, timeoutMs: WRITE_WITHIN_MS, what: store.engine, letsProcessExit: true };
+    const limit = { clock, signal, timeoutMs: WRITE_TIMEOUT_MS, what: store.engine, letsProcessExit: true };
     const failed = (error: unknown): void => {
       if (!signal.aborted && !isQuorateError(error, 'conflict')) reportUnlessOutage(report)(error);
     };
     for (let rounds = 1; !signal.aborted; rounds++) {
-      const unchangedMs = Math.min(this.#failures.leftMs, this.#delayLeftMs() || Infinity);
+      const nextPreferenceChangeMs = Math.min(this.#failures.leftMs, this.#joinDelayLeftMs() || Infinity);
       const writes = this.#reconcile().slice(0, MAX_WRITES);
       if (writes.length === 0) rounds = 0;
       await Promise.all(writes.map((write) => withTimeout(limit, write).catch(failed)));
-      await this.#pause.wait(rounds === 0 ? unchangedMs : backOffMs(BACKOFF, rounds, randomOf(store)), signal);
+      await this.#pause.wait(
+        rounds === 0 ? nextPreferenceChangeMs : backOffMs(BACKOFF, rounds, randomOf(store)),
+        signal,
+      );
     }
   }
 
@@ -160,7 +163,7 @@ export class MemberTerm {
     return writes;
   }
 
-  #delayLeftMs(): number {
+  #joinDelayLeftMs(): number {
     const { clock, waitsUntil = -Infinity } = this.#settings;
     return Math.max(0, waitsUntil - clock.now());
   }
@@ -174,7 +177,7 @@ export class MemberTerm {
     const key = `members/${this.record.term}`;
     const stored = view.members.get(this.record.term);
     if (this.#isLeaving) return stored === undefined ? [] : [this.#delete(key)];
-    const prefers = { declines: this.#failures.declined(), waits: this.#delayLeftMs() > 0, spreads };
+    const prefers = { declines: this.#failures.declined(), waits: this.#joinDelayLeftMs() > 0, spreads };
     if (JSON.stringify(prefers) === JSON.stringify(stored?.prefers)) return [];
     return [this.#put(key, { ...this.record, prefers }, stored?.revision)];
   }
@@ -186,7 +189,7 @@ export class MemberTerm {
     if (owner.term !== this.record.term) return undefined;
     const isFresh = this.#spentTokens.get(shard) !== owner.token;
     this.#spentTokens.set(shard, owner.token);
-    if (isAssigned && isFresh) return void this.#hold(shard, owner.token);
+    if (isAssigned && isFresh) return void this.#startOwnership(shard, owner.token);
     return this.#delete(`owners/${shard}`, { ifRevision: owner.token });
   }
 
@@ -199,7 +202,7 @@ export class MemberTerm {
     return (signal) => this.#settings.store.delete(this.#prefix + key, { ...conditions, signal });
   }
 
-  #hold(shard: number, token: bigint): void {
+  #startOwnership(shard: number, token: bigint): void {
     const settings = { ...this.#settings, failed: () => this.failed(shard) };
     const ownership = new ShardOwnership(
       { shard, token, key: `${this.#prefix}owners/${shard}` },

@@ -8,12 +8,12 @@ const MAX_WAITING = 10_000;
 export class Waiters {
   isClosed = false;
   readonly #clock: Clock;
-  readonly #what: string;
+  readonly #description: string;
   readonly #calls = new WaitingCalls();
 
-  constructor(clock: Clock, what: string) {
+  constructor(clock: Clock, description: string) {
     this.#clock = clock;
-    this.#what = what;
+    this.#description = description;
   }
 
   /**
@@ -22,13 +22,13 @@ export class Waiters {
    *
    * @throws OverloadedError; ClosedError
    */
-  async until<Found>(look: () => Found | undefined, limit: Omit<WaitLimit, 'clock'>): Promise<Found | undefined> {
-    if (this.isClosed) throw new ClosedError(this.#what);
-    const immediate = look();
+  async until<Found>(check: () => Found | undefined, limit: Omit<WaitLimit, 'clock'>): Promise<Found | undefined> {
+    if (this.isClosed) throw new ClosedError(this.#description);
+    const immediate = check();
     if (immediate !== undefined) return immediate;
     if (this.#calls.size >= MAX_WAITING)
-      throw new OverloadedError(`the queue of calls waiting for ${this.#what}`, MAX_WAITING);
-    return this.#calls.until({ ...limit, clock: this.#clock }, look);
+      throw new OverloadedError(`the queue of calls waiting for ${this.#description}`, MAX_WAITING);
+    return this.#calls.until({ ...limit, clock: this.#clock }, check);
   }
 
   changed(): void {
@@ -37,6 +37,6 @@ export class Waiters {
 
   close(): void {
     this.isClosed = true;
-    this.#calls.rejectAll(new ClosedError(this.#what));
+    this.#calls.rejectAll(new ClosedError(this.#description));
   }
 }

@@ -80,7 +80,7 @@ export class AppendQueue<Call extends QueuedAppend> {
   #takeBatch(): Call[] {
     const calls: Call[] = [];
     let weight = 0;
-    let seen = 0;
+    let scanned = 0;
     for (const call of this.#waiting) {
       if (call.state !== 'done' && !this.#parkIfBlocked(call)) {
         weight += call.weight;
@@ -88,9 +88,9 @@ export class AppendQueue<Call extends QueuedAppend> {
         call.state = 'sent';
         calls.push(call);
       }
-      seen++;
+      scanned++;
     }
-    this.#waiting.splice(0, seen);
+    this.#waiting.splice(0, scanned);
     return calls;
   }
 

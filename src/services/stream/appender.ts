@@ -24,12 +24,12 @@ import { toPosition, type Position } from './position.js';
 import { IdCollisionResolver } from './id-collision-resolver.js';
 
 /** What `append` resolves with. */
-export interface AppendResult<Known = Position> {
+export interface AppendResult<PositionType = Position> {
   /**
    * The position after the appended records, in the partitions that got them. `null` if you passed the option `query`,
    * since the records get their offsets only when your transaction commits.
    */
-  readonly position: Known;
+  readonly position: PositionType;
   /** The version of the last appended record; `null` unless the stream is versioned. */
   readonly version: number | null;
   /** How many records were new. The other records were dropped as duplicates, by their id. */
@@ -217,10 +217,10 @@ export class Appender {
       const all: Append[] = [];
       for (const { appends } of batch) all.push(...appends);
       const answers = await new IdCollisionResolver(this.log.link.engine, info, { signal }).append(all);
-      let at = 0;
+      let index = 0;
       let bytes = 0;
       for (const splitCall of batch) {
-        const callAnswers = answers.slice(at, (at += splitCall.appends.length));
+        const callAnswers = answers.slice(index, (index += splitCall.appends.length));
         if (unanswered.delete(splitCall.call)) this.#settle(info, splitCall, callAnswers);
         bytes += splitCall.call.bytes;
       }
@@ -335,10 +335,10 @@ function resultOf(info: StreamInfo, appends: readonly Append[], answers: readonl
   const offsets = new Map<number, number>();
   let added = 0;
   let version: number | null = null;
-  for (const [at, answer] of answers.entries()) {
+  for (const [index, answer] of answers.entries()) {
     if ('refused' in answer)
       throw answers.every((other) => 'refused' in other) ? answer.refused : withUnknownOutcome(answer.refused);
-    const { partition } = appends[at]!;
+    const { partition } = appends[index]!;
     offsets.set(partition, Math.max(offsets.get(partition) ?? 0, answer.next ?? 0));
     added += answer.added;
     version = answer.version;

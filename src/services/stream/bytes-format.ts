@@ -28,8 +28,8 @@ export const BYTES_FORMAT: Format = {
     }
     const storedKey = key === null ? null : keyOf(key);
     const value = key === null ? null : Bytes.unescapeValue(key);
-    const all = Bytes.withOriginals(plain, value === storedKey ? null : value, escapedHeaders);
-    return { id, key: storedKey, data: Bytes.toData(data), headers: checkHeaderSize(all) };
+    const storedHeaders = Bytes.withOriginals(plain, value === storedKey ? null : value, escapedHeaders);
+    return { id, key: storedKey, data: Bytes.toData(data), headers: checkHeaderSize(storedHeaders) };
   },
   decode(record) {
     const value = Bytes.fromData(record.data);

@@ -1,18 +1,18 @@
 /** Flattens an iterator of batches. A generator would take several turns of the microtask queue for each item. */
 export function eachOf<Item>(batches: AsyncIterableIterator<readonly Item[]>): AsyncIterableIterator<Item> {
   let batch: readonly Item[] = [];
-  let at = 0;
+  let index = 0;
   let isDone = false;
   let filling: Promise<void> | undefined;
   const fill = async (): Promise<void> => {
     const result = await batches.next().finally(() => (filling = undefined));
     if (result.done === true) isDone = true;
     else batch = result.value;
-    at = 0;
+    index = 0;
   };
   const next = (): Promise<IteratorResult<Item>> => {
     if (isDone) return Promise.resolve({ done: true, value: undefined });
-    if (at < batch.length) return Promise.resolve({ done: false, value: batch[at++]! });
+    if (index < batch.length) return Promise.resolve({ done: false, value: batch[index++]! });
     // If several calls wait, only the first gets the error, as from a generator.
     return filling === undefined ? (filling = fill()).then(next) : filling.then(next, next);
   };

@@ -270,7 +270,7 @@ export interface StreamEngine {
    */
   readKey(
     stream: StreamInfo,
-    place: { readonly partition: number; readonly key: string; readonly afterVersion: number },
+    keyRef: { readonly partition: number; readonly key: string; readonly afterVersion: number },
     options?: InTransaction,
   ): Promise<{ readonly records: readonly StoredRecord[]; readonly version: number }>;
   /**

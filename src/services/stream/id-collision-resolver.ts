@@ -43,8 +43,8 @@ export class IdCollisionResolver {
         const round = await this.#nextRound(appends.slice(answers.length));
         const first = await this.#send(round);
         hasWritten ||= first.some((answer) => 'added' in answer && answer.added > 0);
-        for (const [at, append] of round.entries()) {
-          const answer = await this.#resolveCollision(append, first[at]!);
+        for (const [index, append] of round.entries()) {
+          const answer = await this.#resolveCollision(append, first[index]!);
           hasWritten ||= 'added' in answer && answer.added > 0;
           answers.push(answer);
         }
@@ -71,8 +71,8 @@ export class IdCollisionResolver {
       round.push(append);
     }
     const known = await this.#knownVersions(round.filter(needsPrecheck));
-    for (const [at, append] of round.entries())
-      round[at] = withDerivedIds(append, await this.#findColliding(append, (record) => known.get(record)));
+    for (const [index, append] of round.entries())
+      round[index] = withDerivedIds(append, await this.#findColliding(append, (record) => known.get(record)));
     return round;
   }
 
@@ -90,7 +90,7 @@ export class IdCollisionResolver {
     if (answer.added === records.length) return answer;
     const known = await this.#knownVersions(records.length > 1 ? [append] : []);
     const firstVersion = Math.max(1, answer.version! - records.length + 1);
-    const colliding = await this.#findColliding(append, (record, at) => known.get(record) ?? firstVersion + at);
+    const colliding = await this.#findColliding(append, (record, index) => known.get(record) ?? firstVersion + index);
     if (colliding.length === 0) return answer;
     if (answer.added === 0) return (await this.#send([withDerivedIds(append, colliding)]))[0]!;
     const problem = `another key has the id ${JSON.stringify(colliding[0]!.id)}, so only a part of the append was stored`;
@@ -105,18 +105,18 @@ export class IdCollisionResolver {
     );
     const answers = probes.length === 0 ? [] : await this.#send(probes);
     return new Map(
-      answers.map((answer, at) => [probes[at]!.records[0]!, 'refused' in answer ? undefined : answer.version!]),
+      answers.map((answer, index) => [probes[index]!.records[0]!, 'refused' in answer ? undefined : answer.version!]),
     );
   }
 
   /** Returns the records whose ids the engine knows, but which are not stored under their own key. */
   async #findColliding(
     { partition, records }: Append,
-    versionOf: (record: NewRecord, at: number) => number | undefined,
+    versionOf: (record: NewRecord, index: number) => number | undefined,
   ): Promise<readonly NewRecord[]> {
     const stored = new Set<string>();
-    for (const [at, record] of records.entries()) {
-      const version = versionOf(record, at);
+    for (const [index, record] of records.entries()) {
+      const version = versionOf(record, index);
       if (version === undefined || stored.has(record.id)) continue;
       const query = { partition, key: record.key!, afterVersion: Math.max(0, version - 1) };
       try {
@@ -125,7 +125,7 @@ export class IdCollisionResolver {
         if (!isQuorateError(error, 'erased')) throw error; // the engine refuses the renamed append
       }
     }
-    return records.filter((record, at) => versionOf(record, at) !== undefined && !stored.has(record.id));
+    return records.filter((record, index) => versionOf(record, index) !== undefined && !stored.has(record.id));
   }
 
   #mayCollide({ expected, records, mayBePassed }: Append): boolean {

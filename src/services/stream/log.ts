@@ -50,10 +50,10 @@ export class Log {
   readonly #reportTrimmed: Report;
   #opened: OpenedStream | undefined;
 
-  constructor(link: StreamLink, name: string, wanted: RequestedSettings) {
+  constructor(link: StreamLink, name: string, requested: RequestedSettings) {
     this.link = link;
     this.name = name;
-    this.#settings = wanted;
+    this.#settings = requested;
     this.#reportTrimmed = reporter(
       { ...link.reporting, clock: link.clock },
       `a reader of the stream ${name} misses records`,
@@ -65,9 +65,9 @@ export class Log {
    *
    * @throws QuorateError with code `layout-differs` if the stream was created with a different layout
    */
-  async open(given: AbortSignal): Promise<OpenedStream> {
+  async open(callerSignal: AbortSignal): Promise<OpenedStream> {
     if (this.#opened !== undefined) return this.#opened;
-    const info = await this.shared.ask('open', given, (signal) => this.#define({ signal }));
+    const info = await this.shared.ask('open', callerSignal, (signal) => this.#define({ signal }));
     return (this.#opened ??= { info, tail: new Tail(this.link, info), sweeper: new Sweeper(this, info) });
   }
 
@@ -82,11 +82,13 @@ export class Log {
    * Whether the stream does not exist, and this handle has no options that define it. Calls that only read or delete
    * check this first, since opening the stream would permanently give it the default layout.
    */
-  async isMissing(given: AbortSignal | undefined): Promise<boolean> {
+  async isMissing(callerSignal: AbortSignal | undefined): Promise<boolean> {
     if (this.#opened !== undefined || Object.keys(this.#settings).length > 0) return false;
     const { engine } = this.link;
     // A list may be incomplete, so only `find` proves that a stream is missing.
-    return engine.find !== undefined && (await this.link.call(given, (signal) => this.stored(signal))) === undefined;
+    return (
+      engine.find !== undefined && (await this.link.call(callerSignal, (signal) => this.stored(signal))) === undefined
+    );
   }
 
   /** Makes one attempt at a request, without retries. */
@@ -97,10 +99,10 @@ export class Log {
 
   /** Makes a request that the user awaits, and retries it while the engine is unavailable. */
   call<Result>(
-    given: AbortSignal | undefined,
+    callerSignal: AbortSignal | undefined,
     request: (info: StreamInfo, signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
-    return this.link.call(given, (signal) => this.use(signal, ({ info }) => request(info, signal)));
+    return this.link.call(callerSignal, (signal) => this.use(signal, ({ info }) => request(info, signal)));
   }
 
   /**
@@ -137,19 +139,23 @@ export class Log {
    *
    * @param needed - the result may lack the other partitions
    */
-  bounds(info: StreamInfo, given: AbortSignal, needed?: readonly number[]): Promise<Readonly<Record<number, Bounds>>> {
+  bounds(
+    info: StreamInfo,
+    callerSignal: AbortSignal,
+    needed?: readonly number[],
+  ): Promise<Readonly<Record<number, Bounds>>> {
     const { engine } = this.link;
     if (needed?.length !== 1 || engine.boundsOf === undefined)
-      return this.shared.ask(`bounds ${info.id}`, given, (signal) => engine.bounds(info, { signal }));
+      return this.shared.ask(`bounds ${info.id}`, callerSignal, (signal) => engine.bounds(info, { signal }));
     const partition = needed[0]!;
-    return this.shared.ask(`bounds ${info.id} ${partition}`, given, async (signal) => ({
+    return this.shared.ask(`bounds ${info.id} ${partition}`, callerSignal, async (signal) => ({
       [partition]: await engine.boundsOf!(info, partition, { signal }),
     }));
   }
 
   /** Reads a page in one attempt, shared with other callers. */
-  read(info: StreamInfo, partition: number, from: number, given: AbortSignal): Promise<RecordPage> {
-    return this.shared.ask(`read ${info.id} ${partition} ${from}`, given, async (signal) => {
+  read(info: StreamInfo, partition: number, from: number, callerSignal: AbortSignal): Promise<RecordPage> {
+    return this.shared.ask(`read ${info.id} ${partition} ${from}`, callerSignal, async (signal) => {
       const { engine } = this.link;
       const page = await engine.read(info, partition, from, { signal });
       const hasGap = page.records.length < page.next - from;
@@ -177,7 +183,7 @@ export class Log {
       const offsets = await Promise.all(
         all.map((partition) => engine.offsetAt(info, partition, from.getTime(), { signal })),
       );
-      return new Map(all.map((partition, at) => [partition, offsets[at]!]));
+      return new Map(all.map((partition, index) => [partition, offsets[index]!]));
     }
     if (from === 'start' || from === 'end') {
       const bounds = await this.bounds(info, signal, all);
@@ -228,9 +234,9 @@ export class Log {
   #requireLayout(info: StreamInfo): StreamInfo {
     const { name, link } = this;
     for (const option of ['partitions', 'versioned'] as const) {
-      const wanted = this.#settings[option];
-      if (wanted === undefined || wanted === info[option]) continue;
-      const what = `the stream ${name} was created with ${option}: ${info[option]}, not ${wanted}`;
+      const requested = this.#settings[option];
+      if (requested === undefined || requested === info[option]) continue;
+      const what = `the stream ${name} was created with ${option}: ${info[option]}, not ${requested}`;
       const ifEmpty = `if it is still empty, call streams.stream('${name}').delete(), and give all processes the same options`;
       throw new QuorateError(
         'layout-differs',

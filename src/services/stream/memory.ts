@@ -41,10 +41,10 @@ class Partition {
       this.recentIds.delete(id);
     }
     const ids = new Set<string>();
-    const fresh = records.filter(({ id }) => !this.recentIds.has(id) && !ids.has(id) && ids.add(id));
-    const refused = info.versioned && fresh.length > 0 ? this.#findRefusal(info, fresh, expected) : undefined;
+    const newRecords = records.filter(({ id }) => !this.recentIds.has(id) && !ids.has(id) && ids.add(id));
+    const refused = info.versioned && newRecords.length > 0 ? this.#findRefusal(info, newRecords, expected) : undefined;
     if (refused !== undefined) return { refused };
-    for (const record of fresh) {
+    for (const record of newRecords) {
       const keyRecords = info.versioned ? (this.keys.get(record.key!) ?? []) : undefined;
       const { id, key, data, headers } = record;
       const version = keyRecords === undefined ? null : keyRecords.length + 1;
@@ -55,26 +55,26 @@ class Partition {
       this.recentIds.set(record.id, { time, version });
       this.bytes += Engine.recordBytes(record);
     }
-    return { added: fresh.length, next: this.end, version: this.recentIds.get(records.at(-1)!.id)!.version };
+    return { added: newRecords.length, next: this.end, version: this.recentIds.get(records.at(-1)!.id)!.version };
   }
 
   #findRefusal(
     info: Engine.StreamInfo,
-    fresh: readonly Engine.NewRecord[],
+    newRecords: readonly Engine.NewRecord[],
     expected: number | null,
   ): ReturnType<typeof keyErased> | undefined {
-    const erased = fresh.find(({ key }) => this.keys.get(key!) === null);
+    const erased = newRecords.find(({ key }) => this.keys.get(key!) === null);
     if (erased !== undefined) return keyErased(info, erased.key!);
-    const version = this.keys.get(fresh[0]!.key!)?.length ?? 0;
-    if (expected !== null && expected !== version) return versionConflict(info, fresh[0]!.key!, expected, version);
-    const bytes = fresh.reduce((sum, record) => sum + Engine.recordBytes(record), this.bytes);
+    const version = this.keys.get(newRecords[0]!.key!)?.length ?? 0;
+    if (expected !== null && expected !== version) return versionConflict(info, newRecords[0]!.key!, expected, version);
+    const bytes = newRecords.reduce((sum, record) => sum + Engine.recordBytes(record), this.bytes);
     if (bytes <= (info.maxBytes ?? Infinity) / info.partitions) return undefined;
     return streamFull(info, `it may have ${info.maxBytes} bytes; raise maxBytes`);
   }
 
   /** The index of the first record from an offset on. */
   indexOf(offset: number): number {
-    return countWhile(this.records.length, (at) => this.records[at]!.offset < offset);
+    return countWhile(this.records.length, (index) => this.records[index]!.offset < offset);
   }
 
   retain(isKept: (record: Engine.StoredRecord) => boolean): void {
@@ -156,10 +156,10 @@ export class MemoryStreamEngine implements Engine.StreamEngine {
     return answers;
   }
 
-  async read(stream: Engine.StreamInfo, number: number, from: number): EngineResult<'read'> {
-    const partition = this.#find(stream).partitions[number]!;
+  async read(stream: Engine.StreamInfo, partitionNumber: number, from: number): EngineResult<'read'> {
+    const partition = this.#find(stream).partitions[partitionNumber]!;
     const { start, end } = partition;
-    if (from < start) throw trimmed(stream, number, from, start);
+    if (from < start) throw trimmed(stream, partitionNumber, from, start);
     const records = pageOf(partition.records, partition.indexOf(from));
     return { records, next: records.length > 0 ? records.at(-1)!.offset + 1 : Math.max(from, end), end };
   }
@@ -186,8 +186,8 @@ export class MemoryStreamEngine implements Engine.StreamEngine {
     return { records: pageOf(keyRecords ?? [], query.afterVersion), version: keyRecords?.length ?? 0 };
   }
 
-  async erase(stream: Engine.StreamInfo, number: number, key: string): Promise<void> {
-    const partition = this.#find(stream).partitions[number]!;
+  async erase(stream: Engine.StreamInfo, partitionNumber: number, key: string): Promise<void> {
+    const partition = this.#find(stream).partitions[partitionNumber]!;
     partition.keys.set(key, null);
     partition.retain((record) => record.key !== key);
   }

@@ -31,7 +31,10 @@ export async function countStreams(engine: StreamEngine, signal: AbortSignal, on
       const stored = await engine.groups.get(info, group, { signal });
       return groupStatus(engine, info, { group, dead: dead?.count ?? 0, ...stored }, bounds);
     });
-    const records = bounds.reduce((sum, { start, end }, at) => sum + countBetween(engine, info, at, start, end), 0);
+    const records = bounds.reduce(
+      (sum, { start, end }, partitionNumber) => sum + countBetween(engine, info, partitionNumber, start, end),
+      0,
+    );
     const bytes = bounds.some(({ bytes }) => bytes === null)
       ? null
       : bounds.reduce((sum, partition) => sum + partition.bytes!, 0);

@@ -175,8 +175,8 @@ export async function* readKey(
     return page;
   };
   // No prefetching in a transaction: the request could outlive it.
-  for await (const { records, partition, head } of pagesOf(nextPage, query === undefined, callerSignal))
-    yield* decodeBatch(log, records, partition, head, decoding);
+  for await (const { records, partition, head: prefix } of pagesOf(nextPage, query === undefined, callerSignal))
+    yield* decodeBatch(log, records, partition, prefix, decoding);
 }
 
 /**
@@ -187,13 +187,13 @@ async function* decodeBatch(
   log: Log,
   stored: readonly StoredRecord[],
   partition: number,
-  head: string,
+  prefix: string,
   { schema, format }: Decoding,
 ): AsyncGenerator<readonly StreamRecord[], void> {
   const records: StreamRecord[] = [];
   try {
     for (const storedRecord of stored) {
-      const record = toRecord(storedRecord, partition, head, format);
+      const record = toRecord(storedRecord, partition, prefix, format);
       checkRounding(record, log.name, log.link.warnOnce);
       records.push(schema === undefined ? record : await parseRecord(schema, record));
     }

@@ -29,22 +29,22 @@ export class SharedRequests {
    * @throws the request's error; the signal's abort reason
    */
   async ask<Answer>(
-    question: string,
+    key: string,
     signal: AbortSignal,
     request: Request<Answer>,
     partitions: Iterable<number> = [],
   ): Promise<Answer> {
     signal.throwIfAborted();
-    const newest = this.#flights.get(question);
+    const newest = this.#flights.get(key);
     const flight = newest?.isSent === false ? newest : queueFlight(newest, request);
-    this.#flights.set(question, flight);
+    this.#flights.set(key, flight);
     flight.callers++;
     for (const partition of partitions) flight.partitions.add(partition);
     try {
       return (await unlessAborted(flight.answer, signal)) as Answer;
     } finally {
       if (--flight.callers === 0) {
-        if (this.#flights.get(question) === flight) this.#flights.delete(question);
+        if (this.#flights.get(key) === flight) this.#flights.delete(key);
         if (signal.aborted) flight.abandoned.abort(signal.reason);
       }
     }

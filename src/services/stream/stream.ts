@@ -121,7 +121,7 @@ export class Stream<Input = unknown, Data = Input> {
    * @internal
    */
   async write(
-    given: RecordDraft<Input> | readonly RecordDraft<Input>[],
+    input: RecordDraft<Input> | readonly RecordDraft<Input>[],
     options: (AppendOptions & { readonly query?: DriverQuery }) | undefined,
     mayBePassed: boolean,
   ): Promise<AppendResult<Position | null>> {
@@ -129,18 +129,18 @@ export class Stream<Input = unknown, Data = Input> {
     if (options !== undefined)
       checkOptionKeys('append', checkOptions('options', options), 'expected query signal', this.#log.link.reporting);
     const signal = checkSignal(options?.signal);
-    const drafts = (Array.isArray(given) ? given : [given]) as readonly RecordDraft[];
+    const drafts = (Array.isArray(input) ? input : [input]) as readonly RecordDraft[];
     const records = drafts.map((draft) =>
       toNewRecord(draft, () => this.#log.link.newId(), format, this.#log.link.warnOnce),
     );
-    if (records.length === 0) throw new InvalidOptionError('records', given, 'at least one record');
+    if (records.length === 0) throw new InvalidOptionError('records', input, 'at least one record');
     const expected = options?.expected === undefined ? null : checkNumber('expected', options.expected, { min: 0 });
     const other = expected === null ? undefined : records.find(({ key }) => key !== records[0]!.key);
     if (other !== undefined)
       throw new InvalidOptionError('key', other.key, 'the same in all records when expected is given');
     if (expected !== null)
-      for (const [at, { id }] of drafts.entries())
-        if (id !== undefined) Object.assign(records[at]!, { [USER_ID_MARKER]: true });
+      for (const [index, { id }] of drafts.entries())
+        if (id !== undefined) Object.assign(records[index]!, { [USER_ID_MARKER]: true });
     const query = options !== undefined && 'query' in options ? checkFunction('query', options.query) : undefined;
     const validation =
       schema && Promise.all(records.map((record) => parseData(schema, format.decode(record).data, 'a record')));

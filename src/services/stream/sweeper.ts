@@ -10,7 +10,7 @@ const SLACK = 1 / 16;
 /**
  * The minimum and maximum interval between sweeps by age, and the delay between a sweep's requests, in milliseconds.
  */
-const [MIN_MS, MAX_MS, STEP_DELAY_MS] = [250, 60_000, 5];
+const [MIN_INTERVAL_MS, MAX_INTERVAL_MS, STEP_DELAY_MS] = [250, 60_000, 5];
 
 /** A writer rereads the stored limits after appending this many bytes, but at most once per `MIN_INTERVAL_MS`. */
 const REFRESH_BYTES = 1024 ** 2;
@@ -50,7 +50,7 @@ export class Sweeper {
   }
 
   get #mayRefresh(): boolean {
-    return this.#log.link.clock.now() - this.#refreshedAt >= MIN_MS;
+    return this.#log.link.clock.now() - this.#refreshedAt >= MIN_INTERVAL_MS;
   }
 
   async #run(): Promise<void> {
@@ -68,7 +68,7 @@ export class Sweeper {
         (maxBytes ?? maxAgeMs) !== null &&
         (await retryForever({ ...BACK_OFF, clock, random, signal }, sweep, onFailure).catch(() => null));
       if (hasMore === null) return;
-      const everyMs = Math.min(Math.max((maxAgeMs ?? Infinity) * SLACK, MIN_MS), MAX_MS);
+      const everyMs = Math.min(Math.max((maxAgeMs ?? Infinity) * SLACK, MIN_INTERVAL_MS), MAX_INTERVAL_MS);
       await (hasMore ? sleepInBackground(clock, STEP_DELAY_MS, signal) : this.#pause.wait(everyMs, signal));
     }
   }

@@ -26,8 +26,8 @@ export interface TracedHandling extends TracedWork {
   readonly attempt: number;
 }
 
-const appends = /* @__PURE__ */ tracingChannel<TracedAppend>('stream-append');
-export const handlings = /* @__PURE__ */ tracingChannel<TracedHandling>('stream-handle');
+const appendChannel = /* @__PURE__ */ tracingChannel<TracedAppend>('stream-append');
+export const handleChannel = /* @__PURE__ */ tracingChannel<TracedHandling>('stream-handle');
 
 /** Stores records inside a trace span, and adds the `traceparent` header if a subscriber sets one. */
 export function traceAppend<Result>(
@@ -35,9 +35,9 @@ export function traceAppend<Result>(
   records: readonly NewRecord[],
   store: (records: readonly NewRecord[]) => Promise<Result>,
 ): Promise<Result> {
-  if (appends?.hasSubscribers !== true) return store(records);
+  if (appendChannel?.hasSubscribers !== true) return store(records);
   const context: TracedAppend = { stream, ids: records.map(({ id }) => id) };
-  return trace(appends, context, () => {
+  return trace(appendChannel, context, () => {
     const { traceparent } = context;
     if (typeof traceparent !== 'string') return store(records);
     return store(records.map((record) => ({ ...record, headers: { traceparent, ...record.headers } })));

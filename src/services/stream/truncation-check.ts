@@ -116,5 +116,5 @@ function addCheckpoint(history: ReadHistory, record: StoredRecord | undefined): 
   if (record === undefined) return;
   history.checkpoints.push(fingerprintOf(record));
   if (history.checkpoints.length > MAX_CHECKPOINTS)
-    history.checkpoints = history.checkpoints.filter((_, at) => at % 2 === 0);
+    history.checkpoints = history.checkpoints.filter((_, index) => index % 2 === 0);
 }

@@ -79,10 +79,10 @@ export interface JointWork {
   /**
    * Does the work.
    *
-   * @param end - called with the result just before the commit. The work and this callback are both retried after a
+   * @param beforeCommit - called with the result just before the commit. The work and this callback are both retried after a
    *   conflict with another transaction
    */
-  run(context: BranchContext, end: (query: Query, result: unknown) => Promise<void>): Promise<void>;
+  run(context: BranchContext, beforeCommit: (query: Query, result: unknown) => Promise<void>): Promise<void>;
 }
 
 /**

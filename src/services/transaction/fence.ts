@@ -66,9 +66,9 @@ export class BranchFence {
    * `#insert` without RETURNING, which doubles the time in SQLite. Only for connections of a `Database`, because other
    * drivers might reject it.
    */
-  readonly #insertQuickly: Statement;
+  readonly #insertWithoutReturning: Statement;
   readonly #select: Statement;
-  readonly #store: Statement;
+  readonly #updateResult: Statement;
   /** The predicted encoded result of the next operation. If the prediction is right, the row needs no second write. */
   #predictedResult: string | null = null;
 
@@ -92,14 +92,14 @@ export class BranchFence {
     const columns = 'transaction_id, branch, operation, inserted_by, result';
     const insert = `INSERT INTO ${this.#table.name} (${columns}) VALUES ($1, $2, $3, $4, $5)${onConflict}`;
     this.#insert = statement(dialect, `${insert}${returning}`);
-    this.#insertQuickly = dialect === 'sqlite' ? statement(dialect, insert) : this.#insert;
+    this.#insertWithoutReturning = dialect === 'sqlite' ? statement(dialect, insert) : this.#insert;
     // A plain SELECT of MySQL may not see what was committed since the transaction began.
     const lock = dialect === 'mysql' ? ' LOCK IN SHARE MODE' : '';
     this.#select = statement(
       dialect,
       `SELECT inserted_by, result FROM ${this.#table.name} WHERE ${matchesOperation}${lock}`,
     );
-    this.#store = statement(dialect, `UPDATE ${this.#table.name} SET result = $4 WHERE ${matchesOperation}`);
+    this.#updateResult = statement(dialect, `UPDATE ${this.#table.name} SET result = $4 WHERE ${matchesOperation}`);
   }
 
   /** The statements that create the table, for your own migrations. */
@@ -159,16 +159,16 @@ export class BranchFence {
     work: (query: Query) => Result | Promise<Result>,
   ): Promise<FenceAnswer<Result>> {
     const predicted = this.#predictedResult;
-    const verdict = await this.#enter(query, operation, this.#insertQuickly, predicted);
+    const verdict = await this.#enter(query, operation, this.#insertWithoutReturning, predicted);
     if (verdict === 'first') {
       const result = await work(query);
       const text = encodeResult(result);
       if (text !== null) warnOfJsonLoss(`a result in ${this.table}`, result, text);
-      if (text !== predicted) await this.#store(query, ...namesOf(operation), text);
+      if (text !== predicted) await this.#updateResult(query, ...rowKeyOf(operation), text);
       this.#predictedResult = text !== null && text.length > MAX_PREDICTED_LENGTH ? null : text;
       return { verdict, result };
     }
-    const [row] = verdict === 'repeated' ? await this.#select(query, ...namesOf(operation)) : [];
+    const [row] = verdict === 'repeated' ? await this.#select(query, ...rowKeyOf(operation)) : [];
     const text = row?.['result'];
     return { verdict, result: typeof text === 'string' ? (decodeResult(text) as Result) : undefined };
   }
@@ -195,32 +195,33 @@ export class BranchFence {
     insert: Statement,
     result: string | null,
   ): Promise<FenceVerdict> {
-    const names = namesOf(operation);
+    const rowKey = rowKeyOf(operation);
     const { undoes } = operation;
-    const isEmpty =
-      undoes !== undefined && !(await this.#wasDone(query, { ...operation, operation: undoes }, names[2]));
-    if (await this.#insertRow(query, names, names[2], insert, result)) return isEmpty ? 'empty' : 'first';
-    return (await this.#insertedBy(query, names)) === names[2] ? 'repeated' : 'late';
+    const hasNothingToUndo =
+      undoes !== undefined && !(await this.#wasDone(query, { ...operation, operation: undoes }, rowKey[2]));
+    if (await this.#insertRow(query, rowKey, rowKey[2], insert, result)) return hasNothingToUndo ? 'empty' : 'first';
+    return (await this.#insertedBy(query, rowKey)) === rowKey[2] ? 'repeated' : 'late';
   }
 
   /** Whether an operation was done. If not, inserts its row, which blocks it permanently. */
   async #wasDone(query: DriverQuery, operation: FencedOperation, insertedBy: string): Promise<boolean> {
-    const names = namesOf(operation);
-    return !(await this.#insertRow(query, names, insertedBy)) && (await this.#insertedBy(query, names)) === names[2];
+    const rowKey = rowKeyOf(operation);
+    return !(await this.#insertRow(query, rowKey, insertedBy)) && (await this.#insertedBy(query, rowKey)) === rowKey[2];
   }
 
   /** @returns `true` if the row was inserted, `false` if it already existed */
   async #insertRow(
     query: DriverQuery,
-    names: Names,
+    rowKey: RowKey,
     insertedBy: string,
     insert: Statement = this.#insert,
     result: string | null = null,
   ): Promise<boolean> {
     const { dialect } = this.database;
     try {
-      const rows = await insert(query, ...names, insertedBy, result);
-      if (dialect === 'sqlite' && insert === this.#insertQuickly) return (await changedRows(dialect, query, rows)) > 0;
+      const rows = await insert(query, ...rowKey, insertedBy, result);
+      if (dialect === 'sqlite' && insert === this.#insertWithoutReturning)
+        return (await changedRows(dialect, query, rows)) > 0;
       return dialect === 'mysql' || rows.length > 0;
     } catch (error) {
       if (classifySqlError(error) === 'duplicate') return false;
@@ -228,8 +229,8 @@ export class BranchFence {
     }
   }
 
-  async #insertedBy(query: DriverQuery, names: Names): Promise<unknown> {
-    const [row] = await this.#select(query, ...names);
+  async #insertedBy(query: DriverQuery, rowKey: RowKey): Promise<unknown> {
+    const [row] = await this.#select(query, ...rowKey);
     return row?.['inserted_by'];
   }
 
@@ -293,8 +294,8 @@ function encodeResult(result: unknown): string | null {
   }
 }
 
-type Names = readonly [transaction: string, branch: string, operation: string];
+type RowKey = readonly [transaction: string, branch: string, operation: string];
 
-function namesOf({ transaction, branch, operation }: FencedOperation): Names {
+function rowKeyOf({ transaction, branch, operation }: FencedOperation): RowKey {
   return [checkName('transaction', transaction), checkName('branch', branch), checkName('operation', operation)];
 }

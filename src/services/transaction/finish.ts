@@ -14,12 +14,16 @@ import type { BranchFence, FencedOperation, FenceVerdict } from './fence.js';
 export type BranchNames = Pick<BranchContext, 'transaction' | 'branch'>;
 
 /** How long a call waits for a branch whose work still runs, in milliseconds. */
-const BUSY_MS = 5000;
+const BUSY_TIMEOUT_MS = 5000;
 
 /** The backoff between checks of a busy branch. */
 const BACK_OFF = { backoffMs: 5, maxBackoffMs: 500 };
 
-const runOf = ({ transaction, branch }: BranchNames): FencedOperation => ({ transaction, branch, operation: 'run' });
+const runOperationOf = ({ transaction, branch }: BranchNames): FencedOperation => ({
+  transaction,
+  branch,
+  operation: 'run',
+});
 
 /** Describes a branch in an error message. */
 export const nameOf = ({ transaction, branch }: BranchNames): string =>
@@ -41,7 +45,7 @@ export async function runFenced<Result>(
   work: () => Result | Promise<Result>,
 ): Promise<Result> {
   try {
-    const verdict = await fence.enter(query, runOf(names));
+    const verdict = await fence.enter(query, runOperationOf(names));
     if (verdict === 'first') return await work();
     const state = verdict === 'late' ? 'cancelled before its work began' : 'committed earlier';
     throw new QuorateError('branch-ended', `${nameOf(names)} was ${state}; begin another transaction`);
@@ -87,7 +91,7 @@ export async function endBranch(
   end: () => Promise<boolean>,
 ): Promise<void> {
   const { clock } = fence.database;
-  const deadline = clock.now() + BUSY_MS;
+  const deadline = clock.now() + BUSY_TIMEOUT_MS;
   for (let failures = 1; ; failures++) {
     // A commit is complete here. A rollback must also be recorded in the fence table, or a delayed call could run the
     // branch again.
@@ -108,7 +112,7 @@ export async function endBranch(
  * @returns `false` while the branch is still open
  */
 async function wasCommitted(fence: BranchFence, names: BranchNames): Promise<boolean> {
-  const verdict = await tryEnterFence(fence, runOf(names), []);
+  const verdict = await tryEnterFence(fence, runOperationOf(names), []);
   if (verdict === null || verdict === 'repeated') return verdict !== null;
   const message = `${nameOf(names)} cannot be committed: it was rolled back, though the decision is to commit; do its work by hand`;
   throw new QuorateError('branch-lost', message);
@@ -116,7 +120,7 @@ async function wasCommitted(fence: BranchFence, names: BranchNames): Promise<boo
 
 /** Fences a rolled-back branch so that it cannot run again. @returns `false` while the branch is still open */
 async function blockRerun(fence: BranchFence, names: BranchNames): Promise<boolean> {
-  const cancel = { ...runOf(names), operation: 'cancel', undoes: 'run' };
+  const cancel = { ...runOperationOf(names), operation: 'cancel', undoes: 'run' };
   const verdict = await tryEnterFence(fence, cancel, ['empty']);
   if (verdict !== 'first') return verdict !== null;
   const message = `${nameOf(names)} cannot be rolled back: it was committed, though the decision is to abort; undo its work by hand`;

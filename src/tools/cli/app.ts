@@ -62,9 +62,9 @@ async function requireApp(location: ServerLocation, { name }: AppUrl): Promise<v
     tls: tls ?? false,
   });
   const remedy = `check ${name} and its prefix, or run your app once to create the tables`;
-  const find = async (query: Query): Promise<string> =>
+  const findQualifier = async (query: Query): Promise<string> =>
     qualifierIn(database.dialect, await findSchema(database, query, namingOf(location)));
-  await requireTable(database, `${tablesOf(prefix).jobs}_jobs`, remedy, find).finally(close);
+  await requireTable(database, `${tablesOf(prefix).jobs}_jobs`, remedy, findQualifier).finally(close);
 }
 
 /**

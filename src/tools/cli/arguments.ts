@@ -115,8 +115,8 @@ function newClusterOf(
 ): Pick<RestoreCommand, 'app' | 'cluster' | 'members' | 'keys'> {
   const { 'as-new-cluster': cluster, member = [] } = values;
   if (cluster === undefined) {
-    const why = 'a member that is reset to a backup would forget its votes and the writes that it acknowledged';
-    throw usageError(`--as-new-cluster must name a new cluster: ${why}`);
+    const reason = 'a member that is reset to a backup would forget its votes and the writes that it acknowledged';
+    throw usageError(`--as-new-cluster must name a new cluster: ${reason}`);
   }
   const app = appUrlOf(environment);
   if (member.length === 0 && app !== undefined) return { cluster, keys: journalKeysOf(values), members: {}, app };
@@ -145,8 +145,8 @@ function canBeReached(address: string): boolean {
  * format.
  */
 export function restoreWarnings({ members }: RestoreCommand): string[] {
-  const names = Object.entries(members).filter(([, address]) => address !== null && /^[\w.-]+$/.test(address));
-  return names.map(
+  const withoutPort = Object.entries(members).filter(([, address]) => address !== null && /^[\w.-]+$/.test(address));
+  return withoutPort.map(
     ([id, address]) =>
       `--member ${id}=${address} names no port, which TCP, UDP and WebSocket need: if ${id} is reached by one of them, ` +
       `restore again with ${id}=${address}:PORT`,

@@ -60,7 +60,7 @@ export interface EngineOpeners<Client> {
   readonly members: (options: WithTimeout<ConnectStoreOptions>, choice: StoreChoice) => Promise<Client>;
   readonly redis: (options: WithTimeout<{ url: string; prefix?: string; tls?: EngineTlsOptions }>) => Promise<Client>;
   /** Handles any other `--store` URL. @throws UsageError */
-  readonly other: (url: string, limit: typeof COMMAND_TIMEOUT) => Promise<Client>;
+  readonly other: (url: string, timeout: typeof COMMAND_TIMEOUT) => Promise<Client>;
 }
 
 /** Opens the selected engine, runs `use`, and closes the engine. @throws UsageError */

@@ -13,13 +13,13 @@ import { GROUP } from '../../services/coordination/embedded/replica.js';
 import type { RestoreCommand } from './arguments.js';
 import { escapeControls } from './terminal.js';
 
-const NO_ADDRESS = 'HOST:PORT';
+const ADDRESS_PLACEHOLDER = 'HOST:PORT';
 
 /** Returns instructions for restoring a backup. */
 export async function afterBackupText({ directory, cluster }: JournalReport): Promise<string> {
   await using backup = await openJournalBackup(directory);
   const voters = await lastVoters(backup).catch(() => []); // fails if the backup is encrypted or from another protocol
-  const members = voters.length === 0 ? [{ id: 'ID', address: NO_ADDRESS }] : voters;
+  const members = voters.length === 0 ? [{ id: 'ID', address: ADDRESS_PLACEHOLDER }] : voters;
   const name = nextName(cluster);
   const restore = commandLine(
     'journal',
@@ -30,10 +30,10 @@ export async function afterBackupText({ directory, cluster }: JournalReport): Pr
     name,
     ...memberOptions(members),
   );
-  const keys = voters.length === 0 ? ' Add --key-file if it is encrypted.' : '';
+  const keyFileHint = voters.length === 0 ? ' Add --key-file if it is encrypted.' : '';
   const steps =
     'stop all members, and create a new cluster from this backup. Members may get other names and addresses.';
-  return `\nIf the majority is lost for good, ${steps}${keys}\n\n${restore}`;
+  return `\nIf the majority is lost for good, ${steps}${keyFileHint}\n\n${restore}`;
 }
 
 /** Suggests a new cluster name: `shop` becomes `shop-2`, and `shop-2` becomes `shop-3`. */
@@ -62,26 +62,26 @@ export function afterRestoreText(
   directories: readonly string[],
   groups: readonly SeededGroup[],
 ): string {
-  const end = 'Keep the old data until the new cluster works. No server of the old cluster may run again.\n';
-  const all = Object.entries(members).map(([id, address]) => ({ id, address: address ?? NO_ADDRESS }));
+  const closingAdvice = 'Keep the old data until the new cluster works. No server of the old cluster may run again.\n';
+  const memberList = Object.entries(members).map(([id, address]) => ({ id, address: address ?? ADDRESS_PLACEHOLDER }));
   if (groups.some(({ group }) => group === APP)) {
-    const url = `quorate://${all.map(({ id, address }) => `${id}=${address}`).join()}?cluster=${encodeURIComponent(cluster)}`;
+    const url = `quorate://${memberList.map(({ id, address }) => `${id}=${address}`).join()}?cluster=${encodeURIComponent(cluster)}`;
     const steps = 'and start your app there with this QUORATE_URL. Add your secret or TLS to it. Clients need it too.';
-    return `Move each directory to its server, ${steps}\n\n  ${escapeControls(url)}\n\nThe cluster serves once all members have started.\n${end}`;
+    return `Move each directory to its server, ${steps}\n\n  ${escapeControls(url)}\n\nThe cluster serves once all members have started.\n${closingAdvice}`;
   }
   // `quorate cluster start` can run the store only on Raft.
   if (!groups.some(({ group, protocol }) => group === GROUP && protocol === undefined)) {
     const steps = `start your program there with the option cluster: ${escapeControls(JSON.stringify(cluster))}`;
-    return `Move each journal to its server, and ${steps}. Clients need that option too. The cluster serves once all members have started.\n${end}`;
+    return `Move each journal to its server, and ${steps}. Clients need that option too. The cluster serves once all members have started.\n${closingAdvice}`;
   }
-  const store = ['--cluster', cluster, ...memberOptions(all)];
+  const storeOptions = ['--cluster', cluster, ...memberOptions(memberList)];
   const keyFile = keys === null ? [] : ['--key-file', keys.file];
-  const starts = all.map(({ id }, index) => {
-    return commandLine('cluster', 'start', '--id', id, '--directory', directories[index]!, ...store, ...keyFile);
+  const starts = memberList.map(({ id }, index) => {
+    return commandLine('cluster', 'start', '--id', id, '--directory', directories[index]!, ...storeOptions, ...keyFile);
   });
   return (
     `Move each journal to its server, and start its member there. Add --secret-file if you use a secret.\n\n${starts.join('')}\n` +
-    `The cluster serves once all members have started. Clients need its new name too:\n\n${commandLine('cluster', 'status', ...store)}\n${end}`
+    `The cluster serves once all members have started. Clients need its new name too:\n\n${commandLine('cluster', 'status', ...storeOptions)}\n${closingAdvice}`
   );
 }
 

@@ -34,7 +34,7 @@ type Print = (data: object, text: string) => void;
 export async function runJournalCommand(
   command: Exclude<Command, { readonly type: 'help' | 'version' }>,
   { out, error }: Streams,
-  layer: FileLayer = nodeFileLayer,
+  fileLayer: FileLayer = nodeFileLayer,
 ): Promise<void> {
   const print: Print = (data, text) => out(command.json ? `${JSON.stringify({ ok: true, ...data })}\n` : text);
   const printReport = async (report: JournalReport): Promise<void> => {
@@ -44,7 +44,7 @@ export async function runJournalCommand(
   if (command.type === 'restore') {
     for (const warning of restoreWarnings(command)) error(`quorate: WARNING: ${warning}\n`);
     const { members } = command.app === undefined ? command : await readMembers(command.app);
-    return restore({ ...command, members }, print, layer);
+    return restore({ ...command, members }, print, fileLayer);
   }
   if (command.type === 'check') return printReport(await inspectFileJournal(command.directory));
   const { directory, target, schedule } = command;
@@ -66,26 +66,29 @@ export async function runJournalCommand(
 }
 
 /** Creates the journals of a new cluster from a backup. */
-async function restore(command: RestoreCommand, print: Print, layer: FileLayer): Promise<void> {
+async function restore(command: RestoreCommand, print: Print, fileLayer: FileLayer): Promise<void> {
   await using backup = await openJournalBackup(command.backup);
   checkRestore(command, backup);
   await inspectFileJournal(command.backup); // also verifies any stream records in the backup
   const encryption = command.keys === null ? null : await readJournalKeys(command.keys);
   const target = resolve(command.target);
-  await ensureEmptyDirectory(target, layer);
+  await ensureEmptyDirectory(target, fileLayer);
   let groups: readonly SeededGroup[] = [];
   const directories: string[] = [];
   try {
     for (const node of Object.keys(command.members)) {
       const directory = join(target, directoryOf(node));
-      groups = await seedMemberJournal(backup, `${directory}.unfinished`, node, command, { encryption, layer });
-      await copyAttachedFiles(command.backup, `${directory}.unfinished`, layer);
+      groups = await seedMemberJournal(backup, `${directory}.unfinished`, node, command, {
+        encryption,
+        layer: fileLayer,
+      });
+      await copyAttachedFiles(command.backup, `${directory}.unfinished`, fileLayer);
       directories.push(directory);
     }
     // Rename the directories only once all are complete, because journals from two different restores must not be
     // mixed.
     for (const directory of directories) await rename(`${directory}.unfinished`, directory);
-    for (const directory of [target, dirname(target)]) await layer.syncDirectory(directory, 'journal-parent');
+    for (const directory of [target, dirname(target)]) await fileLayer.syncDirectory(directory, 'journal-parent');
   } catch (error) {
     for (const name of await readdir(target)) await rm(join(target, name), { recursive: true, force: true });
     throw copyFailure('The new cluster', target, error);
@@ -109,9 +112,9 @@ async function seedMemberJournal(
   directory: string,
   node: string,
   { cluster, members }: RestoreCommand,
-  { encryption, layer }: { readonly encryption: EncryptionOptions | null; readonly layer: FileLayer },
+  { encryption, layer: fileLayer }: { readonly encryption: EncryptionOptions | null; readonly layer: FileLayer },
 ): Promise<SeededGroup[]> {
-  await using journal = await openFileJournal({ directory, cluster, node, fileLayer: layer });
+  await using journal = await openFileJournal({ directory, cluster, node, fileLayer });
   if (encryption === null) return await seedNewCluster(backup, journal, { node, members });
   return await seedNewCluster(decryptReplay(backup, encryption), new EncryptedJournal(journal, encryption), {
     node,
@@ -124,8 +127,8 @@ function directoryOf(node: string): string {
   return encodeURIComponent(node).replace(/^\.+$/, (dots) => '%2E'.repeat(dots.length));
 }
 
-async function ensureEmptyDirectory(directory: string, layer: FileLayer): Promise<void> {
-  await layer.makeDirectory(directory).catch((error: Error) => {
+async function ensureEmptyDirectory(directory: string, fileLayer: FileLayer): Promise<void> {
+  await fileLayer.makeDirectory(directory).catch((error: Error) => {
     const failure = copyFailure('The new cluster', directory, error);
     if (isQuorateError(failure, 'journal-full')) throw failure;
     throw new InvalidOptionError('TARGET', directory, `a directory that can be created (${error.message})`);

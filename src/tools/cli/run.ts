@@ -46,7 +46,7 @@ export async function runCommand(args: readonly string[], rawStreams: Streams): 
     else await runJournalCommand(command, streams);
     return 0;
   } catch (error) {
-    return fail(error, args.includes('--json'), streams);
+    return reportFailure(error, args.includes('--json'), streams);
   }
 }
 
@@ -72,7 +72,7 @@ async function version(): Promise<string> {
   return (JSON.parse(text) as { readonly version: string }).version;
 }
 
-function fail(error: unknown, json: boolean, { out, error: printError }: Streams): number {
+function reportFailure(error: unknown, json: boolean, { out, error: printError }: Streams): number {
   const text = error instanceof Error ? error.message : String(error);
   const code = isQuorateError(error) ? error.code : error instanceof UsageError ? 'usage' : 'error';
   const message = isQuorateError(error) ? `${text} [${code}]` : text;

@@ -86,11 +86,11 @@ export class AbsenceTracker {
     }
   }
 
-  #recordAbsence({ member, reason, message }: MemberProblem, began: number): void {
+  #recordAbsence({ member, reason, message }: MemberProblem, startedAt: number): void {
     const { clock } = this.#sources;
-    const awayMs = clock.now() - began;
+    const awayMs = clock.now() - startedAt;
     const since = new Date(clock.wall() - awayMs).toISOString();
-    const absence = this.#absences.get(member) ?? { startedAt: began, since, reason, isReported: false };
+    const absence = this.#absences.get(member) ?? { startedAt, since, reason, isReported: false };
     this.#absences.set(member, absence);
     absence.reason = reason;
     if (absence.isReported || clock.now() - absence.startedAt < POLL_MS) return;

@@ -146,15 +146,15 @@ export class Api {
   }
 
   /** Returns the status and the available commands of the given parts, or of all parts by default. */
-  async #status(named: Iterable<NamedPart> = this.#deps.parts.values()): Promise<Status> {
-    const parts = Array.from(named, async (part) => [part.name, await this.#describe(part)]);
+  async #status(selectedParts: Iterable<NamedPart> = this.#deps.parts.values()): Promise<Status> {
+    const parts = Array.from(selectedParts, async (part) => [part.name, await this.#describe(part)]);
     return { member: this.#deps.peers()?.id ?? null, parts: Object.fromEntries(await Promise.all(parts)) as Json };
   }
 
-  async #describe(named: NamedPart): Promise<Json> {
+  async #describe(part: NamedPart): Promise<Json> {
     try {
-      const { kind, commands, verdict, details } = named.require();
-      const status = await this.#statusOf(named);
+      const { kind, commands, verdict, details } = part.require();
+      const status = await this.#statusOf(part);
       const partVerdict = verdict?.() ?? null;
       return {
         kind,
@@ -164,13 +164,13 @@ export class Api {
         ...(this.#deps.tokens.isConfigured && { commands: describeCommands(commands) }),
       };
     } catch (error) {
-      return { kind: named.part?.kind ?? 'other', error: failureOf(error) };
+      return { kind: part.part?.kind ?? 'other', error: failureOf(error) };
     }
   }
 
-  async #statusOf(named: NamedPart): Promise<Json> {
-    const limit = { clock: this.#deps.clock, timeoutMs: STATUS_TIMEOUT_MS, what: `status() of ${named.name}` };
-    return toJson(await withTimeout(limit, () => named.require().status()));
+  async #statusOf(part: NamedPart): Promise<Json> {
+    const timeoutOptions = { clock: this.#deps.clock, timeoutMs: STATUS_TIMEOUT_MS, what: `status() of ${part.name}` };
+    return toJson(await withTimeout(timeoutOptions, () => part.require().status()));
   }
 
   /** Returns the health of each cluster and the status of all parts. One combined response saves the page a request. */

@@ -49,12 +49,12 @@ export class Commands {
   }
 
   /** Returns the record and the result. @throws QuorateError with code `unknown-command`; OverloadedError */
-  async run(who: string, named: NamedPart, command: string, rawArgs: unknown): Promise<[CommandRecord, Json]> {
-    const { commands } = named.require();
+  async run(user: string, part: NamedPart, command: string, rawArgs: unknown): Promise<[CommandRecord, Json]> {
+    const { commands } = part.require();
     const definition = Object.hasOwn(commands, command) ? commands[command] : undefined;
     if (definition === undefined) {
       const validNames = Object.keys(commands).join(', ') || 'none';
-      throw new QuorateError('unknown-command', `${named.name} has no command ${command}; it has ${validNames}`);
+      throw new QuorateError('unknown-command', `${part.name} has no command ${command}; it has ${validNames}`);
     }
     const args = checkArguments(definition, rawArgs);
     if (this.#running >= MAX_RUNNING) throw new OverloadedError('the number of running commands', MAX_RUNNING);
@@ -64,7 +64,7 @@ export class Commands {
     const { result, ...rest } = await execute(definition, args, this.#shutdown.signal);
     this.#running--;
     const tookMs = Math.round(this.#clock.now() - startedAt);
-    const record: CommandRecord = { who, part: named.name, command, args, at, tookMs, ...rest };
+    const record: CommandRecord = { who: user, part: part.name, command, args, at, tookMs, ...rest };
     this.#audit(record);
     return [record, result];
   }

@@ -41,13 +41,20 @@ export function inspect(parts: Parts | PartsOrEngines | Inspected, options: Insp
 
 /** Like {@link inspect}, but shows `parts` and serves the metrics of the apps in `inspected`. */
 export function inspectParts(parts: PartsOrEngines, inspected: Inspected, options: InspectOptions): Inspection {
-  const checked = checkInspectOptions(options);
+  const checkedOptions = checkInspectOptions(options);
   const closed = new AbortController();
-  const settings = { ...checked, metrics: checked.metrics ?? metricsOfApps(inspected, options, closed.signal) };
+  const settings = {
+    ...checkedOptions,
+    metrics: checkedOptions.metrics ?? metricsOfApps(inspected, options, closed.signal),
+  };
   const { clock, tokens, onCommand } = settings;
-  const failed = reporter<[part: string]>(options, 'a part of the inspection could not be opened', (part) => ({
-    part,
-  }));
+  const reportOpenFailure = reporter<[part: string]>(
+    options,
+    'a part of the inspection could not be opened',
+    (part) => ({
+      part,
+    }),
+  );
   const events = new EventLog(clock);
   const streams = new EventStreams(events, clock);
   const commands = new Commands(clock, events, (record) => callListeners(() => onCommand(record)));
@@ -74,7 +81,7 @@ export function inspectParts(parts: PartsOrEngines, inspected: Inspected, option
       clock,
       events,
       opened: (inspected) => connectPeers(transportOf(inspected)),
-      failed,
+      failed: reportOpenFailure,
     });
   } catch (error) {
     void close();

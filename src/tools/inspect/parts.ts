@@ -172,7 +172,7 @@ const NAME = /^[\w.-]{1,64}$/;
  *
  * @throws InvalidOptionError
  */
-export function openParts(parts: PartsOrEngines, named: Map<string, NamedPart>, listeners: PartListeners): void {
+export function openParts(parts: PartsOrEngines, registry: Map<string, NamedPart>, listeners: PartListeners): void {
   const entries = checkRecord('parts', parts, 'an object of named parts, such as { member }');
   for (const [name] of entries) {
     if (!NAME.test(name)) throw new InvalidOptionError('parts', name, 'names of letters, digits, _, . and -');
@@ -184,7 +184,7 @@ export function openParts(parts: PartsOrEngines, named: Map<string, NamedPart>, 
       if (member !== undefined && !Object.values(parts).some((other) => isSameMember(member, other)))
         add(`${name}.member`, member);
     };
-    named.set(name, new NamedPart(name, partOrPromise, { ...listeners, opened }));
+    registry.set(name, new NamedPart(name, partOrPromise, { ...listeners, opened }));
   };
   for (const [name, part] of entries) add(name, part);
 }

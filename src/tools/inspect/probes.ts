@@ -56,12 +56,12 @@ export class Probes {
     );
   }
 
-  async #checkReady(named: NamedPart): Promise<void> {
-    const { checks } = named.require();
-    const limit = { clock: this.#clock, what: 'the check' };
-    const inner = { ...limit, timeoutMs: READY_TIMEOUT_MS, awaitsAction: true, letsProcessExit: true };
-    await withTimeout({ ...limit, timeoutMs: HARD_TIMEOUT_MS }, () =>
-      withTimeout(inner, (signal) => checks.ready?.(signal)),
+  async #checkReady(part: NamedPart): Promise<void> {
+    const { checks } = part.require();
+    const timeoutOptions = { clock: this.#clock, what: 'the check' };
+    const abortOptions = { ...timeoutOptions, timeoutMs: READY_TIMEOUT_MS, awaitsAction: true, letsProcessExit: true };
+    await withTimeout({ ...timeoutOptions, timeoutMs: HARD_TIMEOUT_MS }, () =>
+      withTimeout(abortOptions, (signal) => checks.ready?.(signal)),
     );
   }
 }

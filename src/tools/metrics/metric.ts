@@ -41,7 +41,7 @@ export function gauge<Source>(
   labels: readonly string[],
   read: (source: Source) => Iterable<MetricRow>,
 ): Metric<Source>;
-export function gauge<Source>(name: string, help: string, ...rest: Rest<Source>): Metric<Source> {
+export function gauge<Source>(name: string, help: string, ...rest: ReadArgs<Source>): Metric<Source> {
   return metric('gauge', name, help, rest);
 }
 
@@ -56,7 +56,7 @@ export function counter<Source>(
   labels: readonly string[],
   read: (source: Source) => Iterable<MetricRow>,
 ): Metric<Source>;
-export function counter<Source>(name: string, help: string, ...rest: Rest<Source>): Metric<Source> {
+export function counter<Source>(name: string, help: string, ...rest: ReadArgs<Source>): Metric<Source> {
   return metric('counter', name, help, rest);
 }
 
@@ -71,15 +71,15 @@ export function histogram<Source>(
   labels: readonly string[],
   read: (source: Source) => Iterable<MetricRow>,
 ): Metric<Source>;
-export function histogram<Source>(name: string, help: string, ...rest: Rest<Source>): Metric<Source> {
+export function histogram<Source>(name: string, help: string, ...rest: ReadArgs<Source>): Metric<Source> {
   return metric('histogram', name, help, rest);
 }
 
-type Rest<Source> =
+type ReadArgs<Source> =
   | readonly [read: (source: Source) => MetricValue]
   | readonly [labels: readonly string[], read: (source: Source) => Iterable<MetricRow>];
 
-function metric<Source>(type: Metric['type'], name: string, help: string, rest: Rest<Source>): Metric<Source> {
+function metric<Source>(type: Metric['type'], name: string, help: string, rest: ReadArgs<Source>): Metric<Source> {
   if (rest.length === 2) return { type, name, help, labels: rest[0], read: rest[1] };
   const [read] = rest;
   return { type, name, help, labels: [], read: (source) => [[read(source)]] };

@@ -130,10 +130,10 @@ export class Metrics {
   }
 
   /** @internal Calls a listener now and whenever collectors change. Returns a function that removes the listener. */
-  follow(follower: MetricsListener): () => void {
-    this.#notify([follower]);
-    this.#listeners.add(follower);
-    return () => void this.#listeners.delete(follower);
+  follow(listener: MetricsListener): () => void {
+    this.#notify([listener]);
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
   }
 
   #notify(listeners: Iterable<MetricsListener>, added: readonly Metric[] = []): void {

@@ -48,7 +48,7 @@ export interface ClusterModel<Message, Command, Output, Write, State> extends Pr
    * Returns the commands that a node may get in this state. `commandCount` is the number of commands so far in the run.
    * @defaultValue none
    */
-  commands?(id: NodeId, state: State, given: number): readonly Command[];
+  commands?(id: NodeId, state: State, commandCount: number): readonly Command[];
   /** Named predicates that must hold in every state. @defaultValue none */
   readonly always?: Predicates<ClusterState<State>>;
   /**

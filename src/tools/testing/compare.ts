@@ -21,14 +21,14 @@ export function findDifference(expected: unknown, actual: unknown, path = ''): s
   if (isBytes(expected) && isBytes(actual)) return differentBytes(expected, actual, path);
   const [expectedParts, actualParts] = [partsOf(expected), partsOf(actual)];
   if (expectedParts === null || actualParts === null || expectedParts.kind !== actualParts.kind)
-    return report(expected, actual, path);
+    return mismatchText(expected, actual, path);
   for (const key of new Set([...expectedParts.parts.keys(), ...actualParts.parts.keys()])) {
     const found = findDifference(expectedParts.parts.get(key), actualParts.parts.get(key), `${path}${pathStep(key)}`);
     if (found !== null) return found;
   }
   return expectedParts.kind === 'object' || expectedParts.parts.size === actualParts.parts.size
     ? null
-    : report(expected, actual, path);
+    : mismatchText(expected, actual, path);
 }
 
 interface Parts {
@@ -47,10 +47,10 @@ function partsOf(value: unknown): Parts | null {
 
 function differentBytes(expected: Uint8Array, actual: Uint8Array, path: string): string | null {
   const same = expected.length === actual.length && expected.every((byte, i) => byte === actual[i]);
-  return same ? null : report(expected, actual, path);
+  return same ? null : mismatchText(expected, actual, path);
 }
 
-function report(expected: unknown, actual: unknown, path: string): string {
+function mismatchText(expected: unknown, actual: unknown, path: string): string {
   return `${path === '' ? '' : `at ${path}: `}expected ${show(expected)}, saw ${show(actual)}`;
 }
 

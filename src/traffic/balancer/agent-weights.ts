@@ -114,7 +114,7 @@ const MAX_REMOVED = 10_000;
  */
 export class AgentWeights {
   readonly #balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>;
-  readonly #agents = new Map<string, ServerWithAgent>();
+  readonly #servers = new Map<string, ServerWithAgent>();
   readonly #removed = new Map<string, AgentSettings>();
 
   /** @throws InvalidOptionError */
@@ -124,31 +124,31 @@ export class AgentWeights {
 
   /** All servers, in the order in which they were added. O(servers). */
   get nodes(): readonly string[] {
-    return [...this.#agents.keys()];
+    return [...this.#servers.keys()];
   }
 
   /** {@inheritDoc Balancer.stateOf} */
   stateOf(node: string): NodeState | undefined {
-    return this.#agents.get(node);
+    return this.#servers.get(node);
   }
 
   /** Adds a server to the balancer, or changes its configured weight. @throws InvalidOptionError */
   add(node: string, weight = 1): void {
     checkNode(node, weight);
-    const before = this.#agents.get(node) ?? { ...(this.#removed.get(node) ?? DEFAULT_SETTINGS), available: true };
-    const agent = withEffectiveWeight({ ...before, weight });
-    this.#balancer.add(node, agent.appliedWeight);
-    this.#agents.set(node, agent);
+    const before = this.#servers.get(node) ?? { ...(this.#removed.get(node) ?? DEFAULT_SETTINGS), available: true };
+    const server = withEffectiveWeight({ ...before, weight });
+    this.#balancer.add(node, server.appliedWeight);
+    this.#servers.set(node, server);
     this.#removed.delete(node);
-    if (!isAvailable(agent)) this.#balancer.setAvailable(node, false);
+    if (!isAvailable(server)) this.#balancer.setAvailable(node, false);
   }
 
   /** Removes a server, from the balancer too. */
   remove(node: string): void {
-    const agent = this.#agents.get(node);
-    if (agent === undefined) return;
-    this.#agents.delete(node);
-    this.#removed.set(node, agent);
+    const server = this.#servers.get(node);
+    if (server === undefined) return;
+    this.#servers.delete(node);
+    this.#removed.set(node, server);
     evictOldest(this.#removed, MAX_REMOVED);
     this.#balancer.remove?.(node);
   }
@@ -158,8 +158,8 @@ export class AgentWeights {
    * for unknown servers.
    */
   setAvailable(node: string, available: boolean): void {
-    const agent = this.#agents.get(node);
-    if (agent !== undefined) this.#change(node, agent, { ...agent, available: checkAvailable(available) });
+    const server = this.#servers.get(node);
+    if (server !== undefined) this.#applySettings(node, server, { ...server, available: checkAvailable(available) });
   }
 
   /**
@@ -168,48 +168,48 @@ export class AgentWeights {
    * @throws MalformedError
    */
   report(node: string, text: string): void {
-    const agent = this.#agents.get(node);
-    if (agent === undefined) return;
+    const server = this.#servers.get(node);
+    if (server === undefined) return;
     const {
       weight: weightFactor,
       absoluteWeight,
       admitted,
       keepsSessions = false,
-      up = agent.up,
+      up = server.up,
     } = parseAgentReport(text);
     const hasWeight = weightFactor !== undefined || absoluteWeight !== undefined;
-    this.#change(node, agent, {
-      ...agent,
+    this.#applySettings(node, server, {
+      ...server,
       ...(hasWeight ? { part: weightFactor, absoluteWeight } : {}),
       ...(admitted === undefined ? {} : { admitted, keepsSessions }),
       up,
     });
   }
 
-  #change(node: string, before: ServerWithAgent, changed: ServerWithAgent): void {
+  #applySettings(node: string, before: ServerWithAgent, changed: ServerWithAgent): void {
     const { weight = before.appliedWeight } = this.#balancer.stateOf?.(node) ?? {};
     // If the balancer's weight is not the one last applied here, the user changed it directly. Adopt it as the
     // configured weight.
-    const agent = withEffectiveWeight(weight === before.appliedWeight ? changed : { ...changed, weight });
-    this.#agents.set(node, agent);
+    const server = withEffectiveWeight(weight === before.appliedWeight ? changed : { ...changed, weight });
+    this.#servers.set(node, server);
     // Do not re-add a server that the user removed directly from the balancer.
     if (this.#balancer.stateOf !== undefined && !this.#balancer.stateOf(node)) return;
-    const available = isAvailable(agent);
+    const available = isAvailable(server);
     if (!available || !isAvailable(before)) this.#balancer.setAvailable(node, available);
-    this.#balancer.add(node, agent.appliedWeight);
+    this.#balancer.add(node, server.appliedWeight);
   }
 }
 
-function withEffectiveWeight(agent: Omit<ServerWithAgent, 'appliedWeight'>): ServerWithAgent {
+function withEffectiveWeight(server: Omit<ServerWithAgent, 'appliedWeight'>): ServerWithAgent {
   const {
     weight,
     part: weightFactor = 1,
     absoluteWeight = weight * Math.min(weightFactor, MAX_WEIGHT_FACTOR),
     admitted,
     keepsSessions,
-  } = agent;
+  } = server;
   const drains = weight === 0 || (!admitted && keepsSessions);
-  return { ...agent, appliedWeight: drains ? 0 : absoluteWeight };
+  return { ...server, appliedWeight: drains ? 0 : absoluteWeight };
 }
 
 function isAvailable({ available, admitted, keepsSessions, up }: ServerWithAgent): boolean {

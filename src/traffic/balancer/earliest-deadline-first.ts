@@ -87,8 +87,8 @@ export class EarliestDeadlineFirst extends UncountedMembers {
     const winners = this.#winners;
     const a = winners[2 * slot]!;
     const b = winners[2 * slot + 1]!;
-    const lead = this.#deadlines[b]! - this.#deadlines[a]! || this.#lastPickSeqs[b]! - this.#lastPickSeqs[a]!;
-    const mask = -Number(lead < 0);
+    const difference = this.#deadlines[b]! - this.#deadlines[a]! || this.#lastPickSeqs[b]! - this.#lastPickSeqs[a]!;
+    const mask = -Number(difference < 0);
     winners[slot] = a ^ ((a ^ b) & mask);
   }
 
@@ -141,8 +141,8 @@ export class EarliestDeadlineFirst extends UncountedMembers {
  * subtracting a much larger number drops the low bits.
  */
 function partialStep(step: number, share: number): number {
-  const grid = step * 2 ** 25;
-  return share * step + grid - grid;
+  const roundingOffset = step * 2 ** 25;
+  return share * step + roundingOffset - roundingOffset;
 }
 
 /** The time between two picks of a server, rounded to 28 bits (Veltkamp's split). It is finite for tiny weights too. */

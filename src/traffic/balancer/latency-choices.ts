@@ -20,7 +20,7 @@ const MIN_GROWTH = 1e-290;
  * The cost of a server whose first request is still in flight. It is above all other costs, so that the server is
  * avoided until its latency is known.
  */
-const ON_TRIAL = 1e300;
+const AWAITING_FIRST_SAMPLE = 1e300;
 /**
  * The growth factor rises without bound, so after this many periods of `decayMs` it is reset to 1, and all costs are
  * rescaled. That keeps measured costs between `UNTRIED` and `AWAITING_FIRST_SAMPLE`.
@@ -57,18 +57,18 @@ export class LatencyMember extends CountedMember {
   growth = 1;
   /**
    * Latency times growth. Scaling new costs up has the same effect as decaying all old ones, and is O(1). It is
-   * `UNTRIED` before the first pick, and `ON_TRIAL` until that request ends.
+   * `UNTRIED` before the first pick, and `AWAITING_FIRST_SAMPLE` until that request ends.
    */
   cost = UNTRIED;
   readonly #recorder: LatencyRecorder;
 
-  constructor(node: string, order: number, learner: LatencyRecorder) {
+  constructor(node: string, order: number, recorder: LatencyRecorder) {
     super(node, order);
-    this.#recorder = learner;
+    this.#recorder = recorder;
   }
 
   override lease(): Lease {
-    if (this.cost === UNTRIED) this.cost = ON_TRIAL;
+    if (this.cost === UNTRIED) this.cost = AWAITING_FIRST_SAMPLE;
     return timedLease(this, this.#recorder);
   }
 }
@@ -76,7 +76,7 @@ export class LatencyMember extends CountedMember {
 /** Provides the clock, and records the latency of finished requests. */
 interface LatencyRecorder {
   readonly now: () => number;
-  requestEnded(member: LatencyMember, began: number, result: RequestResult | undefined): void;
+  requestEnded(member: LatencyMember, startedAt: number, result: RequestResult | undefined): void;
 }
 
 /** Creates a lease that counts as in flight until `done`, and then reports its timing to the recorder. */
@@ -120,7 +120,7 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
    *
    * @internal
    */
-  protected abstract learn(member: M, latency: number, remembered: number): void;
+  protected abstract learn(member: M, latency: number, retention: number): void;
 
   pick(): Lease {
     return this.choose().lease();
@@ -132,10 +132,10 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
   }
 
   /** Updates the server's estimate and cost with the latency of a finished request. @internal */
-  requestEnded(member: M, began: number, given: RequestResult | undefined): void {
-    const result = readResult(given);
+  requestEnded(member: M, startedAt: number, reportedResult: RequestResult | undefined): void {
+    const result = readResult(reportedResult);
     const now = this.now();
-    let latency = Math.max(now - began, MIN_LATENCY_MS);
+    let latency = Math.max(now - startedAt, MIN_LATENCY_MS);
     if (result?.aborted === true) {
       if (latency <= Math.max(member.latency, MIN_LATENCY_MS)) return this.#discardSample(member);
     } else if (result?.failed === true) latency = Math.max(latency, this.#failureLatencyMs, member.latency);

@@ -49,8 +49,8 @@ export class LatencyQuantile extends LatencyChoices<QuantileMember> {
   }
 
   /** Adds a latency sample. `retention` is the weight of the old estimate, from 0 to 1. @internal */
-  protected learn(member: QuantileMember, latency: number, remembered: number): void {
-    updateQuantile(member, latency, remembered, this.#quantile);
+  protected learn(member: QuantileMember, latency: number, retention: number): void {
+    updateQuantile(member, latency, retention, this.#quantile);
   }
 }
 

@@ -94,6 +94,6 @@ export class LeastConnections extends Members<TimestampedMember> {
  * unpredictable, and a misprediction costs more than the arithmetic.
  */
 function winnerOf(a: number, b: number, loads: Float64Array, changedAt: Float64Array): number {
-  const lead = loads[b]! - loads[a]! || changedAt[b]! - changedAt[a]!;
-  return a ^ ((a ^ b) & -Number(lead < 0));
+  const difference = loads[b]! - loads[a]! || changedAt[b]! - changedAt[a]!;
+  return a ^ ((a ^ b) & -Number(difference < 0));
 }

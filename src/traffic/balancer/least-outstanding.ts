@@ -27,7 +27,7 @@ export interface LeastOutstandingOptions {
 export class LeastOutstanding extends Members<IndexedMember> {
   readonly #random: () => number;
   /** The sequence number (`Member.order`) of the last picked server; -1 before the first pick. */
-  #lastOrder = -1;
+  #lastPickedOrder = -1;
   /** The index at which the next scan starts. */
   #next = 0;
   #servers: readonly IndexedMember[] = [];
@@ -47,7 +47,7 @@ export class LeastOutstanding extends Members<IndexedMember> {
     const index = this.#findLeastLoaded();
     const member = active[index]!;
     this.#next = index + 1 === active.length ? 0 : index + 1;
-    this.#lastOrder = member.order;
+    this.#lastPickedOrder = member.order;
     return member.lease();
   }
 
@@ -60,32 +60,34 @@ export class LeastOutstanding extends Members<IndexedMember> {
   protected override changed(active: readonly IndexedMember[]): void {
     const { length } = active;
     this.#next =
-      this.#lastOrder === -1 ? Math.floor(drawRandom(this.#random) * length) : indexAfter(active, this.#lastOrder);
+      this.#lastPickedOrder === -1
+        ? Math.floor(drawRandom(this.#random) * length)
+        : indexAfter(active, this.#lastPickedOrder);
     this.#servers = active;
-    let half = 1;
-    while (half < length) half *= 2;
-    const tree = (this.#minTree = new Float64Array(2 * half).fill(Infinity));
+    let leafCount = 1;
+    while (leafCount < length) leafCount *= 2;
+    const tree = (this.#minTree = new Float64Array(2 * leafCount).fill(Infinity));
     active.forEach((member, index) => {
       member.place = index;
-      tree[half + index] = loadOf(member);
+      tree[leafCount + index] = loadOf(member);
     });
-    for (let i = half - 1; i > 0; i--) tree[i] = Math.min(tree[2 * i]!, tree[2 * i + 1]!);
+    for (let i = leafCount - 1; i > 0; i--) tree[i] = Math.min(tree[2 * i]!, tree[2 * i + 1]!);
   }
 
   /** The index of the first server with the least load, scanning from `#next` and wrapping around. */
   #findLeastLoaded(): number {
     const tree = this.#minTree;
-    const half = tree.length >> 1;
-    let i = half + this.#next;
+    const leafCount = tree.length >> 1;
+    let i = leafCount + this.#next;
     while (tree[i] !== tree[1]) {
       while (i % 2 === 1) i >>= 1; // climb out of exhausted subtrees; past the last leaf, this wraps to the root
       i++;
     }
-    while (i < half) {
+    while (i < leafCount) {
       i *= 2;
       if (tree[i] !== tree[1]) i++;
     }
-    return i - half;
+    return i - leafCount;
   }
 
   /** Updates the tree after a request on this server has started or ended. @internal */

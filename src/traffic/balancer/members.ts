@@ -166,9 +166,9 @@ function countedLease(member: CountedMember): Lease {
   let open: CountedMember | undefined = member;
   const done = (): void => {
     if (open === undefined) return;
-    const ended = open;
+    const server = open;
     open = undefined;
-    ended.ended();
+    server.ended();
   };
   return { node: member.node, done };
 }
@@ -221,9 +221,9 @@ export class IndexedMember extends CountedMember {
   place = 0;
   readonly #observer: LoadObserver;
 
-  constructor(node: string, order: number, byLoad: LoadObserver) {
+  constructor(node: string, order: number, observer: LoadObserver) {
     super(node, order);
-    this.#observer = byLoad;
+    this.#observer = observer;
   }
 
   override lease(): Lease {

@@ -35,7 +35,7 @@ export class PeakEwma extends LatencyChoices<LatencyMember> {
    *
    * @internal
    */
-  protected learn(member: LatencyMember, latency: number, remembered: number): void {
-    member.latency = latency + Math.max(0, member.latency - latency) * remembered;
+  protected learn(member: LatencyMember, latency: number, retention: number): void {
+    member.latency = latency + Math.max(0, member.latency - latency) * retention;
   }
 }

@@ -1,4 +1,4 @@
-import { commonDivisor } from '../../base/core/arithmetic.js';
+import { greatestCommonDivisor } from '../../base/core/arithmetic.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import type { Lease, NodesLike } from './balancer.js';
@@ -44,7 +44,7 @@ export class StaticRoundRobin extends Members<UncountedMember> {
    * [0, 1).
    */
   #next: number;
-  #total = 1;
+  #totalWeight = 1;
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: StaticRoundRobinOptions = {}) {
@@ -85,11 +85,11 @@ export class StaticRoundRobin extends Members<UncountedMember> {
   /** Rebuilds the table after servers or weights have changed. @internal */
   protected override changed(active: readonly UncountedMember[]): void {
     const weights = active.map(({ weight }) => weight);
-    const divisor = weights.reduce(commonDivisor);
+    const divisor = weights.reduce(greatestCommonDivisor);
     const table = buildTable(weights.map((weight) => weight / divisor));
     this.#next = this.#resumePosition(active) % table.length;
     this.#table = table;
-    this.#total = table.length * divisor;
+    this.#totalWeight = table.length * divisor;
     this.#nodes = active;
   }
 
@@ -104,7 +104,7 @@ export class StaticRoundRobin extends Members<UncountedMember> {
     for (const i of this.#table.subarray(0, this.#next)) if (staying.has(this.#nodes[i]!)) usedSlots++;
     const before = new Set(this.#nodes);
     const addedWeight = active.reduce((sum, member) => (before.has(member) ? sum : sum + member.weight), 0);
-    return usedSlots + Math.floor((addedWeight * this.#next) / this.#total);
+    return usedSlots + Math.floor((addedWeight * this.#next) / this.#totalWeight);
   }
 }
 
@@ -117,19 +117,19 @@ export class StaticRoundRobin extends Members<UncountedMember> {
  */
 function buildTable(weights: readonly number[]): Uint16Array<ArrayBuffer> {
   const slots = weights.reduce((a, b) => a + b);
-  const gains = new Float64Array(slots);
-  let gainIndex = 0;
+  const creditEvents = new Float64Array(slots);
+  let eventIndex = 0;
   weights.forEach((weight, i) => {
     for (let round = 1; round <= weight; round++)
-      gains[gainIndex++] = Math.ceil((round * slots) / weight) * MAX_NODES + i;
+      creditEvents[eventIndex++] = Math.ceil((round * slots) / weight) * MAX_NODES + i;
   });
-  gains.sort();
-  gainIndex = 0;
+  creditEvents.sort();
+  eventIndex = 0;
   const credits = new Uint8Array(weights.length).fill(1);
   let maxCredit = 1;
   return new Uint16Array(slots).map((_, slot) => {
-    for (; gains[gainIndex]! < (slot + 2) * MAX_NODES; gainIndex++) {
-      const i = gains[gainIndex]! % MAX_NODES;
+    for (; creditEvents[eventIndex]! < (slot + 2) * MAX_NODES; eventIndex++) {
+      const i = creditEvents[eventIndex]! % MAX_NODES;
       maxCredit = Math.max(maxCredit, ++credits[i]!);
     }
     let picked = credits.indexOf(maxCredit);

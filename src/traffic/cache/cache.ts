@@ -103,15 +103,16 @@ export class Cache<Key, Value> {
       if (staleMs >= 0) this.#staleHits++;
       this.#policy.touch(entry);
       const { earlyRefresh, random } = this.#settings;
-      const isDue = staleMs >= 0 || (earlyRefresh > 0 && isDueEarly(-staleMs, entry.loadMs, earlyRefresh, random));
-      if (isDue) void this.#refresh(key, value);
+      const shouldRefresh =
+        staleMs >= 0 || (earlyRefresh > 0 && shouldRefreshEarly(-staleMs, entry.loadMs, earlyRefresh, random));
+      if (shouldRefresh) void this.#refresh(key, value);
       return value;
     }
     this.#misses++;
     if (ignoreRejection(this.#options.mayExist?.(key)) === false) return undefined;
     let load: Load<Key, Value> | undefined;
     try {
-      load = this.#join(key, value);
+      load = this.#joinLoad(key, value);
       return await this.#loads!.wait(load, signal);
     } catch (error) {
       const old = this.#entries.get(key); // look it up again: it may have been deleted meanwhile
@@ -179,7 +180,7 @@ export class Cache<Key, Value> {
     return entry.freshUntil === null ? -Infinity : this.#time.now() - entry.freshUntil;
   }
 
-  #join(key: Key, previous: Value | undefined): Load<Key, Value> {
+  #joinLoad(key: Key, previous: Value | undefined): Load<Key, Value> {
     if (this.#loads === null)
       throw new InvalidOptionError('load', undefined, 'a function that loads a value, or fetch cannot be used');
     return this.#loads.join(key, previous);
@@ -190,7 +191,7 @@ export class Cache<Key, Value> {
     if (this.#loads === null || this.#loads.has(key)) return;
     let load: Load<Key, Value> | undefined;
     try {
-      load = this.#join(key, previous);
+      load = this.#joinLoad(key, previous);
       await load.result.promise;
     } catch (error) {
       this.#reportOnce(error, key, load);
@@ -289,8 +290,8 @@ export class Cache<Key, Value> {
  * Whether to refresh a value that is still fresh for `remainingMs`: XFetch (Vattani et al. 2015). Each caller decides
  * at random, so the first refresh starts roughly one load duration before expiry.
  */
-function isDueEarly(leftMs: number, loadMs: number, eagerness: number, random: () => number): boolean {
-  return -loadMs * eagerness * Math.log(random()) >= leftMs;
+function shouldRefreshEarly(remainingMs: number, loadMs: number, eagerness: number, random: () => number): boolean {
+  return -loadMs * eagerness * Math.log(random()) >= remainingMs;
 }
 
 /**

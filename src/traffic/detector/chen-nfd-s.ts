@@ -56,8 +56,9 @@ export class ChenNfdS extends Detector {
   }
 
   override deadline(): number {
-    const freshness = this.firstSentAt + (this.at(Slot.HighestSequence) + 1) * this.intervalMs + this.shiftMs;
-    return this.at(Slot.LastArrival) > -Infinity ? freshness : Math.max(freshness, this.due());
+    const nextHeartbeatDeadline =
+      this.firstSentAt + (this.at(Slot.HighestSequence) + 1) * this.intervalMs + this.shiftMs;
+    return this.at(Slot.LastArrival) > -Infinity ? nextHeartbeatDeadline : Math.max(nextHeartbeatDeadline, this.due());
   }
 
   /**

@@ -25,7 +25,7 @@ import { qualityOfNfdE, qualityOfNfdS, type NfdEQuality, type NfdSQuality } from
 const MAX_INTERVALS = 1_000_000;
 /** The smallest safety margin that detectors accept: `shiftMs` of `ChenNfdS`, or `marginMs` of `ChenNfdE`. */
 const MIN_SHIFT_MS = 0.001;
-const KEYS = 'loss delay mistakeRecurrenceMs mistakeDurationMs minIntervalMs';
+const SHARED_OPTION_KEYS = 'loss delay mistakeRecurrenceMs mistakeDurationMs minIntervalMs';
 
 /** Limits on how often and how long a live process may be suspected, and on the heartbeat rate. */
 export interface MistakeRequirements {
@@ -97,7 +97,7 @@ export interface NfdEConfiguration {
  */
 export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration {
   const { detectionTimeMs, loss, delay } = checkOptions('requirements', requirements, 'an object of requirements');
-  checkOptionKeysLite('configureNfdS', requirements, `${KEYS} detectionTimeMs`);
+  checkOptionKeysLite('configureNfdS', requirements, `${SHARED_OPTION_KEYS} detectionTimeMs`);
   const intervalMs = chooseInterval(requirements, {
     link: resolveLink(requirements),
     requirement: 'detectionTimeMs',
@@ -118,7 +118,7 @@ export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration
 export function configureNfdE(requirements: NfdERequirements): NfdEConfiguration {
   checkOptions('requirements', requirements, 'an object of requirements');
   const { detectionBeyondDelayMs, loss, delay } = requirements;
-  checkOptionKeysLite('configureNfdE', requirements, `${KEYS} detectionBeyondDelayMs`);
+  checkOptionKeysLite('configureNfdE', requirements, `${SHARED_OPTION_KEYS} detectionBeyondDelayMs`);
   const intervalMs = chooseInterval(requirements, {
     link: unsynchronisedLink(requirements),
     requirement: 'detectionBeyondDelayMs',
@@ -150,11 +150,11 @@ function chooseInterval(
   const recurrenceMs = checkDuration('mistakeRecurrenceMs', requirements.mistakeRecurrenceMs);
   const durationMs = checkDuration('mistakeDurationMs', requirements.mistakeDurationMs);
   const minIntervalMs = checkDuration('minIntervalMs', requirements.minIntervalMs ?? 1);
-  const leastShiftMs = Math.max(rest.minShiftMs, MIN_SHIFT_MS);
+  const minShiftMs = Math.max(rest.minShiftMs, MIN_SHIFT_MS);
 
-  const longest = detectionMs - leastShiftMs;
+  const longest = detectionMs - minShiftMs;
   const from = Math.max(minIntervalMs, detectionMs / MAX_INTERVALS);
-  if (longest < from) throw new UnattainableQualityError(requirement, detectionMs, minIntervalMs + leastShiftMs);
+  if (longest < from) throw new UnattainableQualityError(requirement, detectionMs, minIntervalMs + minShiftMs);
   const pArrival = arrivalProbability(link, detectionMs);
   if (link.loss === 1) throw new UnattainableQualityError('mistakeDurationMs', durationMs, Infinity);
   if (pArrival === 0) throw new UnattainableQualityError(requirement, detectionMs, null);
@@ -204,7 +204,7 @@ export class UnattainableQualityError extends QuorateError {
 
 /** The smallest relative step of the search. It doubles after every hundred failed attempts. */
 const RESOLUTION = 1e-9;
-const WORST_RESOLUTION = 1e-3;
+const COARSEST_RESOLUTION = 1e-3;
 
 /** The parameters of a search for the heartbeat interval. */
 export interface IntervalSearch {
@@ -229,8 +229,8 @@ function shiftFor(detectionMs: number, intervalMs: number): number {
 }
 
 /** The mean time between false positives: the function f in the paper. */
-function recurrenceMs({ link, detectionMs, arrivalProbability: arrives }: IntervalSearch, intervalMs: number): number {
-  return intervalMs / (arrives * allMissingProbability(link, intervalMs, shiftFor(detectionMs, intervalMs)));
+function recurrenceMs({ link, detectionMs, arrivalProbability: pArrival }: IntervalSearch, intervalMs: number): number {
+  return intervalMs / (pArrival * allMissingProbability(link, intervalMs, shiftFor(detectionMs, intervalMs)));
 }
 
 /**
@@ -248,7 +248,7 @@ function longestInterval(search: IntervalSearch, wantedMs: number): number | und
   for (let tried = 0; recurrenceMs(search, limit) < wantedMs; tried++) {
     const possible = longestPossible(search, limit, wantedMs);
     if (possible === undefined || limit === from) return undefined;
-    const resolution = exponentialMs(RESOLUTION, Math.floor(tried / 100), WORST_RESOLUTION);
+    const resolution = exponentialMs(RESOLUTION, Math.floor(tried / 100), COARSEST_RESOLUTION);
     limit = Math.max(from, Math.min(possible, limit * (1 - resolution)));
   }
   return limit;
@@ -259,8 +259,8 @@ function longestInterval(search: IntervalSearch, wantedMs: number): number | und
  * positives (see `longestInterval`) is at least `wantedMs`. Returns undefined if there is none.
  */
 function longestPossible(search: IntervalSearch, limit: number, wantedMs: number): number | undefined {
-  const { link, detectionMs, from, arrivalProbability: arrives } = search;
-  const maxProbability = limit / (arrives * wantedMs);
+  const { link, detectionMs, from, arrivalProbability: pArrival } = search;
+  const maxProbability = limit / (pArrival * wantedMs);
   const isPossible = (intervalMs: number): boolean =>
     allMissingProbability(link, intervalMs, shiftFor(detectionMs, intervalMs), maxProbability) <= maxProbability;
   if (!isPossible(from)) return undefined;

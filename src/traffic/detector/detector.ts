@@ -43,10 +43,10 @@ export abstract class Detector implements FailureDetector {
   /**
    * Allocates the detector's state from the pool.
    *
-   * @param own - how many extra slots the subclass needs; they are initialized to 0
+   * @param extraSlots - how many extra slots the subclass needs; they are initialized to 0
    */
-  constructor(own: number) {
-    const length = (this.length = Slot.End + own);
+  constructor(extraSlots: number) {
+    const length = (this.length = Slot.End + extraSlots);
     if (poolUsed + length > pool.length) {
       pool = new Float64Array(Math.max(length, Math.min(2 * pool.length, MAX_POOL_LENGTH)));
       poolUsed = 0;
@@ -107,7 +107,7 @@ export abstract class Detector implements FailureDetector {
    */
   protected readNow(now: number): number {
     const from = this.memory[this.start + Slot.WaitStart]!;
-    return isInOrder(now, from) ? now : readUnusualTime(now, from);
+    return isInOrder(now, from) ? now : validateNow(now, from);
   }
 
   /** When the process will be suspected unless a heartbeat arrives first; `Infinity` while none is expected. */
@@ -139,7 +139,7 @@ function isInOrder(time: number, last: number): boolean {
  *
  * @throws InvalidOptionError
  */
-function readUnusualTime(now: number, from: number): number {
+function validateNow(now: number, from: number): number {
   const ms = readTime('now', now);
   if (ms > 0 && from - ms > CLOCKS_APART_MS)
     throw new InvalidOptionError('now', now, `on the clock of the last heartbeat, ${from}`);

@@ -33,8 +33,8 @@ export abstract class ExpectedArrival extends WindowedDetector {
    * Creates the sample window. Each sample estimates when heartbeat 0 arrived: an arrival time minus sequence *
    * interval. `extraSlots` is the number of extra state slots that the subclass needs.
    */
-  constructor(options: ExpectedArrivalOptions, windowSize: number, own: number) {
-    super(windowSize, own);
+  constructor(options: ExpectedArrivalOptions, windowSize: number, extraSlots: number) {
+    super(windowSize, extraSlots);
     this.intervalMs = checkDuration('intervalMs', options.intervalMs ?? 1000);
   }
 
@@ -63,7 +63,7 @@ export abstract class ExpectedArrival extends WindowedDetector {
   protected override learn(at: number, sequence: number): void {
     const error = Math.abs(at - this.expected(sequence));
     this.offSchedule = error > Math.max(this.intervalMs, OFF_SCHEDULE_MS) ? this.offSchedule + 1 : 0;
-    if (this.offSchedule === MAX_OFF_SCHEDULE) warnOfSchedule(this.intervalMs);
+    if (this.offSchedule === MAX_OFF_SCHEDULE) warnOffSchedule(this.intervalMs);
     this.add(at - sequence * this.intervalMs);
   }
 
@@ -77,7 +77,7 @@ export abstract class ExpectedArrival extends WindowedDetector {
   }
 }
 
-function warnOfSchedule(intervalMs: number): void {
+function warnOffSchedule(intervalMs: number): void {
   const remedy = "set intervalMs to the sender's interval and pass sequence numbers, or use LogisticPhi";
   warnOnce('schedule', 'invalid-option', () => `heartbeats do not arrive every ${intervalMs} ms; ${remedy}`);
 }

@@ -73,8 +73,8 @@ export class ExponentialPhi extends PhiAccrual {
   }
 
   /** The suspicion level after `silenceMs` without a heartbeat. @internal */
-  protected phi(silence: number): number {
-    return silence / (this.mean() * Math.LN10);
+  protected phi(silenceMs: number): number {
+    return silenceMs / (this.mean() * Math.LN10);
   }
 
   /** The time at which phi reaches the threshold. `Detector.at` reads a value from the state array. @internal */

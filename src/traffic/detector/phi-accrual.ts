@@ -40,8 +40,8 @@ export abstract class PhiAccrual extends WindowedDetector {
   /** How many outliers came in a row, up to `maxOutliers`. @internal */
   protected outliers = 0;
 
-  constructor(options: PhiAccrualOptions, own: number) {
-    super(options.windowSize ?? 1000, own);
+  constructor(options: PhiAccrualOptions, extraSlots: number) {
+    super(options.windowSize ?? 1000, extraSlots);
     this.threshold = checkNumber('threshold', options.threshold ?? 8, { min: 0.001, max: 300, integer: false });
   }
 

@@ -147,7 +147,7 @@ function mistakeQuality(link: LinkModel, intervalMs: number, shiftMs: number): M
   const pAllMissing = allMissingProbability(link, intervalMs, shiftMs);
   if (link.worst) return toQuality(intervalMs / pAllMissing, intervalMs / pArrival, pAllMissing);
   if (pArrival === 0) return ALWAYS_MISTAKEN;
-  const suspectedMs = suspectedAfterFreshness(link, intervalMs, shiftMs);
+  const suspectedMs = meanSuspectedMs(link, intervalMs, shiftMs);
   if (suspectedMs === undefined) return NEVER_MISTAKEN;
   return toQuality(
     intervalMs / (pArrival * pAllMissing),
@@ -169,20 +169,20 @@ function toQuality(mistakeRecurrenceMs: number, mistakeDurationMs: number, suspe
  * probability of being suspected x ms after the deadline. The division is done factor by factor, to avoid underflow.
  * Returns undefined if the process is never suspected.
  */
-function suspectedAfterFreshness(link: LinkModel, intervalMs: number, shiftMs: number): number | undefined {
+function meanSuspectedMs(link: LinkModel, intervalMs: number, shiftMs: number): number | undefined {
   if (missingProbability(link, shiftMs) === 0) return undefined;
   const last = Math.ceil(shiftMs / intervalMs);
   const first = firstInFlight(link, intervalMs, shiftMs, last);
-  const atFreshness: number[] = [];
-  for (let j = first; j <= last; j++) atFreshness.push(missingProbability(link, shiftMs - j * intervalMs));
+  const missingAtDeadline: number[] = [];
+  for (let j = first; j <= last; j++) missingAtDeadline.push(missingProbability(link, shiftMs - j * intervalMs));
   const stillSuspected = (x: number): number => {
     let product = 1;
     for (let j = last; j >= first && product > MIN_PRODUCT; j--)
-      product *= missingProbability(link, shiftMs - j * intervalMs + x) / atFreshness[j - first]!;
+      product *= missingProbability(link, shiftMs - j * intervalMs + x) / missingAtDeadline[j - first]!;
     return product;
   };
   const points = [...breakpoints(link, intervalMs, shiftMs), intervalMs];
-  const toleranceFactor = Math.max(1, atFreshness.length / MAX_EXACT_FACTORS);
+  const toleranceFactor = Math.max(1, missingAtDeadline.length / MAX_EXACT_FACTORS);
   return integrateDecreasing(stillSuspected, points, 4 * Number.EPSILON * (shiftMs + intervalMs), toleranceFactor);
 }
 

@@ -51,7 +51,7 @@ export class TwoWindow extends ExpectedArrival {
   protected override origin(): number {
     const count = Math.min(this.shortWindowSize, this.at(Window.Count));
     let sum = 0;
-    for (let before = 0; before < count; before++) sum += this.sample(before);
+    for (let age = 0; age < count; age++) sum += this.sample(age);
     return Math.max(sum / count, this.mean());
   }
 

@@ -39,9 +39,9 @@ export abstract class WindowedDetector extends Detector {
   /** The capacity of the window. @internal */
   protected readonly size: number;
 
-  constructor(size: number, own: number) {
-    super(Window.End - Window.Count + own + checkNumber('windowSize', size, { min: 1, max: 0x10_0000 }));
-    this.samples = Window.End + own;
+  constructor(size: number, extraSlots: number) {
+    super(Window.End - Window.Count + extraSlots + checkNumber('windowSize', size, { min: 1, max: 0x10_0000 }));
+    this.samples = Window.End + extraSlots;
     this.size = size;
   }
 
@@ -94,8 +94,8 @@ export abstract class WindowedDetector extends Detector {
   }
 
   /** A recent sample: 0 is the last, 1 the one before it. @internal */
-  protected sample(before: number): number {
-    const index = this.at(Window.NextIndex) - 1 - before;
+  protected sample(age: number): number {
+    const index = this.at(Window.NextIndex) - 1 - age;
     return this.at(this.samples + (index < 0 ? index + this.size : index));
   }
 }

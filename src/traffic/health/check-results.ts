@@ -28,7 +28,7 @@ export function failureFromResult(name: string, result: unknown, warnOnce: WarnO
   const isUnhealthy = result === false || healthy === false || (ok === false && typeof status !== 'number');
   if (isUnhealthy || (isResponse && IS_FAILURE_STATUS.healthCheck(status)))
     return new QuorateError('health-check-failed', message);
-  if (looksBad(status ?? result))
+  if (looksUnhealthy(status ?? result))
     warnOnce(name, 'invalid-option', () => `${message}, which counts as healthy; return true or false from isHealthy`);
   return null;
 }
@@ -38,7 +38,7 @@ export function failureFromResult(name: string, result: unknown, warnOnce: WarnO
  * counts as a failure only after the check has passed with some other result, because a check written as
  * `!response.ok && fail()` returns `false` for every healthy server.
  */
-export function resultReader(warnOnce: WarnOnce): (result: unknown) => Error | null {
+export function createResultInterpreter(warnOnce: WarnOnce): (result: unknown) => Error | null {
   let hasPassed = false;
   return (result) => {
     if (result === false && !hasPassed) {
@@ -53,7 +53,7 @@ export function resultReader(warnOnce: WarnOnce): (result: unknown) => Error | n
   };
 }
 
-function looksBad(value: unknown): boolean {
+function looksUnhealthy(value: unknown): boolean {
   if (typeof value === 'string') return UNHEALTHY_WORDS.test(value);
   return value === null || value === 0 || typeof value === 'function' || isErrorStatus(value);
 }

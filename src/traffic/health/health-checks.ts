@@ -16,7 +16,7 @@ import { isResourceExhausted } from '../../base/core/reason.js';
 import { reporter, createWarnOnce, type LogOptions, type Report } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import { markAsBackground } from '../../base/waiting/index.js';
-import { checkRandom, resultReader } from './check-results.js';
+import { checkRandom, createResultInterpreter } from './check-results.js';
 import { onFairTimeout } from './fair-timeout.js';
 import type { HealthSource } from './health-source.js';
 
@@ -222,7 +222,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #recoveries = new Listeners<[node: string]>();
   /** Servers that wait for their check, oldest first. */
   readonly #due = new Set<ServerState>();
-  readonly #failureFromResult: (answer: unknown) => Error | null;
+  readonly #failureFromResult: (checkResult: unknown) => Error | null;
   #runningChecks = 0;
   #closed = false;
 
@@ -230,7 +230,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   constructor(options: HealthChecksOptions | IsHealthyOptions) {
     checkOptions('options', options, 'an object with a check');
     checkOptionKeys('HealthChecks', options, HEALTH_CHECKS_KEYS);
-    this.#failureFromResult = resultReader(createWarnOnce(options));
+    this.#failureFromResult = createResultInterpreter(createWarnOnce(options));
     this.#check = combineChecks(options);
     this.#report = reporter(options, 'a health check failed', (node: string) => ({ node }));
     this.#settings = settingsOf(options);
@@ -333,7 +333,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   #run(server: ServerState): void {
     const startedAt = this.#clock.now();
     const controller = new AbortController();
-    const what = `the check of ${server.node}`;
+    const description = `the check of ${server.node}`;
     let open = true;
     const end = (result?: { readonly error: unknown }): void => {
       if (!open) return;
@@ -344,16 +344,16 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       this.#startDueChecks();
     };
     const stopTimer = onFairTimeout(this.#clock, this.#settings.timeoutMs, () => {
-      const error = new TimeoutError(what, this.#settings.timeoutMs);
+      const error = new TimeoutError(description, this.#settings.timeoutMs);
       end({ error });
       controller.abort(error);
     });
     server.cancel = () => {
       end();
-      controller.abort(new ClosedError(what));
+      controller.abort(new ClosedError(description));
     };
     new Promise((resolve) => resolve(this.#check(server.node, { signal: markAsBackground(controller.signal) }))).then(
-      (answer) => end({ error: this.#failureFromResult(answer) }),
+      (checkResult) => end({ error: this.#failureFromResult(checkResult) }),
       (error: unknown) => end({ error: error ?? new Error('the check failed without a reason') }),
     );
   }

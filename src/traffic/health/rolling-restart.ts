@@ -89,7 +89,7 @@ export interface RollingRestartOptions extends ReportOptions {
   readonly clock?: Clock;
 }
 
-const KEYS = `noticeMs idleDeadlineMs healthyDeadlineMs stepDeadlineMs settleMs pollMs requireOthers onProgress signal
+const OPTION_KEYS = `noticeMs idleDeadlineMs healthyDeadlineMs stepDeadlineMs settleMs pollMs requireOthers onProgress signal
   clock onError log`;
 
 /** A restart has failed at a server. Code `rolling-restart-failed`; the outcome is that of its cause, or `failed`. */
@@ -116,11 +116,11 @@ export class RollingRestartError extends QuorateError {
     total: number,
   ) {
     const { node, step, cause } = failed;
-    const back = rolledBack.length > 0 ? `, ${rolledBack.length} rolled back` : '';
-    const stuck = notRolledBack.length > 0 ? `, ${notRolledBack.length} could not be rolled back` : '';
+    const rolledBackText = rolledBack.length > 0 ? `, ${rolledBack.length} rolled back` : '';
+    const notRolledBackText = notRolledBack.length > 0 ? `, ${notRolledBack.length} could not be rolled back` : '';
     super(
       'rolling-restart-failed',
-      `${node} failed at the step "${step}"; ${restarted.length} of ${total} servers are restarted${back}${stuck}: ${reasonOf(cause)}`,
+      `${node} failed at the step "${step}"; ${restarted.length} of ${total} servers are restarted${rolledBackText}${notRolledBackText}: ${reasonOf(cause)}`,
       { cause },
     );
     this.node = node;
@@ -147,7 +147,7 @@ export async function rollingRestart(
   actions: RestartActions,
   options: RollingRestartOptions = {},
 ): Promise<void> {
-  checkOptionKeys('rollingRestart', options, KEYS);
+  checkOptionKeys('rollingRestart', options, OPTION_KEYS);
   const names = checkList('nodes', nodes, 'names');
   checkOptions('actions', actions, 'an object of functions');
   for (const name of ['drain', 'stop', 'start', 'isHealthy'] as const)
@@ -307,24 +307,26 @@ class RestartRunner {
     await sleepInBackground(this.#clock, this.#times.noticeMs, signal);
     const deadline = this.#clock.now() + this.#times.idleDeadlineMs;
     for (;;) {
-      const left = deadline - this.#clock.now();
-      if (left <= 0 || signal?.aborted) return;
-      const what = `the call inFlight(${node})`;
-      const inFlight = await this.#withTimeout(this.#times.stepDeadlineMs, what, () => this.#actions.inFlight?.(node));
+      const remainingMs = deadline - this.#clock.now();
+      if (remainingMs <= 0 || signal?.aborted) return;
+      const description = `the call inFlight(${node})`;
+      const inFlight = await this.#withTimeout(this.#times.stepDeadlineMs, description, () =>
+        this.#actions.inFlight?.(node),
+      );
       if (String(inFlight).trim() === '0') return; // the count may be a string, such as a response body
-      await sleepInBackground(this.#clock, Math.min(this.#times.pollMs, left), signal);
+      await sleepInBackground(this.#clock, Math.min(this.#times.pollMs, remainingMs), signal);
     }
   }
 
   async #untilHealthy(node: string): Promise<void> {
     const deadline = this.#clock.now() + this.#times.healthyDeadlineMs;
-    let since = Infinity;
+    let healthySince = Infinity;
     let lastError: unknown;
     for (;;) {
       const { healthy, cause } = await this.#checkHealth(node, Math.max(0, deadline - this.#clock.now()));
       const now = this.#clock.now();
-      since = healthy ? Math.min(since, now) : Infinity;
-      if (now - since >= this.#times.settleMs) return;
+      healthySince = healthy ? Math.min(healthySince, now) : Infinity;
+      if (now - healthySince >= this.#times.settleMs) return;
       // The deadline cuts the last check short, so an earlier error is more informative.
       lastError = now < deadline ? cause : (lastError ?? cause);
       if (now >= deadline)
@@ -348,9 +350,9 @@ class RestartRunner {
   }
 
   /** Runs `action` with a timeout. @throws TimeoutError */
-  #withTimeout<T>(ms: number, what: string, action: () => T | Promise<T>): Promise<T> {
+  #withTimeout<T>(ms: number, description: string, action: () => T | Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const cancel = onFairTimeout(this.#clock, ms, () => reject(new TimeoutError(what, ms)));
+      const cancel = onFairTimeout(this.#clock, ms, () => reject(new TimeoutError(description, ms)));
       Promise.resolve().then(action).then(resolve, reject).finally(cancel);
     });
   }

@@ -33,7 +33,7 @@ export class HttpAttempts {
   readonly #failed: FailedAttempt[] = [];
   /** Servers that got the request, and did not answer in time. */
   readonly #timedOut = new Set<string>();
-  #mayHaveHappened = false;
+  #mayHaveTakenEffect = false;
 
   /** @param deadline - when the request times out, by the pool's clock */
   constructor(
@@ -75,7 +75,7 @@ export class HttpAttempts {
     signal?: AbortSignal,
   ): ServerLease | undefined | Promise<ServerLease | undefined> {
     if (notSent) this.#tracker.unreachable.add(lease.server.url);
-    this.#mayHaveHappened ||= !notSent;
+    this.#mayHaveTakenEffect ||= !notSent;
     if (!notSent && isQuorateError(error, 'timeout')) this.#timedOut.add(lease.server.url);
     this.#recordFailure(lease, error);
     if (!(notSent ? this.#request.canRepeat : isRepeatable(this.#request))) return undefined;
@@ -97,7 +97,7 @@ export class HttpAttempts {
         ? status >= 502 && status <= 504 && isRepeatable(this.#request)
         : this.#request.canRepeat && mayRepeatCall(error, isRepeatable(this.#request));
     if (!mayRepeat) return undefined;
-    this.#mayHaveHappened ||= error?.outcome !== 'failed';
+    this.#mayHaveTakenEffect ||= error?.outcome !== 'failed';
     this.#recordFailure(lease, error ?? new Error(`answered ${status}`));
     return this.#nextServer(() => this.#tracker.tryOther());
   }
@@ -107,13 +107,13 @@ export class HttpAttempts {
    * taken effect.
    */
   errorField(lastValue: string): string {
-    return this.#mayHaveHappened ? lastValue.replace(/; failed$/, '; unknown') : lastValue;
+    return this.#mayHaveTakenEffect ? lastValue.replace(/; failed$/, '; unknown') : lastValue;
   }
 
   /** The error to throw if no server responded. It omits the query string, which may contain secrets. */
   error(): NoAnswerError {
     const request = `${this.#request.method} ${this.#request.url.split('?', 1)[0]}`;
-    return new NoAnswerError(request, this.#failed, this.#mayHaveHappened ? 'unknown' : 'failed');
+    return new NoAnswerError(request, this.#failed, this.#mayHaveTakenEffect ? 'unknown' : 'failed');
   }
 
   #recordFailure({ server }: ServerLease, error: unknown): void {

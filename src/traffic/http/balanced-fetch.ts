@@ -140,8 +140,8 @@ export class BalancedFetch implements AsyncDisposable {
     while (lease !== undefined) {
       const attempt: FetchAttempt = new FetchAttempt(lease, signal);
       try {
-        const leftMs = attempts?.remainingMs ?? pool.initialTimeLeft(deadline, timeoutMs);
-        const response = await this.#send(attempt, request, leftMs);
+        const remainingMs = attempts?.remainingMs ?? pool.initialTimeLeft(deadline, timeoutMs);
+        const response = await this.#send(attempt, request, remainingMs);
         if (response.redirected && !attempt.isRedirected) this.#warnOfRedirect(request);
         if (response.status < 400) return this.#responses.watch(response, attempt);
         const errorField = response.headers.get(ERROR_FIELD);
@@ -186,7 +186,7 @@ export class BalancedFetch implements AsyncDisposable {
   }
 
   /** Sends one attempt. Rejects on timeout, even if `fetch` ignores its signal. */
-  async #send(attempt: FetchAttempt, request: BalancedRequest, leftMs: number): Promise<Response> {
+  async #send(attempt: FetchAttempt, request: BalancedRequest, remainingMs: number): Promise<Response> {
     const { url: path, init } = request;
     const { clock } = this.#pool;
     const { signal } = attempt.controller;
@@ -194,19 +194,19 @@ export class BalancedFetch implements AsyncDisposable {
     const release = holdProcess(clock);
     // A body that is buffered for retries (`keptBody`) may turn out too large to resend, so its attempt gets all the
     // remaining time.
-    const ms = request.keptBody === undefined ? this.#pool.attemptMs(request, leftMs) : leftMs;
+    const ms = request.keptBody === undefined ? this.#pool.attemptMs(request, remainingMs) : remainingMs;
     this.#pending.set(attempt, ms);
     this.#deadlines.add(attempt, clock.now() + ms);
-    let answer: Promise<Response> | undefined;
+    let pendingResponse: Promise<Response> | undefined;
     try {
       if (request.keptBody !== undefined) await unlessAborted(request.keptBody.prepare(), signal);
       // A user's own `fetch` may add credentials to each call, so it is never given the target of a redirect.
-      answer = this.#tracksRedirect(request)
+      pendingResponse = this.#tracksRedirect(request)
         ? fetchTrackingRedirect(url, request, attempt)
         : this.#fetch(inputFor(url, request), { ...init, signal });
-      return await unlessAborted(answer, signal);
+      return await unlessAborted(pendingResponse, signal);
     } catch (error) {
-      if (signal.aborted) answer?.then(discard, () => {}); // discard a late response
+      if (signal.aborted) pendingResponse?.then(discard, () => {}); // discard a late response
       throw error;
     } finally {
       this.#pending.delete(attempt);
@@ -223,8 +223,8 @@ export class BalancedFetch implements AsyncDisposable {
     if (!wasNotSent(error, server)) return isResourceExhausted(error) && !hasField(error, 'syscall');
     const { init, signal } = request;
     const namesTarget = hasField(error, 'address', 'errors') || namesOtherOrigin(error, server);
-    const mayBeElsewhere = isTlsError(error) || (namesTarget && !wasNotSentTo(error, server));
-    if (!mayBeElsewhere || !followsRedirects(request)) return true;
+    const mayBeRedirectTarget = isTlsError(error) || (namesTarget && !wasNotSentTo(error, server));
+    if (!mayBeRedirectTarget || !followsRedirects(request)) return true;
     if (isTlsError(error) && !server.startsWith('https:')) return false;
     if (isRepeatable(request)) return true;
     const probe = { ...init, method: 'OPTIONS', headers: {}, body: null, redirect: 'manual' } as const;

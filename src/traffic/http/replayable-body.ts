@@ -48,7 +48,7 @@ export class ReplayableBody {
   readonly #signal: AbortSignal | undefined;
   /** The first buffered chunk; `undefined` once the body is too large to replay, or has failed. */
   #start: ChunkNode | undefined = {};
-  #loaded: Blob | undefined;
+  #wholeBody: Blob | undefined;
   #bytes = 0;
   #maxBytes = MAX_STREAM_BYTES;
   #reader!: ReadableStreamDefaultReader<Uint8Array>;
@@ -83,7 +83,7 @@ export class ReplayableBody {
     for (let position = this.#start ?? {}; this.#bytes < MAX_LOADED_BYTES;) {
       const read = await (position.read = this.#read());
       if (read === undefined) {
-        this.#loaded = new Blob(chunks as Uint8Array<ArrayBuffer>[]);
+        this.#wholeBody = new Blob(chunks as Uint8Array<ArrayBuffer>[]);
         this.#start = {}; // frees the chunks
         return;
       }
@@ -94,7 +94,7 @@ export class ReplayableBody {
 
   /** Returns the body from its start. */
   open(): Blob | ReadableStream<Uint8Array> {
-    if (this.#loaded !== undefined) return this.#loaded;
+    if (this.#wholeBody !== undefined) return this.#wholeBody;
     if (this.#start === undefined) throw new TypeError('the request body failed, or is too large to send again');
     let position = this.#start;
     return new ReadableStream<Uint8Array>(

@@ -233,8 +233,8 @@ export class ServerPool<Context = HttpRequest> {
   }
 
   /** The timeout for a request's next attempt, given the request's remaining time. */
-  attemptMs(request: RetryableRequest, leftMs = this.timeoutMs): number {
-    return isRepeatable(request) ? Math.min(leftMs, this.#attemptTimeoutMs) : leftMs;
+  attemptMs(request: RetryableRequest, remainingMs = this.timeoutMs): number {
+    return isRepeatable(request) ? Math.min(remainingMs, this.#attemptTimeoutMs) : remainingMs;
   }
 
   /**
@@ -268,12 +268,15 @@ export class ServerPool<Context = HttpRequest> {
    */
   acquire(
     request: Context,
-    leftMs: number,
+    remainingMs: number,
     signal: AbortSignal | undefined,
     picker?: Picker<Context>,
   ): Promise<ServerLease> {
     const queue = this.queue!;
-    return queue.acquire(() => this.pick(request, picker), { signal, timeoutMs: Math.min(leftMs, queue.timeoutMs) });
+    return queue.acquire(() => this.pick(request, picker), {
+      signal,
+      timeoutMs: Math.min(remainingMs, queue.timeoutMs),
+    });
   }
 
   /** Wraps a balancer's lease, so that the attempt is counted on its server. */

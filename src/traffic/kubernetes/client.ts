@@ -42,9 +42,9 @@ export interface ApiConnection {
   /**
    * Returns the current token and CA certificate.
    *
-   * @param wereRefused - bypass any cache, because the server has just rejected the previous credentials
+   * @param forceRefresh - bypass any cache, because the server has just rejected the previous credentials
    */
-  credentials(wereRefused: boolean): Promise<Credentials>;
+  credentials(forceRefresh: boolean): Promise<Credentials>;
   send(request: ApiRequest): Promise<ApiResponse>;
   close(): void;
 }
@@ -161,13 +161,13 @@ export class KubernetesClient implements AsyncDisposable {
     limit: CallLimit,
     action: (signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
-    const { timeoutMs = this.#settings.timeoutMs, letsProcessExit: letsProcessEnd = false } = limit;
+    const { timeoutMs = this.#settings.timeoutMs, letsProcessExit = false } = limit;
     const callerSignal = checkSignal(limit.signal);
     if (this.closed.aborted) throw new ClosedError('the Kubernetes client');
-    const what = this.#describe(call);
+    const description = this.#describe(call);
     return withAnySignal([callerSignal, this.closed], (signal) =>
-      withTimeout({ clock: this.clock, timeoutMs, signal, letsProcessExit: letsProcessEnd, what }, (callSignal) =>
-        action(letsProcessEnd ? markAsBackground(callSignal) : callSignal).catch((error: unknown) => {
+      withTimeout({ clock: this.clock, timeoutMs, signal, letsProcessExit, what: description }, (callSignal) =>
+        action(letsProcessExit ? markAsBackground(callSignal) : callSignal).catch((error: unknown) => {
           throw isQuorateError(error) ? error : this.#networkError(call, error);
         }),
       ),
@@ -187,22 +187,25 @@ export class KubernetesClient implements AsyncDisposable {
     for (let isFirst = true; ; isFirst = false) {
       signal.throwIfAborted();
       const { token } = credentials;
-      const answer = await connection.send({ ...request, ...credentials });
-      if (answer.status >= 200 && answer.status < 300) return answer;
+      const response = await connection.send({ ...request, ...credentials });
+      if (response.status >= 200 && response.status < 300) return response;
       // Ignore errors while reading the body: the status determines the error.
-      const text = redactToken(await readWhole(call, answer.body, maxAnswerBytes).catch(() => ''), token);
-      if (answer.status === 401 && isFirst) credentials = await connection.credentials(true);
+      const text = redactToken(await readWhole(call, response.body, maxAnswerBytes).catch(() => ''), token);
+      if (response.status === 401 && isFirst) credentials = await connection.credentials(true);
       if (credentials.token !== token) continue;
-      const retryAfterMs = parseRetryAfter(answer.retryAfter ?? '', this.clock);
-      throw errorOfResponse(call, answer.status, tryParseJson(text) ?? text, retryAfterMs);
+      const retryAfterMs = parseRetryAfter(response.retryAfter ?? '', this.clock);
+      throw errorOfResponse(call, response.status, tryParseJson(text) ?? text, retryAfterMs);
     }
   }
 
   #networkError(call: ApiCall, cause: unknown): QuorateError {
-    const [what, reason] = [this.#describe(call), reasonOf(cause)];
+    const [description, reason] = [this.#describe(call), reasonOf(cause)];
     return wasNotSent(cause)
-      ? new QuorateError('unreachable', `${what} was not sent: ${reason}`, { cause })
-      : new QuorateError('connection-lost', `${what} lost its connection: ${reason}`, { cause, outcome: 'unknown' });
+      ? new QuorateError('unreachable', `${description} was not sent: ${reason}`, { cause })
+      : new QuorateError('connection-lost', `${description} lost its connection: ${reason}`, {
+          cause,
+          outcome: 'unknown',
+        });
   }
 
   #describe(call: ApiCall): string {

@@ -67,7 +67,7 @@ export interface KubernetesEndpointsOptions extends ReportOptions {
   readonly random?: (() => number) | undefined;
 }
 
-const KEYS = 'service port namespace family maxNodes watchMs backoffMs maxBackoffMs signal random onError log';
+const OPTION_KEYS = 'service port namespace family maxNodes watchMs backoffMs maxBackoffMs signal random onError log';
 
 const ENDPOINT_SLICES = { group: 'discovery.k8s.io', version: 'v1', plural: 'endpointslices' };
 
@@ -86,7 +86,7 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
   /** @internal */
   constructor(client: KubernetesClient, options: KubernetesEndpointsOptions) {
     checkClient(client);
-    checkOptionKeys('kubernetesEndpoints', checkOptions('options', options, 'an object with a service'), KEYS);
+    checkOptionKeys('kubernetesEndpoints', checkOptions('options', options, 'an object with a service'), OPTION_KEYS);
     const selector = (this.#selector = checkSelector(options, client));
     const query = { labelSelector: `kubernetes.io/service-name=${selector.service}` };
     const stop = new AbortController();

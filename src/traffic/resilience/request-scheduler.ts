@@ -35,7 +35,7 @@ export interface RequestSchedulerOptions {
   readonly clock?: Clock;
 }
 
-const KEYS = 'maxConcurrent maxQueued queueTimeoutMs targetDelayMs intervalMs clock';
+const OPTION_KEYS = 'maxConcurrent maxQueued queueTimeoutMs targetDelayMs intervalMs clock';
 
 /** What {@link RequestScheduler.status} returns. */
 export interface RequestSchedulerStatus {
@@ -69,7 +69,7 @@ export class RequestScheduler implements Policy, AsyncDisposable {
   /** @throws InvalidOptionError */
   constructor(options: RequestSchedulerOptions) {
     checkOptions('options', options, 'an object with maxConcurrent');
-    checkOptionKeys('RequestScheduler', options, KEYS);
+    checkOptionKeys('RequestScheduler', options, OPTION_KEYS);
     const { maxConcurrent, maxQueued = 1000, queueTimeoutMs = 5000, targetDelayMs = 100, intervalMs = 1000 } = options;
     this.#clock = checkClock(options.clock);
     this.#maxConcurrent = checkNumber('maxConcurrent', maxConcurrent, { min: 1 });
@@ -102,7 +102,7 @@ export class RequestScheduler implements Policy, AsyncDisposable {
   async acquire(options: WaitOptions = {}): Promise<() => void> {
     queuedSignalOf(options);
     this.#queue.checkOpen();
-    if (this.#queue.length === 0 && this.#inFlight < this.#maxConcurrent) return this.#begin();
+    if (this.#queue.length === 0 && this.#inFlight < this.#maxConcurrent) return this.#takeSlot();
     this.#shedIfCongested();
     return await this.#queue.wait(null, options);
   }
@@ -135,14 +135,14 @@ export class RequestScheduler implements Policy, AsyncDisposable {
     return this.close();
   }
 
-  #begin(): () => void {
+  #takeSlot(): () => void {
     this.#inFlight++;
     let open = true;
     return () => {
       if (!open) return;
       open = false;
       this.#inFlight--;
-      this.#queue.serve(() => (this.#inFlight < this.#maxConcurrent ? this.#begin() : undefined));
+      this.#queue.serve(() => (this.#inFlight < this.#maxConcurrent ? this.#takeSlot() : undefined));
       this.#shedIfCongested(); // shed last, so that no request is refused while a slot is free
     };
   }

@@ -73,9 +73,9 @@ export class AdaptiveThrottle implements Policy {
    * accepts it.
    */
   allow(now = this.#clock.now()): boolean {
-    const refusing = this.#refusalRate(now);
+    const refusalRate = this.#refusalRate(now);
     this.#calls.add(false, now);
-    return refusing === 0 || this.#random() >= refusing;
+    return refusalRate === 0 || this.#random() >= refusalRate;
   }
 
   /** Counts a call that the server accepted. */
@@ -110,8 +110,8 @@ export class AdaptiveThrottle implements Policy {
 
   /** Returns the counters of the current window. */
   status(): AdaptiveThrottleStatus {
-    const refusing = this.#refusalRate(this.#clock.now());
-    return { calls: this.#calls.calls, accepted: this.#accepted.calls, refusing };
+    const refusalRate = this.#refusalRate(this.#clock.now());
+    return { calls: this.#calls.calls, accepted: this.#accepted.calls, refusing: refusalRate };
   }
 
   #refusalRate(now: number): number {

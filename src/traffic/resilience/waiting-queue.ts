@@ -26,7 +26,7 @@ interface Waiter<Request, T> {
  * @group Inner
  */
 export class WaitingQueue<Request, T> {
-  readonly #what: string;
+  readonly #name: string;
   readonly #limit: number;
   readonly #timeoutMs: number;
   readonly #clock: Clock;
@@ -36,9 +36,9 @@ export class WaitingQueue<Request, T> {
   #length = 0;
   #closed = false;
 
-  /** @param what - the name of the queue in error messages */
-  constructor(what: string, limit: number, timeoutMs: number, clock: Clock) {
-    this.#what = what;
+  /** @param name - the name of the queue in error messages */
+  constructor(name: string, limit: number, timeoutMs: number, clock: Clock) {
+    this.#name = name;
     this.#limit = limit;
     this.#timeoutMs = timeoutMs;
     this.#clock = clock;
@@ -46,7 +46,7 @@ export class WaitingQueue<Request, T> {
       clock,
       count: () => this.#length,
       isOpen: (waiter) => this.#waiting[waiter.priority]!.has(waiter),
-      expire: (waiter) => this.#refuse(waiter, new TimeoutError(what, waiter.timeoutMs, { outcome: 'failed' })),
+      expire: (waiter) => this.#refuse(waiter, new TimeoutError(name, waiter.timeoutMs, { outcome: 'failed' })),
     });
   }
 
@@ -78,7 +78,7 @@ export class WaitingQueue<Request, T> {
     checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
     checkSignal(signal);
     this.checkOpen();
-    if (this.#length >= this.#limit && !this.shed(priority)) throw new OverloadedError(this.#what, this.#limit);
+    if (this.#length >= this.#limit && !this.shed(priority)) throw new OverloadedError(this.#name, this.#limit);
     return new Promise<T>((resolve, reject) => {
       const onAbort = (reason: unknown): void => this.#refuse(waiter, reason);
       const unwatch = watchTimeout({ clock: this.#clock, signal }, () => {}, onAbort);
@@ -120,7 +120,7 @@ export class WaitingQueue<Request, T> {
    *
    * @param error - the reason for the rejection; by default, an `OverloadedError` for a full queue
    */
-  shed(priority: number, error = new OverloadedError(this.#what, this.#limit)): boolean {
+  shed(priority: number, error = new OverloadedError(this.#name, this.#limit)): boolean {
     for (let level = PRIORITIES - 1; level > priority; level--) {
       const newest = this.#waiting[level]!.last;
       if (newest === undefined) continue;
@@ -132,7 +132,7 @@ export class WaitingQueue<Request, T> {
 
   /** Throws if the queue is closed. Call it even for a request that need not wait. @throws ClosedError @internal */
   checkOpen(): void {
-    if (this.#closed) throw new ClosedError(this.#what);
+    if (this.#closed) throw new ClosedError(this.#name);
   }
 
   /** Rejects all waiting and future requests. */
@@ -140,7 +140,7 @@ export class WaitingQueue<Request, T> {
     this.#closed = true;
     this.#deadlines.close();
     for (const waiters of this.#waiting)
-      for (const waiter of waiters.values()) this.#refuse(waiter, new ClosedError(this.#what));
+      for (const waiter of waiters.values()) this.#refuse(waiter, new ClosedError(this.#name));
   }
 
   #refuse(waiter: Waiter<Request, T>, error: unknown): void {

@@ -93,7 +93,7 @@ export class Attempts implements Waiter {
   #lease: Lease | undefined;
   #settle!: (output: unknown) => void;
   /** How many attempts may have taken effect. Once the call is hedged or retried, this includes attempts in flight. */
-  #inDoubt = 0;
+  #uncertainAttempts = 0;
   /** The earliest time for a retry, from the servers' retry-after hints. */
   #notBefore = 0;
 
@@ -128,9 +128,9 @@ export class Attempts implements Waiter {
     this.#sendFirst(await this.#options.balancer.acquire!(key, limit), this.#remainingMs);
   }
 
-  #sendFirst(lease: Lease, leftMs: number): void {
+  #sendFirst(lease: Lease, remainingMs: number): void {
     const { sender } = this.#options;
-    const attempt = this.#attemptOn(lease.node, this.#call.signal, leftMs);
+    const attempt = this.#attemptOn(lease.node, this.#call.signal, remainingMs);
     this.#lease = lease;
     if (sender.begin?.(attempt, this) === true) return;
     sender.request(attempt).then(this.resolve.bind(this), this.reject.bind(this));
@@ -156,7 +156,7 @@ export class Attempts implements Waiter {
       if (this.#lease !== undefined) {
         tracker.recordAttempt(this.#lease.node);
         tracker.recordFailure(this.#lease, error);
-        this.#inDoubt++;
+        this.#uncertainAttempts++;
         this.#recordFailure(this.#lease.node, error);
       }
       return this.#withOutcome(tracker.run(this.#retryPlan(), { error }));
@@ -169,7 +169,7 @@ export class Attempts implements Waiter {
     const send: Send<unknown> = (node, { signal }) => this.#attempt(node, signal);
     const mayRetry = (lastError: unknown): boolean =>
       !wasNotAccepted(lastError) && !isCallersMistake(lastError) && !isQuorateError(lastError, 'closed');
-    const mayRepeatThere = (lastError: unknown): boolean => retryAfterOf(lastError) === undefined;
+    const mayRetrySameServer = (lastError: unknown): boolean => retryAfterOf(lastError) === undefined;
     for (let lease: Lease | undefined; ;) {
       try {
         return await new Hedge(tracker, {
@@ -177,7 +177,7 @@ export class Attempts implements Waiter {
           delayMs,
           maxAttempts: 2,
           mayRetry,
-          mayRetrySameServer: mayRepeatThere,
+          mayRetrySameServer,
         }).run(lease);
       } catch (error) {
         if (!wasNotAccepted(error)) return tracker.run(this.#retryPlan(), { error });
@@ -193,8 +193,8 @@ export class Attempts implements Waiter {
     const call = this.#call;
     const send = ({ node }: Lease): Promise<unknown> => this.#attempt(node, call.signal);
     const mayRetry = (lastError: unknown): boolean => this.#mayRepeat(lastError);
-    const leastPauseMs = (): number => Math.max(0, this.#notBefore - clock.now());
-    return { ...BACKOFF, send, mayRetry, random, onNoneLeft, requestedDelayMs: leastPauseMs };
+    const requestedDelayMs = (): number => Math.max(0, this.#notBefore - clock.now());
+    return { ...BACKOFF, send, mayRetry, random, onNoneLeft, requestedDelayMs };
   }
 
   /** Rethrows the last error, with an outcome that reflects all attempts. */
@@ -205,12 +205,12 @@ export class Attempts implements Waiter {
     } catch (lastError) {
       const error = lastError instanceof NoNodeError && lastError.nodes === 0 ? noServersError(call) : lastError;
       markCallError(error);
-      throw this.#inDoubt > 0 && error !== call.signal?.reason ? withUnknownOutcome(error) : error;
+      throw this.#uncertainAttempts > 0 && error !== call.signal?.reason ? withUnknownOutcome(error) : error;
     }
   }
 
   async #attempt(to: NodeId, signal: AbortSignal | undefined): Promise<unknown> {
-    this.#inDoubt++;
+    this.#uncertainAttempts++;
     try {
       const output = await this.#options.sender.request(this.#attemptOn(to, signal, this.#remainingMs));
       this.#options.health?.succeeded(to);
@@ -223,7 +223,7 @@ export class Attempts implements Waiter {
 
   #recordFailure(server: NodeId, error: unknown): void {
     if (isServerFault(error)) this.#options.health?.failed(server);
-    if (isQuorateError(error) && error.outcome === 'failed') this.#inDoubt--;
+    if (isQuorateError(error) && error.outcome === 'failed') this.#uncertainAttempts--;
     this.#notBefore = Math.max(this.#notBefore, this.#options.clock.now() + (retryAfterOf(error) ?? 0));
   }
 
@@ -251,14 +251,14 @@ export class Attempts implements Waiter {
     return Math.max(MIN_TIMEOUT_MS, this.#start + this.#call.timeoutMs - this.#options.clock.now());
   }
 
-  #attemptOn(to: NodeId, signal: AbortSignal | undefined, leftMs: number): Attempt {
-    return { to, input: this.#input, call: this.#call, leftMs, signal };
+  #attemptOn(to: NodeId, signal: AbortSignal | undefined, remainingMs: number): Attempt {
+    return { to, input: this.#input, call: this.#call, leftMs: remainingMs, signal };
   }
 }
 
 /** Rounds and caps a timeout so that it can be sent. */
-export function wholeMs(leftMs: number): number {
-  return Math.min(Math.ceil(leftMs), MAX_TIMEOUT_MS);
+export function wholeMs(remainingMs: number): number {
+  return Math.min(Math.ceil(remainingMs), MAX_TIMEOUT_MS);
 }
 
 function noServersError({ service }: OutgoingCall): NoNodeError {

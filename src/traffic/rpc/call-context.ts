@@ -113,7 +113,7 @@ export class ServedCall implements CallContext, ObservableCall {
   readonly deadline: number;
   readonly warnOnce: WarnOnce;
   readonly #call: ArrivedCall;
-  readonly #signals: SignalledCalls;
+  readonly #callsWithSignals: SignalledCalls;
   readonly #report: Report<[CallContext]>;
   #metadata: Metadata | null = null;
   #controller: AbortController | null = null;
@@ -137,7 +137,7 @@ export class ServedCall implements CallContext, ObservableCall {
     this.stream = stream;
     this.#call = call;
     this.deadline = signals.clock.now() + call.timeoutMs;
-    this.#signals = signals;
+    this.#callsWithSignals = signals;
     this.#report = report;
     this.warnOnce = warnOnce;
   }
@@ -195,11 +195,11 @@ export class ServedCall implements CallContext, ObservableCall {
   }
 
   get timeLeftMs(): number {
-    return Math.max(0, this.#callerLeftMs + (this.#alwaysGetsGrace ? this.#graceMs : 0));
+    return Math.max(0, this.#callerRemainingMs + (this.#alwaysGetsGrace ? this.#graceMs : 0));
   }
 
-  get #callerLeftMs(): number {
-    return this.deadline - this.#signals.clock.now();
+  get #callerRemainingMs(): number {
+    return this.deadline - this.#callsWithSignals.clock.now();
   }
 
   /** Lets the handler continue for `graceMs` after its caller has stopped waiting. */
@@ -222,9 +222,9 @@ export class ServedCall implements CallContext, ObservableCall {
   }
 
   #onCallerGone(reason: unknown): void {
-    const hasTimedOut = this.hasExpired || this.#callerLeftMs < Math.min(MAX_LAG_MS, this.#call.timeoutMs / 4);
+    const hasTimedOut = this.hasExpired || this.#callerRemainingMs < Math.min(MAX_LAG_MS, this.#call.timeoutMs / 4);
     if (this.#graceMs === 0 || !(this.#alwaysGetsGrace || hasTimedOut)) this.abort(reason);
-    else this.#cancelGrace ??= after(this.#signals.clock, this.#graceMs, () => this.abort(reason));
+    else this.#cancelGrace ??= after(this.#callsWithSignals.clock, this.#graceMs, () => this.abort(reason));
   }
 
   /**
@@ -241,7 +241,7 @@ export class ServedCall implements CallContext, ObservableCall {
     if (signal.aborted) this.#onCallerGone(signal.reason);
     if (controller.signal.aborted || this.#isEnded) return controller;
     this.#unwatch = onAbort(signal, () => this.#onCallerGone(signal.reason));
-    this.#signals.add(this);
+    this.#callsWithSignals.add(this);
     return controller;
   }
 
@@ -276,12 +276,12 @@ export class ServedCall implements CallContext, ObservableCall {
 
   /** Whether the caller has stopped waiting. Avoid it on the hot path, because it creates a signal. */
   get isAbandoned(): boolean {
-    return this.#call.caller.signal.aborted || this.hasExpired || this.#callerLeftMs <= 0;
+    return this.#call.caller.signal.aborted || this.hasExpired || this.#callerRemainingMs <= 0;
   }
 
   /** The error that the caller saw when it stopped waiting. */
   abandonedError(): QuorateError {
-    if (this.#callerLeftMs < TIMER_SLACK_MS) return this.#timeoutError();
+    if (this.#callerRemainingMs < TIMER_SLACK_MS) return this.#timeoutError();
     return this.#call.endedWith ?? cancelled();
   }
 
@@ -300,6 +300,6 @@ export class ServedCall implements CallContext, ObservableCall {
     if (this.#controller === null) return;
     this.#unwatch?.();
     this.#cancelGrace?.();
-    this.#signals.delete(this);
+    this.#callsWithSignals.delete(this);
   }
 }

@@ -70,7 +70,7 @@ export interface RpcClientOptions extends LogOptions {
   readonly random?: () => number;
 }
 
-const KEYS =
+const OPTION_KEYS =
   'transport servers middleware timeoutMs maxAttempts hedgeMs budget balancer codecs onError log clock random';
 
 /** A client that calls RPC services over a transport. Create one with {@link rpcClient}. */
@@ -84,7 +84,7 @@ export class RpcClient implements AsyncDisposable {
   /** @throws InvalidOptionError */
   constructor(options: RpcClientOptions) {
     const { transport } = checkOptions('options', options, 'an object with transport and servers');
-    checkOptionKeys('rpcClient', options, KEYS);
+    checkOptionKeys('rpcClient', options, OPTION_KEYS);
     const { middleware, timeoutMs, codecs, ...settings } = checkClientOptions(options, this);
     const { clock, balancer } = settings;
     this.#endpoint = Endpoint.of(transport, clock);

@@ -38,7 +38,7 @@ export class Endpoint {
   readonly #clients = new Set<Client>();
   #server: RpcServer | null = null;
   #streams: Streams | null = null;
-  #waiting: WaitingReplies | null = null;
+  #queuedReplies: WaitingReplies | null = null;
 
   private constructor(transport: Transport, clock: Clock) {
     this.#transport = transport;
@@ -127,8 +127,8 @@ export class Endpoint {
   #deliverLater(output: unknown, caller: RequestContext, context: ServedCall): Promise<null> {
     const send = (copy: unknown): UnsentReason =>
       context.isAbandoned ? 'cancelled' : this.requests.tryReply(caller, copy);
-    this.#waiting ??= new WaitingReplies(this.#clock);
-    return this.#waiting.add(caller.from, output, send).then((reason) => checkSent(reason, caller, context));
+    this.#queuedReplies ??= new WaitingReplies(this.#clock);
+    return this.#queuedReplies.add(caller.from, output, send).then((reason) => checkSent(reason, caller, context));
   }
 
   /** The peers that are connected now. */

@@ -59,7 +59,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   readonly #resources: ServerResources;
   #sending: Interruptible | undefined;
   #controller: AbortController | undefined;
-  #hasBegun = false;
+  #isDispatched = false;
   /** The encoded input of a call with no input stream, until it is decoded. */
   #message: Uint8Array | null = null;
 
@@ -113,7 +113,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
       this.#message = null;
       this.timeoutMs = this.deadline - server.clock.now();
       if (this.isTooLate()) return this.expire();
-      this.#hasBegun = true;
+      this.#isDispatched = true;
       await server.answerBy(this.#deliver, this.path, input, this);
     } catch (error) {
       this.quota.release();
@@ -152,14 +152,16 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   end(reason: QuorateError, abortReason: unknown = reason): void {
     if (this.isEnded && this.writing === undefined) return;
     this.fail(abortReason);
-    this.refuse(this.#hasBegun ? withUnknownOutcome(reason) : reason);
+    this.refuse(this.#isDispatched ? withUnknownOutcome(reason) : reason);
     this.abort(reason, abortReason);
     this.#releaseUnused();
   }
 
   /** The deadline has passed. */
   expire(timeoutMs = Math.max(0, Math.round(this.timeoutMs))): void {
-    this.end(new TimeoutError(this.path.slice(0, 128), timeoutMs, { outcome: this.#hasBegun ? 'unknown' : 'failed' }));
+    this.end(
+      new TimeoutError(this.path.slice(0, 128), timeoutMs, { outcome: this.#isDispatched ? 'unknown' : 'failed' }),
+    );
   }
 
   /**
@@ -177,7 +179,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   protected refuse(error: unknown): void {
     if (this.isEnded) return;
     this.isEnded = true;
-    if (!this.#hasBegun) this.server.recordRefusal(this.path, this, error);
+    if (!this.#isDispatched) this.server.recordRefusal(this.path, this, error);
     this.#withWarnings(() => this.sendError(error));
   }
 

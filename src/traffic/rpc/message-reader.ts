@@ -25,7 +25,7 @@ export abstract class MessageReader {
   #state: 'open' | 'ended' | { readonly reason: unknown } = 'open';
   /** The first reason given to `fail`. */
   #failure: { readonly reason: unknown } | undefined;
-  #change: Deferred | undefined;
+  #wakeUp: Deferred | undefined;
   readonly #add = (message: Envelope): void => void this.#queue.push(message);
 
   /** @param encoding - the compression that the headers name */
@@ -74,7 +74,7 @@ export abstract class MessageReader {
         continue;
       }
       this.resume();
-      await (this.#change ??= deferred()).promise;
+      await (this.#wakeUp ??= deferred()).promise;
     }
     const { flags, bytes } = this.#queue[this.#readIndex++]!;
     if (this.#readIndex === this.#queue.length) this.#queue.length = this.#readIndex = 0;
@@ -109,8 +109,8 @@ export abstract class MessageReader {
   }
 
   #wakeReader(): void {
-    this.#change?.resolve();
-    this.#change = undefined;
+    this.#wakeUp?.resolve();
+    this.#wakeUp = undefined;
   }
 
   async #decompress(flags: number, bytes: Uint8Array): Promise<Uint8Array> {

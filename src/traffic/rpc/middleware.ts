@@ -44,19 +44,19 @@ export function rejectionReporter(middleware: string): (returned: unknown) => vo
   };
 }
 
-const RECORDS = /* @__PURE__ */ Symbol.for('quorate.rpc.records');
+const RECORDER_MARK = /* @__PURE__ */ Symbol.for('quorate.rpc.records');
 
 /**
  * Marks middleware that only observes calls, such as logging, and never reads their input. Servers also run it for
  * calls that are rejected before they reach the middleware chain.
  */
 export function recorder(middleware: CommonMiddleware): CommonMiddleware {
-  return Object.assign(middleware, { [RECORDS]: true });
+  return Object.assign(middleware, { [RECORDER_MARK]: true });
 }
 
 /** Whether middleware was marked by {@link recorder}. */
 export function isRecorder(middleware: object): boolean {
-  return RECORDS in middleware;
+  return RECORDER_MARK in middleware;
 }
 
 /**

@@ -126,9 +126,9 @@ export class RpcServer implements AsyncDisposable {
   readonly warnOnce: WarnOnce;
   readonly #report: Report<[CallContext]>;
   /** Whether errors are emitted as process warnings, because neither `onError` nor `log` is set. */
-  readonly #warns: boolean;
+  readonly #reportsAsWarning: boolean;
   /** The open calls whose handlers use their abort signal, which must abort at the deadline or at shutdown. */
-  readonly #signals: SignalledCalls;
+  readonly #callsWithSignals: SignalledCalls;
   /** The peers that have called, per transport. Shutdown waits longer for their acknowledgement. */
   readonly #callers = new Map<Endpoint, Set<NodeId>>();
   /** The peers that were sent a shutdown notice and have not called since. Empty while the server is open. */
@@ -148,13 +148,13 @@ export class RpcServer implements AsyncDisposable {
     this.clock = checkClock(options.clock);
     const logFieldsOf = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
     this.#report = reporter<[CallContext]>(options, 'a call failed on the server', logFieldsOf);
-    this.#warns = !resolveOnError(options) && options.log === undefined;
+    this.#reportsAsWarning = !resolveOnError(options) && options.log === undefined;
     this.warnOnce = createWarnOnce(options);
     this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
     this.routes = redirectWarnings(this.warnOnce, () =>
       routesOf(services, this.middleware, checkCodecs(options.codecs)),
     );
-    this.#signals = new OpenCalls(this.clock);
+    this.#callsWithSignals = new OpenCalls(this.clock);
   }
 
   /**
@@ -204,7 +204,7 @@ export class RpcServer implements AsyncDisposable {
       this.recordRefusal(path, call, error);
       throw error;
     }
-    const context = new ServedCall(route, call, this.#signals, this.#report, this.warnOnce);
+    const context = new ServedCall(route, call, this.#callsWithSignals, this.#report, this.warnOnce);
     this.#running++;
     let result: unknown;
     try {
@@ -231,7 +231,13 @@ export class RpcServer implements AsyncDisposable {
   /** Logs, counts and traces a call that ended before it reached the middleware. Never throws. @internal */
   recordRefusal(path: string, { from, metadata }: Pick<ArrivedCall, 'from' | 'metadata'>, error: unknown): void {
     const call = { from, metadata, timeoutMs: Infinity, caller: new AbortController() };
-    const context = new ServedCall(this.routes.get(path) ?? UNKNOWN, call, this.#signals, this.#report, this.warnOnce);
+    const context = new ServedCall(
+      this.routes.get(path) ?? UNKNOWN,
+      call,
+      this.#callsWithSignals,
+      this.#report,
+      this.warnOnce,
+    );
     const callerError = errorForCaller(error, false);
     callListeners(() => compose(this.middleware.filter(isRecorder), () => null)(null, context));
     context.end(callerError.code, error);
@@ -331,7 +337,7 @@ export class RpcServer implements AsyncDisposable {
    */
   #fail(context: ServedCall, error: unknown, callerError: QuorateError): never {
     this.#end(context, (context.isAbandoned ? context.abandonedError() : callerError).code, error ?? null);
-    if (callerError.code === 'internal' && !(this.#warns && context.isLogged)) this.#report(error, context);
+    if (callerError.code === 'internal' && !(this.#reportsAsWarning && context.isLogged)) this.#report(error, context);
     if (context.streams !== undefined && error instanceof MalformedError) this.#warnOfRefusal(context, error);
     throw callerError;
   }
@@ -365,9 +371,9 @@ export class RpcServer implements AsyncDisposable {
     this.#state = 'closed';
     this.#idle = deferred();
     this.#stopping.abort(new ClosedError('the RPC server', { outcome: 'unknown' }));
-    for (const call of this.#signals) call.serverCloses();
+    for (const call of this.#callsWithSignals) call.serverCloses();
     if (this.#running > 0) await waitAtMost({ clock: this.clock, timeoutMs }, this.#idle.promise);
-    this.#signals.close((call) => call.abort(new ClosedError('the RPC server', { outcome: 'unknown' })));
+    this.#callsWithSignals.close((call) => call.abort(new ClosedError('the RPC server', { outcome: 'unknown' })));
     for (const { endpoint, id, mayRepeat } of firstRound) {
       if (mayRepeat && this.#callers.get(endpoint)!.has(id)) this.#notified.get(endpoint)!.delete(id);
     }

@@ -39,7 +39,7 @@ export interface ServerAddresses {
 /**
  * How long a server is avoided after its shutdown notice, if there are other servers. Longer than its shutdown takes.
  */
-const LEAVING_MS = 15_000;
+const AVOID_MS = 15_000;
 
 /** How many failures in a row eject a server, as in Envoy. */
 const MAX_FAILURES = 5;
@@ -63,7 +63,7 @@ export class RpcServerList {
    * Whether discovery may currently have no usable server: no list has arrived, or no server in it has a positive
    * weight. Always `false` for a static list.
    */
-  #mayHaveNone = false;
+  #mayHaveNoServers = false;
   /** Whether all servers in the last list have weight 0, as draining servers in a registry do. */
   #areDraining = false;
   /** Why the source last failed, or what was wrong with its list. */
@@ -101,14 +101,14 @@ export class RpcServerList {
       const ids = endpoints.map(({ node }) => node);
       this.#addresses.replace(ids);
       for (const id of this.#failures?.keys() ?? []) if (!ids.includes(id)) this.#failures!.delete(id);
-      this.#mayHaveNone = this.#areDraining = endpoints.every(({ weight }) => weight === 0);
+      this.#mayHaveNoServers = this.#areDraining = endpoints.every(({ weight }) => weight === 0);
     };
     const onError = (error: unknown): void => {
       if (this.#stop.signal.aborted) return;
       report((this.#sourceError = error));
-      this.#mayHaveNone ||= this.#balancer.nodes.length === 0;
+      this.#mayHaveNoServers ||= this.#balancer.nodes.length === 0;
     };
-    this.#mayHaveNone = true;
+    this.#mayHaveNoServers = true;
     const balancer = skipsInvalid(source) ? validatingBalancer(this.#balancer, this.#addresses) : this.#balancer;
     followEndpoints(balancer, source, { signal: this.#stop.signal, onEndpoints, onError }).catch(onError);
   }
@@ -118,10 +118,12 @@ export class RpcServerList {
    * available.
    */
   withDiagnostics(send: ClientSettings['send']): ClientSettings['send'] {
-    if (!this.#mayHaveNone) return send; // there is no source
+    if (!this.#mayHaveNoServers) return send; // there is no source
     return (input, call) => {
       const output = send(input, call);
-      return this.#mayHaveNone ? output.catch((error) => Promise.reject(this.#explain(error, call.service))) : output;
+      return this.#mayHaveNoServers
+        ? output.catch((error) => Promise.reject(this.#explain(error, call.service)))
+        : output;
     };
   }
 
@@ -158,12 +160,12 @@ export class RpcServerList {
     if (used - 1 >= nodes.length / 2) this.avoid(id);
   }
 
-  /** Stops sending calls to a server for {@link LEAVING_MS}. */
+  /** Stops sending calls to a server for {@link AVOID_MS}. */
   avoid(id: NodeId): void {
     if (!this.#balancer.nodes.includes(id)) return;
     this.#avoided.get(id)?.();
     this.#balancer.setAvailable(id, false);
-    const cancel = this.#clock.after(LEAVING_MS, () => this.#restore(id));
+    const cancel = this.#clock.after(AVOID_MS, () => this.#restore(id));
     this.#avoided.set(id, cancel);
   }
 

@@ -34,9 +34,9 @@ export class TransportSender implements AttemptSender {
     this.#negotiation = codecs.length === 0 ? undefined : new Negotiation(codecs, clock);
   }
 
-  begin({ to, input, call, leftMs, signal }: Attempt, waiter: Waiter): boolean {
+  begin({ to, input, call, leftMs: remainingMs, signal }: Attempt, waiter: Waiter): boolean {
     if (call.stream !== 'none' || this.#negotiation !== undefined || tracesRequests()) return false;
-    const timeoutMs = wholeMs(leftMs);
+    const timeoutMs = wholeMs(remainingMs);
     redirectWarnings(this.#warnOnce, () => {
       const body: CallBody = [call.head.with(call.metadata), checkSurrogates(input ?? null), timeoutMs];
       this.#endpoint.requests.begin(to, body, { timeoutMs, signal }, waiter);
@@ -50,21 +50,21 @@ export class TransportSender implements AttemptSender {
 
   /** Sends the call with the preferred codec, and falls back to the next if the server rejects it. */
   #request(attempt: Attempt): Promise<unknown> {
-    const { to, input, call, leftMs, signal } = attempt;
+    const { to, input, call, leftMs: remainingMs, signal } = attempt;
     const [endpoint, negotiation] = [this.#endpoint, this.#negotiation];
     const { metadata, stream } = call;
     const codecs = negotiation?.choose(to, call);
-    const options = { timeoutMs: wholeMs(leftMs), signal };
+    const options = { timeoutMs: wholeMs(remainingMs), signal };
     const value = streamsInput(stream) ? null : (input ?? null);
     const sent = codecs === undefined ? checkSurrogates(value) : encodeValue(codecs.input, value);
     const body: CallBody = [(codecs ?? call).head.with(metadata), sent, options.timeoutMs];
-    const answer =
+    const response =
       stream === 'none'
         ? endpoint.requests.request(to, body, options)
         : endpoint.streams.request(endpoint.requests, attempt, body, withWarnings(this.#warnOnce, codecs));
-    if (codecs === undefined) return answer;
-    const deadline = this.#clock.now() + leftMs;
-    return answer.then(
+    if (codecs === undefined) return response;
+    const deadline = this.#clock.now() + remainingMs;
+    return response.then(
       (output) =>
         streamsOutput(stream) ? output : redirectWarnings(this.#warnOnce, () => decodeOutput(codecs.output, output)),
       (error: unknown) => {

@@ -139,8 +139,8 @@ export const clockMutants: readonly Mutant[] = [
     name: 'a restarted broadcast member reuses sequence numbers',
     suite: 'test/replication/broadcast/causal-broadcast.test.ts',
     file: 'replication/broadcast/causal-broadcast.ts',
-    find: 'time.wall() * 1000',
-    replace: 'time.wall()',
+    find: 'checkedClock.wall() * 1000',
+    replace: 'checkedClock.wall()',
   },
   {
     name: 'a late message from a previous incarnation is accepted',

@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import {
   checkOptionKeysLite,
   checkOptionKeys,
-  checkProtectedKeys,
+  checkOptionKeysStrict,
   checkTlsKeys,
   suggestName,
   pickOptions,
@@ -13,7 +13,7 @@ import { catchWarnings } from '../../support/warnings.js';
 const KEYS = `id ttlMs timeoutMs callTimeoutMs weight
   secret tls token keys log`;
 const check = (options: object): unknown => checkOptionKeys('open', options, KEYS as never);
-const checkProtected = (options: object): unknown => checkProtectedKeys('open', options, KEYS as never);
+const checkProtected = (options: object): unknown => checkOptionKeysStrict('open', options, KEYS as never);
 
 it.each([
   ['weigth', 'weight'],
@@ -54,7 +54,7 @@ describe('checkOptionKeys', () => {
   });
 
   it.each(['secrets', 'secrett', 'sercet', 'SECRET', 'sharedSecret', 'ssl', 'TLS', 'tlsOptions', 'authToken', 'key'])(
-    'warns about the misnamed security option %s, whereas `checkProtectedKeys` throws',
+    'warns about the misnamed security option %s, whereas `checkOptionKeysStrict` throws',
     (key) => {
       const warnings = catchWarnings();
       check({ [key]: 'a' });
@@ -114,8 +114,8 @@ it('checkTlsKeys warns about misspelled options, and allows other Node.js TLS op
   ]);
 });
 
-it('checkProtectedKeys rejects `encrypted` and suggests `encryption`', () => {
-  expect(() => checkProtectedKeys('open', { encrypted: true }, 'encryption' as never)).toThrow(
+it('checkOptionKeysStrict rejects `encrypted` and suggests `encryption`', () => {
+  expect(() => checkOptionKeysStrict('open', { encrypted: true }, 'encryption' as never)).toThrow(
     'did you mean encryption?',
   );
 });

@@ -139,8 +139,8 @@ export const hashingMutants: readonly Mutant[] = [
     name: 'exceeds maxMovesPerNode by one',
     suite: 'test/base/hashing/sharding/rebalancer.test.ts',
     file: 'base/hashing/sharding/rebalancer.ts',
-    find: '(busy.get(node) ?? 0) >= this.#limits.maxMovesPerNode',
-    replace: '(busy.get(node) ?? 0) > this.#limits.maxMovesPerNode',
+    find: '(movesByNode.get(node) ?? 0) >= this.#limits.maxMovesPerNode',
+    replace: '(movesByNode.get(node) ?? 0) > this.#limits.maxMovesPerNode',
   },
   {
     name: 'undoing flow does not restore the capacity of the forward edge',

@@ -48,7 +48,7 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'a fallback stands in for several homes, and counts for each',
     suite: 'test/base/quorum/sloppy.test.ts',
     file: 'base/quorum/sloppy.ts',
-    find: 'mayAsk: (member) => !taken.has(member) && !!taken.add(member),',
+    find: 'mayAsk: (member) => !usedMembers.has(member) && !!usedMembers.add(member),',
     replace: '',
   },
   {
@@ -69,8 +69,8 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'read repair returns a value before a write quorum has it',
     suite: 'test/base/quorum/read-repair.',
     file: 'base/quorum/read-repair.ts',
-    find: 'if (isQuorum(systems.write, holders)) return { value, repaired: [] };',
-    replace: 'if (isQuorum(systems.read, holders)) return { value, repaired: [] };',
+    find: 'if (isQuorum(systems.write, upToDateMembers)) return { value, repaired: [] };',
+    replace: 'if (isQuorum(systems.read, upToDateMembers)) return { value, repaired: [] };',
   },
   {
     name: 'read repair aborts the remaining writes once it has a quorum',
@@ -104,8 +104,8 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'the write-back ignores the signal',
     suite: 'test/base/quorum/read-repair.',
     file: 'base/quorum/read-repair.ts',
-    find: '    ...shared,\n',
-    replace: '    ...shared,\n    signal: undefined,\n',
+    find: '    ...gatherOptions,\n',
+    replace: '    ...gatherOptions,\n    signal: undefined,\n',
   },
   {
     name: 'only false is a refusal',

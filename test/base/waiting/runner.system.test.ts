@@ -7,7 +7,7 @@ it('`Runner` reports stuck handlers every minute, and calls `onStuck` for at mos
   const clock = new VirtualClock();
   const counts = { reports: 0, replaced: 0 };
   const runner = new Runner({ name: 'it', warnOnce() {}, clock, timeoutMs: 100, report: () => void counts.reports++ });
-  const terms = { what: 'it', holdMs: Infinity, onStuck: () => void counts.replaced++ };
+  const terms = { what: 'it', stuckWaitMs: Infinity, onStuck: () => void counts.replaced++ };
   const hang = async (length: number, ms: number) => {
     const { promise, resolve } = deferred();
     const runs = Array.from({ length }, () => runner.run(terms, () => promise));

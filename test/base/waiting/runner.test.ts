@@ -11,7 +11,7 @@ it('Runner starts handlers in order, and yields to the event loop every 10 ms', 
   const clock = { now: () => now, wall: () => now, after: () => () => {}, soon };
   const runner = new Runner({ name: 'it', warnOnce() {}, clock, timeoutMs: Infinity, report: vi.fn() });
   await Promise.all(
-    [1, 2, 3, 4, 5].map((id) => runner.run({ what: 'it', holdMs: 0 }, () => (events.push(id), (now += 5)))),
+    [1, 2, 3, 4, 5].map((id) => runner.run({ what: 'it', stuckWaitMs: 0 }, () => (events.push(id), (now += 5)))),
   );
   expect(events).toEqual([1, 2, 'turn', 3, 4, 'turn', 5]);
 });

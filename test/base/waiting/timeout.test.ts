@@ -59,7 +59,7 @@ describe('withTimeout', () => {
     expect(getEventListeners(controller.signal, 'abort')).toEqual([]);
   });
 
-  it('does not keep the process alive with `letsProcessEnd`', async () => {
+  it('does not keep the process alive with `letsProcessExit`', async () => {
     const limit = { clock: systemClock, what: 'it', letsProcessExit: true };
     expect(processHolds()).toBe(await withTimeout(limit, processHolds));
   });

@@ -1,7 +1,7 @@
 import { allOf, HealthChecks, heartbeatHealth, OutlierDetector, rollingRestart } from 'quorate/health';
 import { dnsEndpoints, httpCheck } from 'quorate/health/node';
 import { warnOnce } from '../../../src/base/core/report.js';
-import { resultReader } from '../../../src/traffic/health/check-results.js';
+import { createResultInterpreter } from '../../../src/traffic/health/check-results.js';
 import { createTargetResolver } from '../../../src/traffic/health/node/checks.js';
 import { untyped, type Mistake, type Mistakes } from '../mistake.js';
 
@@ -18,7 +18,7 @@ async function passes(answer: unknown, options: object = {}): Promise<boolean> {
 }
 
 function failsAfter(earlier: unknown): boolean {
-  const read = resultReader(warnOnce);
+  const read = createResultInterpreter(warnOnce);
   read(earlier);
   return read(false) !== null;
 }

@@ -31,7 +31,7 @@ async function untilRenewed(store: CoordinationStore): Promise<void> {
   let last = Infinity;
   const hasRisen = async (): Promise<boolean> => {
     const before = last;
-    last = (await access.left(ids))[0]!;
+    last = (await access.remainingMs(ids))[0]!;
     return last > before;
   };
   await expect.poll(hasRisen).toBe(true);

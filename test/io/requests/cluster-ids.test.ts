@@ -13,8 +13,8 @@ it.each([
   const network = new MemoryNetwork({ clock });
   const server = new ChannelRequests(network.transport('a').channel('calls'), { clock, handler: () => 'result' });
   const client = new ChannelRequests(network.transport('b').channel('calls'), { clock });
-  server.servedCluster = { reportedId: () => id, refusal: () => refusal };
-  client.calledCluster = { expected: () => 5 };
+  server.servedCluster = { reportedId: () => id, refusalReason: () => refusal };
+  client.calledCluster = { expectedId: () => 5 };
   await clock.run(10);
   const outcome = client.request('a', null, { timeoutMs: 100 }).catch((error: { code: string }) => error.code);
   await clock.run(200);

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { postgresDatabase } from '../../../src/io/sql/drivers.js';
-import { prepared } from '../../../src/io/sql/prepared.js';
+import { markPrepared } from '../../../src/io/sql/prepared.js';
 
 function open(traits: object = { connectionParameters: {} }) {
   const query = vi.fn(async (_statement: string | { name: string }, _values: unknown[]) => ({ rows: [] }));
@@ -12,16 +12,16 @@ function open(traits: object = { connectionParameters: {} }) {
 
 it("a prepared statement's name is derived from its text, and other statements stay unnamed", async () => {
   const { query, run, names } = open();
-  for (const text of [prepared('A'), `/* tag */ ${prepared('A')}`, prepared('A'), 'A']) await run(text);
+  for (const text of [markPrepared('A'), `/* tag */ ${markPrepared('A')}`, markPrepared('A'), 'A']) await run(text);
   const [first, second] = names();
   expect(names()).toEqual([first, second, first, null]);
   expect(new Set(names()).size).toBe(3);
-  expect(query.mock.calls[0]).toMatchObject([{ text: prepared('A') }, [7]]);
+  expect(query.mock.calls[0]).toMatchObject([{ text: markPrepared('A') }, [7]]);
 });
 
 it('statements are sent as plain SQL strings if the pool is not a `pg` pool', async () => {
   const { run, names } = open({});
-  await run(prepared('A'));
+  await run(markPrepared('A'));
   expect(names()).toEqual([null]);
 });
 
@@ -30,7 +30,7 @@ it.each(['26000', '42P05'])(
   async (code) => {
     const { query, run, names } = open();
     query.mockRejectedValueOnce(Object.assign(new Error('refused'), { code }));
-    for (const text of ['A', 'B']) await run(prepared(text));
+    for (const text of ['A', 'B']) await run(markPrepared(text));
     expect(names()).toEqual([expect.any(String), null, null]);
   },
 );
@@ -38,5 +38,5 @@ it.each(['26000', '42P05'])(
 it('a prepared statement is not retried after an error unrelated to preparation', async () => {
   const { query, run } = open();
   query.mockRejectedValueOnce(new Error('refused'));
-  await expect(run(prepared('A'))).rejects.toThrow('refused');
+  await expect(run(markPrepared('A'))).rejects.toThrow('refused');
 });

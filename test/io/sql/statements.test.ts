@@ -3,7 +3,7 @@ import { Database, type Query } from '../../../src/entries/transaction.js';
 import { transactionControlOf, mayEndTransaction } from '../../../src/io/sql/transaction-state.js';
 import { connectionReset } from '../../services/transaction/intercept.js';
 import { ignore, muteWarnings } from './statement-cases.js';
-import { MICROS } from '../../../src/io/sql/time.js';
+import { NOW_MICROS_SQL } from '../../../src/io/sql/time.js';
 import { NOW } from '../../../src/services/transaction/store/bulk-writes.js';
 
 it('`Database` warns and does not retry when a callback ends its own transaction', async () => {
@@ -46,7 +46,7 @@ it('`mayEndTransaction` flags statements that can end a MySQL or PostgreSQL tran
 });
 
 it.each([
-  ['microseconds', MICROS],
+  ['microseconds', NOW_MICROS_SQL],
   ['milliseconds', NOW],
 ])('the MySQL expression for the current time in %s uses UTC, not the session time zone', (_, { mysql }) => {
   expect(mysql).toMatch(/'1970-01-01', UTC_TIMESTAMP\([36]\)/);

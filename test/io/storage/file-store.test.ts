@@ -10,7 +10,7 @@ it('a failed file store keeps reporting its first error, and modifies no more fi
   const release = vi.fn();
   store.segments.push({ trim: touch, release } as never);
   for (const code of ['ENOSPC', 'EIO']) store.fail({ code });
-  await expect(store.change(touch)).rejects.toMatchObject({ code: 'journal-full' });
+  await expect(store.changeFiles(touch)).rejects.toMatchObject({ code: 'journal-full' });
   await store.closeFiles();
   expect([touch.mock.calls.length, release.mock.calls.length]).toEqual([0, 1]);
 });

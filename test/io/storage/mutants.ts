@@ -20,7 +20,7 @@ export const storageMutants: readonly Mutant[] = [
     name: 'with acceptPlain, ciphertext of an unknown key is read as data',
     suite: 'test/io/storage/encrypted-journal.test.ts',
     file: 'io/storage/encrypted/format.ts',
-    find: ' || (fitsLayout && looksRandom(head))',
+    find: ' || (fitsLayout && looksRandom(keyHeader))',
     replace: '',
   },
   {
@@ -41,7 +41,7 @@ export const storageMutants: readonly Mutant[] = [
     name: 'the directory of a backup is not synced',
     suite: 'test/io/storage/backup.system.test.ts',
     file: 'io/storage/file/backup.ts',
-    find: "await layer.syncDirectory(directory, 'segment-directory');",
+    find: "await fileLayer.syncDirectory(directory, 'segment-directory');",
     replace: 'void directory;',
   },
   {
@@ -84,7 +84,7 @@ export const storageMutants: readonly Mutant[] = [
     suite: 'test/io/storage/file-journal-formats.system.test.ts',
     file: 'io/storage/file/recovery.ts',
     find: '    if (older !== undefined) superseded.push(older);',
-    replace: '    if (older !== undefined) await store.layer.remove(join(store.directory, older));',
+    replace: '    if (older !== undefined) await store.fileLayer.remove(join(store.directory, older));',
   },
   {
     name: 'a torn write is truncated before the other checks have passed',
@@ -99,7 +99,7 @@ export const storageMutants: readonly Mutant[] = [
     file: 'io/storage/file/open.ts',
     find: '  const store = new JournalState(',
     replace:
-      '  for (const name of unfinished) await layer.remove(join(directory, name));\n  const store = new JournalState(',
+      '  for (const name of temporaryFiles) await fileLayer.remove(join(directory, name));\n  const store = new JournalState(',
   },
   {
     name: 'a checkpoint does not wait for the records that it covers',
@@ -112,7 +112,7 @@ export const storageMutants: readonly Mutant[] = [
     name: 'a checkpoint frees files before it is recorded in the metadata',
     suite: 'test/io/storage/file-journal-open.test.ts',
     file: 'io/storage/file/checkpoint-writer.ts',
-    find: '      await writeMetadata(store.layer, join(store.directory, METADATA_NAME), store.currentMetadata());\n',
+    find: '      await writeMetadata(store.fileLayer, join(store.directory, METADATA_NAME), store.currentMetadata());\n',
     replace: '',
   },
   {
@@ -252,7 +252,7 @@ export const storageMutants: readonly Mutant[] = [
     name: 'an append that may be partly stored is reported as failed',
     suite: 'test/io/storage/file-journal-limits.system.test.ts',
     file: 'io/storage/file/batch-writer.ts',
-    find: 'const mayBeStored = batch === this.#inFlight || batch.continues;',
+    find: 'const mayBeStored = batch === this.#inFlight || batch.continuesAppend;',
     replace: 'const mayBeStored = batch === this.#inFlight;',
   },
   {

@@ -17,9 +17,9 @@ it.each([
   [60_000, false],
 ])('a custom transport lists a dropped packet as a problem for %i ms (later packet accepted: %s)', (ms, hasPassed) => {
   const { now, packets } = watch();
-  packets.accepted();
+  packets.recordAccepted();
   packets.recordDrop('malformed', problem);
-  if (hasPassed) packets.accepted();
+  if (hasPassed) packets.recordAccepted();
   now.mockReturnValue(ms - 1);
   expect(packets.problems).toEqual([problem]);
   now.mockReturnValue(ms);

@@ -31,8 +31,8 @@ function setUp() {
   };
   const limits = { maxConnections: 2, maxFrameBytes: 100, handshakeTimeoutMs: 7, idleTimeoutMs: 30 };
   const streams = new GossipConnections(server as never, limits as never, new Counters(), {
-    greet: vi.fn(),
-    open,
+    encodeGreeting: vi.fn(),
+    decodePacket: open,
     deliver,
   });
   const accept = (...packets: string[]) => {

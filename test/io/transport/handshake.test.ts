@@ -131,10 +131,10 @@ describe('a handshake', () => {
   it('sets `offered` once the dialer has sent its last frame', async () => {
     const plain = new Handshake(self('a'), 'b', () => null);
     plain.start('b');
-    expect(plain.offered).toBe(true);
+    expect(plain.hasSentLastFrame).toBe(true);
     const offered: boolean[] = [];
     const pair: HandshakePair = new HandshakePair(self('a', SECRET), self('b', SECRET), (body) => {
-      offered.push(pair.dialer.offered);
+      offered.push(pair.dialer.hasSentLastFrame);
       return body;
     });
     await pair.run();

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { expect, it, vi } from 'vitest';
 import { openPort } from '../../../src/io/transport/worker/message-port.js';
 
-const listeners = () => ({ message: vi.fn(), unreadable: vi.fn(), gone: vi.fn() });
+const listeners = () => ({ message: vi.fn(), onMessageError: vi.fn(), onClose: vi.fn() });
 
 it.each([
   ['exit', 'gone'],

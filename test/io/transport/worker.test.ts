@@ -8,7 +8,7 @@ import {
   type PortTransport,
   type PortTransportOptions,
 } from '../../../src/entries/transport/worker.js';
-import { MAX_PACKETS } from '../../../src/io/transport/worker/connection.js';
+import { MAX_PACKETS_IN_FLIGHT } from '../../../src/io/transport/worker/connection.js';
 import { encodeHello, type Hello } from '../../../src/io/transport/worker/hello.js';
 import {
   acknowledgement,
@@ -261,24 +261,24 @@ describe('message port backpressure', () => {
     expect([send(), send(), send(), send()]).toEqual([true, true, true, false]);
   });
 
-  it(`keeps at most ${MAX_PACKETS} packets in flight, and batches the messages sent meanwhile`, async () => {
+  it(`keeps at most ${MAX_PACKETS_IN_FLIGHT} packets in flight, and batches the messages sent meanwhile`, async () => {
     const a = openNode('a');
     const rawPeer = new RawPeer(a);
     rawPeer.post(hello());
     await a.connected('x');
-    for (let i = 0; i < MAX_PACKETS + 10; i++) {
+    for (let i = 0; i < MAX_PACKETS_IN_FLIGHT + 10; i++) {
       a.channel('c').send('x', i);
       await Promise.resolve(); // flush each message in its own packet
       await Promise.resolve();
     }
-    await rawPeer.waitForPackets(PacketKind.messages, MAX_PACKETS);
-    expect(rawPeer.received.filter(([kind]) => kind === PacketKind.messages)).toHaveLength(MAX_PACKETS);
+    await rawPeer.waitForPackets(PacketKind.messages, MAX_PACKETS_IN_FLIGHT);
+    expect(rawPeer.received.filter(([kind]) => kind === PacketKind.messages)).toHaveLength(MAX_PACKETS_IN_FLIGHT);
     rawPeer.post(acknowledgement(1));
-    const packets = await rawPeer.waitForPackets(PacketKind.messages, MAX_PACKETS + 1);
+    const packets = await rawPeer.waitForPackets(PacketKind.messages, MAX_PACKETS_IN_FLIGHT + 1);
     const last = new PacketReader(packets.at(-1)!, 100);
     const contents: unknown[] = [];
     while (last.hasMore) contents.push(codec.decode(last.next().body));
-    expect(contents).toEqual(Array.from({ length: 10 }, (_, i) => MAX_PACKETS + i));
+    expect(contents).toEqual(Array.from({ length: 10 }, (_, i) => MAX_PACKETS_IN_FLIGHT + i));
   });
 });
 

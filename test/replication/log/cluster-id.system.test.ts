@@ -151,7 +151,7 @@ describe('a client', () => {
   it('adopts the first cluster id that a member reports, and ignores non-members', () => {
     const called = new ClientCluster(new Set(IDS), new VirtualClock());
     ['stranger', 'a', 'b'].forEach((id, i) => called.onClusterId(id, i + 1));
-    expect(['stranger', 'a', 'b'].map((id) => called.expected(id))).toEqual([undefined, 2, 2]);
+    expect(['stranger', 'a', 'b'].map((id) => called.expectedId(id))).toEqual([undefined, 2, 2]);
   });
 
   it.each([
@@ -163,7 +163,7 @@ describe('a client', () => {
   ])('adopts a new cluster id only when all members report it (replies %s, expected id %i)', (answers, expected) => {
     const called = new ClientCluster(new Set(IDS), new VirtualClock());
     for (const answer of answers.split(' ')) called.onClusterId(answer[0]!, Number(answer[1]));
-    expect(called.expected('a')).toBe(expected);
+    expect(called.expectedId('a')).toBe(expected);
   });
 });
 

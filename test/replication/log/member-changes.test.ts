@@ -13,11 +13,11 @@ function leader() {
   const clock = new VirtualClock();
   const view = { leader: 'a', silent: ['c'], peers: members('bcd') };
   const submit = vi.fn<MemberChangesOptions['submit']>(async () => {});
-  const rollCall = vi.fn(async () => ['a', 'b']);
+  const probeLiveness = vi.fn(async () => ['a', 'b']);
   const changes = new MemberChanges({
     clock,
     submit,
-    probeLiveness: rollCall,
+    probeLiveness,
     callTimeoutMs: 1000,
     electionTimeoutMs: 100,
     transport: { id: 'a', status: () => ({ address: 'a:1', peers: view.peers }), setAddress() {} } as never,
@@ -27,7 +27,7 @@ function leader() {
     canReach: ({ voters }, alive) => 2 * voters.filter(({ id }) => alive.includes(id)).length > voters.length,
     diagnostics: () => ({ voters: [...'abc'], silent: view.silent }) as never,
   });
-  return { clock, view, submit, probeLiveness: rollCall, changes };
+  return { clock, view, submit, probeLiveness, changes };
 }
 
 describe('a membership change while a voter is down', () => {
@@ -60,8 +60,8 @@ describe('a membership change while a voter is down', () => {
   });
 
   it('probes liveness again if it depends on a learner that has just stopped responding', async () => {
-    const { changes, probeLiveness: rollCall } = leader();
-    rollCall.mockResolvedValueOnce(['a', 'b']).mockResolvedValueOnce(['a']);
+    const { changes, probeLiveness } = leader();
+    probeLiveness.mockResolvedValueOnce(['a', 'b']).mockResolvedValueOnce(['a']);
     await expect(changes.change(add('d'))).rejects.toMatchObject({ code: 'no-live-majority' });
   });
 

@@ -53,7 +53,7 @@ export const hostMutants: readonly Mutant[] = [
     name: 'the progress of a slow disk within one large append is not reported',
     suite: 'test/io/driver/append-records.test.ts',
     file: 'io/driver/append-records.ts',
-    find: '.then(() => stored(i))',
+    find: '.then(() => onDurable(i))',
     replace: '',
   },
   {
@@ -506,8 +506,8 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a client moves to the cluster that answered last',
     suite: 'test/replication/log/cluster-id.system.test.ts',
     file: 'replication/log/cluster-requests.ts',
-    find: 'expected ??= found',
-    replace: 'expected = found',
+    find: 'expected ??= actualId',
+    replace: 'expected = actualId',
   },
   {
     name: 'a client follows one of its members to another cluster',

@@ -59,7 +59,7 @@ describe('a digest', () => {
       const member = memberOf(`m${below(40)}`, { state: below(3) === 0 ? 'failed' : 'alive' });
       if (below(10) === 0) table.delete(member.name);
       else table.set({ member, accuser: null }, null, i);
-      table.next(random);
+      table.nextProbeTarget(random);
       const bucket = below(16);
       const theirs = new Uint8Array(64).fill(1, 4 * bucket + (i % 4), 4 * bucket + (i % 4) + 1);
       const expected = [...table.members()].filter(({ name }) => hashKey32(name) % 16 === bucket);

@@ -8,8 +8,8 @@ export const raftMutants: readonly Mutant[] = [
     name: 'commits entries of older terms by counting',
     suite: 'test/replication/raft/commit.test.ts',
     file: 'replication/consensus/leader-log/replication.ts',
-    find: 'if (majority <= state.commitIndex || termAt(state.log, majority) !== state.currentTerm) return;',
-    replace: 'if (majority <= state.commitIndex) return;',
+    find: 'if (quorumIndex <= state.commitIndex || termAt(state.log, quorumIndex) !== state.currentTerm) return;',
+    replace: 'if (quorumIndex <= state.commitIndex) return;',
   },
   {
     name: 'answers before term and vote are durable',
@@ -197,7 +197,7 @@ export const raftMutants: readonly Mutant[] = [
     name: 'accepts a configuration that names a member twice',
     suite: 'test/replication/raft/membership.test.ts',
     file: 'replication/log/membership.ts',
-    find: ' && named.length === voters.length + learners.length',
+    find: ' && listedIds.length === voters.length + learners.length',
     replace: '',
   },
   {
@@ -478,7 +478,7 @@ export const raftMutants: readonly Mutant[] = [
     name: 'drops the log that a slow follower needs',
     suite: 'test/replication/raft/retention.test.ts',
     file: 'replication/consensus/retention.ts',
-    find: 'Math.min(farthest, index + 1 - options.trailingEntries)',
+    find: 'Math.min(oldestNeeded, index + 1 - options.trailingEntries)',
     replace: 'index + 1 - options.trailingEntries',
   },
   {

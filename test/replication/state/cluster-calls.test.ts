@@ -4,9 +4,9 @@ import { QuorateError, TimeoutError } from '../../../src/entries/core.js';
 import { RequestError } from '../../../src/entries/host.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { clusterCalls } from '../../../src/replication/state/cluster/calls.js';
-import { answerOperator } from '../../../src/replication/state/cluster/service.js';
+import { handleClusterRequest } from '../../../src/replication/state/cluster/service.js';
 import { storeNewAddress } from '../../../src/replication/state/node/moved.js';
-import { hasHistory, regainVote } from '../../../src/replication/state/node/rejoin.js';
+import { hasHistory, rejoinAsVoter } from '../../../src/replication/state/node/rejoin.js';
 import { StateService } from '../../../src/replication/state/service.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 
@@ -16,7 +16,7 @@ const removal = { type: 'remove', member: 'c' } as const;
 function setup() {
   const time = new VirtualTime();
   const node = { status: () => ({ id: 'a', leader: 'a' }), changeMembers: vi.fn(), transferLeadership: vi.fn() };
-  const ask = vi.fn((request: object) => answerOperator({ node } as never, request as never, undefined));
+  const ask = vi.fn((request: object) => handleClusterRequest({ node } as never, request as never, undefined));
   const calls = clusterCalls({
     route: { ask, problems: [] },
     clock: time.clock,
@@ -86,7 +86,7 @@ it.each([
 ])('a %s that starts with `rejoin` (empty journal: %s) is re-added with the roles %j', async (role, isNew, roles) => {
   const { clock } = new VirtualTime();
   const cluster = clusterWithRole(role);
-  const attempts = regainVote({ id: 'b', address: 'new', cluster, clock } as never, isNew, () => {});
+  const attempts = rejoinAsVoter({ id: 'b', address: 'new', cluster, clock } as never, isNew, () => {});
   await clock.run(10);
   await attempts.close();
   expect(cluster.changeMembers.mock.calls).toMatchObject(roles.map(addedAs));
@@ -144,5 +144,7 @@ it.each([
   { $cluster: 'backup', step: null },
 ] as const)('a leader that cannot serve %j rejects with `not-supported`', async (request) => {
   const node = { status: () => ({ id: 'a', leader: 'a' }) };
-  await expect(answerOperator({ node } as never, request, undefined)).rejects.toMatchObject({ code: 'not-supported' });
+  await expect(handleClusterRequest({ node } as never, request, undefined)).rejects.toMatchObject({
+    code: 'not-supported',
+  });
 });

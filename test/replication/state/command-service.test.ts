@@ -5,7 +5,7 @@ import { CommandService } from '../../../src/replication/state/command-service.j
 
 function setup() {
   const log = { read: vi.fn(), propose: vi.fn() };
-  const kind = { isChangeoverDue: true, announced: [...'bcd'] };
+  const kind = { isChangeoverDue: true, announcedMembers: [...'bcd'] };
   const ask = vi.fn(async () => {});
   return { log, kind, ask, service: new CommandService({ log, kind, peers: { ask } } as never) };
 }
@@ -29,7 +29,7 @@ describe('the switch from replicating calls to updates', () => {
 
   it('rejects a waiting command with a `failed` outcome if the switch times out', async () => {
     const { service, kind, log } = setup();
-    kind.announced = [];
+    kind.announcedMembers = [];
     log.propose.mockRejectedValue(new QuorateError('timeout', 'late', { outcome: 'unknown' }));
     await expect(service.propose(Uint8Array.of(0))).rejects.toMatchObject({ outcome: 'failed' });
   });

@@ -4,7 +4,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { ClockCheck } from '../../../src/replication/state/clock-check.js';
 import { CollectionMachine } from '../../../src/replication/state/machine.js';
 import type { Peers } from '../../../src/replication/state/peers.js';
-import { announcement, type ProgramFacts } from '../../../src/replication/state/programs.js';
+import { announcement, type ProgramVersionInfo } from '../../../src/replication/state/programs.js';
 import { StateClock } from '../../../src/replication/state/state-clock.js';
 import { LogKind } from '../../../src/replication/state/updates/log-kind.js';
 import { Versions } from '../../../src/replication/state/versions.js';
@@ -12,7 +12,7 @@ import { Versions } from '../../../src/replication/state/versions.js';
 /**
  * Returns which members serve and which migrate, given the announcements of members 0, 1, ... and data at version 2.
  */
-function planFor(programs: readonly Partial<ProgramFacts>[], voters = programs.length) {
+function planFor(programs: readonly Partial<ProgramVersionInfo>[], voters = programs.length) {
   const definition = defineState({}, {});
   const machine = new CollectionMachine(definition, {});
   machine.contents.chain = { epoch: 1, sequence: 0, version: 2, origin: null };

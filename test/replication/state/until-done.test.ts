@@ -1,15 +1,15 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { untilDone } from '../../../src/replication/state/node/until-done.js';
+import { retryUntilDone } from '../../../src/replication/state/node/until-done.js';
 
-it('`untilDone` reports each failure and retries, and `close()` aborts the in-flight attempt', async () => {
+it('`retryUntilDone` reports each failure and retries, and `close()` aborts the in-flight attempt', async () => {
   const clock = new VirtualClock();
   const report = vi.fn();
   const attempt = vi.fn(
     (signal: AbortSignal) => new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve())),
   );
   attempt.mockRejectedValueOnce(new Error('first')).mockRejectedValueOnce(new Error('second'));
-  const attempts = untilDone(clock, attempt, report);
+  const attempts = retryUntilDone(clock, attempt, report);
   await clock.run(5000);
   const closed = attempts.close();
   expect(attempt.mock.calls[2]?.[0].aborted).toBe(true);

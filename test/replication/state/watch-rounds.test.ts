@@ -78,16 +78,16 @@ it('a group of watch requests is resent only if the member is missing one of the
   const signals: AbortSignal[] = [];
   const waiting = new Promise(() => {});
   const send = (client: string): void =>
-    void sent.during((round, lost) => {
+    void sent.track((round, lost) => {
       signals.push(lost);
-      return held.during(client, round, waiting);
+      return held.track(client, round, waiting);
     });
   for (const clients of ['xx', 'xy']) {
     for (const client of clients) send(client);
-    await sent.during((round) => held.during('x', round, Promise.resolve()));
+    await sent.track((round) => held.track('x', round, Promise.resolve()));
     sent.next(null);
   }
-  const rounds = held.of('x');
+  const rounds = held.countsOf('x');
   send('x');
   sent.next({ rounds });
   expect(signals.map(({ aborted }) => aborted)).toEqual([false, false, true, true, false]);

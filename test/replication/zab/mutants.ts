@@ -109,7 +109,7 @@ const broadcastBugs: readonly Mutant[] = [
   ...planted(`${LOG}/replication`, 'synchronisation', [
     [
       'commits its history before a majority has NEWLEADER',
-      ' || termAt(state.log, majority) !== state.currentTerm) return;',
+      ' || termAt(state.log, quorumIndex) !== state.currentTerm) return;',
       ') return;',
     ],
     [

@@ -9,11 +9,11 @@ const unavailable = new QuorateError('unavailable', 'no route', { outcome: 'unkn
 it('a late failure of an old endpoint does not switch away from the working endpoint', async () => {
   const endpoints = new Endpoints(['a', 'b', 'c']);
   const late = deferred();
-  const asking = endpoints.ask(false, signal, () => late.promise);
-  await endpoints.ask(true, signal, async (url) => url === 'c' || Promise.reject(unavailable));
+  const asking = endpoints.send(false, signal, () => late.promise);
+  await endpoints.send(true, signal, async (url) => url === 'c' || Promise.reject(unavailable));
   late.reject(unavailable);
   await expect(asking).rejects.toBe(unavailable);
-  expect(await endpoints.ask(true, signal, async (url) => url)).toBe('c');
+  expect(await endpoints.send(true, signal, async (url) => url)).toBe('c');
 });
 
 it.each([
@@ -24,7 +24,7 @@ it.each([
   const endpoints = new Endpoints(urls);
   const watches = urls.map((url) => endpoints.unresponsiveSignal(url));
   const attempt = vi.fn(() => Promise.reject(unavailable));
-  await expect(endpoints.ask(true, AbortSignal.abort(new QuorateError(code, '')), attempt)).rejects.toBe(unavailable);
+  await expect(endpoints.send(true, AbortSignal.abort(new QuorateError(code, '')), attempt)).rejects.toBe(unavailable);
   expect(attempt).toHaveBeenCalledOnce();
   expect(watches.map(({ aborted }) => aborted)).toEqual(ended);
   expect(endpoints.unresponsiveSignal('a').aborted).toBe(false);

@@ -163,8 +163,8 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'lets a former leader expire leases',
     suite: leases,
     file: 'services/coordination/embedded/state.ts',
-    find: 'headOf(state).keeper === keeper',
-    replace: 'keeper > 0',
+    find: 'headOf(state).keeper === epoch',
+    replace: 'epoch > 0',
   },
   {
     name: 'keeps the keys of an expired lease',
@@ -374,8 +374,8 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'ids are reissued when the store loses only the later blocks',
     suite: 'test/services/coordination/recipes/id-blocks.test.ts',
     file: 'services/coordination/recipes/id-blocks.ts',
-    find: 'this.#end = Math.max(this.#end, end);',
-    replace: 'this.#end ||= end;',
+    find: 'this.#reservedEnd = Math.max(this.#reservedEnd, end);',
+    replace: 'this.#reservedEnd ||= end;',
   },
   {
     name: 'a watch keeps instances that left during an outage',
@@ -578,7 +578,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'a waiter with its own abort signal keeps waiting after its session is lost',
     suite: 'test/services/coordination/recipes/queue.test.ts',
     file: 'services/coordination/recipes/queue.ts',
-    find: 'withAnySignal([given, session.signal],',
-    replace: 'withAnySignal([given ?? session.signal],',
+    find: 'withAnySignal([callerSignal, session.signal],',
+    replace: 'withAnySignal([callerSignal ?? session.signal],',
   },
 ];

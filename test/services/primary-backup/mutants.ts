@@ -150,7 +150,7 @@ export const primaryBackupMutants: readonly Mutant[] = [
       'Math.max(before.epoch, seen) + 1',
       'state.currentTerm + 1',
     ],
-    ['promotion', 'claims an epoch with a disk that hangs', 'isBusy(member) || !Number', '!Number'],
+    ['promotion', 'claims an epoch with a disk that hangs', 'cannotLeadNow(member) || !Number', '!Number'],
     ['promotion', 'keeps the epoch ends of another history after a forced promotion', 'ends: earlierEnds', 'ends'],
     ['promotion', 'leads in an epoch that is over', ' || record.epoch <= state.currentTerm', ''],
     ['promotion', 'accepts the fence of an earlier epoch', 'message.term === state.currentTerm && mayVote', 'mayVote'],
@@ -230,7 +230,7 @@ export const primaryBackupMutants: readonly Mutant[] = [
   ]),
   ...foundBy('clone', [
     ['clone-check', 'a clone takes over while the original restarts', 'this.refusal !== null', 'false'],
-    ['clone-check', 'members that moved mistake each other for the original', 'isMarked(before) ?', 'false ?'],
+    ['clone-check', 'members that moved mistake each other for the original', 'isMarked(previous) ?', 'false ?'],
   ]),
   ...foundBy('parse', [
     ['record', 'reads a record that names a member twice', 'new Set(inSync).size === inSync.length && ', ''],

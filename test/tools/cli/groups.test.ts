@@ -7,7 +7,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { memorySegmentFiles, openStreamsReplica } from '../../../src/entries/stream/embedded.js';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 import { announceGroup } from '../../../src/replication/state/cluster/groups.js';
-import { answerOperator } from '../../../src/replication/state/cluster/service.js';
+import { handleClusterRequest } from '../../../src/replication/state/cluster/service.js';
 import { openStateRequests } from '../../../src/replication/state/service.js';
 import { transactionState } from '../../../src/services/transaction/store/state.js';
 import { findGroup } from '../../../src/tools/cli/store/groups.js';
@@ -64,7 +64,7 @@ describe('cluster promote', () => {
     const steps: string[] = [];
     const node = isBackup ? { promote: (given: { force: boolean }) => steps.push(given.force ? 'force' : 'take') } : {};
     openStateRequests(transport, 'shop', {
-      handler: (body) => answerOperator({ node } as never, body as never, undefined),
+      handler: (body) => handleClusterRequest({ node } as never, body as never, undefined),
     });
     const cluster = {
       clusterStatus: vi.fn(async () => ({ leader, members: [{ id: 'b' }, { id: 'a', voter }] })),

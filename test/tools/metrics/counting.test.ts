@@ -9,7 +9,7 @@ async function startCounting() {
   const count = vi.fn(() => Promise.resolve({ at: clock.now() }));
   const onError = vi.fn();
   const read = countInBackground(
-    { call: 'test', label: 'jobs', engine: 'mock', count },
+    { functionName: 'test', label: 'jobs', engine: 'mock', count },
     { clock, onError, everyMs: 70, signal: end.signal },
   );
   await clock.run(3);

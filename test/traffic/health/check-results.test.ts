@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { warnOnce } from '../../../src/base/core/report.js';
-import { checkRandom, failureFromResult, resultReader } from '../../../src/traffic/health/check-results.js';
+import { checkRandom, failureFromResult, createResultInterpreter } from '../../../src/traffic/health/check-results.js';
 import { catchWarnings } from '../../support/warnings.js';
 
 it("a health check's `false` result counts as a failure only if the check has returned `true` before", () => {
   catchWarnings();
-  const read = resultReader(warnOnce);
+  const read = createResultInterpreter(warnOnce);
   const answers = [new Error('down'), false, false, true, false, false];
   expect(answers.map((answer) => read(answer) !== null)).toEqual([true, false, false, false, true, true]);
 });

@@ -54,7 +54,7 @@ export const httpMutants: readonly Mutant[] = [
     name: 'each attempt has as much time as the whole request',
     suite: fetching,
     file: 'traffic/http/server-pool.ts',
-    find: 'Math.min(leftMs, this.#attemptTimeoutMs)',
+    find: 'Math.min(remainingMs, this.#attemptTimeoutMs)',
     replace: 'this.#attemptTimeoutMs',
   },
   {
@@ -139,7 +139,7 @@ export const httpMutants: readonly Mutant[] = [
     suite: 'test/traffic/http/reverse-proxy.system.test.ts',
     file: 'traffic/http/node/upstream-call.ts',
     find: '!client.write(data)',
-    replace: '!client.write(data) && !answer.readable',
+    replace: '!client.write(data) && !response.readable',
   },
   {
     name: 'a POST fails on a keep-alive connection that was closed before it was sent',
@@ -229,7 +229,7 @@ export const httpMutants: readonly Mutant[] = [
     name: 'a request that a gateway answered with 504 counts as not sent',
     suite: fetching,
     file: 'traffic/http/attempts.ts',
-    find: "this.#mayHaveHappened ||= error?.outcome !== 'failed';",
+    find: "this.#mayHaveTakenEffect ||= error?.outcome !== 'failed';",
     replace: '',
   },
   {

@@ -163,9 +163,9 @@ describe('a request without an answer', () => {
   it.each([
     [false, 1],
     [true, 0],
-  ])('with `letsProcessEnd: %s`, adds %i references that keep the process alive', async (letsProcessEnd, holds) => {
+  ])('with `letsProcessExit: %s`, adds %i references that keep the process alive', async (letsProcessExit, holds) => {
     const [client, before] = [answering('silence').client({ clock: systemClock }), processHolds()];
-    const ended = errorOf(client.request(update, { letsProcessExit: letsProcessEnd }));
+    const ended = errorOf(client.request(update, { letsProcessExit }));
     expect(processHolds() - before).toBe(holds);
     await client.close();
     await ended;

@@ -72,12 +72,12 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
   const variables = checkVariables({ prefix: '', ...options });
   const isOptional = checkBoolean('optional', options.optional ?? false);
   const format = options.format ?? formatOf(name);
-  const watches = new Set<FileWatcher>();
+  const watchers = new Set<FileWatcher>();
   return {
     name,
     async read() {
       try {
-        for (const watch of watches) await watch.refresh();
+        for (const watch of watchers) await watch.refresh();
         const text = await readTextFile(name, MAX_BYTES);
         // A full disk can leave an empty file. Accepting it would reset all its settings.
         if (text.trim() === '') throw fileError(name, 'the file is empty; if that is intended, add a comment to it');
@@ -108,9 +108,9 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
     },
     watch(listener) {
       const watch = new FileWatcher(name, listener);
-      watches.add(watch);
+      watchers.add(watch);
       return () => {
-        watches.delete(watch);
+        watchers.delete(watch);
         watch.close();
       };
     },
@@ -253,8 +253,8 @@ async function foldersOf(path: string): Promise<ReadonlyMap<string, string>> {
   for (let i = 0; i < MAX_LINKS; i++) {
     const end = await walkToLink(target);
     const folder = dirname(end.at);
-    const found = await stat(folder).catch(() => null);
-    if (found !== null) folders.set(`${folder} ${found.dev}:${found.ino}`, folder);
+    const stats = await stat(folder).catch(() => null);
+    if (stats !== null) folders.set(`${folder} ${stats.dev}:${stats.ino}`, folder);
     if (end.target === null) break;
     target = end.target;
   }
@@ -271,9 +271,9 @@ async function walkToLink(path: string): Promise<{ readonly at: string; readonly
   let at = root;
   for (const [i, name] of names.entries()) {
     at = join(at, name);
-    const found = await lstat(at).catch(() => null);
-    if (found === null) break;
-    if (!found.isSymbolicLink()) continue;
+    const stats = await lstat(at).catch(() => null);
+    if (stats === null) break;
+    if (!stats.isSymbolicLink()) continue;
     return { at, target: resolve(dirname(at), await readlink(at), ...names.slice(i + 1)) };
   }
   return { at, target: null };

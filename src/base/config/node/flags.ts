@@ -17,9 +17,9 @@ const FLAG = /^--(?!-)([^=]+)(?:=([^]*))?$/;
 export function flags(args: readonly string[] = process.argv.slice(2)): ConfigSource {
   const checkedArgs = checkList('args', args, 'arguments');
   const values = parseFlags(checkedArgs);
-  const placeOf = (path: readonly string[]): string | undefined =>
+  const flagNameOf = (path: readonly string[]): string | undefined =>
     valueAt(values, path) === undefined ? undefined : `--${path.join('.')}`;
-  return { name: 'flags', read: () => ({ values, placeOf }) };
+  return { name: 'flags', read: () => ({ values, placeOf: flagNameOf }) };
 }
 
 function parseFlags(args: readonly string[]): ConfigValues {

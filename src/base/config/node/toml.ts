@@ -34,7 +34,7 @@ function linesOf(text: string, parse: Parse): LineIndex {
     for (const [name, part] of Object.entries(value)) record([...path, name], part, line);
   };
   const lines = text.split('\n');
-  const counts = new Map<string, number>();
+  const arrayIndexes = new Map<string, number>();
   let table: Path = [];
   let budget = MAX_REPARSED_CHARS;
   for (let first = 0, last = 0; last < lines.length && budget > 0; last++) {
@@ -43,7 +43,7 @@ function linesOf(text: string, parse: Parse): LineIndex {
     const values = tryParse(statement, parse);
     if (values === undefined) continue; // the statement continues on the next line
     const isTable = /^\s*\[/.test(statement);
-    if (isTable) table = tableOf(values, /^\s*\[\[/.test(statement), counts);
+    if (isTable) table = tableOf(values, /^\s*\[\[/.test(statement), arrayIndexes);
     record(table, isTable ? null : values, first + 1);
     first = last + 1;
   }
@@ -55,13 +55,13 @@ function tryParse(statement: string, parse: Parse): unknown {
 }
 
 /** The path that a table header selects. `[a.b]` selects a table, and `[[a.b]]` a new item of an array. */
-function tableOf(header: unknown, isItem: boolean, counts: Map<string, number>): Path {
+function tableOf(header: unknown, isArrayItem: boolean, arrayIndexes: Map<string, number>): Path {
   const path: string[] = [];
   for (let [part] = entriesOf(header); part !== undefined; [part] = entriesOf(part[1])) {
     path.push(part[0]);
     const key = JSON.stringify(path);
-    if (isItem && Array.isArray(part[1])) counts.set(key, (counts.get(key) ?? -1) + 1);
-    if (counts.has(key)) path.push(`${counts.get(key)}`);
+    if (isArrayItem && Array.isArray(part[1])) arrayIndexes.set(key, (arrayIndexes.get(key) ?? -1) + 1);
+    if (arrayIndexes.has(key)) path.push(`${arrayIndexes.get(key)}`);
   }
   return path;
 }

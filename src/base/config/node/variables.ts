@@ -118,7 +118,7 @@ export function environment(options: EnvironmentOptions = {}): ConfigSource {
   };
 }
 
-const ADDRESS = /^(.+)_PORT_(\d+)_(?:TCP|UDP|SCTP)_ADDR$/;
+const SERVICE_LINK_ADDRESS = /^(.+)_PORT_(\d+)_(?:TCP|UDP|SCTP)_ADDR$/;
 
 /**
  * Finds the service link variables that Kubernetes injects into each container. For a service `shop` they begin with
@@ -130,7 +130,7 @@ function serviceLinks(variables: Readonly<Record<string, string | undefined>>, p
   const prefixed = Object.entries(variables).filter(([name]) => name.startsWith(prefix));
   const ports = new Set<string>();
   for (const [name, host] of prefixed) {
-    const [, service, port] = ADDRESS.exec(name) ?? [];
+    const [, service, port] = SERVICE_LINK_ADDRESS.exec(name) ?? [];
     if (service === undefined) continue;
     const link = name.slice(0, -'_ADDR'.length);
     for (const suffix of ['', '_PROTO', '_PORT', '_ADDR']) links.add(`${link}${suffix}`);

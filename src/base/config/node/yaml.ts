@@ -2,7 +2,7 @@ import type { Path } from '../tree.js';
 import { checkNumberLiteral, LineError, LineIndex, NO_BREAK_SPACE, type ParsedFile } from './lines.js';
 import { loadYaml, type YamlNode, type YamlPair } from './load.js';
 
-const NO_SETTING = 'a line is not a setting such as port: 80; there must be a space after the colon';
+const NOT_A_SETTING_MESSAGE = 'a line is not a setting such as port: 80; there must be a space after the colon';
 /** Our own messages for the parser's error codes. The parser's messages may quote the file, and so leak secrets. */
 const ERROR_MESSAGES: Readonly<Record<string, string>> = {
   TAB_AS_INDENT: 'a line is indented with a tab: use spaces',
@@ -10,10 +10,11 @@ const ERROR_MESSAGES: Readonly<Record<string, string>> = {
   MISSING_CHAR: 'a quote, a bracket, a comma or a colon is missing',
   MULTIPLE_DOCS: 'there is more than one document: remove the --- and what follows, or save them as two files',
   BLOCK_AS_IMPLICIT_KEY: 'a value contains a colon and needs quotes, or a line is indented too far',
-  MULTILINE_IMPLICIT_KEY: NO_SETTING,
+  MULTILINE_IMPLICIT_KEY: NOT_A_SETTING_MESSAGE,
   BAD_DQ_ESCAPE: 'a string has an invalid escape: write \\\\ for a backslash, or use single quotes',
 };
-const SPECIAL_CHARACTER = 'a value begins with a special character of YAML, such as ! * & @ %: put it in quotes';
+const SPECIAL_CHARACTER_MESSAGE =
+  'a value begins with a special character of YAML, such as ! * & @ %: put it in quotes';
 
 /** Parses YAML 1.2 with merge keys (`<<`). A key without a value counts as not set. */
 export async function parseYaml(text: string): Promise<ParsedFile> {
@@ -25,15 +26,15 @@ export async function parseYaml(text: string): Promise<ParsedFile> {
   const lineAt = (offset: number): number => counter.linePos(offset).line;
   const [problem] = [...document.errors, ...document.warnings];
   if (problem !== undefined)
-    throw new LineError(lineAt(problem.pos[0]), ERROR_MESSAGES[problem.code] ?? SPECIAL_CHARACTER);
+    throw new LineError(lineAt(problem.pos[0]), ERROR_MESSAGES[problem.code] ?? SPECIAL_CHARACTER_MESSAGE);
 
   const { contents } = document;
   if (isScalar(contents) && typeof contents.value === 'string') {
-    throw new LineError(lineAt(contents.range?.[0] ?? 0), NO_SETTING);
+    throw new LineError(lineAt(contents.range?.[0] ?? 0), NOT_A_SETTING_MESSAGE);
   }
 
   const lines = new LineIndex();
-  const empty: Path[] = [];
+  const emptyPaths: Path[] = [];
   const isEmpty = (node: unknown): boolean =>
     node === null ||
     (isScalar(node) && node.value === null && !node.source && node.tag === undefined && !isAliased(node));
@@ -50,20 +51,20 @@ export async function parseYaml(text: string): Promise<ParsedFile> {
           throw new LineError(lineAt(key.range?.[0] ?? 0), 'it is at the start or end of a name');
         const child = [...path, isScalar(key) ? String(key.value) : String(key)];
         lines.set(child, lineAt(key.range?.[0] ?? 0));
-        if (isEmpty(value)) empty.push(child);
+        if (isEmpty(value)) emptyPaths.push(child);
         walk(value, child);
       }
       node.items = node.items.filter(({ value }) => !isEmpty(value));
     } else if (isSeq(node)) {
       node.items.forEach((item, i) => walk(item, [...path, `${i}`]));
     } else if (isAlias(node) && node.resolve(document) === undefined) {
-      throw new LineError(lineAt(node.range?.[0] ?? 0), SPECIAL_CHARACTER);
+      throw new LineError(lineAt(node.range?.[0] ?? 0), SPECIAL_CHARACTER_MESSAGE);
     } else if (isScalar(node) && typeof node.value === 'number') {
       checkNumberLiteral(node.source ?? '', lineAt(node.range?.[0] ?? 0));
     }
   };
   walk(contents, []);
-  return { values: valuesOf(document) ?? {}, empty, lineOf: (path) => lines.get(path) };
+  return { values: valuesOf(document) ?? {}, empty: emptyPaths, lineOf: (path) => lines.get(path) };
 }
 
 function valuesOf(document: { toJS(): unknown }): unknown {

@@ -4,7 +4,7 @@
  * vertex 0 is the source and vertex 1 the sink.
  */
 import { groupBy } from '../../collections/grouped.js';
-import { commonDivisor, sum } from '../../core/arithmetic.js';
+import { greatestCommonDivisor, sum } from '../../core/arithmetic.js';
 import { InvalidOptionError } from '../../core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../../core/options.js';
 import { checkNodes, type NodesLike } from '../consistent-hash.js';
@@ -128,8 +128,8 @@ class PlacementSolver {
       nodes.map((node) => indexByName.get(node)).filter((n) => n !== undefined),
     );
     const input = { holders, zones: this.#zones, shares: this.#shares, replicas: this.#replicas };
-    for (let breadth = 2; ; breadth *= 2) {
-      const targets = this.#solve(sampleCandidates(input, breadth));
+    for (let spareCount = 2; ; spareCount *= 2) {
+      const targets = this.#solve(sampleCandidates(input, spareCount));
       if (targets !== null) return targets;
     }
   }
@@ -210,20 +210,24 @@ class PlacementSolver {
   /** Each node's fair number of replicas, which may be fractional. */
   #fairShares(): number[] {
     const shards = this.#map.shards.length;
-    const weightOf = (places: readonly number[]): number =>
-      sum(places.map((nodeIndex) => this.#nodes[nodeIndex]!.weight));
+    const weightOf = (nodeIndexes: readonly number[]): number =>
+      sum(nodeIndexes.map((nodeIndex) => this.#nodes[nodeIndex]!.weight));
     const zoneShares = fairShares(
       shards * this.#replicas,
-      this.#zones.map(({ nodeIndexes: places, min, max }) => ({
-        weight: weightOf(places),
+      this.#zones.map(({ nodeIndexes, min, max }) => ({
+        weight: weightOf(nodeIndexes),
         min: min * shards,
         max: max * shards,
       })),
     );
     const shares: number[] = [];
-    this.#zones.forEach(({ nodeIndexes: places }, zone) => {
-      const constraints = places.map((nodeIndex) => ({ weight: this.#nodes[nodeIndex]!.weight, min: 0, max: shards }));
-      fairShares(zoneShares[zone]!, constraints).forEach((share, i) => (shares[places[i]!] = share));
+    this.#zones.forEach(({ nodeIndexes }, zone) => {
+      const constraints = nodeIndexes.map((nodeIndex) => ({
+        weight: this.#nodes[nodeIndex]!.weight,
+        min: 0,
+        max: shards,
+      }));
+      fairShares(zoneShares[zone]!, constraints).forEach((share, i) => (shares[nodeIndexes[i]!] = share));
     });
     return shares;
   }
@@ -252,20 +256,20 @@ const TOLERANCE = 1e-6;
  */
 export function fairShares(amount: number, constraints: readonly ShareConstraint[]): number[] {
   const shares = constraints.map(() => 0);
-  let open = constraints.map((_, i) => i);
+  let unfrozen = constraints.map((_, i) => i);
   let remaining = amount;
-  while (open.length > 0) {
-    const level = remaining / open.reduce((sum, i) => sum + constraints[i]!.weight, 0);
+  while (unfrozen.length > 0) {
+    const amountPerWeight = remaining / unfrozen.reduce((sum, i) => sum + constraints[i]!.weight, 0);
     let clampedAmount = 0;
-    for (const i of open) {
+    for (const i of unfrozen) {
       const { weight, min, max } = constraints[i]!;
-      shares[i] = Math.min(max, Math.max(min, weight * level));
-      clampedAmount += shares[i] - weight * level;
+      shares[i] = Math.min(max, Math.max(min, weight * amountPerWeight));
+      clampedAmount += shares[i] - weight * amountPerWeight;
     }
     // Freeze some shares, and redistribute the rest in the next round. If clamping raised the total, freeze those that
     // hit their minimum; if it lowered the total, those that hit their maximum.
-    open = open.filter((i) => {
-      const over = shares[i]! - constraints[i]!.weight * level;
+    unfrozen = unfrozen.filter((i) => {
+      const over = shares[i]! - constraints[i]!.weight * amountPerWeight;
       const settled = clampedAmount > TOLERANCE ? over > 0 : clampedAmount < -TOLERANCE ? over < 0 : true;
       if (settled) remaining -= shares[i]!;
       return !settled;
@@ -289,9 +293,9 @@ export function zoneLimits(
   replicas: number,
   sizes: readonly number[],
 ): { readonly min: number; readonly max: number }[] {
-  const upTo = (level: number): number => sizes.reduce((sum, size) => sum + Math.min(size, level), 0);
+  const capacityAtLevel = (level: number): number => sizes.reduce((sum, size) => sum + Math.min(size, level), 0);
   let level = 0;
-  while (level < replicas && upTo(level + 1) <= replicas) level++;
+  while (level < replicas && capacityAtLevel(level + 1) <= replicas) level++;
   return sizes.map((size) => ({ min: Math.min(size, level), max: Math.min(size, level + 1) }));
 }
 
@@ -309,7 +313,7 @@ export type Candidates = ReadonlyMap<number, readonly number[]>;
 /** Makes every node a candidate, in a different order for each shard. */
 function allCandidates(shards: number, zones: readonly Zone[]): Candidates[] {
   const candidatesOf = (shard: number): Candidates =>
-    new Map(zones.map(({ nodeIndexes: places }, i) => [i, orderForShard(places, shard)]));
+    new Map(zones.map(({ nodeIndexes }, i) => [i, orderForShard(nodeIndexes, shard)]));
   return Array.from({ length: shards }, (_, shard) => candidatesOf(shard));
 }
 
@@ -332,12 +336,12 @@ const EXTRA_CANDIDATES = 2 ** 20;
  * candidate for more shards than its share requires. Under-replicated shards get extra candidates, so that placing them
  * need not move other shards.
  *
- * @param breadth - the number of spare candidates
+ * @param spareCount - the number of spare candidates
  */
-function sampleCandidates({ holders, zones, shares, replicas }: PlacementInput, breadth: number): Candidates[] {
+function sampleCandidates({ holders, zones, shares, replicas }: PlacementInput, spareCount: number): Candidates[] {
   const shards = holders.length;
   const zoneOf = new Uint32Array(shares.length);
-  zones.forEach(({ nodeIndexes: places }, zone) => places.forEach((nodeIndex) => (zoneOf[nodeIndex] = zone)));
+  zones.forEach(({ nodeIndexes }, zone) => nodeIndexes.forEach((nodeIndex) => (zoneOf[nodeIndex] = zone)));
   const zoneIndexes = [...zones.keys()];
   const all = [...shares.keys()];
   const extraPerShard = Math.floor(EXTRA_CANDIDATES / holders.filter((current) => current.length < replicas).length);
@@ -345,17 +349,17 @@ function sampleCandidates({ holders, zones, shares, replicas }: PlacementInput, 
   const chosen = holders.map((current, shard) => {
     for (const nodeIndex of current) deficits[nodeIndex]!--;
     const missing = Math.max(0, replicas - current.length);
-    const sample = orderForShard(zoneIndexes, shard, replicas + breadth).flatMap((zone) =>
-      orderForShard(zones[zone]!.nodeIndexes, shard, Math.min(missing, zones[zone]!.max) + breadth),
+    const sample = orderForShard(zoneIndexes, shard, replicas + spareCount).flatMap((zone) =>
+      orderForShard(zones[zone]!.nodeIndexes, shard, Math.min(missing, zones[zone]!.max) + spareCount),
     );
     return new Set([...current, ...sample, ...(missing > 0 ? orderForShard(all, shard, extraPerShard) : [])]);
   });
   deficits.forEach((share, nodeIndex) => {
-    const count = Math.min(shards, Math.ceil((Math.max(0, share) * breadth) / 2) + breadth);
+    const count = Math.min(shards, Math.ceil((Math.max(0, share) * spareCount) / 2) + spareCount);
     // Offer the node to evenly spaced shards, with a different start for each node.
     for (let i = 0; i < count; i++) chosen[(nodeIndex + Math.floor((i * shards) / count)) % shards]!.add(nodeIndex);
   });
-  return chosen.map((places) => groupBy(places, (nodeIndex) => zoneOf[nodeIndex]!));
+  return chosen.map((nodeIndexes) => groupBy(nodeIndexes, (nodeIndex) => zoneOf[nodeIndex]!));
 }
 
 /**
@@ -366,6 +370,6 @@ function sampleCandidates({ holders, zones, shares, replicas }: PlacementInput, 
 function orderForShard(items: readonly number[], shard: number, wanted = items.length): number[] {
   const count = items.length;
   let step = 1 + (Math.floor(shard / count) % count);
-  while (commonDivisor(step, count) > 1) step = (step + 1) % count;
+  while (greatestCommonDivisor(step, count) > 1) step = (step + 1) % count;
   return Array.from({ length: Math.min(wanted, count) }, (_, i) => items[(shard + i * step) % count]!);
 }

@@ -86,16 +86,16 @@ export class Rebalancer {
 
   /** Returns the steps to start now, including retries of failed steps. Empty while the limits are reached. */
   next(): MoveStep[] {
-    const busy = this.#busyNodes();
+    const movesByNode = this.#runningMovesByNode();
     const started: MoveStep[] = [];
     for (let at = 0; at < this.#waiting.length && this.#running.size < this.#limits.maxConcurrentMoves;) {
       const pending = this.#waiting[at]!;
       const nodes = nodesOf(pending.move);
-      if (nodes.some((node) => (busy.get(node) ?? 0) >= this.#limits.maxMovesPerNode)) {
+      if (nodes.some((node) => (movesByNode.get(node) ?? 0) >= this.#limits.maxMovesPerNode)) {
         at++;
         continue;
       }
-      for (const node of nodes) busy.set(node, (busy.get(node) ?? 0) + 1);
+      for (const node of nodes) movesByNode.set(node, (movesByNode.get(node) ?? 0) + 1);
       this.#waiting.splice(at, 1);
       pending.attempts++;
       this.#running.set(keyOf(pending.step), pending);
@@ -154,11 +154,11 @@ export class Rebalancer {
     return pending;
   }
 
-  #busyNodes(): Map<string, number> {
-    const busy = new Map<string, number>();
+  #runningMovesByNode(): Map<string, number> {
+    const movesByNode = new Map<string, number>();
     for (const { move } of this.#running.values())
-      for (const node of nodesOf(move)) busy.set(node, (busy.get(node) ?? 0) + 1);
-    return busy;
+      for (const node of nodesOf(move)) movesByNode.set(node, (movesByNode.get(node) ?? 0) + 1);
+    return movesByNode;
   }
 }
 

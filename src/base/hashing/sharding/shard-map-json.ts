@@ -54,10 +54,14 @@ export function isNodeName(value: unknown): value is string {
 /** Converts a map to its JSON form. O(shards + replicas). */
 export function formatShardMap({ epoch, partition, replicas }: ShardMapParts): ShardMapJson {
   const nodes = [...new Set(replicas.flat())].sort();
-  const numbers = new Map(nodes.map((node, number) => [node, number]));
-  const numbered = replicas.map((names) => names.map((name) => numbers.get(name)!));
-  if (partition.by === 'hash') return { epoch, by: 'hash', seed: partition.seed, nodes, shards: numbered };
-  const shards = numbered.map((names, i) => ({ id: partition.ids[i]!, start: partition.starts[i]!, nodes: names }));
+  const nodeIndexes = new Map(nodes.map((node, nodeIndex) => [node, nodeIndex]));
+  const indexesByShard = replicas.map((names) => names.map((name) => nodeIndexes.get(name)!));
+  if (partition.by === 'hash') return { epoch, by: 'hash', seed: partition.seed, nodes, shards: indexesByShard };
+  const shards = indexesByShard.map((names, i) => ({
+    id: partition.ids[i]!,
+    start: partition.starts[i]!,
+    nodes: names,
+  }));
   return { epoch, by: 'range', nextId: partition.nextId, nodes, shards };
 }
 
@@ -94,8 +98,10 @@ function parseRanges(shards: readonly Record<string, unknown>[], nextId: number)
 }
 
 function parseReplicas(value: unknown, field: string, nodes: readonly string[]): string[] {
-  const numbers = parseList(value, field, 0, MAX_REPLICAS);
-  const names = numbers.map((number) => nodes[parseInteger(number, `a node of ${field}`, 0, nodes.length - 1)]!);
+  const nodeIndexes = parseList(value, field, 0, MAX_REPLICAS);
+  const names = nodeIndexes.map(
+    (nodeIndex) => nodes[parseInteger(nodeIndex, `a node of ${field}`, 0, nodes.length - 1)]!,
+  );
   return new Set(names).size === names.length ? names : fail(field, 'a list without duplicates');
 }
 

@@ -9,7 +9,7 @@ import { isPair, type ReadWriteSystem } from '../pairs.js';
 import { joint } from '../systems.js';
 import { isSystem, type QuorumSystem } from '../system.js';
 import { measureSets } from './assignments.js';
-import { fatalFailures, hasDisjointParts } from './failures.js';
+import { failuresToLoseQuorum, hasDisjointParts } from './failures.js';
 
 /**
  * How many members can fail, in the worst case, while a quorum remains. For a read/write pair, it is the lower of the
@@ -29,7 +29,7 @@ export function resilience(system: QuorumSystem | ReadWriteSystem): number {
     return Math.min(...parts.map((part) => (isSystem(part) ? resilience(part) : 0)));
   if (hasDisjointParts(system)) {
     const { length } = system.members;
-    const failures = fatalFailures(system, new Array<number>(length).fill(1), length);
+    const failures = failuresToLoseQuorum(system, new Array<number>(length).fill(1), length);
     return failures > length ? Infinity : failures - 1;
   }
   const { none } = measureSets(system, {

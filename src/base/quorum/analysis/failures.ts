@@ -12,31 +12,35 @@ export function hasDisjointParts(system: QuorumSystem): boolean {
  * are needed. `values` has 1 for each live member, and 0 for the others. Requires that each member appears only once in
  * the system. O(parts * maxFailures).
  */
-export function fatalFailures({ program }: QuorumSystem, values: ArrayLike<number>, maxFailures: number): number {
+export function failuresToLoseQuorum(
+  { program }: QuorumSystem,
+  values: ArrayLike<number>,
+  maxFailures: number,
+): number {
   // A stack with the number of failures that breaks the quorum of each nested system. `program` is the tree of systems
   // flattened into numbers, children before their parent.
-  const needed: number[] = [];
+  const failureCounts: number[] = [];
   for (let at = 0; at < program.length;) {
     const threshold = program[at++]!;
     const parts = program[at++]!;
     const nestedCount = program[at++]!;
     const weightCount = program[at++]!;
-    const first = needed.length - nestedCount;
+    const first = failureCounts.length - nestedCount;
     let total = 0;
     // A knapsack table: the most weight that each number of failures can remove.
-    const lost = new Array<number>(maxFailures + 1).fill(0);
+    const maxLostWeight = new Array<number>(maxFailures + 1).fill(0);
     for (let i = 0; i < parts; i++) {
-      const failures = i < nestedCount ? needed[first + i]! : values[program[at + i]!]!;
+      const failures = i < nestedCount ? failureCounts[first + i]! : values[program[at + i]!]!;
       const weight = weightCount ? program[at + parts + i]! : 1;
       total += weight;
       for (let budget = maxFailures; budget >= failures; budget--)
-        lost[budget] = Math.max(lost[budget]!, lost[budget - failures]! + weight);
+        maxLostWeight[budget] = Math.max(maxLostWeight[budget]!, maxLostWeight[budget - failures]! + weight);
     }
     at += parts + weightCount;
-    needed.length = first;
+    failureCounts.length = first;
     let failures = 0;
-    while (failures <= maxFailures && total - lost[failures]! >= threshold) failures++;
-    needed.push(failures);
+    while (failures <= maxFailures && total - maxLostWeight[failures]! >= threshold) failures++;
+    failureCounts.push(failures);
   }
-  return needed[0]!;
+  return failureCounts[0]!;
 }

@@ -127,8 +127,8 @@ function dualBound({ solve }: Yalps, { columns, rows }: Program, precision: numb
   );
   const price = rows.map(() => 0);
   for (const [row, value] of variables) price[row] = sign[row]! * Math.max(0, value);
-  const worth = limits.reduce((sum, limit, row) => sum + price[row]! * limit, 0);
-  return worth - maxShortfall({ columns, rows }, price, cost);
+  const dualValue = limits.reduce((sum, limit, row) => sum + price[row]! * limit, 0);
+  return dualValue - maxShortfall({ columns, rows }, price, cost);
 }
 
 /**
@@ -139,8 +139,8 @@ function maxShortfall({ columns, rows }: Program, price: readonly number[], cost
   const maxByRow = rows.map(() => 0);
   let total = 0;
   for (const column of columns) {
-    const worth = column.coefficients.reduce((sum, [row, value]) => sum + price[row]! * value, 0);
-    const shortfall = worth - column.cost;
+    const dualValue = column.coefficients.reduce((sum, [row, value]) => sum + price[row]! * value, 0);
+    const shortfall = dualValue - column.cost;
     if (shortfall <= 0) continue;
     // The columns of an equality row sum to 1, so only their largest shortfall counts. Other columns are bounded by
     // their cost or by `atMost`.

@@ -54,12 +54,12 @@ export function quorumLatencyMs(
   set: Iterable<NodeId>,
   latenciesMs: Readonly<Record<NodeId, number>>,
 ): number {
-  const isLetters = typeof set === 'string' && [...set].every((letter) => system.members.includes(letter));
-  const asked = new Set(checkList('set', isLetters ? [...set] : set, 'members'));
-  const negated = system.members.map((member) =>
-    asked.has(member)
+  const isStringOfOneLetterIds = typeof set === 'string' && [...set].every((letter) => system.members.includes(letter));
+  const contacted = new Set(checkList('set', isStringOfOneLetterIds ? [...set] : set, 'members'));
+  const negatedLatencies = system.members.map((member) =>
+    contacted.has(member)
       ? -checkNumber(`latency of ${member}`, latenciesMs[member], { min: 0, integer: false })
       : -Infinity,
   );
-  return Math.max(0, -reached(system, negated));
+  return Math.max(0, -reached(system, negatedLatencies));
 }

@@ -8,7 +8,7 @@ import { checkNumber, checkOptionKeys } from '../../core/options.js';
 import { minimize } from '../intersection.js';
 import { hasReached } from '../reached.js';
 import { checkSystem, isSystem, type Part, type QuorumSystem } from '../system.js';
-import { fatalFailures, hasDisjointParts } from './failures.js';
+import { failuresToLoseQuorum, hasDisjointParts } from './failures.js';
 import { compareSets, DEFAULT_LIMIT, membersAt, tooManyQuorums, StepBudget, type Positions } from './sets.js';
 
 /** Options of {@link minimalQuorums}. */
@@ -180,34 +180,38 @@ function createResilienceTest(
   if (failures === 0 || !hasDisjointParts(system)) return (values) => survives(values, failures);
   return (values) => {
     budget.spend(5 * program.length * (failures + 1));
-    return fatalFailures(system, values, failures) > failures;
+    return failuresToLoseQuorum(system, values, failures) > failures;
   };
 }
 
 /** The minimal sets of members that satisfy a monotone predicate. */
-function minimalSetsWhere(system: QuorumSystem, holds: (values: Float64Array) => boolean, limit: number): Positions[] {
+function minimalSetsWhere(
+  system: QuorumSystem,
+  predicate: (values: Float64Array) => boolean,
+  limit: number,
+): Positions[] {
   const { length } = system.members;
   const found: Positions[] = [];
   const values = new Float64Array(length).fill(1);
   // Invariant: `values` marks the chosen members before `from`, and every member from `from` on.
   const visit = (from: number, chosen: Positions): void => {
-    if (!holds(values)) return;
-    if (!holdsOnly(chosen)) {
+    if (!predicate(values)) return;
+    if (!holdsForSet(chosen)) {
       visit(from + 1, [...chosen, from]);
       values[from] = 0;
       visit(from + 1, chosen);
       values[from] = 1;
     } else if (
-      chosen.every((omitted) => !holdsOnly(chosen.filter((i) => i !== omitted))) &&
+      chosen.every((omitted) => !holdsForSet(chosen.filter((i) => i !== omitted))) &&
       found.push(chosen) > limit
     ) {
       throw tooManyQuorums(limit);
     }
   };
-  const holdsOnly = (set: Positions): boolean => {
+  const holdsForSet = (set: Positions): boolean => {
     const only = new Float64Array(length);
     for (const i of set) only[i] = 1;
-    return holds(only);
+    return predicate(only);
   };
   visit(0, []);
   return found;

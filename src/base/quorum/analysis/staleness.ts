@@ -47,8 +47,8 @@ export function mixture(parts: readonly (readonly [weight: number, distribution:
   const total = parts.reduce((sum, [weight]) => sum + weight, 0);
   if (!(total > 0)) throw new InvalidOptionError('parts', parts, 'a list with at least one weight above 0');
   return (random) => {
-    let left = random() * total;
-    const chosen = parts.find(([weight]) => (left -= weight) < 0) ?? parts.at(-1)!;
+    let remainingWeight = random() * total;
+    const chosen = parts.find(([weight]) => (remainingWeight -= weight) < 0) ?? parts.at(-1)!;
     return chosen[1](random);
   };
 }
@@ -166,19 +166,19 @@ export function sampleStaleness(options: StalenessOptions): Staleness {
  * still see the write. Negative if the write is visible before it is acknowledged.
  */
 function sampleVisibility({ members, read, write, delays, random }: StalenessOptions): number {
-  const acknowledged: number[] = [];
+  const ackTimes: number[] = [];
   const reads: { readonly answered: number; readonly from: number }[] = [];
   const draw = (kind: keyof MessageDelays): number => checkMs(`the result of delays.${kind}`, delays[kind](random));
   for (let i = 0; i < members; i++) {
     const arrival = draw('write');
-    acknowledged.push(arrival + draw('acknowledge'));
+    ackTimes.push(arrival + draw('acknowledge'));
     const requestDelay = draw('read');
     reads.push({ answered: requestDelay + draw('respond'), from: arrival - requestDelay });
   }
-  const done = acknowledged.sort((a, b) => a - b)[write - 1]!;
+  const acknowledgedAt = ackTimes.sort((a, b) => a - b)[write - 1]!;
   // The order of the responses does not depend on when the read begins.
   const first = reads.sort((a, b) => a.answered - b.answered).slice(0, read);
-  return Math.min(...first.map(({ from }) => from)) - done;
+  return Math.min(...first.map(({ from }) => from)) - acknowledgedAt;
 }
 
 /**

@@ -214,10 +214,10 @@ function shareOf(member: NodeId, picked: readonly PickedQuorum[]): number {
 }
 
 function pick(picked: readonly PickedQuorum[], draw: number): readonly NodeId[] {
-  let left = checkNumber('the result of random', draw, { min: 0, max: 1, integer: false });
+  let remaining = checkNumber('the result of random', draw, { min: 0, max: 1, integer: false });
   for (const { quorum, probability } of picked) {
-    left -= probability;
-    if (left < 0) return quorum;
+    remaining -= probability;
+    if (remaining < 0) return quorum;
   }
   return picked.at(-1)!.quorum; // rounding can leave the sum of the probabilities just below 1
 }

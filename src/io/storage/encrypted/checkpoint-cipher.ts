@@ -7,10 +7,10 @@ import { checkBytes, copyBytes, joinBytes } from '../../../base/core/bytes.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { CheckpointPiece } from '../../../base/core/journal.js';
 import { SEALED } from '../../../base/core/sealed.js';
-import { decryptionError, needsKey, NONCE_BYTES, TAG_BYTES } from './format.js';
+import { decryptionError, isEncrypted, NONCE_BYTES, TAG_BYTES } from './format.js';
 import { KEY_ID_BYTES, SALT_BYTES, type Keyring } from './keyring.js';
 
-const PURPOSE = 'quorate journal checkpoint';
+const KEY_PURPOSE = 'quorate journal checkpoint';
 const HEADER_BYTES = SEALED.length + KEY_ID_BYTES + SALT_BYTES;
 /** The plaintext size of a frame, the unit of encryption and therefore of reading. */
 const FRAME_BYTES = 64 * 1024;
@@ -38,26 +38,28 @@ export class CheckpointCipher {
   }
 
   async *seal(group: string, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
-    const { head, key } = this.#keys.derive(PURPOSE);
-    yield joinBytes([SEALED, head]);
-    let number = 0;
+    const { head: header, key } = this.#keys.derive(KEY_PURPOSE);
+    yield joinBytes([SEALED, header]);
+    let frameIndex = 0;
     for await (const { frame, isLast } of framesOf(chunks, FRAME_BYTES)) {
-      const cipher = createCipheriv('aes-256-gcm', key, nonceOf(number++, isLast)).setAAD(Buffer.from(group, 'latin1'));
+      const cipher = createCipheriv('aes-256-gcm', key, nonceOf(frameIndex++, isLast)).setAAD(
+        Buffer.from(group, 'latin1'),
+      );
       yield joinBytes([cipher.update(frame), cipher.final(), cipher.getAuthTag()]);
     }
   }
 
   /** Decrypts a checkpoint. @throws QuorateError with code `journal-key`, `journal-plain` or `journal-damaged` */
   async *open(group: string, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
-    const { head, rest } = await splitHeader(chunks);
-    if (!this.#needsKey(group, head)) {
-      if (head.length > 0) yield head;
+    const { head: header, rest } = await splitHeader(chunks);
+    if (!this.#isEncrypted(group, header)) {
+      if (header.length > 0) yield header;
       yield* rest;
       return;
     }
-    let number = 0;
+    let frameIndex = 0;
     for await (const frame of framesOf(rest, SEALED_FRAME_BYTES)) {
-      const plaintext = this.#openFrame(group, head, frame, number++);
+      const plaintext = this.#openFrame(group, header, frame, frameIndex++);
       if (plaintext.length > 0) yield plaintext;
     }
   }
@@ -66,8 +68,8 @@ export class CheckpointCipher {
   async readChunk(group: string, read: ReadChunk, offset: number, maxBytes: number): Promise<CheckpointPiece | null> {
     const start = await read(0, HEADER_BYTES);
     if (start === null) return null;
-    const { sequence, size: sealedSize, data: head } = start;
-    if (!this.#needsKey(group, head)) return read(offset, maxBytes);
+    const { sequence, size: sealedSize, data: header } = start;
+    if (!this.#isEncrypted(group, header)) return read(offset, maxBytes);
     const frames = Math.ceil((sealedSize - HEADER_BYTES) / SEALED_FRAME_BYTES);
     const size = sealedSize - HEADER_BYTES - frames * TAG_BYTES;
     if (frames === 0 || size < 0) throw decryptionError(`checkpoint of group ${group}`);
@@ -75,40 +77,40 @@ export class CheckpointCipher {
     const to = Math.min(from + maxBytes, size);
     const first = Math.min(Math.floor(from / FRAME_BYTES), frames - 1);
     const plaintext: Uint8Array[] = [];
-    for (let number = first; number === first || number * FRAME_BYTES < to; number++) {
-      const begin = HEADER_BYTES + number * SEALED_FRAME_BYTES;
+    for (let frameIndex = first; frameIndex === first || frameIndex * FRAME_BYTES < to; frameIndex++) {
+      const begin = HEADER_BYTES + frameIndex * SEALED_FRAME_BYTES;
       const frame = await readExactly(read, begin, Math.min(SEALED_FRAME_BYTES, sealedSize - begin), sequence);
       if (frame === null) return this.readChunk(group, read, offset, maxBytes); // the checkpoint was replaced
-      plaintext.push(this.#openFrame(group, head, { frame, isLast: number === frames - 1 }, number));
+      plaintext.push(this.#openFrame(group, header, { frame, isLast: frameIndex === frames - 1 }, frameIndex));
     }
     const skipped = first * FRAME_BYTES;
     return { sequence, size, offset: from, data: joinBytes(plaintext).subarray(from - skipped, to - skipped) };
   }
 
-  #needsKey(group: string, head: Uint8Array): boolean {
-    const what = `checkpoint of group ${group}`;
-    if (!needsKey(head, this.#keys, what, head.length >= HEADER_BYTES)) return false;
-    if (head.length < HEADER_BYTES) throw decryptionError(what);
+  #isEncrypted(group: string, header: Uint8Array): boolean {
+    const label = `checkpoint of group ${group}`;
+    if (!isEncrypted(header, this.#keys, label, header.length >= HEADER_BYTES)) return false;
+    if (header.length < HEADER_BYTES) throw decryptionError(label);
     return true;
   }
 
-  #openFrame(group: string, head: Uint8Array, { frame, isLast }: Frame, number: number): Uint8Array {
-    const what = `checkpoint of group ${group}`;
-    const key = this.#keys.find(PURPOSE, head.subarray(SEALED.length));
-    if (frame.length < TAG_BYTES) throw decryptionError(what);
-    const decipher = createDecipheriv('aes-256-gcm', key, nonceOf(number, isLast));
+  #openFrame(group: string, header: Uint8Array, { frame, isLast }: Frame, frameIndex: number): Uint8Array {
+    const label = `checkpoint of group ${group}`;
+    const key = this.#keys.find(KEY_PURPOSE, header.subarray(SEALED.length));
+    if (frame.length < TAG_BYTES) throw decryptionError(label);
+    const decipher = createDecipheriv('aes-256-gcm', key, nonceOf(frameIndex, isLast));
     decipher.setAAD(Buffer.from(group, 'latin1')).setAuthTag(frame.subarray(-TAG_BYTES));
     try {
       return joinBytes([decipher.update(frame.subarray(0, -TAG_BYTES)), decipher.final()]);
     } catch (error) {
-      throw decryptionError(what, error);
+      throw decryptionError(label, error);
     }
   }
 }
 
-function nonceOf(number: number, isLast: boolean): Buffer {
+function nonceOf(frameIndex: number, isLast: boolean): Buffer {
   const nonce = Buffer.alloc(NONCE_BYTES);
-  nonce.writeUIntBE(number, 0, 6);
+  nonce.writeUIntBE(frameIndex, 0, 6);
   nonce[NONCE_BYTES - 1] = isLast ? 1 : 0;
   return nonce;
 }
@@ -152,9 +154,9 @@ async function* framesOf(chunks: AsyncIterable<Uint8Array>, length: number): Asy
 
 /** Reads a checkpoint's header, which identifies its key. */
 export async function readHeader(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const { head, rest } = await splitHeader(chunks);
+  const { head: header, rest } = await splitHeader(chunks);
   for await (const _ of rest) break;
-  return head;
+  return header;
 }
 
 /** Splits a stream into the header and the remaining chunks. */

@@ -15,24 +15,24 @@ export const TAG_BYTES = 16;
  * @param fitsLayout - whether the length and the fields after the salt are those of encrypted data
  * @throws QuorateError with code `journal-plain`
  */
-export function needsKey(data: Uint8Array, keys: Keyring, what: string, fitsLayout: boolean): boolean {
+export function isEncrypted(data: Uint8Array, keys: Keyring, label: string, fitsLayout: boolean): boolean {
   if (keys.acceptPlain) {
-    const head = data.subarray(SEALED.length, SEALED.length + KEY_ID_BYTES + SALT_BYTES);
-    return isSealed(data) && (keys.has(head) || (fitsLayout && looksRandom(head)));
+    const keyHeader = data.subarray(SEALED.length, SEALED.length + KEY_ID_BYTES + SALT_BYTES);
+    return isSealed(data) && (keys.has(keyHeader) || (fitsLayout && looksRandom(keyHeader)));
   }
   if (isSealed(data)) return true;
   const remedy =
     'if the journal was used without encryption before, set the option acceptPlain, or --accept-plain, until all data is encrypted';
-  throw new QuorateError('journal-plain', `The ${what} is not encrypted: ${remedy}`);
+  throw new QuorateError('journal-plain', `The ${label} is not encrypted: ${remedy}`);
 }
 
 /**
  * Distinguishes a key id and salt from text or small numbers. Fewer than one in a million random headers fail this
  * test.
  */
-function looksRandom(head: Uint8Array): boolean {
-  const isText = /^[ -~]*$/.test(String.fromCharCode(...head));
-  return !isText && new Set(head).size > head.length / 2;
+function looksRandom(keyHeader: Uint8Array): boolean {
+  const isText = /^[ -~]*$/.test(String.fromCharCode(...keyHeader));
+  return !isText && new Set(keyHeader).size > keyHeader.length / 2;
 }
 
 /** The id of the key that encrypted the data, or `plain`. */
@@ -42,7 +42,7 @@ export function keyIdOf(data: Uint8Array): string {
 }
 
 /** The error for data that fails to decrypt. */
-export function decryptionError(what: string, cause?: unknown): QuorateError {
-  const message = `The ${what} cannot be decrypted with its key: it was changed, or swapped with other data. Treat the journal as damaged`;
+export function decryptionError(label: string, cause?: unknown): QuorateError {
+  const message = `The ${label} cannot be decrypted with its key: it was changed, or swapped with other data. Treat the journal as damaged`;
   return new QuorateError('journal-damaged', message, { cause });
 }

@@ -6,10 +6,10 @@ import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { allocateBytes } from '../../../base/core/bytes.js';
 import type { JournalRecord } from '../../../base/core/journal.js';
 import { SEALED } from '../../../base/core/sealed.js';
-import { decryptionError, needsKey, NONCE_BYTES, TAG_BYTES } from './format.js';
+import { decryptionError, isEncrypted, NONCE_BYTES, TAG_BYTES } from './format.js';
 import { KEY_ID_BYTES, SALT_BYTES, type DerivedKey, type Keyring } from './keyring.js';
 
-const PURPOSE = 'quorate journal record';
+const KEY_PURPOSE = 'quorate journal record';
 const HEADER_OFFSET = SEALED.length;
 const COUNTER_OFFSET = HEADER_OFFSET + KEY_ID_BYTES + SALT_BYTES;
 /** The size of the nonce counter. At a million records per second it lasts nine years. */
@@ -33,7 +33,7 @@ export class RecordCipher {
 
   constructor(keys: Keyring) {
     this.#keys = keys;
-    this.#writeKey = keys.derive(PURPOSE);
+    this.#writeKey = keys.derive(KEY_PURPOSE);
   }
 
   seal(record: JournalRecord): JournalRecord {
@@ -52,7 +52,7 @@ export class RecordCipher {
 
   /** Encrypts with a reserved counter value. Every process that has the key produces the same bytes. */
   sealReserved(record: JournalRecord, head: Uint8Array, counter: number): JournalRecord {
-    return this.#seal(record, { head, key: this.#keys.find(PURPOSE, head) }, counter);
+    return this.#seal(record, { head, key: this.#keys.find(KEY_PURPOSE, head) }, counter);
   }
 
   #seal(record: JournalRecord, { head, key }: DerivedKey, counter: number): JournalRecord {
@@ -72,13 +72,13 @@ export class RecordCipher {
   /** Decrypts a record. @throws QuorateError with code `journal-key`, `journal-plain` or `journal-damaged` */
   open(record: JournalRecord): JournalRecord {
     const { group, index, data } = record;
-    const what = `record ${index} of group ${group}`;
+    const label = `record ${index} of group ${group}`;
     // This helps to tell ciphertext from plaintext: the counter starts with two zero bytes for the first four billion
     // records after the journal is opened.
     const fitsLayout = data.length >= RECORD_OVERHEAD && data[COUNTER_OFFSET] === 0 && data[COUNTER_OFFSET + 1] === 0;
-    if (!needsKey(data, this.#keys, what, fitsLayout)) return record;
-    if (data.length < RECORD_OVERHEAD) throw decryptionError(what);
-    const key = this.#keys.find(PURPOSE, data.subarray(HEADER_OFFSET, COUNTER_OFFSET));
+    if (!isEncrypted(data, this.#keys, label, fitsLayout)) return record;
+    if (data.length < RECORD_OVERHEAD) throw decryptionError(label);
+    const key = this.#keys.find(KEY_PURPOSE, data.subarray(HEADER_OFFSET, COUNTER_OFFSET));
     const nonce = Buffer.alloc(NONCE_BYTES);
     nonce.set(data.subarray(COUNTER_OFFSET, BODY_OFFSET));
     const decipher = createDecipheriv('aes-256-gcm', key, nonce).setAAD(associatedData(record));
@@ -88,7 +88,7 @@ export class RecordCipher {
     try {
       decipher.final();
     } catch (error) {
-      throw decryptionError(what, error);
+      throw decryptionError(label, error);
     }
     return { group, index, data: plaintext };
   }

@@ -20,12 +20,12 @@ export interface SourceFile extends Pick<OpenFile, 'read'> {
 }
 
 /** Opens the attached files in a point-in-time view of a journal. */
-export async function openAttachedFiles({ layer, directory }: JournalState): Promise<SourceFile[]> {
+export async function openAttachedFiles({ fileLayer, directory }: JournalState): Promise<SourceFile[]> {
   const openFile = async (name: string): Promise<SourceFile> => {
-    const file = await layer.open(join(directory, name), 'read');
+    const file = await fileLayer.open(join(directory, name), 'read');
     return { name, bytes: await file.size(), read: (target, position) => file.read(target, position) };
   };
-  return Promise.all((await layer.list(directory)).filter(isAttached).map(openFile));
+  return Promise.all((await fileLayer.list(directory)).filter(isAttached).map(openFile));
 }
 
 /**

@@ -46,14 +46,14 @@ export function backupFileJournal(directory: string, target: string): Promise<Jo
 }
 
 /** Like {@link backupFileJournal}, but with a custom file layer. */
-export async function backUp(directory: string, target: string, layer: FileLayer): Promise<JournalReport> {
+export async function backUp(directory: string, target: string, fileLayer: FileLayer): Promise<JournalReport> {
   const to = checkDirectory('target', target);
   return withFrozenJournal(checkDirectory('directory', directory), async (store, files) => {
     if (store.metadata.takenAt !== undefined) {
       throw unusableDirectory(store.directory, 'it is a backup itself; copy it like any other directory');
     }
     const { groups } = await reportWithRecords(store, files);
-    return writeBackup(await backupSourceOf(store), groups, to, layer);
+    return writeBackup(await backupSourceOf(store), groups, to, fileLayer);
   });
 }
 
@@ -100,11 +100,11 @@ export async function backupSourceOf(store: JournalState): Promise<BackupSource>
 /**
  * Copies a backup's attached stream record files into the directory of a journal that is bootstrapped from the backup.
  */
-export function copyAttachedFiles(backup: string, to: string, layer: FileLayer): Promise<void> {
+export function copyAttachedFiles(backup: string, to: string, fileLayer: FileLayer): Promise<void> {
   return withFrozenJournal(checkDirectory('directory', backup), async (store) => {
     const files = await openAttachedFiles(store);
-    for (const file of files) await copyFile(layer, file, join(to, file.name));
-    if (files.length > 0) await layer.syncDirectory(to, 'segment-directory');
+    for (const file of files) await copyFile(fileLayer, file, join(to, file.name));
+    if (files.length > 0) await fileLayer.syncDirectory(to, 'segment-directory');
   });
 }
 
@@ -113,11 +113,11 @@ export async function writeBackup(
   source: BackupSource,
   expected: JournalReport['groups'],
   to: string,
-  layer: FileLayer,
+  fileLayer: FileLayer,
 ): Promise<JournalReport> {
   const created = await ensureEmptyDirectory(to);
   try {
-    await copyJournal(source, to, layer);
+    await copyJournal(source, to, fileLayer);
     const actual = await inspectFileJournal(to);
     if (JSON.stringify(actual.groups) === JSON.stringify(expected)) return actual;
     throw corruption(to, 0, 'the copy differs from the original');
@@ -182,16 +182,16 @@ async function removeCopy(directory: string, created: boolean): Promise<void> {
 }
 
 /** Writes the files of a backup into an empty directory; they are durable when this resolves. */
-export async function copyJournal(source: BackupSource, to: string, layer: FileLayer): Promise<void> {
-  for (const file of source.files) await copyFile(layer, file, join(to, file.name));
+export async function copyJournal(source: BackupSource, to: string, fileLayer: FileLayer): Promise<void> {
+  for (const file of source.files) await copyFile(fileLayer, file, join(to, file.name));
   const metadata = { ...source.metadata, takenAt: source.metadata.takenAt ?? new Date().toISOString() };
-  await writeMetadata(layer, join(to, BACKUP_NAME), metadata);
-  for (const directory of [to, dirname(to)]) await layer.syncDirectory(directory, 'segment-directory');
+  await writeMetadata(fileLayer, join(to, BACKUP_NAME), metadata);
+  for (const directory of [to, dirname(to)]) await fileLayer.syncDirectory(directory, 'segment-directory');
 }
 
-async function copyFile(layer: FileLayer, from: SourceFile, path: string): Promise<void> {
+async function copyFile(fileLayer: FileLayer, from: SourceFile, path: string): Promise<void> {
   const { bytes } = from;
-  const file = await layer.open(path, 'create');
+  const file = await fileLayer.open(path, 'create');
   try {
     const chunk = Buffer.allocUnsafeSlow(Math.min(COPY_CHUNK_BYTES, bytes));
     for (let offset = 0; offset < bytes; offset += chunk.length) {

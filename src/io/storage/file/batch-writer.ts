@@ -58,7 +58,7 @@ export class BatchWriter {
   /** Queues records in order, and resolves when they are durable. If it throws, no record was accepted. */
   append(records: readonly JournalRecord[]): Promise<void> {
     checkRecords(records, (group) => this.#store.group(group));
-    this.#reserve(records);
+    this.#chargeQuotas(records);
     if (records.length === 0) return this.drained(this.end);
     for (const [i, record] of records.entries()) this.#enqueue(record, i > 0);
     this.#running ??= this.#run();
@@ -77,9 +77,9 @@ export class BatchWriter {
 
   /** Rejects all pending appends after the journal has stopped. A write in flight may still reach the disk. */
   abandon(): void {
-    const { failure, refusal } = this.#store;
+    const { failure, alreadyFailedError: refusal } = this.#store;
     for (const batch of this.#batches) {
-      const mayBeStored = batch === this.#inFlight || batch.continues;
+      const mayBeStored = batch === this.#inFlight || batch.continuesAppend;
       if (batch.length > 0) batch.finish(mayBeStored ? failure : refusal); // an empty batch has no waiters
     }
   }
@@ -96,16 +96,16 @@ export class BatchWriter {
   }
 
   /** Charges records to their groups' queue quotas. Quotas are separate, so that a busy group cannot starve another. */
-  #reserve(records: readonly JournalRecord[]): void {
+  #chargeQuotas(records: readonly JournalRecord[]): void {
     const { maxQueuedBytes } = this.#limits;
     let count = 0;
     for (const record of records) {
       const group = this.#store.group(record.group);
       group.queuedBytes += frameSize(record);
       count++;
-      if (group.refusal === undefined && group.queuedBytes <= maxQueuedBytes) continue;
+      if (group.quotaError === undefined && group.queuedBytes <= maxQueuedBytes) continue;
       for (const counted of records.slice(0, count)) this.#store.group(counted.group).queuedBytes -= frameSize(counted);
-      throw this.#refuse(records, group.refusal ?? quotaError(records, record.group, maxQueuedBytes));
+      throw this.#refuse(records, group.quotaError ?? quotaError(records, record.group, maxQueuedBytes));
     }
   }
 
@@ -115,9 +115,9 @@ export class BatchWriter {
    */
   #refuse(records: readonly JournalRecord[], error: Error): Error {
     const groups = records.map((record) => this.#store.group(record.group));
-    for (const group of groups) group.refusal = error;
+    for (const group of groups) group.quotaError = error;
     queueMicrotask(() => {
-      for (const group of groups) group.refusal = undefined;
+      for (const group of groups) group.quotaError = undefined;
     });
     return error;
   }
@@ -158,7 +158,7 @@ export class BatchWriter {
     const { clock } = this.#limits;
     const begunAt = clock.now();
     try {
-      batch.publish(await (isFull ? this.#beginSegment(path, batch) : this.#extend(last, batch)));
+      batch.publish(await (isFull ? this.#beginSegment(path, batch) : this.#appendToSegment(last, batch)));
       this.syncSeconds.add((clock.now() - begunAt) / 1000);
       batch.finish();
     } catch (error) {
@@ -166,7 +166,7 @@ export class BatchWriter {
     }
   }
 
-  async #extend(active: Segment, batch: Batch): Promise<Segment> {
+  async #appendToSegment(active: Segment, batch: Batch): Promise<Segment> {
     await this.#write(active, batch);
     await active.file.sync('segment-data');
     const linked = await active.file.isLinked();
@@ -194,14 +194,14 @@ export class BatchWriter {
    * take the file's existence as proof that the previous segment is complete.
    */
   async #beginSegment(path: string, batch: Batch): Promise<Segment> {
-    const { layer, directory, metadata, segments } = this.#store;
-    const file = await layer.open(path, 'create', true);
+    const { fileLayer, directory, metadata, segments } = this.#store;
+    const file = await fileLayer.open(path, 'create', true);
     const segment = new Segment(path, { base: batch.start, end: batch.start, stub: false }, file);
     try {
       await file.write(encodeSegmentHeader(metadata.format, batch.start), 0);
       await this.#write(segment, batch);
       await file.sync('segment-data');
-      await layer.syncDirectory(directory, 'segment-directory');
+      await fileLayer.syncDirectory(directory, 'segment-directory');
     } catch (error) {
       await segment.release();
       throw error;

@@ -25,7 +25,7 @@ export class Batch {
   /** Position of the first frame. */
   start = 0;
   /** Whether this batch continues an append that began in the previous batch. */
-  continues = false;
+  continuesAppend = false;
   #buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);
   #frames: Frame[] = [];
   /** Resolves when the batch is durable; all appends that joined it share it. Replaced by {@link Batch.reset}. */
@@ -50,7 +50,7 @@ export class Batch {
   /** Empties the batch; the next frame will be at position `start`. */
   reset(start: number, continues: boolean): void {
     this.start = start;
-    this.continues = continues;
+    this.continuesAppend = continues;
     this.length = 0;
     this.#frames = [];
     this.finished = deferred();

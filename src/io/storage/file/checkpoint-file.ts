@@ -173,8 +173,8 @@ export function parseCheckpointName(name: string): { readonly group: string; rea
 /**
  * Opens a checkpoint and reads its footer, which must match the file name. The data is verified later, when it is read.
  */
-export async function openCheckpoint(layer: FileLayer, path: string): Promise<CheckpointFile> {
-  const file = await layer.open(path, 'read');
+export async function openCheckpoint(fileLayer: FileLayer, path: string): Promise<CheckpointFile> {
+  const file = await fileLayer.open(path, 'read');
   try {
     const footer = await readFooter(file, path);
     if (path !== checkpointPath(dirname(path), footer.group, footer.sequence))

@@ -66,16 +66,16 @@ export class CheckpointWriter {
   async #write(plan: CheckpointPlan, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const store = this.#store;
     const path = checkpointPath(store.directory, plan.group.name, plan.sequence);
-    const file = await store.change(() => store.layer.open(path + TEMPORARY_SUFFIX, 'create'));
+    const file = await store.changeFiles(() => store.fileLayer.open(path + TEMPORARY_SUFFIX, 'create'));
     let old: CheckpointFile | undefined;
     try {
       const footer = await this.#writeFile(file, plan, chunks);
       const checkpoint = new CheckpointFile(path, footer, file);
-      old = await store.change(() => this.#commit(plan.group, checkpoint, plan.options.keepFrom), path);
+      old = await store.changeFiles(() => this.#commit(plan.group, checkpoint, plan.options.keepFrom), path);
     } catch (error) {
       // Remove the temporary file; the previous checkpoint stays current. After a disk error the journal has failed,
       // and only reopening it shows which checkpoint is current.
-      await Promise.allSettled([file.close(), store.layer.remove(path + TEMPORARY_SUFFIX)]);
+      await Promise.allSettled([file.close(), store.fileLayer.remove(path + TEMPORARY_SUFFIX)]);
       throw error;
     }
     await this.#reclaim(old);
@@ -88,7 +88,7 @@ export class CheckpointWriter {
     await this.#copy(chunks, data);
     // The footer describes all earlier appends as durable, so wait for them.
     await this.#batches.drained(plan.boundary);
-    return this.#store.change(async () => {
+    return this.#store.changeFiles(async () => {
       const footer = await data.finish(footerOf(plan), this.#store.metadata.format);
       await file.sync('checkpoint-file');
       return footer;
@@ -106,7 +106,7 @@ export class CheckpointWriter {
         const next = await source.wait(() => iterator.next());
         if (next.done === true) return;
         const chunk = checkBytes('a chunk', next.value);
-        await this.#store.change(() => data.write(chunk));
+        await this.#store.changeFiles(() => data.write(chunk));
       }
     } catch (error) {
       // Not awaited: if the source hangs, `return()` would hang too.
@@ -119,9 +119,9 @@ export class CheckpointWriter {
 
   /** Makes the checkpoint current, and returns the checkpoint that it supersedes. */
   async #commit(group: GroupState, checkpoint: CheckpointFile, keepFrom: number): Promise<CheckpointFile | undefined> {
-    const { layer, directory } = this.#store;
-    await layer.rename(checkpoint.path + TEMPORARY_SUFFIX, checkpoint.path);
-    await layer.syncDirectory(directory, 'checkpoint-directory');
+    const { fileLayer, directory } = this.#store;
+    await fileLayer.rename(checkpoint.path + TEMPORARY_SUFFIX, checkpoint.path);
+    await fileLayer.syncDirectory(directory, 'checkpoint-directory');
     const old = group.checkpoint;
     const { boundary, next } = checkpoint.footer;
     group.checkpoint = checkpoint;
@@ -136,11 +136,11 @@ export class CheckpointWriter {
   #reclaim(old: CheckpointFile | undefined): Promise<void> {
     const store = this.#store;
     const run = async (): Promise<void> => {
-      await writeMetadata(store.layer, join(store.directory, METADATA_NAME), store.currentMetadata());
-      if (old !== undefined) await store.layer.remove(old.path);
+      await writeMetadata(store.fileLayer, join(store.directory, METADATA_NAME), store.currentMetadata());
+      if (old !== undefined) await store.fileLayer.remove(old.path);
       await reclaim(store);
     };
-    const reclaimed = this.#reclaiming.then(() => store.change(run));
+    const reclaimed = this.#reclaiming.then(() => store.changeFiles(run));
     this.#reclaiming = reclaimed.catch(() => undefined);
     return reclaimed;
   }

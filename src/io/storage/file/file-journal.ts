@@ -208,6 +208,6 @@ export class FileJournal implements Journal {
 
   #checkUsable(): void {
     if (this.#closing !== undefined) throw new ClosedError('The journal');
-    if (this.#store.refusal !== undefined) throw this.#store.refusal;
+    if (this.#store.alreadyFailedError !== undefined) throw this.#store.alreadyFailedError;
   }
 }

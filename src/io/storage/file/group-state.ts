@@ -23,7 +23,7 @@ export class GroupState {
   /** Bytes of records that are not durable yet. */
   queuedBytes = 0;
   /** Set when an append exceeded the queue quota. Later appends in the same turn are rejected with this error too. */
-  refusal: Error | undefined;
+  quotaError: Error | undefined;
   checkpoint: CheckpointFile | undefined;
   /** Whether a checkpoint of the group is being written. */
   checkpointing = false;

@@ -53,19 +53,19 @@ export function newMetadata({ cluster, node }: JournalIdentity): Metadata {
  * Replaces the metadata file atomically. The rename becomes durable with the next directory sync, which recovery also
  * performs first. Until then, a power loss restores the older metadata, which is incomplete but still correct.
  */
-export async function writeMetadata(layer: FileLayer, path: string, metadata: Metadata): Promise<void> {
-  const file = await layer.open(path + TEMPORARY_SUFFIX, 'create');
+export async function writeMetadata(fileLayer: FileLayer, path: string, metadata: Metadata): Promise<void> {
+  const file = await fileLayer.open(path + TEMPORARY_SUFFIX, 'create');
   try {
     const content = { ...metadata, checksum: checksumOf(metadata) };
     await file.write(Buffer.from(`${JSON.stringify(content, null, 2)}\n`), 0);
     await file.sync('metadata-file');
   } catch (error) {
-    await Promise.allSettled([layer.remove(path + TEMPORARY_SUFFIX)]);
+    await Promise.allSettled([fileLayer.remove(path + TEMPORARY_SUFFIX)]);
     throw error;
   } finally {
     await file.close();
   }
-  await layer.rename(path + TEMPORARY_SUFFIX, path);
+  await fileLayer.rename(path + TEMPORARY_SUFFIX, path);
 }
 
 /**
@@ -73,8 +73,8 @@ export async function writeMetadata(layer: FileLayer, path: string, metadata: Me
  *
  * @throws JournalError `journal-corrupt`, or `journal-mismatch` if a newer version wrote the file
  */
-export async function readMetadata(layer: FileLayer, path: string): Promise<Metadata> {
-  const file = await layer.open(path, 'read');
+export async function readMetadata(fileLayer: FileLayer, path: string): Promise<Metadata> {
+  const file = await fileLayer.open(path, 'read');
   try {
     const bytes = Buffer.alloc(await file.size());
     await file.read(bytes, 0);

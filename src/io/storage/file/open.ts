@@ -28,9 +28,9 @@ import { openFailure } from './system-failure.js';
  */
 export async function openFileJournal(options: FileJournalOptions): Promise<FileJournal> {
   const checked = checkFileJournalOptions(Object(options) as FileJournalOptions);
-  const { directory, fileLayer: layer } = checked;
-  await withOpenErrors(directory, () => layer.makeDirectory(directory));
-  const unlock = await withOpenErrors(directory, () => layer.lock(directory));
+  const { directory, fileLayer } = checked;
+  await withOpenErrors(directory, () => fileLayer.makeDirectory(directory));
+  const unlock = await withOpenErrors(directory, () => fileLayer.lock(directory));
   try {
     const store = await withOpenErrors(directory, () => openStore(checked));
     return new FileJournal(store, checked, unlock);
@@ -41,16 +41,16 @@ export async function openFileJournal(options: FileJournalOptions): Promise<File
 }
 
 async function openStore(options: CheckedFileJournalOptions): Promise<JournalState> {
-  const { directory, fileLayer: layer } = options;
-  const allNames = await layer.list(directory);
+  const { directory, fileLayer } = options;
+  const allNames = await fileLayer.list(directory);
   if (allNames.includes(BACKUP_NAME)) throw backupOpenedError(directory);
   const names = allNames.filter(isJournalFile);
-  const unfinished = allNames.filter(
+  const temporaryFiles = allNames.filter(
     (name) => name.endsWith(TEMPORARY_SUFFIX) && isJournalFile(name.replace(TEMPORARY_SUFFIX, '')),
   );
-  const store = new JournalState(layer, directory, await loadOrCreateMetadata(options, names));
+  const store = new JournalState(fileLayer, directory, await loadOrCreateMetadata(options, names));
   try {
-    await recover(store, names, unfinished);
+    await recover(store, names, temporaryFiles);
     return store;
   } catch (error) {
     await store.closeFiles();
@@ -59,18 +59,18 @@ async function openStore(options: CheckedFileJournalOptions): Promise<JournalSta
 }
 
 async function loadOrCreateMetadata(options: CheckedFileJournalOptions, names: readonly string[]): Promise<Metadata> {
-  const { directory, fileLayer: layer } = options;
+  const { directory, fileLayer } = options;
   const path = join(directory, METADATA_NAME);
   if (names.includes(METADATA_NAME)) {
-    const metadata = await readMetadata(layer, path);
+    const metadata = await readMetadata(fileLayer, path);
     checkOwner(path, metadata, options);
     return metadata;
   }
   if (names.length > 0) throw missingFile(path, 'this file names the cluster and node of the journal');
   // The directory may have just been created, by this process or by one that crashed before this sync.
-  await layer.syncDirectory(dirname(directory), 'journal-parent');
+  await fileLayer.syncDirectory(dirname(directory), 'journal-parent');
   const metadata = newMetadata(options);
-  await writeMetadata(layer, path, metadata);
+  await writeMetadata(fileLayer, path, metadata);
   return metadata;
 }
 

@@ -77,20 +77,20 @@ function isNeeded(groups: Iterable<GroupState>, segment: Segment): boolean {
  * removed only once that rename is durable.
  */
 async function replaceByStub(store: JournalState, run: readonly Segment[]): Promise<void> {
-  const { layer, directory } = store;
+  const { fileLayer, directory } = store;
   const [first, last] = [run[0]!, run.at(-1)!];
-  const file = await layer.open(first.path + TEMPORARY_SUFFIX, 'create');
+  const file = await fileLayer.open(first.path + TEMPORARY_SUFFIX, 'create');
   const stub = new Segment(first.path, { base: first.base, end: last.end, stub: true }, file);
   try {
     await file.write(encodeSegmentHeader(store.metadata.format, first.base, last.end), 0);
     await file.sync('stub-file');
-    await layer.rename(first.path + TEMPORARY_SUFFIX, first.path);
+    await fileLayer.rename(first.path + TEMPORARY_SUFFIX, first.path);
   } catch (error) {
-    await Promise.allSettled([stub.release(), layer.remove(first.path + TEMPORARY_SUFFIX)]);
+    await Promise.allSettled([stub.release(), fileLayer.remove(first.path + TEMPORARY_SUFFIX)]);
     throw error;
   }
-  if (run.length > 1) await layer.syncDirectory(directory, 'stub-directory');
-  for (const segment of run.slice(1)) await layer.remove(segment.path);
+  if (run.length > 1) await fileLayer.syncDirectory(directory, 'stub-directory');
+  for (const segment of run.slice(1)) await fileLayer.remove(segment.path);
   store.segments.splice(store.segments.indexOf(first), run.length, stub);
   for (const segment of run) await segment.release();
 }

@@ -59,12 +59,12 @@ function* spansOf(segments: readonly Segment[], locations: Iterable<RecordLocati
   let span: ReadSpan | undefined;
   for (const location of locations) {
     const { position, size } = location;
-    const joins =
+    const extendsSpan =
       span !== undefined &&
       position < span.segment.end &&
       position - span.end <= LARGEST_GAP_BYTES &&
       position + size - span.start <= WINDOW_BYTES;
-    if (span === undefined || !joins) {
+    if (span === undefined || !extendsSpan) {
       if (span !== undefined) yield span;
       span = { segment: segmentAt(segments, position)!, locations: [], start: position, end: position };
     }

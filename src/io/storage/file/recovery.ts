@@ -36,7 +36,7 @@ export async function recover(
   names: readonly string[],
   unfinished: readonly string[] = [],
 ): Promise<void> {
-  await store.layer.syncDirectory(store.directory, 'recovered-directory');
+  await store.fileLayer.syncDirectory(store.directory, 'recovered-directory');
   const superseded = [...(await loadCheckpoints(store, names)), ...(await loadSegments(store, names))];
   const last = store.segments.at(-1);
   let batchStart = 0;
@@ -45,7 +45,7 @@ export async function recover(
   }
   for (const group of store.groups.values()) checkGroup(store, group);
   await checkEnd(store);
-  for (const name of [...unfinished, ...superseded]) await store.layer.remove(join(store.directory, name));
+  for (const name of [...unfinished, ...superseded]) await store.fileLayer.remove(join(store.directory, name));
   if (last?.stub === false) await repairTail(last, batchStart, store.metadata.format);
 }
 
@@ -77,7 +77,7 @@ async function loadCheckpoints(store: JournalState, names: readonly string[]): P
   }
   requireCheckpoints(store, newest);
   for (const { name } of newest.values()) {
-    const checkpoint = await openCheckpoint(store.layer, join(store.directory, name));
+    const checkpoint = await openCheckpoint(store.fileLayer, join(store.directory, name));
     const { first, last, next } = checkpoint.footer;
     const group = store.group(checkpoint.footer.group);
     group.checkpoint = checkpoint;
@@ -146,7 +146,7 @@ async function brokenChainError(
 
 async function openSegment(store: JournalState, base: number, isLast: boolean): Promise<Segment> {
   const path = segmentPath(store.directory, base);
-  const file = await store.layer.open(path, 'update', true);
+  const file = await store.fileLayer.open(path, 'update', true);
   try {
     const header = Buffer.alloc(SEGMENT_HEADER_BYTES);
     await file.read(header, 0);

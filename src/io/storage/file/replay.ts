@@ -53,7 +53,7 @@ export async function* replay(
             segment.offsetOf(scanner.position),
             'a record was damaged after the journal was opened',
           );
-        } else if (isAlive(next, groups.get(next.group))) {
+        } else if (isLive(next, groups.get(next.group))) {
           yield { type: 'record', record: scanner.record(next) };
         }
       }
@@ -63,7 +63,7 @@ export async function* replay(
   }
 }
 
-function isAlive(frame: Frame, group: GroupView | undefined): boolean {
+function isLive(frame: Frame, group: GroupView | undefined): boolean {
   if (group === undefined) return false;
   return frame.index === 0
     ? frame.position >= group.boundary
@@ -74,9 +74,9 @@ function isAlive(frame: Frame, group: GroupView | undefined): boolean {
 export async function* replayGroup(
   store: JournalState,
   name: string,
-  { signal, refuse }: ReplayOptions,
+  { signal, refuse: checkUsable }: ReplayOptions,
 ): AsyncGenerator<ReplayItem, void, void> {
-  refuse?.();
+  checkUsable?.();
   const group = store.groups.get(name);
   if (group === undefined) return;
   const { checkpoint } = group;

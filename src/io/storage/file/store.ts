@@ -12,7 +12,7 @@ import { alreadyFailedError, writeFailure } from './system-failure.js';
  * (frames), and its groups, the separate logs that share those files.
  */
 export class JournalState {
-  readonly layer: FileLayer;
+  readonly fileLayer: FileLayer;
   readonly directory: string;
   /** The contents of the metadata file, including the journal's owner. */
   readonly metadata: Metadata;
@@ -25,7 +25,7 @@ export class JournalState {
   #failure: JournalError | undefined;
 
   constructor(layer: FileLayer, directory: string, metadata: Metadata) {
-    this.layer = layer;
+    this.fileLayer = layer;
     this.directory = directory;
     this.metadata = metadata;
   }
@@ -44,7 +44,7 @@ export class JournalState {
    * The error with which to reject new calls after the journal has failed. Unlike `failure`, it guarantees that the
    * call stored nothing.
    */
-  get refusal(): JournalError | undefined {
+  get alreadyFailedError(): JournalError | undefined {
     return this.#failure && alreadyFailedError(this.#failure);
   }
 
@@ -86,8 +86,8 @@ export class JournalState {
     const path = join(this.directory, METADATA_NAME);
     // Compare salts to check that the metadata file is still ours: the directory may have been moved away, and another
     // journal created at the same path.
-    const { salt } = await readMetadata(this.layer, path);
-    if (salt === this.salt) await writeMetadata(this.layer, path, this.finalMetadata());
+    const { salt } = await readMetadata(this.fileLayer, path);
+    if (salt === this.salt) await writeMetadata(this.fileLayer, path, this.finalMetadata());
   }
 
   /**
@@ -104,7 +104,7 @@ export class JournalState {
    * Runs an operation that changes files. If it throws, the journal is marked as failed, with an error that names
    * `path`.
    */
-  async change<T>(operation: () => Promise<T>, path = this.directory): Promise<T> {
+  async changeFiles<T>(operation: () => Promise<T>, path = this.directory): Promise<T> {
     if (this.#failure !== undefined) throw this.#failure;
     try {
       return await operation();

@@ -106,14 +106,14 @@ export function openFailure(directory: string, cause: unknown): Error {
 /**
  * Wraps a system error from writing or restoring a backup, after which nothing is kept. Other errors pass through.
  *
- * @param what - the subject of the message, such as `The backup`
+ * @param subject - the subject of the message, such as `The backup`
  */
-export function copyFailure(what: string, directory: string, error: unknown): Error {
+export function copyFailure(subject: string, directory: string, error: unknown): Error {
   const cause = error instanceof JournalError && error.code !== 'journal-read' ? error.cause : error;
   const explanation = EXPLANATIONS[codeOf(cause)];
   if (explanation === undefined) return openFailure(directory, error);
   const { code, reason, remedy } = explanation;
-  const problem = `${what} cannot be written to ${directory}: ${reason} (${reasonOf(cause)})`;
+  const problem = `${subject} cannot be written to ${directory}: ${reason} (${reasonOf(cause)})`;
   const message = `${problem}. Nothing of it was kept: ${remedy}, or choose another directory, and try again`;
   return new JournalError(code, message, { path: directory, cause });
 }

@@ -7,16 +7,16 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { Report } from '../../../base/core/report.js';
 import { isPromise } from '../../../base/core/callback-results.js';
 import type { PeerProblem } from '../../../base/core/transport.js';
-import { asByteArray, isFormat, type Packet } from './packet.js';
+import { asByteArray, isPacketFormat, type Packet } from './packet.js';
 
 /**
  * How long a delivery problem stays in the status once other packets get through. It exceeds the interval between
  * elections, so a problem that recurs with each election stays visible.
  */
-export const RECENT_MS = 3000;
+export const RECENT_PROBLEM_MS = 3000;
 
 /** How long a delivery problem stays in the status if no packet has got through since. */
-export const REMEMBERED_MS = 60_000;
+export const PROBLEM_RETENTION_MS = 60_000;
 
 /** The kinds of dropped packets, with the codes of their errors. */
 const CODES = { malformed: 'malformed', 'too-large': 'too-large', cluster: 'connection-refused' } as const;
@@ -30,7 +30,7 @@ export type DropKind = keyof typeof CODES;
 export class DroppedPackets {
   readonly #report: Report;
   readonly #lastDrops = new Map<DropKind, { problem: PeerProblem; at: number; accepted: number }>();
-  #accepted = 0;
+  #acceptedCount = 0;
 
   constructor(report: Report) {
     this.#report = report;
@@ -38,18 +38,21 @@ export class DroppedPackets {
 
   get problems(): PeerProblem[] {
     return [...this.#lastDrops.values()]
-      .filter(({ at, accepted }) => performance.now() - at < (this.#accepted > accepted ? RECENT_MS : REMEMBERED_MS))
+      .filter(
+        ({ at, accepted }) =>
+          performance.now() - at < (this.#acceptedCount > accepted ? RECENT_PROBLEM_MS : PROBLEM_RETENTION_MS),
+      )
       .map(({ problem }) => problem);
   }
 
-  accepted(): void {
-    this.#accepted++;
+  recordAccepted(): void {
+    this.#acceptedCount++;
   }
 
   recordDrop(kind: DropKind, problem: PeerProblem): void {
     const at = performance.now();
-    const shouldReport = at - (this.#lastDrops.get(kind)?.at ?? -Infinity) >= REMEMBERED_MS;
-    this.#lastDrops.set(kind, { problem, at, accepted: this.#accepted });
+    const shouldReport = at - (this.#lastDrops.get(kind)?.at ?? -Infinity) >= PROBLEM_RETENTION_MS;
+    this.#lastDrops.set(kind, { problem, at, accepted: this.#acceptedCount });
     if (shouldReport) this.#report(new QuorateError(CODES[kind], `${problem.message}; ${problem.remedy}`));
   }
 }
@@ -77,7 +80,7 @@ function describeDamage(value: unknown): [found: string, remedy: string] {
       : ['no bytes', readBody];
   }
   if (bytes.length === 0) return ['no bytes', readBody];
-  if (!isFormat(bytes[0]!)) return ['bytes that are not a packet, perhaps its text or JSON', asBytes];
+  if (!isPacketFormat(bytes[0]!)) return ['bytes that are not a packet, perhaps its text or JSON', asBytes];
   const remedy = 'pass each packet whole, alone and never as UTF-8 text; if large ones are cut, set maxMessageBytes';
   return [`a packet of ${bytes.length} bytes that was cut or changed`, remedy];
 }

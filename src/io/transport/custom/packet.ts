@@ -15,20 +15,20 @@ export interface Packet {
 }
 
 /** The first byte of a packet without a cluster name. */
-const UNNAMED = 1;
+const FORMAT_WITHOUT_CLUSTER = 1;
 
 /**
  * The first byte of a packet with a cluster name. It differs from `FORMAT_WITHOUT_CLUSTER` so that quorate 0.2, which
  * cannot check cluster names, drops these packets.
  */
-const NAMED = 2;
+const FORMAT_WITH_CLUSTER = 2;
 
 const writer = /* @__PURE__ */ new ByteWriter();
 
 /** Returns the packet in a buffer of its own, which `send` may transfer. */
 export function encodePacket({ cluster = null, from, replyTo, to, channel, body }: Packet): Uint8Array<ArrayBuffer> {
   writer.begin();
-  writer.byte(cluster === null ? UNNAMED : NAMED);
+  writer.byte(cluster === null ? FORMAT_WITHOUT_CLUSTER : FORMAT_WITH_CLUSTER);
   if (cluster !== null) writer.text(cluster);
   for (const name of [from, replyTo, to, channel]) writer.ascii(name);
   writer.block(body);
@@ -36,8 +36,8 @@ export function encodePacket({ cluster = null, from, replyTo, to, channel, body 
 }
 
 /** Whether a packet can begin with this byte. */
-export function isFormat(byte: number): boolean {
-  return byte === UNNAMED || byte === NAMED;
+export function isPacketFormat(byte: number): boolean {
+  return byte === FORMAT_WITHOUT_CLUSTER || byte === FORMAT_WITH_CLUSTER;
 }
 
 /** The bytes of a buffer or a view, even from another realm; `null` for any other value. */
@@ -52,9 +52,9 @@ export function parsePacket(bytes: Uint8Array): Packet | null {
   const reader = new ByteReader(bytes);
   try {
     const format = reader.byte();
-    if (!isFormat(format)) return null;
+    if (!isPacketFormat(format)) return null;
     const packet = {
-      cluster: format === NAMED ? reader.text() : null,
+      cluster: format === FORMAT_WITH_CLUSTER ? reader.text() : null,
       from: reader.ascii(),
       replyTo: reader.ascii(),
       to: reader.ascii(),

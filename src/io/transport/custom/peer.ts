@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { PeerProblem } from '../../../base/core/transport.js';
-import { RECENT_MS, REMEMBERED_MS } from './dropped-packets.js';
+import { RECENT_PROBLEM_MS, PROBLEM_RETENTION_MS } from './dropped-packets.js';
 import type { SendFailure } from './send-failure.js';
 
 /**
@@ -52,7 +52,7 @@ export class Peer {
    */
   get problem(): PeerProblem | undefined {
     if (this.#failure === null) return undefined;
-    return this.isDown || performance.now() - this.#failure.at < RECENT_MS ? this.#failure.problem : undefined;
+    return this.isDown || performance.now() - this.#failure.at < RECENT_PROBLEM_MS ? this.#failure.problem : undefined;
   }
 
   /** The size to which protocols should limit their batches. */
@@ -69,7 +69,7 @@ export class Peer {
   }
 
   #recentRefusals(): number {
-    return this.#limit !== null && performance.now() - this.#limit.at < REMEMBERED_MS ? this.#limit.refusals : 0;
+    return this.#limit !== null && performance.now() - this.#limit.at < PROBLEM_RETENTION_MS ? this.#limit.refusals : 0;
   }
 
   recordSuccess(bytes: number): void {

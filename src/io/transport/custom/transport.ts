@@ -109,7 +109,7 @@ export class CustomNode implements CustomTransport, PortHost {
     } catch {
       return this.#drop('malformed', unreadableProblem(packet));
     }
-    this.#dropped.accepted();
+    this.#dropped.recordAccepted();
     const peer = this.#peer(packet.from);
     peer.counts.received++;
     peer.replyTo = packet.replyTo;

@@ -10,8 +10,8 @@ const VERSION = 2;
 /** The size of the prefix: a version byte, and a flag byte that is 1 for an encrypted packet. */
 const PREFIX_BYTES = 2;
 
-const PLAIN = Uint8Array.of(VERSION, 0);
-const SEALED = Uint8Array.of(VERSION, 1);
+const PLAIN_PREFIX = Uint8Array.of(VERSION, 0);
+const ENCRYPTED_PREFIX = Uint8Array.of(VERSION, 1);
 
 /** Wraps packets for sending, and encrypts them if there are keys. */
 export class Envelope {
@@ -22,7 +22,7 @@ export class Envelope {
   }
 
   wrap(packet: Buffer): Buffer {
-    return this.#sealer === null ? Buffer.concat([PLAIN, packet]) : this.#sealer.seal(SEALED, packet);
+    return this.#sealer === null ? Buffer.concat([PLAIN_PREFIX, packet]) : this.#sealer.seal(ENCRYPTED_PREFIX, packet);
   }
 
   /** Returns the packet, or the reason for refusing it. */
@@ -30,8 +30,8 @@ export class Envelope {
     if (bytes.length < PREFIX_BYTES) return 'malformed';
     if (bytes[0] !== VERSION) return 'version';
     if (bytes[1]! > 1) return 'malformed';
-    const isSealed = bytes[1] === 1;
-    if (isSealed !== (this.#sealer !== null)) return 'unauthenticated';
+    const isEncrypted = bytes[1] === 1;
+    if (isEncrypted !== (this.#sealer !== null)) return 'unauthenticated';
     if (this.#sealer === null) return bytes.subarray(PREFIX_BYTES);
     return this.#sealer.open(bytes, PREFIX_BYTES) ?? 'unauthenticated';
   }

@@ -116,7 +116,7 @@ export class GossipKeyring implements Keyring {
 }
 
 function keyOf(secret: unknown): Key {
-  const bare = trimSecret(checkSecret(secret));
-  const derive = (label: string): Buffer => createHmac('sha256', bare).update(`${PURPOSE} ${label}`).digest();
+  const trimmed = trimSecret(checkSecret(secret));
+  const derive = (label: string): Buffer => createHmac('sha256', trimmed).update(`${PURPOSE} ${label}`).digest();
   return { id: derive('id').toString('hex', 0, KEY_ID_BYTES), material: derive('key') };
 }

@@ -92,7 +92,7 @@ export function checkGossipOptions(options: GossipTransportOptions): CheckedGoss
  * The worst-case overhead of a message in bytes: version, flags, kind, names (with the longest receiver id) and
  * encryption.
  */
-export function largestOverhead(cluster: string, from: NodeId, channel: string, isSealed: boolean): number {
+export function largestOverhead(cluster: string, from: NodeId, channel: string, isEncrypted: boolean): number {
   const to = 'x'.repeat(MAX_NODE_ID_LENGTH);
-  return 3 + namesBytes({ cluster, from, to, channel }) + (isSealed ? SEAL_BYTES : 0);
+  return 3 + namesBytes({ cluster, from, to, channel }) + (isEncrypted ? SEAL_BYTES : 0);
 }

@@ -27,9 +27,9 @@ type StreamLimits = CheckedGossipOptions & { readonly maxFrameBytes: number };
 /** The transport callbacks that {@link GossipConnections} needs. */
 export interface StreamsOwner {
   /** Returns the encoded greeting that starts a connection. */
-  greet(to: NodeId): Buffer;
+  encodeGreeting(to: NodeId): Buffer;
   /** Decodes and authenticates a packet. If it is rejected, counts the reason and returns `null`. */
-  open(bytes: Buffer): Packet | null;
+  decodePacket(bytes: Buffer): Packet | null;
   /** Called with each incoming message. */
   deliver(packet: Packet): void;
 }
@@ -69,7 +69,7 @@ export class GossipConnections {
 
   /** Sends bytes to a peer over an existing or a new connection, and updates the peer's counters. */
   send(peer: UdpPeer, bytes: Buffer): DropReason | null {
-    const socket = this.#find(peer);
+    const socket = this.#socketFor(peer);
     if (typeof socket === 'string') return socket;
     if (socket.queuedBytes + bytes.length > 2 * this.#limits.maxFrameBytes) return 'queue-full';
     const length = bytes.length + LENGTH_BYTES;
@@ -92,7 +92,7 @@ export class GossipConnections {
     await unbound;
   }
 
-  #find(peer: UdpPeer): PacketSocket | DropReason {
+  #socketFor(peer: UdpPeer): PacketSocket | DropReason {
     const { id, target } = peer;
     const accepted = target === null ? this.#accepted.get(id) : undefined;
     if (accepted !== undefined) return accepted;
@@ -105,7 +105,7 @@ export class GossipConnections {
   }
 
   #dial(id: NodeId, to: Endpoint): PacketSocket | DropReason {
-    if (this.#dialed.size >= this.#limits.maxConnections && !this.#endIdle()) return 'queue-full';
+    if (this.#dialed.size >= this.#limits.maxConnections && !this.#closeIdleConnection()) return 'queue-full';
     const { maxFrameBytes, handshakeTimeoutMs, idleTimeoutMs } = this.#limits;
     const connection = connect({ host: to.address, port: to.port, allowHalfOpen: true, noDelay: true });
     const socket = this.#add(connection, maxFrameBytes);
@@ -113,12 +113,12 @@ export class GossipConnections {
     socket.closeAfter(handshakeTimeoutMs);
     connection.once('connect', () => socket.closeAfter(idleTimeoutMs));
     this.#dialed.set(id, { socket, to });
-    socket.send(this.#owner.greet(id), () => {});
+    socket.send(this.#owner.encodeGreeting(id), () => {});
     return socket;
   }
 
   /** Closes one dialed connection with an empty send queue, to free a slot. Returns whether there was one. */
-  #endIdle(): boolean {
+  #closeIdleConnection(): boolean {
     for (const { socket } of this.#dialed.values()) {
       if (socket.queuedBytes > 0) continue;
       socket.end();
@@ -161,7 +161,7 @@ export class GossipConnections {
   }
 
   #receive(socket: PacketSocket, bytes: Buffer): void {
-    const packet = this.#owner.open(bytes);
+    const packet = this.#owner.decodePacket(bytes);
     if (packet === null) socket.destroy();
     else if (socket.peer === null) this.#onGreeting(socket, packet);
     else if (packet.kind !== 'message' || packet.from !== socket.peer) this.#refuse(socket, 'malformed');

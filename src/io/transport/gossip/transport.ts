@@ -54,7 +54,7 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
   readonly #options: CheckedGossipOptions;
   readonly #envelope: Envelope;
   readonly #bound: BoundSocket;
-  readonly #streams: GossipConnections;
+  readonly #connections: GossipConnections;
   readonly #probes: IdentityProbes;
 
   /** @param server - a TCP server that listens on the same port as the UDP socket */
@@ -66,9 +66,9 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
     this.#envelope = new Envelope(keyring);
     this.#bound = bound;
     const maxFrameBytes = maxMessageBytes + largestOverhead(options.cluster, id, 'x'.repeat(64), true);
-    this.#streams = new GossipConnections(server, { ...options, maxFrameBytes }, this.refused, this);
+    this.#connections = new GossipConnections(server, { ...options, maxFrameBytes }, this.refused, this);
     server.on('error', options.report);
-    this.#probes = new IdentityProbes(id, (to, body) => this.#post(to, this.#pack('question', '', '', body)));
+    this.#probes = new IdentityProbes(id, (to, body) => this.#sendDatagram(to, this.#encode('question', '', '', body)));
   }
 
   override channel(name: string, options: ChannelOptions = {}): Channel {
@@ -95,47 +95,47 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
   protected override async release(): Promise<void> {
     await Promise.resolve(); // yield, so that the transport is marked closed before any callback runs
     this.#probes.close();
-    await this.#streams.close();
+    await this.#connections.close();
     await super.release();
   }
 
   protected send(port: GossipPort, peer: UdpPeer, message: unknown): DropReason | null {
     const body = port.encode(message);
     if (body.length > port.supports.maxBytes) return 'too-large';
-    const bytes = this.#pack('message', peer.id, port.name, body);
+    const bytes = this.#encode('message', peer.id, port.name, body);
     const endpoint = port.stream || bytes.length > this.#options.maxDatagramBytes ? null : peer.endpoint();
-    return endpoint === null ? this.#streams.send(peer, bytes) : this.post(peer, endpoint, bytes);
+    return endpoint === null ? this.#connections.send(peer, bytes) : this.post(peer, endpoint, bytes);
   }
 
-  #pack(kind: PacketKind, to: NodeId, channel: string, body: Uint8Array): Buffer {
+  #encode(kind: PacketKind, to: NodeId, channel: string, body: Uint8Array): Buffer {
     const { id, cluster } = this.#options;
     return this.#envelope.wrap(encodePacket({ kind, cluster, from: id, to, channel }, body));
   }
 
-  #post({ address, port }: Endpoint, bytes: Buffer): void {
+  #sendDatagram({ address, port }: Endpoint, bytes: Buffer): void {
     if (this.isOpen) this.#bound.socket.send(bytes, port, address, () => {}); // a send error counts as packet loss
   }
 
   protected receive(bytes: Buffer, from: RemoteInfo): void {
     if (bytes.length > this.#options.maxDatagramBytes) return this.refused.add('too-large');
     if (from.port === 0) return this.refused.add('source');
-    const packet = this.open(bytes);
+    const packet = this.decodePacket(bytes);
     if (packet === null) return;
     const { kind, body } = packet;
     if (kind === 'message') return this.accept(packet, from);
     if (kind === 'answer') return this.#probes.onAnswer(packet.from, body);
     if (kind !== 'question') return this.refused.add('malformed');
     const answer = this.#probes.answer(body);
-    if (answer !== null) this.#post(from, this.#pack('answer', packet.from, '', answer));
+    if (answer !== null) this.#sendDatagram(from, this.#encode('answer', packet.from, '', answer));
   }
 
   // The StreamsOwner methods, which connections call.
 
-  greet(to: NodeId): Buffer {
-    return this.#pack('greeting', to, '', EMPTY);
+  encodeGreeting(to: NodeId): Buffer {
+    return this.#encode('greeting', to, '', EMPTY);
   }
 
-  open(bytes: Buffer): Packet | null {
+  decodePacket(bytes: Buffer): Packet | null {
     const packet = this.#envelope.unwrap(bytes);
     const parsed = typeof packet === 'string' ? packet : (parsePacket(packet) ?? 'malformed');
     const refusal = typeof parsed === 'string' ? parsed : this.#findRefusal(parsed);

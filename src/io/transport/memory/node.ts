@@ -72,13 +72,13 @@ export class MemoryNode implements Transport, PortHost {
   }
 
   status(): TransportStatus {
-    const address = this.#open ? this.id : null;
+    const address = this.#isOpen ? this.id : null;
     const peers = Array.from(this.#peers, ([id, peer]) => this.#peerStatus(id, peer));
     return { address, peers, refused: this.#refused.toRecord() };
   }
 
   async close(): Promise<void> {
-    if (!this.#open) return;
+    if (!this.#isOpen) return;
     this.#network.nodes.delete(this.id);
     for (const [id, peer] of this.#peers) {
       peer.outbox.clear();
@@ -94,22 +94,24 @@ export class MemoryNode implements Transport, PortHost {
 
   trySend(port: Port, to: NodeId, message: unknown): DropReason | null {
     const peer = this.#peers.get(to);
-    if (peer === undefined) return this.#open ? 'unreachable' : 'closed';
+    if (peer === undefined) return this.#isOpen ? 'unreachable' : 'closed';
     const codec = (port as MemoryPort).codec ?? this.#network.codec;
     const content = codec === null ? message : codec.encode(message);
-    const dropped = this.#add(peer.outbox, to, { channel: port.name, content });
+    const dropped = this.#enqueue(peer.outbox, to, { channel: port.name, content });
     if (dropped === null) peer.sent++;
     else peer.dropped++;
     return dropped;
   }
 
   maxBytesTo(to: NodeId): number | undefined {
-    return this.#linked(to) ? Math.min(this.maxMessageBytes, this.#network.nodes.get(to)!.maxMessageBytes) : undefined;
+    return this.#isLinked(to)
+      ? Math.min(this.maxMessageBytes, this.#network.nodes.get(to)!.maxMessageBytes)
+      : undefined;
   }
 
-  #add(outbox: DeliveryQueue, to: NodeId, packet: MemoryPacket): DropReason | null {
+  #enqueue(outbox: DeliveryQueue, to: NodeId, packet: MemoryPacket): DropReason | null {
     const maxBytes = this.maxBytesTo(to);
-    if (maxBytes === undefined) return this.#open ? 'unreachable' : 'closed';
+    if (maxBytes === undefined) return this.#isOpen ? 'unreachable' : 'closed';
     if (maxBytes !== Number.POSITIVE_INFINITY && (packet.content as Uint8Array).length > maxBytes) return 'too-large';
     return outbox.add(packet) ? null : 'queue-full';
   }
@@ -123,9 +125,9 @@ export class MemoryNode implements Transport, PortHost {
    */
   linkChanged(id: NodeId): void {
     const peer = this.#peers.get(id) ?? this.#addPeer(id);
-    if (!this.#linked(id)) peer.outbox.clear();
+    if (!this.#isLinked(id)) peer.outbox.clear();
     queueMicrotask(() => {
-      const currentNode = this.#linked(id) ? this.#network.nodes.get(id)! : null;
+      const currentNode = this.#isLinked(id) ? this.#network.nodes.get(id)! : null;
       if (this.#peers.get(id) !== peer) return;
       if (!this.#network.nodes.has(id)) this.#peers.delete(id);
       if (peer.reportedNode === currentNode) return;
@@ -159,12 +161,12 @@ export class MemoryNode implements Transport, PortHost {
     port.deliver(from, message);
   }
 
-  get #open(): boolean {
+  get #isOpen(): boolean {
     return this.#network.nodes.get(this.id) === this;
   }
 
-  #linked(id: NodeId): boolean {
-    return this.#open && this.#network.linked(this.id, id);
+  #isLinked(id: NodeId): boolean {
+    return this.#isOpen && this.#network.linked(this.id, id);
   }
 
   #peerStatus(id: NodeId, peer: MemoryPeer): PeerStatus {
@@ -173,7 +175,7 @@ export class MemoryNode implements Transport, PortHost {
     const featureFields = node === undefined ? {} : { features: node.features };
     return {
       id,
-      connected: this.#linked(id),
+      connected: this.#isLinked(id),
       ...featureFields,
       sent,
       received,

@@ -71,7 +71,7 @@ export interface ConnectionLimits {
  */
 export class Connection {
   /** The node that this side dialed; `null` for an incoming connection. */
-  readonly dialed: NodeId | null;
+  readonly dialedId: NodeId | null;
   /** The peer's hello; `null` until the connection is open. */
   hello: Hello | null = null;
   /** The handshake, until the connection is open. */
@@ -110,21 +110,21 @@ export class Connection {
   constructor(
     stream: ByteStream,
     dialed: NodeId | null,
-    self: LocalIdentity & ConnectionLimits,
+    localOptions: LocalIdentity & ConnectionLimits,
     owner: ConnectionOwner,
   ) {
     this.#stream = stream;
-    this.dialed = dialed;
-    this.handshake = new Handshake(self, dialed, () => stream.certificate);
+    this.dialedId = dialed;
+    this.handshake = new Handshake(localOptions, dialed, () => stream.certificate);
     this.#owner = owner;
-    this.#limits = self;
+    this.#limits = localOptions;
     this.remote = dialed ?? stream.remote;
     this.#parser = new FrameParser(MAX_HELLO_BYTES, {
       frame: (bytes) => this.#onFrame(bytes),
       badLength: (length) => this.#badLength(length),
     });
-    this.#stopAwaitingHello = onDeadline(systemClock, self.handshakeTimeoutMs, () =>
-      this.refuse('handshake-timeout', `no hello within ${self.handshakeTimeoutMs} ms`),
+    this.#stopAwaitingHello = onDeadline(systemClock, localOptions.handshakeTimeoutMs, () =>
+      this.refuse('handshake-timeout', `no hello within ${localOptions.handshakeTimeoutMs} ms`),
     );
     this.closed = new Promise((resolve) => {
       stream.begin({
@@ -139,7 +139,7 @@ export class Connection {
         closed: (error, refusal) => {
           this.#streamClosed = true;
           if (refusal === undefined) this.error = error ?? this.#hangUpError();
-          this.#settle(refusal === undefined ? null : this.#refusal(refusal.reason, refusal.detail, error));
+          this.#markEnded(refusal === undefined ? null : this.#refusal(refusal.reason, refusal.detail, error));
           resolve();
         },
       });
@@ -237,7 +237,7 @@ export class Connection {
   refuseAndNotify(reason: RefusalReason, detail: string): void {
     if (this.ended) return;
     this.sendControl(encodeRefusal(reason));
-    this.#settle(this.#refusal(reason, detail));
+    this.#markEnded(this.#refusal(reason, detail));
     this.#closeGracefully(this.#limits.closeGraceMs);
   }
 
@@ -251,7 +251,7 @@ export class Connection {
     if (this.ended || this.hello === null) {
       this.#end(null);
     } else {
-      this.#settle(null);
+      this.#markEnded(null);
       this.#closeGracefully(graceMs);
     }
     await this.closed;
@@ -338,7 +338,7 @@ export class Connection {
 
   #onKeepAlive(isPing: boolean): void {
     if (isPing) this.#sendKeepAlive(false);
-    if (isPing || this.hello !== null || this.dialed === null) return;
+    if (isPing || this.hello !== null || this.dialedId === null) return;
     this.pongCount++;
     this.#owner.connected(this);
   }
@@ -352,11 +352,11 @@ export class Connection {
 
   #end(refusal: ConnectionRefusedError | null): void {
     this.#stream.destroy();
-    this.#settle(refusal);
+    this.#markEnded(refusal);
   }
 
   /** Stops sending and receiving, and notifies the owner once. */
-  #settle(refusal: ConnectionRefusedError | null): void {
+  #markEnded(refusal: ConnectionRefusedError | null): void {
     if (this.ended) return;
     this.ended = true;
     this.#stopAwaitingHello();

@@ -69,12 +69,12 @@ export class Handshake {
   /**
    * Whether the dialer has sent its last handshake frame, so that the peer may already have accepted the connection.
    */
-  offered = false;
+  hasSentLastFrame = false;
   /** The id that the peer claims, if it is proven or this side has no way to verify it. For logs. */
   claimedId: NodeId | null = null;
   /** The reason that the peer gave for refusing this node. Untrusted. */
-  refusal: string | null = null;
-  readonly #self: LocalIdentity;
+  peerRefusalReason: string | null = null;
+  readonly #local: LocalIdentity;
   readonly #dialed: NodeId | null;
   readonly #certificate: () => PeerCertificate | null;
   #expected: HandshakeFrame['type'] | 'nothing' = 'hello';
@@ -87,7 +87,7 @@ export class Handshake {
    * @param certificate - returns the peer's certificate; called once its hello has arrived
    */
   constructor(self: LocalIdentity, dialed: NodeId | null, certificate: () => PeerCertificate | null) {
-    this.#self = self;
+    this.#local = self;
     this.#dialed = dialed;
     this.#certificate = certificate;
   }
@@ -95,13 +95,13 @@ export class Handshake {
   /** The first frame of the side that dialed. */
   start(dialed: NodeId): Uint8Array {
     this.#localHello = this.#hello(dialed);
-    this.offered = this.#self.prover === null;
+    this.hasSentLastFrame = this.#local.prover === null;
     return this.#localHello;
   }
 
   /** The frame with which the acceptor completes the handshake, after the verdict `accepted`. */
   acceptance(): Uint8Array {
-    return this.#self.prover === null ? this.#hello(this.#remoteHello!.id) : encodeWelcome();
+    return this.#local.prover === null ? this.#hello(this.#remoteHello!.id) : encodeWelcome();
   }
 
   /** Handles a frame from the peer. Returns a promise only if a proof must be computed. Never rejects. */
@@ -115,7 +115,7 @@ export class Handshake {
       return { type: 'refused', reason: 'malformed', detail: 'its hello is malformed', cause, notifyPeer: false };
     }
     if (frame.type === 'refused') {
-      this.refusal = frame.reason;
+      this.peerRefusalReason = frame.reason;
       return this.#refuse('refused-by-peer', `the reason it gave is: ${frame.reason}`, false);
     }
     if (frame.type !== expected) return this.#refuse('malformed', `it sent ${frame.type} out of turn`, false);
@@ -128,12 +128,12 @@ export class Handshake {
 
   #onHello(hello: Hello, body: Uint8Array): Verdict | Promise<Verdict> {
     this.#remoteHello = hello;
-    const { prover } = this.#self;
+    const { prover } = this.#local;
     const certificate = this.#certificate();
     if (prover === null && certificate === null) this.claimedId = hello.id;
     const mismatch =
-      findIncompatibility({ version: PROTOCOL_VERSION, cluster: this.#self.cluster }, hello) ??
-      findMismatch(this.#self, hello, this.#dialed) ??
+      findIncompatibility({ version: PROTOCOL_VERSION, cluster: this.#local.cluster }, hello) ??
+      findMismatch(this.#local, hello, this.#dialed) ??
       findCertificateMismatch(hello.id, certificate) ??
       compareSecrets(prover !== null, hello.nonce !== null);
     if (mismatch !== null) return this.#refuse(mismatch.reason, mismatch.detail);
@@ -149,7 +149,7 @@ export class Handshake {
   }
 
   async #onProof(proof: Uint8Array): Promise<Verdict> {
-    const prover = this.#self.prover!;
+    const prover = this.#local.prover!;
     if (!(await prover.verify(this.#dialed === null ? 'dialer' : 'acceptor', this.#transcript!, proof))) {
       return this.#refuse(
         'unauthenticated',
@@ -159,7 +159,7 @@ export class Handshake {
     if (this.#dialed === null) return { type: 'accepted', hello: this.#remoteHello! };
     const verdict = await this.#prove(prover, 'dialer', []);
     this.#expected = 'welcome';
-    this.offered = true;
+    this.hasSentLastFrame = true;
     return verdict;
   }
 
@@ -168,7 +168,7 @@ export class Handshake {
   }
 
   #hello(to: NodeId): Uint8Array {
-    const { id, cluster, incarnation, maxFrameBytes, prover, domain } = this.#self;
+    const { id, cluster, incarnation, maxFrameBytes, prover, domain } = this.#local;
     const nonce = prover === null ? null : crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
     const [version, features] = [PROTOCOL_VERSION, STREAM_FEATURES];
     return encodeHello({
@@ -191,7 +191,7 @@ export class Handshake {
   #refuse(
     reason: RefusalReason,
     detail: string,
-    notifyPeer = this.#dialed === null || this.#self.prover !== null,
+    notifyPeer = this.#dialed === null || this.#local.prover !== null,
   ): Refusal {
     return { type: 'refused', reason, detail, notifyPeer };
   }

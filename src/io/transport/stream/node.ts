@@ -8,7 +8,7 @@ import { Channels } from '../channels.js';
 import type { Port, PortHost } from '../port.js';
 import type { StreamConnector } from './byte-stream.js';
 import { ChannelNumbers, NumberedPort, type InboundChannel } from './channel-numbers.js';
-import { PeerConnections, type LinksListener } from './links.js';
+import { PeerConnections, type PeerConnectionsListener } from './peer-connections.js';
 import type { CheckedStreamOptions } from './options.js';
 import type { Peer } from './peer.js';
 
@@ -25,13 +25,13 @@ export interface StreamTransport extends Transport {
 }
 
 /** A node's stream transport: routes messages between its channels and its peer connections. */
-export class StreamNode implements StreamTransport, PortHost, LinksListener {
+export class StreamNode implements StreamTransport, PortHost, PeerConnectionsListener {
   readonly id: NodeId;
   readonly address: string | null;
   readonly channels: Channels<NumberedPort>;
   readonly #numbers = new ChannelNumbers();
   readonly #connector: StreamConnector;
-  readonly #links: PeerConnections;
+  readonly #connections: PeerConnections;
   readonly #waiters = new WaitingCalls();
   #closing: Promise<void> | null = null;
 
@@ -39,17 +39,17 @@ export class StreamNode implements StreamTransport, PortHost, LinksListener {
     this.id = options.id;
     this.address = connector.address;
     this.#connector = connector;
-    this.#links = new PeerConnections(options, connector, this);
+    this.#connections = new PeerConnections(options, connector, this);
     const supports = { ordered: true, maxBytes: options.maxFrameBytes - 1 };
-    this.channels = new Channels(this.#links.refused, (name) => new NumberedPort(name, supports, this, options));
+    this.channels = new Channels(this.#connections.refused, (name) => new NumberedPort(name, supports, this, options));
     connector.listen(
-      (stream) => this.#links.accept(stream),
+      (stream) => this.#connections.accept(stream),
       (error) => {
-        this.#links.refused.add('accept-failed'); // e.g. too many open files; the server keeps listening
+        this.#connections.refused.add('accept-failed'); // e.g. too many open files; the server keeps listening
         options.report(error);
       },
     );
-    for (const [id, target] of options.addresses) this.#links.setTarget(id, target);
+    for (const [id, target] of options.addresses) this.#connections.setTarget(id, target);
   }
 
   channel(name: string, options: ChannelOptions = {}): Channel {
@@ -61,18 +61,18 @@ export class StreamNode implements StreamTransport, PortHost, LinksListener {
   setAddress(id: NodeId, address: string | null): void {
     checkNodeId('id', id);
     const target = address === null ? null : this.#connector.checkAddress('address', address);
-    if (this.#closing === null && id !== this.id) this.#links.setTarget(id, target);
+    if (this.#closing === null && id !== this.id) this.#connections.setTarget(id, target);
   }
 
   async connected(id: NodeId, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     checkSignal(checkOptionKeys('connected', options, 'signal').signal);
     if (this.#closing !== null) throw new ClosedError('the transport');
-    const isConnected = (): true | undefined => Boolean(this.#links.peers.get(id)?.connection) || undefined;
+    const isConnected = (): true | undefined => Boolean(this.#connections.peers.get(id)?.connection) || undefined;
     if (!isConnected()) await this.#waiters.until({ clock: systemClock, signal: options.signal }, isConnected);
   }
 
   status(): TransportStatus {
-    const { peers, refused } = this.#links;
+    const { peers, refused } = this.#connections;
     const now = performance.now();
     return {
       address: this.#closing === null ? this.address : null,
@@ -93,11 +93,11 @@ export class StreamNode implements StreamTransport, PortHost, LinksListener {
   // The PortHost methods, which channels call.
 
   *connectedPeers(): Iterable<NodeId> {
-    for (const peer of this.#links.peers.values()) if (peer.connection !== null) yield peer.id;
+    for (const peer of this.#connections.peers.values()) if (peer.connection !== null) yield peer.id;
   }
 
   trySend(port: Port, to: NodeId, message: unknown): DropReason | null {
-    const peer = this.#links.peers.get(to);
+    const peer = this.#connections.peers.get(to);
     let dropped: DropReason | null = this.#closing === null ? 'unreachable' : 'closed';
     if (peer === undefined) return dropped;
     if (peer.connection !== null) {
@@ -111,7 +111,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksListener {
   }
 
   maxBytesTo(to: NodeId): number | undefined {
-    return this.#links.peers.get(to)?.connection?.maxMessageBytes ?? undefined;
+    return this.#connections.peers.get(to)?.connection?.maxMessageBytes ?? undefined;
   }
 
   // The PeerConnectionsListener methods.
@@ -140,7 +140,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksListener {
   async #close(): Promise<void> {
     await Promise.resolve(); // yield, so that `#closing` is set before any listener runs
     const unbound = this.#connector.close();
-    await this.#links.close();
+    await this.#connections.close();
     this.#waiters.rejectAll(new ClosedError('the transport'));
     await unbound;
   }

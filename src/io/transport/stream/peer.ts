@@ -61,7 +61,7 @@ export class Peer {
    * Records the incarnation that connected. If a replaced incarnation returns, two processes share the id. Returns
    * whether such a clash has just begun.
    */
-  connectedAs(incarnation: string, now: number): boolean {
+  recordIncarnation(incarnation: string, now: number): boolean {
     this.problem = null;
     if (incarnation === this.#incarnation) return false;
     const isNewClash = incarnation === this.#previousIncarnation && now - this.#clashAt >= ID_CLASH_MS;
@@ -124,6 +124,6 @@ export function keepsCurrent(
  * - `wait`: the peer may already have accepted our connection, which wins because our id is smaller.
  * - `take`: the peer has the smaller id, or cannot have accepted our connection yet, so abandoning it is harmless.
  */
-export function resolveDialRace(localId: NodeId, peer: NodeId, offered: boolean): 'wait' | 'take' {
-  return localId < peer && offered ? 'wait' : 'take';
+export function resolveDialRace(localId: NodeId, peer: NodeId, hasSentLastFrame: boolean): 'wait' | 'take' {
+  return localId < peer && hasSentLastFrame ? 'wait' : 'take';
 }

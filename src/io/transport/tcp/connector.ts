@@ -32,8 +32,8 @@ export class TcpConnector implements SecureConnector {
     const tls = this.#tls;
     // With `rejectUnauthorized`, a bad certificate would look like a broken connection to both sides. Instead, our
     // handshake refuses a peer without a valid certificate before trusting any of its data.
-    const secured = { requestCert: tls?.clientCertificates === true, rejectUnauthorized: false };
-    const server = tls === null ? createServer() : createSecureServer({ ...tls.context, ...secured });
+    const clientAuthOptions = { requestCert: tls?.clientCertificates === true, rejectUnauthorized: false };
+    const server = tls === null ? createServer() : createSecureServer({ ...tls.context, ...clientAuthOptions });
     await listen(server, endpoint);
     this.#server = server;
   }
@@ -48,8 +48,12 @@ export class TcpConnector implements SecureConnector {
     const endpoint = { ...parseAddress('address', address), ...attemptTimeoutOption(stream.handshakeTimeoutMs) };
     if (this.#tls === null) return SocketStream.dial(endpoint, keepAliveMs);
     // Skip the host name check: addresses change, so the handshake checks the certificate against the node id.
-    const identity = { rejectUnauthorized: true, checkServerIdentity: () => undefined };
-    return new SocketStream(connectSecurely({ ...endpoint, ...this.#tls.context, ...identity }), keepAliveMs, true);
+    const verifyOptions = { rejectUnauthorized: true, checkServerIdentity: () => undefined };
+    return new SocketStream(
+      connectSecurely({ ...endpoint, ...this.#tls.context, ...verifyOptions }),
+      keepAliveMs,
+      true,
+    );
   }
 
   listen(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {

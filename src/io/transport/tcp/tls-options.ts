@@ -134,7 +134,11 @@ function parseCertificates(option: string, pem: unknown): { readonly text: strin
   } catch {
     // Throw our own error below, because OpenSSL's message is not helpful.
   }
-  throw new InvalidOptionError(option, faultOf(text), 'a certificate in PEM form: -----BEGIN CERTIFICATE-----');
+  throw new InvalidOptionError(
+    option,
+    describeInvalidPem(text),
+    'a certificate in PEM form: -----BEGIN CERTIFICATE-----',
+  );
 }
 
 function parsePrivateKey(pem: unknown): { readonly text: string; readonly parsed: KeyObject } {
@@ -143,7 +147,7 @@ function parsePrivateKey(pem: unknown): { readonly text: string; readonly parsed
     return { text, parsed: createPrivateKey(text) };
   } catch {
     const allowed = 'a private key in PEM form without a passphrase: -----BEGIN PRIVATE KEY-----';
-    throw new InvalidOptionError('tls.key', faultOf(text), allowed);
+    throw new InvalidOptionError('tls.key', describeInvalidPem(text), allowed);
   }
 }
 
@@ -152,6 +156,6 @@ function textOf(option: string, pem: unknown, allowed: string): string {
   return normalizePem(pem);
 }
 
-function faultOf(text: string): string {
+function describeInvalidPem(text: string): string {
   return text.trim() === '' ? 'empty' : 'not readable';
 }

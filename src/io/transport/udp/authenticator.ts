@@ -27,7 +27,7 @@ export class Authenticator {
   /** Keys for the secrets' variants (see `secretVariants`) that no datagram has used yet. */
   readonly #variantKeys: KeyObject[];
   readonly #now: () => number;
-  #tryAt = Number.NEGATIVE_INFINITY;
+  #nextVariantCheckAt = Number.NEGATIVE_INFINITY;
 
   /** @param now - monotonic milliseconds */
   constructor(secrets: readonly [Uint8Array, ...Uint8Array[]], now: () => number = systemNow) {
@@ -52,9 +52,9 @@ export class Authenticator {
   }
 
   #tryVariants(matches: (key: KeyObject) => boolean): boolean {
-    if (this.#now() < this.#tryAt) return false;
+    if (this.#now() < this.#nextVariantCheckAt) return false;
     const found = this.#variantKeys.findIndex(matches);
-    if (found < 0) this.#tryAt = this.#now() + VARIANT_RETRY_MS;
+    if (found < 0) this.#nextVariantCheckAt = this.#now() + VARIANT_RETRY_MS;
     else this.#keys.push(...this.#variantKeys.splice(found, 1));
     return found >= 0;
   }

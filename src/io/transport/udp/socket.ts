@@ -22,7 +22,7 @@ export interface BoundSocket {
  * @throws QuorateError with code `address-in-use` or `address-unavailable`
  */
 export async function bindSocket(options: Omit<CheckedOptions, 'secrets'>): Promise<BoundSocket> {
-  const { listen, receiveBufferBytes, resolveEveryMs, reportProblem: failed } = options;
+  const { listen, receiveBufferBytes, resolveEveryMs, reportProblem: onLookupFailed } = options;
   const { address: host } = await lookup(listen.host).catch((error: unknown) =>
     Promise.reject(listenError(error, listen)),
   );
@@ -46,7 +46,7 @@ export async function bindSocket(options: Omit<CheckedOptions, 'secrets'>): Prom
     lookup: addressesOf,
     now: () => performance.now(),
     resolveEveryMs,
-    failed,
+    failed: onLookupFailed,
   };
   return { socket, address: formatAddress(address, port), resolver };
 }

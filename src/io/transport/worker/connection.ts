@@ -17,7 +17,7 @@ import { acknowledgement, packedBytes, PacketKind, packetOf, PacketReader, Packe
  * The limit on packets in flight to a peer; further messages are batched. A few packets keep both threads busy. With
  * only a byte limit, a million ten-byte packets could pile up, each using hundreds of bytes of platform memory.
  */
-export const MAX_PACKETS = 32;
+export const MAX_PACKETS_IN_FLIGHT = 32;
 
 /** The transport callbacks of a {@link PortConnection}. */
 export interface ConnectionOwner {
@@ -55,8 +55,8 @@ export class PortConnection {
     this.#owner = owner;
     this.#port = openPort(port, {
       message: (data) => this.#receive(data),
-      unreadable: () => this.refuse('malformed', 'it posted a message that cannot be deserialized'),
-      gone: () => this.#end(null),
+      onMessageError: () => this.refuse('malformed', 'it posted a message that cannot be deserialized'),
+      onClose: () => this.#end(null),
     });
     this.#sendHello(false);
   }
@@ -185,7 +185,7 @@ export class PortConnection {
     this.#flushScheduled = false;
     if (this.#ended) return;
     const ackCount = this.#pendingAcks;
-    if (this.#writer.bufferedBytes > 0 && this.#inFlight.length < MAX_PACKETS) {
+    if (this.#writer.bufferedBytes > 0 && this.#inFlight.length < MAX_PACKETS_IN_FLIGHT) {
       this.#inFlight.push(this.#writer.bufferedBytes);
       this.#inFlightBytes += this.#writer.bufferedBytes;
       this.#port.post(this.#writer.take(ackCount));
@@ -195,13 +195,21 @@ export class PortConnection {
     this.#pendingAcks = 0;
   };
 
-  #sendHello(answer: boolean): void {
-    this.#port.post(packetOf(PacketKind.hello, encodeHello(this.#localHello(answer))));
+  #sendHello(isReply: boolean): void {
+    this.#port.post(packetOf(PacketKind.hello, encodeHello(this.#localHello(isReply))));
   }
 
-  #localHello(answer: boolean): Hello {
+  #localHello(isReply: boolean): Hello {
     const { id, cluster, maxMessageBytes } = this.#options;
-    return { version: PROTOCOL_VERSION, cluster, id, to: this.peer, maxMessageBytes, answer, features: FEATURES };
+    return {
+      version: PROTOCOL_VERSION,
+      cluster,
+      id,
+      to: this.peer,
+      maxMessageBytes,
+      answer: isReply,
+      features: FEATURES,
+    };
   }
 
   #end(refusal: ConnectionRefusedError | null): void {

@@ -29,9 +29,9 @@ export interface MessagePortLike {
 export interface PortEvents {
   readonly message: (data: unknown) => void;
   /** A message arrived, but could not be deserialized. */
-  readonly unreadable: () => void;
+  readonly onMessageError: () => void;
   /** The other end is gone. */
-  readonly gone: () => void;
+  readonly onClose: () => void;
 }
 
 /** A port while a transport uses it. */
@@ -56,14 +56,14 @@ export function checkPort(option: string, port: unknown): MessagePortLike {
 
 /** Begins to listen to a port. */
 export function openPort(port: MessagePortLike, events: PortEvents): OpenPort {
-  const { message, unreadable: messageerror, gone } = events;
+  const { message, onMessageError: messageerror, onClose } = events;
   // Node.js passes the posted value directly, and a `Worker` emits `exit`. Browsers pass an event with the value in
   // `data`.
   const isEmitter = port.on !== undefined;
   const listeners = Object.entries<(value: unknown) => void>(
     isEmitter
-      ? { message, messageerror, close: gone, exit: gone }
-      : { message: (event) => message((event as { data: unknown }).data), messageerror, close: gone },
+      ? { message, messageerror, close: onClose, exit: onClose }
+      : { message: (event) => message((event as { data: unknown }).data), messageerror, close: onClose },
   );
   for (const [name, listener] of listeners) port[isEmitter ? 'on' : 'addEventListener']!(name, listener);
   port.start?.();

@@ -19,7 +19,7 @@ import { configurationIndex, containsEntry, truncateLog } from './state.js';
  */
 export function handleAppendEntries(server: Server, from: NodeId, message: AppendEntries): void {
   recordLeaderContact(server, from);
-  if (message.round > 0) reads.askAgain(server, from);
+  if (message.round > 0) reads.retryRequest(server, from);
   const { state } = server;
   if (state.log.lastIndex === 0) saveJoinPosition(server, message);
   if (state.install?.finishing === true) {
@@ -46,8 +46,8 @@ export function handleAppendEntries(server: Server, from: NodeId, message: Appen
  */
 function saveJoinPosition(server: Server, { term, leaderCommit: index }: AppendEntries): void {
   const { id: member } = server.options;
-  recordJoinPosition(server.state, member, { term, index }, (identity) =>
-    write(server, { type: 'introduced', member, identity }),
+  recordJoinPosition(server.state, member, { term, index }, (encoded) =>
+    write(server, { type: 'introduced', member, identity: encoded }),
   );
 }
 
@@ -64,9 +64,9 @@ function removeConflicts(server: Server, message: AppendEntries): number {
     if (index > state.log.lastIndex) break;
     if (termAt(state.log, index) === term) continue;
     dropUnstoredFrom(state, index);
-    const before = configurationIndex(state);
+    const oldConfigurationIndex = configurationIndex(state);
     truncateLog(state, index);
-    if (configurationIndex(state) < before) emitConfiguration(server);
+    if (configurationIndex(state) < oldConfigurationIndex) emitConfiguration(server);
     break;
   }
   return position;
@@ -82,8 +82,8 @@ function acknowledge(server: Server, to: NodeId, message: AppendEntries, lastNew
     accept(server, to, Math.min(lastNew, state.storedIndex), message.round);
   } else if (message.entries.length > 0) {
     // The same term implies the same leader, so the two acknowledgements can be merged.
-    const before = turn.ack?.term === state.currentTerm ? turn.ack.matchIndex : 0;
-    turn.ack = { to, term: state.currentTerm, matchIndex: Math.max(lastNew, before) };
+    const pendingMatchIndex = turn.ack?.term === state.currentTerm ? turn.ack.matchIndex : 0;
+    turn.ack = { to, term: state.currentTerm, matchIndex: Math.max(lastNew, pendingMatchIndex) };
   }
 }
 

@@ -36,7 +36,7 @@ export function checkQuorum(server: Server): void {
   const { state, options } = server;
   state.timers.quorum = server.now + options.electionTimeoutMs;
   if (!options.checkQuorum) return;
-  const heardAt = reachedByQuorum(server, server.now, (peer) => peer.heardAt);
+  const lastQuorumContact = reachedByQuorum(server, server.now, (peer) => peer.heardAt);
   const maxSilenceMs = server.protocol.maxSilenceMs?.(server) ?? options.electionTimeoutMs;
-  if (server.now - heardAt >= maxSilenceMs) becomeFollower(server, state.currentTerm, null);
+  if (server.now - lastQuorumContact >= maxSilenceMs) becomeFollower(server, state.currentTerm, null);
 }

@@ -51,13 +51,13 @@ function writeAppend(writer: ByteWriter, append: AppendEntries): void {
   writer.number(prevLogTerm);
   writer.number(leaderCommit);
   writer.number(round);
-  let termBefore = prevLogTerm;
+  let previousTerm = prevLogTerm;
   for (let i = 0; i < entries.length; i++) {
     const entry = entries[i]!;
-    writer.byte(kindOfEntry(entry) + (entry.term === termBefore ? 0 : WITH_TERM));
-    if (entry.term !== termBefore) writer.number(entry.term);
+    writer.byte(kindOfEntry(entry) + (entry.term === previousTerm ? 0 : WITH_TERM));
+    if (entry.term !== previousTerm) writer.number(entry.term);
     writer.block(encodeEntryData(entry));
-    termBefore = entry.term;
+    previousTerm = entry.term;
   }
 }
 
@@ -81,13 +81,13 @@ function readAppend(reader: ByteReader): unknown {
   const leaderCommit = reader.number();
   const round = reader.number();
   const entries: unknown[] = [];
-  let termBefore = prevLogTerm;
+  let previousTerm = prevLogTerm;
   for (let index = prevLogIndex + 1; reader.left > 0; index++) {
-    const first = reader.byte();
-    const kind = first & ~WITH_TERM;
-    if (first !== kind) termBefore = reader.number();
+    const tag = reader.byte();
+    const kind = tag & ~WITH_TERM;
+    if (tag !== kind) previousTerm = reader.number();
     const data = decodeEntryData(kind, reader.block());
-    entries.push({ type: typeOfEntry(kind, 'configuration'), index, term: termBefore, data });
+    entries.push({ type: typeOfEntry(kind, 'configuration'), index, term: previousTerm, data });
   }
   return { type: 'appendEntries', term, prevLogIndex, prevLogTerm, entries, leaderCommit, round };
 }

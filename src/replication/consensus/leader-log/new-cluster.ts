@@ -191,8 +191,8 @@ class ClusterSeeder {
   }
 
   #stateOf(group: string): LeaderLogState {
-    const known = this.#groups.get(group);
-    if (known !== undefined) return known;
+    const existing = this.#groups.get(group);
+    if (existing !== undefined) return existing;
     const state = blankState(resolveLeaderLogOptions<LeaderLogOptions>({ id: this.#node }, {}));
     this.#groups.set(group, state);
     return state;
@@ -223,7 +223,7 @@ function decode(record: JournalRecord): LeaderLogRecord {
 
 function notRaftError(group: string, cause: unknown): QuorateError {
   if (isQuorateError(cause, 'journal-key')) return cause;
-  const why = cause instanceof Error ? cause.message : String(cause);
-  const message = `group ${group} was not written by Raft (${why}); only journals of Raft, Zab and primary-backup can start a new cluster`;
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  const message = `group ${group} was not written by Raft (${reason}); only journals of Raft, Zab and primary-backup can start a new cluster`;
   return new QuorateError('not-raft', message, { cause });
 }

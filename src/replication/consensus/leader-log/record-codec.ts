@@ -133,9 +133,9 @@ function decodeIntroduced(value: unknown): LeaderLogRecord {
   throw malformed(0, 'it is not an introduction');
 }
 
-function malformed(index: number, why: string): MalformedError {
+function malformed(index: number, reason: string): MalformedError {
   return new MalformedError(
-    `journal record with index ${index} was not written by Raft, Zab or primary-backup: ${why}`,
+    `journal record with index ${index} was not written by Raft, Zab or primary-backup: ${reason}`,
   );
 }
 

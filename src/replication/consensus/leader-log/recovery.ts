@@ -74,12 +74,12 @@ export async function bootstrap(
 ): Promise<void> {
   if (!isBlank(state)) return;
   const { members, identity, newCluster, protocol } = options;
-  const introduced = introductionsNeeded(members.length) === 0;
+  const isSoleMember = introductionsNeeded(members.length) === 0;
   // The identity is written first, because a crash may leave only the first record. With a configuration but no
   // identity, the server would skip the admission check, in which the other members verify that it has not lost an
   // earlier journal.
   const records: readonly LeaderLogRecord[] = [
-    { type: 'identity', identity, admitted: introduced || newCluster, introduced },
+    { type: 'identity', identity, admitted: isSoleMember || newCluster, introduced: isSoleMember },
     { type: 'configuration', index: 1, term: 1, data: configurationOf(members) },
   ];
   await journal.append(encodeRecords(group, records, protocol));

@@ -227,8 +227,8 @@ function handleRejected(server: Server, peer: PeerState, message: AppendRejected
   // Ignore stale rejections: only the reply to an outstanding append may move nextIndex.
   const isOutstanding = peer.flow === 'probe' ? prevLogIndex === peer.nextIndex - 1 : prevLogIndex > peer.matchIndex;
   if (peer.flow === 'snapshot' || !isOutstanding) return;
-  const sameTerm = lastIndexOfTerm(server.state.log, conflictTerm);
-  const hint = sameTerm === undefined ? conflictIndex : sameTerm + 1;
+  const lastOfConflictTerm = lastIndexOfTerm(server.state.log, conflictTerm);
+  const hint = lastOfConflictTerm === undefined ? conflictIndex : lastOfConflictTerm + 1;
   const nextIndex = Math.max(peer.matchIndex + 1, Math.min(hint, prevLogIndex));
   // The follower rejected an entry that it had acknowledged, so `nextIndex` cannot move back. An immediate retry would
   // loop, so wait for the next heartbeat.
@@ -246,8 +246,8 @@ const matchIndexOf = (peer: PeerState): number => peer.matchIndex;
  */
 export function advanceCommit(server: Server): void {
   const { state } = server;
-  const majority = reachedByQuorum(server, state.storedIndex, matchIndexOf);
-  if (majority <= state.commitIndex || termAt(state.log, majority) !== state.currentTerm) return;
-  state.commitIndex = majority;
+  const quorumIndex = reachedByQuorum(server, state.storedIndex, matchIndexOf);
+  if (quorumIndex <= state.commitIndex || termAt(state.log, quorumIndex) !== state.currentTerm) return;
+  state.commitIndex = quorumIndex;
   settleBacklog(state);
 }

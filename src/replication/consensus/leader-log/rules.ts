@@ -267,16 +267,16 @@ export function wake(server: Server): void {
 /**
  * The leader's work after a batch of inputs: confirms reads, replicates entries, and advances membership changes and
  * transfers. The leader may step down here.
- * @param commitIndex - the commit index before this batch
+ * @param previousCommitIndex - the commit index before this batch
  */
-function finishLeaderTurn(server: Server, commitIndex: number): void {
+function finishLeaderTurn(server: Server, previousCommitIndex: number): void {
   const { state, turn } = server;
   if (turn.readsChanged || turn.matchChanged) reads.confirm(server);
   if (state.change !== null || isJoint(currentConfiguration(state))) advanceMembership(server);
   replicate(server);
   if (state.transfer !== null) advanceTransfer(server, state.transfer);
-  const configuration = configurationIndex(state);
-  if (configuration > commitIndex && configuration <= state.commitIndex) configurationCommitted(server);
+  const configIndex = configurationIndex(state);
+  if (configIndex > previousCommitIndex && configIndex <= state.commitIndex) configurationCommitted(server);
   if (turn.blockedBySize && state.role === 'leader') stepDownIfBlocked(server);
 }
 

@@ -38,7 +38,7 @@ export interface OpenMembershipOptions
 
 const TRANSPORT_KEYS = `listen secret maxMessageBytes maxConnections idleTimeoutMs handshakeTimeoutMs maxDatagramBytes
   maxLearnedPeers receiveBufferBytes resolveEveryMs heardWithinMs onLookupFailed`;
-const KEYS = `name cluster seeds stopOnSignals ${MEMBERSHIP_KEYS} ${TRANSPORT_KEYS}` as const;
+const OPTION_KEYS = `name cluster seeds stopOnSignals ${MEMBERSHIP_KEYS} ${TRANSPORT_KEYS}` as const;
 
 /**
  * Opens a member of a large group: listens on UDP and TCP, and joins the members at the addresses of `seeds`. Resolves
@@ -54,7 +54,7 @@ export async function openMembership(options: OpenMembershipOptions): Promise<Gr
     cluster = 'quorate',
     stopOnSignals = false,
   } = checkOptions('options', options, 'an object with a name');
-  const seed: unknown = checkOptionKeys('openMembership', options, KEYS).seed;
+  const seed: unknown = checkOptionKeys('openMembership', options, OPTION_KEYS).seed;
   if (typeof seed === 'string' || Array.isArray(seed))
     throw new InvalidOptionError('seed', seed, 'a number; for addresses of members use seeds');
   checkNodeId('name', name);

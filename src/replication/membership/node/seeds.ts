@@ -95,7 +95,7 @@ export class Seeds {
     this.#membership = membership;
     this.#transport = transport;
     for (const address of addresses) this.#statuses.set(address, 'nothing');
-    for (const address of this.#statuses.keys()) void this.#follow(address);
+    for (const address of this.#statuses.keys()) void this.#joinAndWatch(address);
     void this.#reportIfAlone();
   }
 
@@ -150,7 +150,7 @@ export class Seeds {
     }
   }
 
-  async #follow(address: string): Promise<void> {
+  async #joinAndWatch(address: string): Promise<void> {
     const signal = this.#membership.ended;
     const seed = { address, resolve: this.#transport.resolverOf?.(address) };
     let name: NodeId | null = null;

@@ -132,7 +132,7 @@ export class MessageReader {
   constructor(message: Uint8Array) {
     this.#bytes = checkBytes('message', message);
     if (message[0] !== FORMAT) this.#fail();
-    this.round = this.#count();
+    this.round = this.#readCount();
   }
 
   /** All ranges, each with the key at which it begins. */
@@ -143,45 +143,45 @@ export class MessageReader {
       const end = this.#end(from);
       isLast = end === '';
       if (!isLast && end <= from) this.#fail();
-      yield { from, to: isLast ? null : end, ...this.#statement() };
+      yield { from, to: isLast ? null : end, ...this.#readStatement() };
       from = end;
     }
   }
 
   #end(from: string): string {
-    const prefixLength = this.#count(from.length);
-    const length = this.#count(2 * (MAX_KEY_LENGTH - prefixLength) + 1);
+    const prefixLength = this.#readCount(from.length);
+    const length = this.#readCount(2 * (MAX_KEY_LENGTH - prefixLength) + 1);
     const isWide = length % 2 === 1;
     let text = from.slice(0, prefixLength);
     for (let left = length >> 1; left > 0; left--) {
-      const high = isWide ? this.#byte() << 8 : 0;
-      text += String.fromCharCode(high | this.#byte());
+      const high = isWide ? this.#readByte() << 8 : 0;
+      text += String.fromCharCode(high | this.#readByte());
     }
     return text;
   }
 
-  #statement(): RangeStatement {
-    const type = TYPES[this.#byte()] ?? this.#fail();
+  #readStatement(): RangeStatement {
+    const type = TYPES[this.#readByte()] ?? this.#fail();
     if (type === 'settled') return { type };
-    const count = this.#count();
-    if (type === 'sum') return { type, count, ...this.#hash() };
+    const count = this.#readCount();
+    if (type === 'sum') return { type, count, ...this.#readHash() };
     if (count * HASH_BYTES > this.#bytes.length - this.#cursor.at) this.#fail();
-    return { type, hashes: Array.from({ length: count }, () => this.#hash()) };
+    return { type, hashes: Array.from({ length: count }, () => this.#readHash()) };
   }
 
-  #hash(): RangeHash {
-    return { high: this.#word(), low: this.#word() };
+  #readHash(): RangeHash {
+    return { high: this.#readUint32(), low: this.#readUint32() };
   }
 
-  #word(): number {
-    return ((this.#byte() << 24) | (this.#byte() << 16) | (this.#byte() << 8) | this.#byte()) >>> 0;
+  #readUint32(): number {
+    return ((this.#readByte() << 24) | (this.#readByte() << 16) | (this.#readByte() << 8) | this.#readByte()) >>> 0;
   }
 
-  #byte(): number {
+  #readByte(): number {
     return this.#bytes[this.#cursor.at++] ?? this.#fail();
   }
 
-  #count(max = Number.MAX_SAFE_INTEGER): number {
+  #readCount(max = Number.MAX_SAFE_INTEGER): number {
     const count = readCount(this.#bytes, this.#cursor);
     return count >= 0 && count <= max ? count : this.#fail();
   }

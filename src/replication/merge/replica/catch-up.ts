@@ -15,14 +15,14 @@ import { IncomingTransfers } from './transfers.js';
 export class DeltaCatchUp {
   readonly #node: MergeNode;
   readonly #merge: (deltas: readonly Delta[]) => boolean;
-  readonly #early: EarlyDeltas;
+  readonly #earlyDeltas: EarlyDeltas;
   readonly #incoming: IncomingTransfers;
 
   /** @param merge - merges deltas as one change, and returns whether anything was new */
   constructor(node: MergeNode, merge: (deltas: readonly Delta[]) => boolean) {
     this.#node = node;
     this.#merge = merge;
-    this.#early = new EarlyDeltas(node.store);
+    this.#earlyDeltas = new EarlyDeltas(node.store);
     this.#incoming = new IncomingTransfers(node.maxIncomingBytes);
   }
 
@@ -56,7 +56,7 @@ export class DeltaCatchUp {
 
   /** Schedules a fetch from a peer that has events that this replica lacks. */
   fetchMissing(from: NodeId, lacking: CausalContext, now: number): void {
-    this.#early.add(from, lacking, null);
+    this.#earlyDeltas.add(from, lacking, null);
     this.#fetchDependencies(now);
   }
 
@@ -78,13 +78,13 @@ export class DeltaCatchUp {
   }
 
   /** Drops the buffered deltas. */
-  clearEarly(): void {
-    this.#early.clear();
+  clearBuffered(): void {
+    this.#earlyDeltas.clear();
   }
 
   /** Drops the buffered deltas and the transfers in flight. */
   clear(): void {
-    this.#early.clear();
+    this.#earlyDeltas.clear();
     this.#incoming.clear();
   }
 
@@ -92,7 +92,7 @@ export class DeltaCatchUp {
   #mergeOrBuffer(from: NodeId, after: CausalContext, bytes: Uint8Array, now: number): void {
     const delta = decodeDelta(bytes);
     if (isEmpty(this.#node.store.lackingOf(after))) return this.#mergeAndRelease([delta]);
-    this.#early.add(from, after, bytes.length <= MAX_EARLY_BYTES ? delta : null);
+    this.#earlyDeltas.add(from, after, bytes.length <= MAX_EARLY_BYTES ? delta : null);
     this.#fetchDependencies(now);
   }
 
@@ -100,7 +100,7 @@ export class DeltaCatchUp {
   #fetchDependencies(now: number): void {
     const state = this.#node.state;
     if (state.catchingUp !== null && state.catchingUp.until > now) return;
-    const from = this.#early.takePeerToAsk();
+    const from = this.#earlyDeltas.takePeerToAsk();
     if (from === undefined) return;
     if (this.#incoming.isPaused(from)) return this.#fetchDependencies(now);
     state.catchingUp = { from, until: now + this.#node.compareEveryMs };
@@ -114,6 +114,6 @@ export class DeltaCatchUp {
   }
 
   #mergeAndRelease(deltas: readonly Delta[]): void {
-    if (this.#merge(deltas)) this.#early.release((delta) => this.#merge([delta]));
+    if (this.#merge(deltas)) this.#earlyDeltas.release((delta) => this.#merge([delta]));
   }
 }

@@ -28,7 +28,7 @@ const MAX_LAG_EVENTS = 1000;
  */
 export class Comparisons {
   /** Whether any peer has reported receiving a change that this replica made since it started. */
-  hasShared = false;
+  hasReplicatedWrite = false;
   /** The replica incarnations that started too recently for a peer to have garbage-collected their events. */
   readonly youngRuns: YoungRuns;
   readonly #node: MergeNode;
@@ -72,9 +72,18 @@ export class Comparisons {
       ...(answers && { answers }),
       ...(wantsReply && { wantsReply }),
     };
-    const age = this.youngRuns.has(run) && { isYoung: true as const };
+    const youngFlag = this.youngRuns.has(run) && { isYoung: true as const };
     const { members } = this;
-    this.#node.send(peer, { type: 'compare', context, ranges, run, members, fetches: true, ...age, ...questionFields });
+    this.#node.send(peer, {
+      type: 'compare',
+      context,
+      ranges,
+      run,
+      members,
+      fetches: true,
+      ...youngFlag,
+      ...questionFields,
+    });
   }
 
   /**
@@ -85,7 +94,7 @@ export class Comparisons {
     const { store, state, send, outputAtOnce } = this.#node;
     const { context, ranges, run, members, fetches, question, answers } = message;
     const theirs = decodeContext(context);
-    this.hasShared ||= state.run in theirs.vector;
+    this.hasReplicatedWrite ||= state.run in theirs.vector;
     if (run !== undefined && message.isYoung) this.youngRuns.add(from, run);
     const lacking = store.lackingOf(theirs);
     if (run !== undefined && members === this.members && isEmpty(lacking)) {

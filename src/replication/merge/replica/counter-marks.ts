@@ -18,7 +18,7 @@ export class CounterMarks {
    * Whether this incarnation has written to a counter. If so, it must announce its end on closing, so that other
    * replicas can drop their tombstones for it.
    */
-  hasCounted = false;
+  hasWrittenCounter = false;
 
   constructor(store: MergeStore, shape: MergeShape, run: NodeId) {
     this.#store = store;
@@ -27,7 +27,7 @@ export class CounterMarks {
   }
 
   added(entry: Entry): void {
-    if (!this.hasCounted && entry.actor === this.#run) this.hasCounted = this.#isCounter(entry.place);
+    if (!this.hasWrittenCounter && entry.actor === this.#run) this.hasWrittenCounter = this.#isCounter(entry.place);
     const run = this.#markedRunOf(entry);
     if (run !== undefined) this.#byRun.set(run, (this.#byRun.get(run) ?? new Set<Entry>()).add(entry));
   }
@@ -43,12 +43,12 @@ export class CounterMarks {
    */
   sweep(): void {
     const store = this.#store;
-    const counted = new Map<StoreNode, Set<NodeId>>();
+    const contributors = new Map<StoreNode, Set<NodeId>>();
     for (const [run, marks] of this.#byRun) {
       if (marks.size > 0 && run !== this.#run && store.isKnown(run) && !store.hasEnded(run)) continue;
       for (const mark of marks) {
-        if (!counted.has(mark.place)) counted.set(mark.place, actorsCountedIn(mark.place.entries));
-        if (!counted.get(mark.place)!.has(run)) store.remove(mark);
+        if (!contributors.has(mark.place)) contributors.set(mark.place, actorsCountedIn(mark.place.entries));
+        if (!contributors.get(mark.place)!.has(run)) store.remove(mark);
       }
       this.#byRun.delete(run);
     }

@@ -35,12 +35,12 @@ export class EarlyDeltas {
 
   add(from: NodeId, after: CausalContext, delta: Delta | null): void {
     const fits = Array.from(eventRangesOf(after)).length <= MAX_EARLY_RANGES;
-    const entry = fits ? { after, delta } : { after: this.#someLackingOf(after), delta: null };
+    const entry = fits ? { after, delta } : { after: this.#missingSubsetOf(after), delta: null };
     if (this.#waiting.push({ from, ...entry, isRequested: false }) > MAX_EARLY_DELTAS) this.#waiting.shift();
   }
 
   /** A bounded subset of the missing events, which is enough to trigger a fetch. */
-  #someLackingOf(events: CausalContext): CausalContext {
+  #missingSubsetOf(events: CausalContext): CausalContext {
     const subset = emptyContext();
     for (const range of Array.from(eventRangesOf(this.#store.lackingOf(events))).slice(0, MAX_EARLY_RANGES))
       addDots(subset, ...range);
@@ -61,7 +61,7 @@ export class EarlyDeltas {
 
   /** Returns a peer that has missing dependencies and was not asked for them yet, and marks it as asked. */
   takePeerToAsk(): NodeId | undefined {
-    const peer = this.#waiting.findLast(({ isRequested: isAskedFor }) => !isAskedFor)?.from;
+    const peer = this.#waiting.findLast(({ isRequested }) => !isRequested)?.from;
     for (const early of this.#waiting) if (early.from === peer) early.isRequested = true;
     return peer;
   }

@@ -24,7 +24,7 @@ const REQUIRED_REPORTS = 4;
  */
 export class ForgottenRuns {
   readonly #store: MergeStore;
-  readonly #ask: (question: number) => void;
+  readonly #sendQuestion: (question: number) => void;
   /** For each unknown run: its question number, and how often each peer has reported since. */
   readonly #unknownRuns = new Map<NodeId, { readonly question: number; readonly reports: Map<NodeId, number> }>();
   /** The question number of each event that a session waits for. */
@@ -35,7 +35,7 @@ export class ForgottenRuns {
 
   constructor(store: MergeStore, ask: (question: number) => void) {
     this.#store = store;
-    this.#ask = ask;
+    this.#sendQuestion = ask;
   }
 
   /** Whether all replicas have forgotten a run. */
@@ -43,7 +43,7 @@ export class ForgottenRuns {
     if (this.#store.isForgotten(run)) return true;
     if (!this.#store.isKnown(run) && !this.#unknownRuns.has(run) && this.#unknownRuns.size < MAX_PENDING) {
       this.#unknownRuns.set(run, { question: ++this.#question, reports: new Map() });
-      this.#ask(this.#question);
+      this.#sendQuestion(this.#question);
     }
     return false;
   }
@@ -54,7 +54,7 @@ export class ForgottenRuns {
     if (!this.#awaitedEvents.has(event)) {
       if (this.#awaitedEvents.size >= MAX_PENDING) this.#awaitedEvents.delete(this.#awaitedEvents.keys().next().value!);
       this.#awaitedEvents.set(event, ++this.#question);
-      this.#ask(this.#question);
+      this.#sendQuestion(this.#question);
     }
     return Math.min(...this.#answers.values()) >= this.#awaitedEvents.get(event)!;
   }
@@ -70,17 +70,17 @@ export class ForgottenRuns {
    */
   recordReport(peer: NodeId, answered: number | null, peers: readonly NodeId[]): boolean {
     if (this.#answers.has(peer)) this.#answers.set(peer, answered ?? 0);
-    let isFound = false;
+    let hasForgottenAny = false;
     for (const [run, { question, reports }] of this.#unknownRuns) {
       if (answered === null) reports.set(peer, (reports.get(peer) ?? 0) + 1);
       else if (answered >= question) reports.set(peer, REQUIRED_REPORTS);
       const isForgotten = peers.every((other) => (reports.get(other) ?? 0) >= REQUIRED_REPORTS);
       if (isForgotten && !this.#store.isKnown(run)) {
         this.#store.forget(run);
-        isFound = true;
+        hasForgottenAny = true;
       }
       if (isForgotten || this.#store.isKnown(run)) this.#unknownRuns.delete(run);
     }
-    return isFound;
+    return hasForgottenAny;
   }
 }

@@ -125,7 +125,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     state.peers = command.peers;
     if (this.#comparisons.members !== members) {
       Object.assign(state, { retirements: {}, questions: {} });
-      this.#catchUp.clearEarly();
+      this.#catchUp.clearBuffered();
     }
     if (this.#unsent !== null && !isEmpty(this.#unsent)) this.#deltas.publish(this.#unsent);
     this.#unsent = null;
@@ -178,14 +178,14 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
    * incarnations), or deleted values could come back. If this replica missed one, it tries to adopt the peer's count.
    */
   #isCurrent(from: NodeId, message: MergeMessage): boolean {
-    const known = this.#retirements;
-    const theirs = this.#retirementsOf(from, message) ?? known;
-    this.#state.retirements[from] = theirs;
-    if (theirs < neededRetirements(known)) {
+    const ownCount = this.#retirements;
+    const peerCount = this.#retirementsOf(from, message) ?? ownCount;
+    this.#state.retirements[from] = peerCount;
+    if (peerCount < neededRetirements(ownCount)) {
       if (message.type === 'compare') this.#comparisons.begin(from); // so that the peer learns that it is behind
       return false;
     }
-    return known >= neededRetirements(theirs) || this.#fastForward(from, neededRetirements(theirs));
+    return ownCount >= neededRetirements(peerCount) || this.#fastForward(from, neededRetirements(peerCount));
   }
 
   /** A peer's retirement count. Older versions send it only implicitly, in the context of a comparison. */
@@ -202,13 +202,13 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   #fastForward(from: NodeId, retirements: number): boolean {
     const { vector, beyond } = this.#store.context;
     const { run, isFresh } = this.#state;
-    const { youngRuns: young, hasShared } = this.#comparisons;
-    const older = Object.keys({ ...vector, ...beyond }).filter((actor) => !isFresh && !young.has(actor));
-    if (older.some((actor) => actor !== run && actor !== RETIREMENTS)) {
+    const { youngRuns, hasReplicatedWrite: hasShared } = this.#comparisons;
+    const oldRuns = Object.keys({ ...vector, ...beyond }).filter((actor) => !isFresh && !youngRuns.has(actor));
+    if (oldRuns.some((actor) => actor !== run && actor !== RETIREMENTS)) {
       this.outputAtOnce({ type: 'outdated' });
       return false;
     }
-    if (hasShared && older.includes(run)) this.outputAtOnce({ type: 'rejoined' });
+    if (hasShared && oldRuns.includes(run)) this.outputAtOnce({ type: 'rejoined' });
     this.#store.countRetirements(retirements);
     this.#publish();
     this.#comparisons.begin(from);

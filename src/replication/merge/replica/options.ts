@@ -68,14 +68,14 @@ export interface ResolvedMergeOptions<Shape extends MergeShape> extends ReportOp
 /** The size limit of a message: small enough not to delay other messages on the same connection for long. */
 const MAX_MESSAGE_BYTES = 1024 * 1024;
 
-const KEYS = 'transport shape members journal group clock random compareEveryMs maxIncomingBytes onError log';
+const OPTION_KEYS = 'transport shape members journal group clock random compareEveryMs maxIncomingBytes onError log';
 
 /** @throws InvalidOptionError */
 export function resolveMergeOptions<Shape extends MergeShape>(
   options: MergeReplicaOptions<Shape>,
 ): ResolvedMergeOptions<Shape> {
   const { transport, journal, members } = checkOptions('options', options, 'an object with a transport and members');
-  checkOptionKeys('openMergeReplica', options, KEYS);
+  checkOptionKeys('openMergeReplica', options, OPTION_KEYS);
   checkMethods('transport', transport, ['channel'], 'a Transport: see openTcpTransport');
   if (journal !== undefined) checkMethods('journal', journal, ['append'], 'a Journal: see openFileJournal');
   const group = checkGroup(options.group ?? 'merge');

@@ -55,12 +55,12 @@ export class OutgoingDeltas {
    * Builds a delta message. If the events do not all fit, the message depends on the whole local context, so that the
    * peer fetches them.
    */
-  messageOf(events: CausalContext, causes: CausalContext): MergeStatement {
-    const after = encodeContext(causes);
+  messageOf(events: CausalContext, dependencies: CausalContext): MergeStatement {
+    const after = encodeContext(dependencies);
     const { delta, rest } = this.#node.store.pieceOf(events, this.#node.maxMessageBytes - after.length);
     if (isEmpty(rest)) return { type: 'delta', delta: encodeDelta(delta), rest: null, after };
-    const all = encodeContext(this.#node.store.context);
-    return { type: 'delta', delta: encodeDelta(delta), rest: encodeContext(rest), after: all };
+    const wholeContext = encodeContext(this.#node.store.context);
+    return { type: 'delta', delta: encodeDelta(delta), rest: encodeContext(rest), after: wholeContext };
   }
 
   /**

@@ -42,7 +42,7 @@ export class Positions {
    * @param needed - the positions that a waiting session requires; those that no replica has are flagged `isLost`
    */
   positionsFor(shards: readonly string[], needed: Readonly<Token>, canWrite: boolean): Token {
-    const positions = this.#newest(canWrite);
+    const positions = this.#latestPositions(canWrite);
     const { vector } = this.#store.context;
     for (const shard of shards) {
       if (!shard.startsWith(this.#prefix)) continue;
@@ -64,7 +64,7 @@ export class Positions {
     return shard.startsWith(this.#prefix) && this.#store.isForgotten(run) && !(run in this.#store.context.vector);
   }
 
-  #newest(canWrite: boolean): Token {
+  #latestPositions(canWrite: boolean): Token {
     const { vector } = this.#store.context;
     const positions: Token = {};
     let bytes = 0;
@@ -77,6 +77,6 @@ export class Positions {
     if (bytes <= MAX_TOKEN_BYTES || !canWrite) return positions;
     this.#covered = { ...vector };
     this.#writeEvent();
-    return this.#newest(false);
+    return this.#latestPositions(false);
   }
 }

@@ -27,7 +27,7 @@ const ASK_EVERY_MS = 250;
  * If the injected clock does not advance for this much real time, it is taken for a paused test clock, and `close`
  * stops waiting.
  */
-const STOPPED_MS = 50;
+const PAUSED_CLOCK_MS = 50;
 
 /** Decides when a starting replica has the group's values, and when a closing one has handed over its own. */
 export class JoinLeaveTracker {
@@ -121,26 +121,26 @@ export class JoinLeaveTracker {
     this.#wake();
   }
 
-  ready(ask: () => void, signal: AbortSignal): Promise<void> {
+  ready(askPeers: () => void, signal: AbortSignal): Promise<void> {
     // Restart the cold-start timeout if no request was sent recently: peers that were not asked had no reason to
     // answer.
     if (this.#clock.now() - this.#askedAt > COLD_START_MS / 2) this.#quietSince = this.#clock.now();
-    return this.#until(() => (this.#isReady ||= this.#checkReady() || this.#isColdStart()), ask, signal);
+    return this.#pollUntil(() => (this.#isReady ||= this.#checkReady() || this.#isColdStart()), askPeers, signal);
   }
 
   /** Waits for a peer to confirm all values. Returns `false` if it could not wait. */
-  async handOver(ask: () => void): Promise<boolean> {
+  async handOver(askPeers: () => void): Promise<boolean> {
     const clock = this.#clock;
     const deadline = clock.now() + HAND_OVER_MS;
     this.#unconfirmed = copyContext(this.#store.context);
     const isAlone = (): boolean => this.#peers.every((peer) => this.#unavailablePeers.has(peer));
     const isDone = (): boolean =>
       isEmpty(this.#unconfirmed!) || (this.isShared && isAlone()) || clock.now() >= deadline;
-    const done = this.#until(isDone, ask).then(() => true);
+    const done = this.#pollUntil(isDone, askPeers).then(() => true);
     // Compatibility: tests await `close()` without advancing their virtual clock.
     for (let before = -Infinity; clock.now() > before;) {
       before = clock.now();
-      if (await waitAtMost({ clock: systemClock, timeoutMs: STOPPED_MS }, done)) return true;
+      if (await waitAtMost({ clock: systemClock, timeoutMs: PAUSED_CLOCK_MS }, done)) return true;
     }
     return false;
   }
@@ -153,13 +153,13 @@ export class JoinLeaveTracker {
     return (this.#isRestored || this.#startingPeers.size > 0) && this.#clock.now() - this.#quietSince >= COLD_START_MS;
   }
 
-  async #until(isDone: () => boolean, ask: () => void, signal?: AbortSignal): Promise<void> {
+  async #pollUntil(isDone: () => boolean, askPeers: () => void, signal?: AbortSignal): Promise<void> {
     while (!this.#isEnded && !isDone()) {
       const done = deferred();
       const check = (): void => void ((this.#isEnded || isDone()) && done.resolve());
       this.#waiting.add(check);
       this.#askedAt = this.#clock.now();
-      ask();
+      askPeers();
       const limit = { clock: this.#clock, timeoutMs: ASK_EVERY_MS, signal };
       await waitAtMost(limit, done.promise).finally(() => this.#waiting.delete(check));
     }

@@ -34,21 +34,21 @@ export function replayInto(store: MergeStore): (record: Uint8Array) => void {
   let parts: Delta[] = [];
   return (record) => {
     const delta = decodeDelta(record);
-    const mark = markOf(record);
-    if (mark !== MIDDLE_PART && mark !== LAST_PART) parts = [];
+    const marker = markerOf(record);
+    if (marker !== MIDDLE_PART && marker !== LAST_PART) parts = [];
     parts.push(delta);
-    if (mark !== FIRST_PART && mark !== MIDDLE_PART) for (const part of parts.splice(0)) store.merge(part);
+    if (marker !== FIRST_PART && marker !== MIDDLE_PART) for (const part of parts.splice(0)) store.merge(part);
   };
 }
 
 /** Whether a fresh replica wrote a record; `undefined` for a part of a transfer, which does not record that. */
 export function isFreshRecord(record: Uint8Array): boolean | undefined {
-  const mark = markOf(record);
-  return [FIRST_PART, MIDDLE_PART, LAST_PART].includes(mark) ? undefined : mark === FRESH;
+  const marker = markerOf(record);
+  return [FIRST_PART, MIDDLE_PART, LAST_PART].includes(marker) ? undefined : marker === FRESH;
 }
 
 /** The first actor id in a record, which is its marker if it has one. */
-function markOf(record: Uint8Array): string {
+function markerOf(record: Uint8Array): string {
   const reader = new ByteReader(record);
   reader.byte();
   reader.skipBlock();

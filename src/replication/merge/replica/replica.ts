@@ -91,12 +91,12 @@ const UNLISTED_MS = 45_000;
 /** The most replicas outside `members` that are tracked. */
 const MAX_UNLISTED = 1000;
 
-const READY_MS = 30_000;
+const READY_TIMEOUT_MS = 30_000;
 
 /** How often a replica reports that it cannot send its changes. */
 const UNSENT_REPORT_MS = 60_000;
 
-const CHUNK_BYTES = 64 * 1024;
+const CHECKPOINT_CHUNK_BYTES = 64 * 1024;
 
 /**
  * A `MergeState` that synchronizes itself with other processes. Changes to `data` apply locally at once. Other replicas
@@ -117,7 +117,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #counterTombstones: CounterMarks;
   readonly #joinLeave: JoinLeaveTracker;
   readonly #positions: Positions;
-  readonly #forgotten: ForgottenRuns;
+  readonly #forgottenRuns: ForgottenRuns;
   readonly #checkClock: (() => unknown) | undefined;
   readonly #listeners = new Set<() => void>();
   #peers: readonly NodeId[] = [];
@@ -140,12 +140,12 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#options = options;
     this.#reportError = reporter(options, 'a replica of merged values has a problem');
     this.#store = store;
-    this.#forgotten = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
+    this.#forgottenRuns = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
     const { actor } = replica;
     this.#state = { ...initialMergeState(actor, seedRandom(Math.floor(random() * 0x1_0000_0000))), isFresh };
     this.#counterTombstones = new CounterMarks(store, options.shape, actor);
     this.#joinLeave = new JoinLeaveTracker(store, actor, options.clock);
-    this.#positions = new Positions(store, options.group, this.#forgotten, () =>
+    this.#positions = new Positions(store, options.group, this.#forgottenRuns, () =>
       this.#runHousekeeping(() => store.addEvent(actor)),
     );
     const sweep = (): void => this.#runHousekeeping(() => this.#counterTombstones.sweep());
@@ -199,7 +199,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     options: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal | undefined } = {},
   ): Promise<void> {
     checkOptionKeys('ready', checkOptions('options', options), 'signal timeoutMs', this.#options);
-    const { timeoutMs = READY_MS } = options;
+    const { timeoutMs = READY_TIMEOUT_MS } = options;
     if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
     const limit = { clock: this.#options.clock, timeoutMs, signal: checkSignal(options.signal) };
     await withTimeout({ ...limit, what: "the request for another replica's values", outcome: 'failed' }, (signal) =>
@@ -226,7 +226,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#addresses.add(peers);
     for (const id of this.#peers) this.#unlisted.delete(id);
     this.#joinLeave.setPeers(this.#peers);
-    this.#forgotten.setPeers(this.#peers);
+    this.#forgottenRuns.setPeers(this.#peers);
     this.#driver.command({ type: 'peers', peers: this.#peers });
   }
 
@@ -292,7 +292,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   }
 
   async #close(): Promise<void> {
-    if (this.#counterTombstones.hasCounted) this.#runHousekeeping(() => this.#store.end(this.#state.run));
+    if (this.#counterTombstones.hasWrittenCounter) this.#runHousekeeping(() => this.#store.end(this.#state.run));
     this.#isClosing = true;
     // Ignore a failed flush: either the replica is already closed, or the error was emitted as a `failed` event.
     const flush = (): Promise<void> => this.flush().catch(() => {});
@@ -388,7 +388,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       case 'flushed':
         return this.#flushes.shift()!.resolve();
       case 'reported':
-        if (this.#forgotten.recordReport(output.peer, output.answered, this.#peers)) this.#notifyListeners();
+        if (this.#forgottenRuns.recordReport(output.peer, output.answered, this.#peers)) this.#notifyListeners();
         return;
       case 'compared':
         return this.#joinLeave.onCompared(output.peer, output.phase, output.events, output.isCaughtUp);
@@ -430,7 +430,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 function* snapshotRecords(store: MergeStore, state: MergeMachineState): Generator<Uint8Array, void, undefined> {
   const snapshot = store.snapshotOf(store.context);
   for (let rest = snapshot.context; !isEmpty(rest);) {
-    const chunk = snapshot.pieceOf(rest, CHUNK_BYTES);
+    const chunk = snapshot.pieceOf(rest, CHECKPOINT_CHUNK_BYTES);
     yield* recordsOf([chunk.delta], state.isFresh);
     ({ rest } = chunk);
   }

@@ -50,43 +50,43 @@ export class OutgoingTransfers {
   }
 
   /** Builds the part that a peer requested. Falls back to the first part if it names no part, or an evicted part. */
-  partFor(peer: NodeId, theirs: CausalContext, requested: PartId | undefined): TransferPart {
+  partFor(peer: NodeId, peerContext: CausalContext, requested: PartId | undefined): TransferPart {
     const existing = this.#byPeer.get(peer);
     const isReusable =
       existing !== undefined &&
-      isEmpty(without(existing.after, theirs)) &&
-      !isEmpty(without(existing.newEvents, theirs));
-    const transfer = isReusable ? existing : this.#begin(theirs);
-    const number =
+      isEmpty(without(existing.after, peerContext)) &&
+      !isEmpty(without(existing.newEvents, peerContext));
+    const transfer = isReusable ? existing : this.#begin(peerContext);
+    const partNumber =
       requested?.transfer === transfer.name && transfer.resumePoints.has(requested.number) ? requested.number : 0;
     const after = encodeContext(transfer.after);
     const { delta, rest } = transfer.snapshot.pieceOf(
-      transfer.resumePoints.get(number)!,
+      transfer.resumePoints.get(partNumber)!,
       this.#maxBytes - after.length,
     );
     const isLast = isEmpty(rest);
-    if (!isLast) transfer.resumePoints.set(number + 1, rest);
-    if (number > 1) transfer.resumePoints.delete(number - 1);
+    if (!isLast) transfer.resumePoints.set(partNumber + 1, rest);
+    if (partNumber > 1) transfer.resumePoints.delete(partNumber - 1);
     for (const old of transfer.resumePoints.keys()) {
-      if (transfer.resumePoints.size > MAX_RESUME_POINTS && old !== 0 && old !== number && old !== number + 1)
+      if (transfer.resumePoints.size > MAX_RESUME_POINTS && old !== 0 && old !== partNumber && old !== partNumber + 1)
         transfer.resumePoints.delete(old);
     }
     transfer.idleRounds = 0;
-    if (isLast && number === 0) this.#byPeer.delete(peer);
+    if (isLast && partNumber === 0) this.#byPeer.delete(peer);
     else this.#byPeer.set(peer, transfer);
-    return { transfer: transfer.name, number, isLast, delta: encodeDelta(delta), after };
+    return { transfer: transfer.name, number: partNumber, isLast, delta: encodeDelta(delta), after };
   }
 
-  #begin(theirs: CausalContext): OutgoingTransfer {
+  #begin(peerContext: CausalContext): OutgoingTransfer {
     const { context } = this.#store;
-    const newEvents = without(context, theirs);
+    const newEvents = without(context, peerContext);
     const events = copyContext(newEvents);
-    mergeContext(events, this.#removals.unknownTo(theirs));
+    mergeContext(events, this.#removals.unknownTo(peerContext));
     const snapshot = this.#store.snapshotOf(events);
     const name = `${this.#incarnation} ${++this.#count}`;
     return {
       name,
-      after: intersection(context, theirs),
+      after: intersection(context, peerContext),
       newEvents,
       snapshot,
       resumePoints: new Map([[0, events]]),

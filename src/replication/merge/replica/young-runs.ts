@@ -5,7 +5,7 @@ import { replicaOf } from '../state.js';
  * How long after its start a replica incarnation is certain not to have been garbage-collected. Versions up to 0.3.0
  * wait an hour before collecting; this is half of that.
  */
-const YOUTH_MS = 1_800_000;
+const YOUNG_FOR_MS = 1_800_000;
 
 /**
  * Compatibility: for groups with members of 0.3.0.
@@ -26,7 +26,7 @@ export class YoungRuns {
 
   /** Forgets all young runs once this run's first half hour is over. Call it before each step of the machine. */
   tick(now: number): void {
-    this.#until ??= now + YOUTH_MS;
+    this.#until ??= now + YOUNG_FOR_MS;
     if (now >= this.#until && this.#runs.size > 0) this.#runs.clear();
   }
 

@@ -72,11 +72,11 @@ export class MergedCounter {
   add(amount = 1): void {
     checkNumber('amount', amount, { min: this.#min });
     const { store, actor } = this.#site.replica;
-    const parts = new CounterParts(sinceShareOf(actor, this.#site.entries));
+    const parts = new CounterParts(entriesFromShareOf(actor, this.#site.entries));
     const share = parts.shares.get(actor);
     const continuesSum = share !== undefined && !parts.isRemoved(share);
     const run = continuesSum ? share.run : newestCount(store.context, actor) + 1;
-    const replaced = parts.of(actor, (part) => part.run !== null || part.count < run);
+    const replaced = parts.entriesOf(actor, (part) => part.run !== null || part.count < run);
     const total = continuesSum ? share.total + amount : amount;
     if (!Number.isSafeInteger(total))
       throw new QuorateError('overflow', 'the counter would exceed the safe integers; use another key');
@@ -88,7 +88,7 @@ export class MergedCounter {
  * Skips the entries that `add` need not decode. Returns the actor's own subtotal and all later entries, which include
  * any tombstone for it; or all entries if the actor has no subtotal.
  */
-function sinceShareOf(actor: NodeId, entries: readonly Entry[]): readonly Entry[] {
+function entriesFromShareOf(actor: NodeId, entries: readonly Entry[]): readonly Entry[] {
   const at = entries.findLastIndex((entry) => entry.actor === actor && markedActorOf(entry) === undefined);
   return at <= 0 ? entries : entries.slice(at);
 }
@@ -112,7 +112,7 @@ export function actorsCountedIn(entries: readonly Entry[]): Set<NodeId> {
 const MANY_ENTRIES = 32;
 const decoded = /* @__PURE__ */ new WeakMap<Entry, CounterPart | null>();
 
-function parseOnce(entry: Entry): CounterPart | null {
+function parseCached(entry: Entry): CounterPart | null {
   let part = decoded.get(entry);
   if (part === undefined) decoded.set(entry, (part = parse(entry)));
   return part;
@@ -125,7 +125,7 @@ class CounterParts {
   readonly #all: readonly CounterPart[];
 
   constructor(entries: readonly Entry[]) {
-    this.#all = entries.map(entries.length > MANY_ENTRIES ? parseOnce : parse).filter((part) => part !== null);
+    this.#all = entries.map(entries.length > MANY_ENTRIES ? parseCached : parse).filter((part) => part !== null);
     for (const part of this.#all) {
       const newest: Map<NodeId, CounterPart> = part.run === null ? this.marks : this.shares;
       if (part.count > (newest.get(part.owner)?.count ?? 0)) newest.set(part.owner, part);
@@ -133,7 +133,7 @@ class CounterParts {
   }
 
   /** The entries for one owner. */
-  of(owner: NodeId, matches: (part: CounterPart) => boolean = () => true): Entry[] {
+  entriesOf(owner: NodeId, matches: (part: CounterPart) => boolean = () => true): Entry[] {
     return this.#all.filter((part) => part.owner === owner && matches(part)).map(({ entry }) => entry);
   }
 
@@ -200,9 +200,9 @@ function clear(site: Site): void {
   removed.delete(actor); // only this replica adds to its own share, so it needs no mark
   for (const [owner, { count, total }] of removed) {
     // An older share may arrive after the mark on a newer share. Keep that mark, which covers more.
-    if (!parts.isRemoved({ owner, count })) site.write([total, owner, count], parts.of(owner));
+    if (!parts.isRemoved({ owner, count })) site.write([total, owner, count], parts.entriesOf(owner));
   }
-  for (const entry of parts.of(actor)) store.remove(entry);
+  for (const entry of parts.entriesOf(actor)) store.remove(entry);
 }
 
 function exists(site: Site): boolean {
@@ -210,12 +210,12 @@ function exists(site: Site): boolean {
   return Array.from(parts.shares.values()).some((share) => !parts.isRemoved(share));
 }
 
-function counterFrom(min: number): MergeType<MergedCounter> {
+function counterType(min: number): MergeType<MergedCounter> {
   return { view: (site) => new MergedCounter(site, min), clear, isThere: exists, counterDepth: 0 };
 }
 
-const upAndDown = /* @__PURE__ */ counterFrom(Number.MIN_SAFE_INTEGER);
-const growing = /* @__PURE__ */ counterFrom(0);
+const upAndDown = /* @__PURE__ */ counterType(Number.MIN_SAFE_INTEGER);
+const growing = /* @__PURE__ */ counterType(0);
 
 /** A {@link MergedCounter} that goes up and down. */
 export function counter(): MergeType<MergedCounter> {

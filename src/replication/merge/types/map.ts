@@ -50,14 +50,14 @@ export class MergedMap<K extends Key, View> {
 /**
  * A {@link MergedMap} of values of one kind, which may be maps too: `map(counter())`, `map(map(register<string>()))`.
  */
-export function map<View, K extends Key = string>(of: MergeType<View>): MergeType<MergedMap<K, View>> {
-  const view = (site: Site): MergedMap<K, View> => new MergedMap(site, of);
+export function map<View, K extends Key = string>(valueType: MergeType<View>): MergeType<MergedMap<K, View>> {
+  const view = (site: Site): MergedMap<K, View> => new MergedMap(site, valueType);
   return {
     view,
-    ...(of?.counterDepth !== undefined && { counterDepth: of.counterDepth + 1 }),
+    ...(valueType?.counterDepth !== undefined && { counterDepth: valueType.counterDepth + 1 }),
     clear: (site) => {
-      const all = view(site);
-      for (const key of all.keys()) all.delete(key);
+      const mapView = view(site);
+      for (const key of mapView.keys()) mapView.delete(key);
     },
     isThere: (site) => view(site).keys().length > 0,
   };

@@ -30,12 +30,12 @@ export class MergedMultiRegister<Value> {
   }
 }
 
-const type = /* @__PURE__ */ plainType((site) => new MergedMultiRegister<unknown>(site));
+const multiRegisterType = /* @__PURE__ */ plainType((site) => new MergedMultiRegister<unknown>(site));
 
 /**
  * A {@link MergedMultiRegister} of plain data. Use it when no write may be lost, and the program or the user can
  * resolve conflicts.
  */
 export function multiRegister<Value>(): MergeType<MergedMultiRegister<Value>> {
-  return type as MergeType<MergedMultiRegister<Value>>;
+  return multiRegisterType as MergeType<MergedMultiRegister<Value>>;
 }

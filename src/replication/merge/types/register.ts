@@ -15,12 +15,12 @@ export class MergedRegister<Value> {
 
   /** A copy of the value; `undefined` when there is none. */
   get(): Value | undefined {
-    return newest(this.#site.entries)?.value as Value | undefined;
+    return winningWrite(this.#site.entries)?.value as Value | undefined;
   }
 
   /** Sets the value, which must be plain data. @throws NotEncodableError */
   set(value: Value): void {
-    const { ms, counter } = this.#stamp();
+    const { ms, counter } = this.#nextTimestamp();
     this.#site.writeBytes(encodeWithPrefix([ms, counter], value));
   }
 
@@ -33,9 +33,9 @@ export class MergedRegister<Value> {
    * Returns a timestamp later than the replaced values. A value whose timestamp is too far ahead is still replaced, but
    * does not advance the clock.
    */
-  #stamp(): HybridTimestamp {
+  #nextTimestamp(): HybridTimestamp {
     const { clock } = this.#site.replica;
-    const last = newest(this.#site.entries);
+    const last = winningWrite(this.#site.entries);
     if (last === undefined) return clock.now();
     try {
       return clock.receive(last.stamp);
@@ -56,15 +56,15 @@ interface RegisterWrite {
  * The winning write: by timestamp, then by actor. Only each actor's last write counts, since its clock may have been
  * set back.
  */
-function newest(entries: readonly Entry[]): RegisterWrite | undefined {
-  let last: RegisterWrite | undefined;
+function winningWrite(entries: readonly Entry[]): RegisterWrite | undefined {
+  let winner: RegisterWrite | undefined;
   for (const entry of lastOfEachActor(entries)) {
     const write = parse(entry);
     if (write === undefined) continue;
-    const order = last === undefined ? 1 : compareHybridTimestamps(write.stamp, last.stamp);
-    if (order > 0 || (order === 0 && write.actor > last!.actor)) last = write;
+    const order = winner === undefined ? 1 : compareHybridTimestamps(write.stamp, winner.stamp);
+    if (order > 0 || (order === 0 && write.actor > winner!.actor)) winner = write;
   }
-  return last;
+  return winner;
 }
 
 /** Returns each actor's newest entry. An actor can have several until the delta that removes the older ones arrives. */
@@ -83,12 +83,12 @@ function parse(entry: Entry): RegisterWrite | undefined {
   return isHybridTimestamp(stamp) ? { stamp, actor: entry.actor, value } : undefined;
 }
 
-const type = /* @__PURE__ */ plainType((site) => new MergedRegister<unknown>(site));
+const registerType = /* @__PURE__ */ plainType((site) => new MergedRegister<unknown>(site));
 
 /**
  * A {@link MergedRegister} of plain data: for titles, settings, and other values where one of two concurrent writes may
  * be lost.
  */
 export function register<Value>(): MergeType<MergedRegister<Value>> {
-  return type as MergeType<MergedRegister<Value>>;
+  return registerType as MergeType<MergedRegister<Value>>;
 }

@@ -52,9 +52,9 @@ export class MergedSet<Element extends Key> implements Iterable<Element> {
 
 const EMPTY_VALUE = new Uint8Array(0);
 
-const type = /* @__PURE__ */ plainType((site) => new MergedSet<Key>(site));
+const setType = /* @__PURE__ */ plainType((site) => new MergedSet<Key>(site));
 
 /** A {@link MergedSet} of strings or numbers. For larger elements use a `map` of registers. */
 export function set<Element extends Key = string>(): MergeType<MergedSet<Element>> {
-  return type as unknown as MergeType<MergedSet<Element>>;
+  return setType as unknown as MergeType<MergedSet<Element>>;
 }

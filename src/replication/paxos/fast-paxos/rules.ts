@@ -13,8 +13,9 @@ import type { Promises } from '../single-decree/proposer.js';
  */
 export function acceptFast(acceptor: Acceptor, proposal: Proposal): Acceptor | null {
   const { accepted } = acceptor;
-  const isSecond = proposal.ballot === null && accepted !== null && !equalBytes(accepted.value, proposal.value);
-  return isSecond ? null : accept(acceptor, proposal);
+  const isConflictingFastValue =
+    proposal.ballot === null && accepted !== null && !equalBytes(accepted.value, proposal.value);
+  return isConflictingFastValue ? null : accept(acceptor, proposal);
 }
 
 /**
@@ -25,7 +26,11 @@ export function acceptFast(acceptor: Acceptor, proposal: Proposal): Acceptor | n
  *
  * @returns that value; `null` if any value may be proposed
  */
-export function fastValueToKeep(promises: Promises, members: readonly NodeId[], fast: QuorumSystem): Uint8Array | null {
+export function fastValueToKeep(
+  promises: Promises,
+  members: readonly NodeId[],
+  fastQuorums: QuorumSystem,
+): Uint8Array | null {
   const votes = highestVotes(promises);
   const [first] = votes;
   if (first === undefined) return null;
@@ -33,7 +38,7 @@ export function fastValueToKeep(promises: Promises, members: readonly NodeId[], 
   const silent = members.filter((member) => !(member in promises));
   const mayBeChosen = (value: Uint8Array): boolean => {
     const voters = votes.filter(([, other]) => equalBytes(other, value)).map(([voter]) => voter);
-    return isQuorum(fast, [...silent, ...voters]);
+    return isQuorum(fastQuorums, [...silent, ...voters]);
   };
   return votes.find(([, value]) => mayBeChosen(value))?.[1] ?? null;
 }

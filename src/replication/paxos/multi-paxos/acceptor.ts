@@ -70,7 +70,7 @@ export function predatesJoin({ state, options }: Node, chosenIndex: number): boo
  */
 function saveJoinPosition(node: Node, { chosenIndex: index }: Accept): void {
   const { id: member } = node.options;
-  const save = (identity: string): number => write(node, { type: 'acquaintance', member, identity });
+  const save = (encoded: string): number => write(node, { type: 'acquaintance', member, identity: encoded });
   recordJoinPosition(node.state, member, { term: 0, index }, save);
 }
 
@@ -99,21 +99,21 @@ function isRedundantCandidate(node: Node, candidate: NodeId, { from }: Prepare):
  * this node's promise, so the election timer is not reset. If the checkpoint covers that vote, the candidate is told to
  * fetch the checkpoint.
  */
-function sendPromise(node: Node, to: NodeId, { votes: all, ...message }: Promised): void {
+function sendPromise(node: Node, to: NodeId, { votes: allVotes, ...message }: Promised): void {
   const { snapshotIndex } = node.state.log;
-  const fitting = entriesThatFitPeer(
+  const fittingCount = entriesThatFitPeer(
     node,
     to,
-    all.map(({ entry }) => entry),
+    allVotes.map(({ entry }) => entry),
   ).length;
-  if (all.length > 0 && fitting === 0) {
-    if (all[0]!.entry.index <= snapshotIndex)
+  if (allVotes.length > 0 && fittingCount === 0) {
+    if (allVotes[0]!.entry.index <= snapshotIndex)
       send(node, to, { type: 'truncated', ballot: message.ballot, snapshotIndex });
     return;
   }
   resetElectionTimer(node); // the candidate is making progress
-  const next = fitting < all.length ? all[fitting]!.entry.index : message.next;
-  send(node, to, { ...message, votes: all.slice(0, fitting), next });
+  const next = fittingCount < allVotes.length ? allVotes[fittingCount]!.entry.index : message.next;
+  send(node, to, { ...message, votes: allVotes.slice(0, fittingCount), next });
 }
 
 /**

@@ -66,11 +66,11 @@ export class CheckpointTransfers {
    */
   #recordSent(member: NodeId, { offset, data, size }: CheckpointPiece): void {
     const now = this.#options.clock.now();
-    const before = this.#fetches.get(member)?.endedAt ?? -Infinity;
+    const lastEndedAt = this.#fetches.get(member)?.endedAt ?? -Infinity;
     const isLast = offset + data.length === size;
-    const isComplete = isLast && now - before > RETRY_WINDOW_MS;
+    const isComplete = isLast && now - lastEndedAt > RETRY_WINDOW_MS;
     if (this.#fetches.size === MAX_FETCHES) this.#fetches.clear();
-    this.#fetches.set(member, { offset, endedAt: isLast ? now : before, isComplete });
+    this.#fetches.set(member, { offset, endedAt: isLast ? now : lastEndedAt, isComplete });
   }
 
   /** How many bytes of the checkpoint a member received in its latest fetch. */

@@ -149,14 +149,14 @@ function becomeLeader(node: Node): void {
  */
 function recoveredEntries({ state }: Node, ballot: Ballot): LogEntry[] {
   const entries: LogEntry[] = [];
-  let first = state.hasCommands === false ? (state.firstCommand ?? null) : null;
-  for (let offset = 0; offset < state.reported.length || first !== null; offset++) {
+  let firstCommand = state.hasCommands === false ? (state.firstCommand ?? null) : null;
+  for (let offset = 0; offset < state.reported.length || firstCommand !== null; offset++) {
     const slot = { index: state.chosenIndex + 1 + offset, ballot };
     const filler: LogEntry =
-      first === null ? { ...slot, type: 'noop', data: null } : { ...slot, type: 'command', data: first };
+      firstCommand === null ? { ...slot, type: 'noop', data: null } : { ...slot, type: 'command', data: firstCommand };
     const entry = state.reported[offset]?.entry ?? filler;
     entries.push(entry);
-    if (entry.type === 'command') first = null;
+    if (entry.type === 'command') firstCommand = null;
     if (entry.type === 'membership') break;
   }
   return entries;

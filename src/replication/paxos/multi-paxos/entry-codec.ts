@@ -44,9 +44,9 @@ export function writeEntry(writer: ByteWriter, entry: LogEntry, ballotBefore: Ba
  * @throws MalformedError if the bytes are not an entry
  */
 export function readEntry(reader: ByteReader, index: number, ballotBefore: Ballot): LogEntry {
-  const first = reader.byte();
-  const kind = first & ~WITH_BALLOT;
-  const ballot = first === kind ? ballotBefore : readBallot(reader, ballotBefore.proposer);
+  const tag = reader.byte();
+  const kind = tag & ~WITH_BALLOT;
+  const ballot = tag === kind ? ballotBefore : readBallot(reader, ballotBefore.proposer);
   const data = decodeEntryData(kind, reader.block());
   return { type: typeOfEntry(kind, 'membership'), index, ballot, data } as LogEntry;
 }

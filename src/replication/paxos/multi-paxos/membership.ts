@@ -111,6 +111,6 @@ function hasCaughtUp(node: Node, id: NodeId): boolean {
  * On leaders: repeats phase 1 once a membership change is chosen and announced, because later indexes need the promises
  * of the new members. `state.electedIn` is the index of the membership that elected this leader.
  */
-export function followMembership(node: Node): void {
+export function reelectIfMembersChanged(node: Node): void {
   if (currentMembership(node.state).index !== node.state.electedIn) prepare(node);
 }

@@ -25,7 +25,7 @@ export interface MultiPaxosNodeOptions<Result = unknown, Machine = StateMachine<
   readonly trailingEntries?: number;
 }
 
-const KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} quorums maxAcceptBytes maxOpenBytes` as const;
+const OPTION_KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} quorums maxAcceptBytes maxOpenBytes` as const;
 
 /** {@link MultiPaxosNodeOptions} after validation, with the defaults filled in. */
 export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Result> {
@@ -40,7 +40,7 @@ export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Resu
 export function resolveNodeOptions<Result>(
   options: MultiPaxosNodeOptions<Result, AnyStateMachine<Result>>,
 ): ResolvedNodeOptions<Result> {
-  checkOptionKeys('MultiPaxosNode.open', options, KEYS);
+  checkOptionKeys('MultiPaxosNode.open', options, OPTION_KEYS);
   const node = resolveLogNodeOptions(options, 'multi-paxos');
   const paxos = resolveOptions({
     trailingEntries: defaultUpTo(Math.floor(node.snapshotEveryEntries / 10), options.maxTrailingEntries),

@@ -231,7 +231,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
 
   /** Handles the error of a `failed` or `snapshotFailed` event that has no listener. @internal */
   unheard(error: unknown): void {
-    this.#host.unheard(error);
+    this.#host.reportUnhandled(error);
   }
 
   async close(): Promise<void> {

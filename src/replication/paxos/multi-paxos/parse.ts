@@ -47,23 +47,23 @@ export function parseMultiPaxosMessage(value: unknown): MultiPaxosMessage | unde
 }
 
 function parseAccept({
-  ballot: unparsed,
+  ballot: rawBallot,
   chosenIndex,
   round,
-  entries: list,
-  origin: sample,
+  entries: rawEntries,
+  origin: rawOrigin,
 }: RawObject): Accept | undefined {
-  const ballot = parseBallot(unparsed);
+  const ballot = parseBallot(rawBallot);
   if (ballot === undefined || !isCount(chosenIndex) || !isCount(round)) return undefined;
-  const entries = parseList(list, (item) => parseEntry(item, unparsed, ballot), MAX_ENTRIES);
+  const entries = parseList(rawEntries, (item) => parseEntry(item, rawBallot, ballot), MAX_ENTRIES);
   if (entries === undefined || entries.some(({ index }, i) => index !== entries[0]!.index + i)) return undefined;
   const message = { type: 'accept', ballot, entries, chosenIndex, round } as const;
-  const origin = sample === undefined ? undefined : parseOrigin(sample);
+  const origin = rawOrigin === undefined ? undefined : parseOrigin(rawOrigin);
   return origin === undefined ? message : { ...message, origin };
 }
 
-function parseAccepted({ ballot: unparsed, acceptedIndex, round }: RawObject): Accepted | undefined {
-  const ballot = parseBallot(unparsed);
+function parseAccepted({ ballot: rawBallot, acceptedIndex, round }: RawObject): Accepted | undefined {
+  const ballot = parseBallot(rawBallot);
   if (ballot === undefined || !isCount(acceptedIndex) || !isCount(round)) return undefined;
   return { type: 'accepted', ballot, acceptedIndex, round };
 }
@@ -93,9 +93,9 @@ export function parseVote(value: unknown): Vote | undefined {
  * Parses an entry accepted in the ballot `acceptedIn`. The entry's own ballot must not be higher. Usually the two are
  * equal, and the codecs then use one object for both, so the ballot need not be parsed again.
  */
-function parseEntry(value: unknown, unparsed: unknown, acceptedIn: Ballot): LogEntry | undefined {
+function parseEntry(value: unknown, rawAcceptedIn: unknown, acceptedIn: Ballot): LogEntry | undefined {
   const { type, index, data, ballot: rawBallot } = Object(value) as RawObject;
-  const ballot = rawBallot === unparsed ? acceptedIn : parseBallot(rawBallot);
+  const ballot = rawBallot === rawAcceptedIn ? acceptedIn : parseBallot(rawBallot);
   if (!isLogIndex(index) || ballot === undefined || compareBallots(ballot, acceptedIn) > 0) return undefined;
   switch (type) {
     case 'command':

@@ -118,8 +118,8 @@ export function handlePeerLogRead(node: Node, peer: PeerState, entries: readonly
   if (entries[0]?.index === peer.nextIndex && canSendAccept(node, peer)) sendEntries(node, peer, entries);
 }
 
-function sendEntries(node: Node, peer: PeerState, all: readonly LogEntry[]): void {
-  const entries = entriesThatFitPeer(node, peer.id, all);
+function sendEntries(node: Node, peer: PeerState, batch: readonly LogEntry[]): void {
+  const entries = entriesThatFitPeer(node, peer.id, batch);
   if (entries.length === 0) {
     peer.tooLarge = peer.nextIndex;
     return output(node, { type: 'tooLarge', peer: peer.id, index: peer.nextIndex });

@@ -19,7 +19,7 @@ import type { MultiPaxosCommand } from './commands.js';
 import { saveBallots, type Node } from './context.js';
 import { askForPromises, campaign, handlePromised, handleRefused, leadIfAlone } from './election.js';
 import { applyRules } from './learner.js';
-import { advanceMembership, cancelChange, changeMembers, followMembership } from './membership.js';
+import { advanceMembership, cancelChange, changeMembers, reelectIfMembersChanged } from './membership.js';
 import type { Accept, Accepted, Introduction, IntroductionReply, MultiPaxosMessage, Prepare } from './messages.js';
 import {
   advanceChosen,
@@ -65,7 +65,7 @@ function dispatch(
       if (!isProposer(from, message)) return;
       if (hasAlwaysLedAlone(node)) return deny(node, from);
       handleAccept(node, from, message);
-      return message.round > 0 ? reads.askAgain(node, from) : undefined;
+      return message.round > 0 ? reads.retryRequest(node, from) : undefined;
     case 'promised':
       return handlePromised(node, from, message);
     case 'accepted':
@@ -213,6 +213,6 @@ function finishLeaderTurn(node: Node): void {
   replicate(node);
   handleOversizedEntries(node);
   if (node.state.role !== 'leader') return;
-  followMembership(node);
+  reelectIfMembersChanged(node);
   if (answered && node.state.role === 'leader') reads.confirm(node);
 }

@@ -12,7 +12,7 @@ import { getOwn, sizeOf } from './value.js';
 
 /** Reports the accepted value without making a promise. */
 export function handleRead(context: Context, from: NodeId, { key, ballot }: OfRegister): void {
-  report(context, from, key, ballot);
+  sendReport(context, from, key, ballot);
 }
 
 /** Phase 1: promises the ballot, unless a higher ballot was promised, and reports the accepted value. */
@@ -27,7 +27,7 @@ export function handlePrepare(context: Context, from: NodeId, { key, ballot }: O
     if (isDiskBehind(context)) return;
     write(context, { type: 'promised', key, ballot });
   }
-  report(context, from, key, ballot); // also for a repeated request: the first reply may have been lost
+  sendReport(context, from, key, ballot); // also for a repeated request: the first reply may have been lost
 }
 
 /**
@@ -53,7 +53,7 @@ export function handleAccept(context: Context, from: NodeId, proposal: Proposal)
   send(context, from, 'accepted', { key, ballot, undecided });
 }
 
-function report(context: Context, to: NodeId, key: string, ballot: Ballot): void {
+function sendReport(context: Context, to: NodeId, key: string, ballot: Ballot): void {
   const register = getOwn(context.state.registers, key) ?? NOTHING_ACCEPTED;
   send(context, to, 'report', { key, ballot, accepted: register.accepted, ...contentOf(register) });
 }

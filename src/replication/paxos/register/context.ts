@@ -55,7 +55,7 @@ export interface Context {
   turn: TurnState;
   now: number;
   /** The sorted keys, cached while this node sends its registers to a recovering member. */
-  order: KeyOrder | null;
+  keyOrder: KeyOrder | null;
 }
 
 /** Creates the initial {@link TurnState}, with no effects and no pending work. */
@@ -74,11 +74,11 @@ export function write(context: Context, record: RegisterRecord): void {
   turn.unstored.end += bytesOf(record);
   if (record.type !== 'promised' && record.type !== 'accepted') return;
   if (state.registers[record.key]!.value === null) scheduleCollection(context);
-  if (context.order !== null) updateKeyOrder(context, context.order, record.key);
+  if (context.keyOrder !== null) updateKeyOrder(context, context.keyOrder, record.key);
 }
 
 function updateKeyOrder(context: Context, order: KeyOrder, key: string): void {
-  if (order.isUnused(context.options.changeTimeoutMs, context.now)) context.order = null;
+  if (order.isUnused(context.options.changeTimeoutMs, context.now)) context.keyOrder = null;
   else order.add(key);
 }
 

@@ -41,7 +41,7 @@ export class RegisterMachine implements Machine<
    * @throws InvalidOptionError naming the option, the value and what is allowed
    */
   constructor(options: RegisterOptions, state: RegisterState) {
-    this.#context = { options: resolveRegisterOptions(options), state, turn: newTurn(), now: 0, order: null };
+    this.#context = { options: resolveRegisterOptions(options), state, turn: newTurn(), now: 0, keyOrder: null };
   }
 
   /** The next deadline. */

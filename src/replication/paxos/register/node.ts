@@ -62,7 +62,7 @@ export interface RegisterNodeOptions<Changes extends ChangeFunctions = ChangeFun
   readonly checkpointEveryBytes?: number;
 }
 
-const KEYS = `transport journal clock group onError log members changes callTimeoutMs changeTimeoutMs
+const OPTION_KEYS = `transport journal clock group onError log members changes callTimeoutMs changeTimeoutMs
   checkpointEveryBytes quorums repeatMs backoffMs backOffMs collectEveryMs maxRegisters maxValueBytes maxClients
   maxPendingChanges maxMessageBytes maxUnstoredBytes seed`;
 
@@ -81,7 +81,7 @@ interface ResolvedRegisterNodeOptions extends Required<NodeOptions>, ReportOptio
  * @throws DisjointQuorumsError when a quorum of phase 1 and one of phase 2 have no member in common
  */
 function resolveRegisterNodeOptions(options: RegisterNodeOptions): ResolvedRegisterNodeOptions {
-  checkOptionKeys('RegisterNode.open', options, KEYS);
+  checkOptionKeys('RegisterNode.open', options, OPTION_KEYS);
   const node = resolveNodeOptions(options, 'registers');
   const { transport, members } = node;
   const { callTimeoutMs } = options;
@@ -169,7 +169,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   readonly #driver: ChannelDriver<RegisterMessage, RegisterCommand, RegisterOutput, RegisterRecord, RegisterState>;
   /** The pending calls, by command id. */
   readonly #calls: OpenCalls<number, OpenRegisterCall>;
-  #lastCall = 0;
+  #lastCallId = 0;
   #stopping = false;
 
   /**
@@ -333,7 +333,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     if (this.#stopping) throw new ClosedError('the node');
     if (!isRegisterKey(command.key)) throw new InvalidOptionError('key', command.key, KEY_RULE);
     const begin = (call: OpenCall<unknown>): void => {
-      const id = ++this.#lastCall;
+      const id = ++this.#lastCallId;
       this.#calls.add(id, { ...call, type: command.type });
       this.#driver.command({ ...command, id });
     };

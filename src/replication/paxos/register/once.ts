@@ -47,7 +47,7 @@ export class ClientTable {
     }
     // Content written before version 0.4 has no cached `replies`. In that case, treat the current value as the most
     // recent client's result. The other clients' results are unknown.
-    for (const reply of replies ?? this.#newest(1).map((client) => ({ client })))
+    for (const reply of replies ?? this.#newestClients(1).map((client) => ({ client })))
       this.#replies.set(reply.client, 'value' in reply ? reply.value : value);
   }
 
@@ -56,7 +56,7 @@ export class ClientTable {
    * `minClients` most recent clients are never evicted to make space for a large value.
    */
   get reservedBytes(): number {
-    const clients = this.#newest(this.#limits.minClients);
+    const clients = this.#newestClients(this.#limits.minClients);
     return clients.reduce((bytes, client) => bytes + ENTRY_BYTES + client.length, sizeOf(this.#proposers));
   }
 
@@ -85,7 +85,7 @@ export class ClientTable {
     if (this.#sequences.size === 0) return { value, applied };
     let freeBytes = maxBytes - sizeOf(value) - sizeOf(applied);
     const clients: string[] = [];
-    for (const client of this.#newest(this.#limits.maxClients)) {
+    for (const client of this.#newestClients(this.#limits.maxClients)) {
       freeBytes -= ENTRY_BYTES + client.length;
       if (freeBytes < 0 && clients.length >= this.#limits.minClients) break;
       clients.push(client);
@@ -111,7 +111,7 @@ export class ClientTable {
   }
 
   /** The most recently active clients, newest first. */
-  #newest(count: number): string[] {
+  #newestClients(count: number): string[] {
     return [...this.#sequences.keys()].slice(-count).reverse();
   }
 }

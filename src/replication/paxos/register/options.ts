@@ -107,37 +107,37 @@ export function resolveRegisterOptions(
 ): ResolvedRegisterOptions {
   const { members, changes } = checkOptions('options', options, 'an object with an id, members and changes');
   const id = checkNodeId('id', options.id);
-  const all = majority(members); // also validates the members
+  const majorityQuorum = majority(members); // also validates the members
   if (!members.includes(id) || members.length > MAX_MEMBERS) {
     throw new InvalidOptionError('members', members.join(), `a list of at most ${MAX_MEMBERS} ids that includes ${id}`);
   }
-  const { phase1, phase2 } = flexible(options.quorums ?? { phase1: all, phase2: all });
+  const { phase1, phase2 } = flexible(options.quorums ?? { phase1: majorityQuorum, phase2: majorityQuorum });
   const nonMember = [...phase1.members, ...phase2.members].find((member) => !members.includes(member));
   if (nonMember !== undefined) throw new InvalidOptionError('a member in quorums', nonMember, 'one of the members');
   for (const [name, change] of checkRecord('changes', changes, 'an object of functions')) {
     if (typeof change !== 'function') throw new InvalidOptionError(`changes.${name}`, change, 'a function');
   }
-  const time = (name: NumericOption, fallback: number): number =>
+  const checkDuration = (name: NumericOption, fallback: number): number =>
     checkNumber(name, options[name] ?? fallback, { min: 1, max: MAX_MS, integer: false });
-  const number = (name: NumericOption, fallback: number, range: NumberRange = { min: 1 }): number =>
+  const checkInteger = (name: NumericOption, fallback: number, range: NumberRange = { min: 1 }): number =>
     checkNumber(name, options[name] ?? fallback, range);
   return {
     id,
     members,
     changes,
     quorums: { phase1, phase2 },
-    repeatMs: time('repeatMs', 100),
-    backoffMs: time('backoffMs', time('backOffMs', 10)),
-    changeTimeoutMs: time('changeTimeoutMs', 10_000),
-    collectEveryMs: time('collectEveryMs', 10_000),
-    maxRegisters: number('maxRegisters', 100_000),
-    maxValueBytes: number('maxValueBytes', 64 * 1024),
+    repeatMs: checkDuration('repeatMs', 100),
+    backoffMs: checkDuration('backoffMs', checkDuration('backOffMs', 10)),
+    changeTimeoutMs: checkDuration('changeTimeoutMs', 10_000),
+    collectEveryMs: checkDuration('collectEveryMs', 10_000),
+    maxRegisters: checkInteger('maxRegisters', 100_000),
+    maxValueBytes: checkInteger('maxValueBytes', 64 * 1024),
     minClients: options.minClients ?? options.maxClients ?? 100,
-    maxClients: number('maxClients', 1000, { min: 1, max: 1000 }),
-    maxPendingChanges: number('maxPendingChanges', 10_000),
-    maxMessageBytes: number('maxMessageBytes', 256 * 1024),
-    maxUnstoredBytes: number('maxUnstoredBytes', 16 * 1024 * 1024),
-    seed: number('seed', 0, { min: 0 }),
+    maxClients: checkInteger('maxClients', 1000, { min: 1, max: 1000 }),
+    maxPendingChanges: checkInteger('maxPendingChanges', 10_000),
+    maxMessageBytes: checkInteger('maxMessageBytes', 256 * 1024),
+    maxUnstoredBytes: checkInteger('maxUnstoredBytes', 16 * 1024 * 1024),
+    seed: checkInteger('seed', 0, { min: 0 }),
   };
 }
 

@@ -123,8 +123,8 @@ const RECORDS: ParsersByType<RegisterRecord> = {
  *
  * @group Machine
  */
-export function parseRegisterMessage(given: unknown): RegisterMessage | undefined {
-  return parseKind(given, MESSAGES);
+export function parseRegisterMessage(raw: unknown): RegisterMessage | undefined {
+  return parseKind(raw, MESSAGES);
 }
 
 /** Parses a decoded journal value. Returns `undefined` if it is not a valid record. */

@@ -84,7 +84,7 @@ export function handleRecover(context: Context, from: NodeId, { ballot, after }:
 /** The page that starts after the key `after`: as many registers as fit into one message. */
 function pageAfter(context: Context, to: NodeId, after: string): Pick<Registers, 'registers' | 'next'> {
   const { state, options, now } = context;
-  const order = (context.order ??= new KeyOrder(Object.keys(state.registers), now));
+  const order = (context.keyOrder ??= new KeyOrder(Object.keys(state.registers), now));
   const maxBytes = Math.min(options.maxMessageBytes, state.limits?.[to] ?? Infinity);
   const page: (Accepted & { key: string })[] = [];
   let bytes = 0;
@@ -97,7 +97,7 @@ function pageAfter(context: Context, to: NodeId, after: string): Pick<Registers,
     if (bytes > maxBytes && page.length > 0) return { registers: page, next: page.at(-1)!.key };
     page.push(item);
   }
-  context.order = null;
+  context.keyOrder = null;
   return { registers: page, next: null };
 }
 

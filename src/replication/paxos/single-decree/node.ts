@@ -57,7 +57,7 @@ export interface PaxosNodeOptions extends NodeOptions, ReportOptions, Omit<Paxos
   readonly maxPendingCalls?: number;
 }
 
-const KEYS = `transport journal clock group onError log members newCluster callTimeoutMs maxPendingCalls quorums
+const OPTION_KEYS = `transport journal clock group onError log members newCluster callTimeoutMs maxPendingCalls quorums
   attemptMs inquiryMs seed`;
 
 /** {@link PaxosNodeOptions} after validation, with the defaults filled in. */
@@ -75,7 +75,7 @@ interface ResolvedNodeOptions extends Required<NodeOptions>, ReportOptions {
  * @throws InvalidOptionError, or DisjointQuorumsError if the quorums of the two phases do not intersect
  */
 function resolveNodeOptions(options: PaxosNodeOptions): ResolvedNodeOptions {
-  checkOptionKeys('PaxosNode.open', options, KEYS);
+  checkOptionKeys('PaxosNode.open', options, OPTION_KEYS);
   const node = resolveCommon(options, 'paxos');
   const { newCluster = false, callTimeoutMs = 10_000, maxPendingCalls = 10_000, seed = systemSeed() } = options;
   const { id } = node.transport;
@@ -132,7 +132,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   readonly #learners = new Set<OpenCall<Uint8Array>>();
   /** A copy of the chosen value, so that callers cannot modify the machine's state. */
   #chosen: Uint8Array | null;
-  #lastCall = 0;
+  #lastCallId = 0;
   #deniedBy: NodeId | null = null;
   #stopping: Promise<void> | null = null;
 
@@ -202,7 +202,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     if (this.#chosen !== null) return this.#chosen;
     if (this.#deniedBy !== null) throw this.#journalLostError(this.#deniedBy, 'failed');
     const begin = (call: OpenCall<Uint8Array>): void => {
-      this.#proposals.add(++this.#lastCall, call);
+      this.#proposals.add(++this.#lastCallId, call);
       this.#driver.command({ type: 'propose', value: copyBytes(value) });
     };
     return openCall(this.#proposals.deadline(), options, begin, this.#options.clock);
@@ -304,9 +304,9 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
 
   #journalLostError(by: NodeId, outcome: Outcome): QuorateError {
     const detail = `${this.#options.paxos.id} has a new journal, but ${by} remembers a different journal for it`;
-    const why = 'the old journal holds its promises, and without them the node must neither vote nor propose';
+    const reason = 'the old journal holds its promises, and without them the node must neither vote nor propose';
     const remedy = 'put that journal back, or propose on another node; this node still learns the chosen value';
-    return new QuorateError('journal-lost', `${detail}: ${why}; ${remedy}`, { outcome });
+    return new QuorateError('journal-lost', `${detail}: ${reason}; ${remedy}`, { outcome });
   }
 
   #handleClosed(reason: Error): void {

@@ -46,17 +46,20 @@ const MAX_MEMBERS = 64;
 export function resolveOptions(options: PaxosOptions): ResolvedPaxosOptions {
   const { members, attemptMs = 100, inquiryMs = 1000, seed = 0 } = options;
   const id = checkNodeId('id', options.id);
-  const all = majority(members);
+  const majorityQuorum = majority(members);
   if (!members.includes(id) || members.length > MAX_MEMBERS) {
     throw new InvalidOptionError('members', members.join(), `a list of at most ${MAX_MEMBERS} ids that includes ${id}`);
   }
-  const time = { min: 1, max: 3_600_000, integer: false };
+  const durationRange = { min: 1, max: 3_600_000, integer: false };
   return {
     id,
     members,
-    quorums: options.quorums === undefined ? { phase1: all, phase2: all } : checkQuorums(options.quorums, members),
-    attemptMs: checkNumber('attemptMs', attemptMs, time),
-    inquiryMs: checkNumber('inquiryMs', inquiryMs, time),
+    quorums:
+      options.quorums === undefined
+        ? { phase1: majorityQuorum, phase2: majorityQuorum }
+        : checkQuorums(options.quorums, members),
+    attemptMs: checkNumber('attemptMs', attemptMs, durationRange),
+    inquiryMs: checkNumber('inquiryMs', inquiryMs, durationRange),
     seed: checkNumber('seed', seed, { min: 0 }),
   };
 }

@@ -106,10 +106,10 @@ export class CallLog {
       );
     }
     if (this.#version > 1) {
-      const found = `the log has a call of ${call.name} for version 1 of the state, and this program has version ${this.#version}`;
+      const problem = `the log has a call of ${call.name} for version 1 of the state, and this program has version ${this.#version}`;
       throw new QuorateError(
         'version-differs',
-        `${found}; first upgrade quorate on all members, and keep the state at version 1 for that release`,
+        `${problem}; first upgrade quorate on all members, and keep the state at version 1 for that release`,
       );
     }
     this.hasRun = true;

@@ -41,20 +41,23 @@ export class DeterminismCheck {
     const first = effectOf(store, store.run(call, index, time));
     store.changes.takeBack();
     const result = store.run(call, index, time);
-    const [used, second] = [takeUsedGlobal(), effectOf(store, result)];
+    const [usedGlobal, second] = [takeUsedGlobal(), effectOf(store, result)];
     this.#effects.record(index, name, second);
-    if (used !== null) {
+    if (usedGlobal !== null) {
       const remedy = 'use context.time or context.random()';
-      this.#warnOf(name, `${name} calls ${used}, which was replaced by the log's time or random numbers; ${remedy}`);
+      this.#warnAbout(
+        name,
+        `${name} calls ${usedGlobal}, which was replaced by the log's time or random numbers; ${remedy}`,
+      );
     } else if (!equalBytes(first, second)) {
-      const why = 'so members will differ; make it depend only on the state, its arguments and its context';
-      this.#warnOf(name, `${name} had a different effect when it ran a second time, ${why}`);
+      const remedy = 'so members will differ; make it depend only on the state, its arguments and its context';
+      this.#warnAbout(name, `${name} had a different effect when it ran a second time, ${remedy}`);
     }
     return result;
   }
 
   /** Warns, and stops checking this command. */
-  #warnOf(name: string, message: string): void {
+  #warnAbout(name: string, message: string): void {
     this.#checked.set(name, CHECKED_RUNS);
     this.#warn(new QuorateError('not-deterministic', message));
   }

@@ -102,8 +102,8 @@ export async function askLeader(
     if (!isTransient(cause) || cause.code === 'change-in-progress') {
       throw cause.outcome === outcome ? cause : new QuorateError(cause.code, cause.message, { cause, outcome });
     }
-    const why = [...route.problems, `The last attempt failed: ${cause.message}`].join('. ');
-    throw new QuorateError('timeout', `no leader answered within ${callTimeoutMs} ms. ${why}`, { cause, outcome });
+    const reason = [...route.problems, `The last attempt failed: ${cause.message}`].join('. ');
+    throw new QuorateError('timeout', `no leader answered within ${callTimeoutMs} ms. ${reason}`, { cause, outcome });
   });
 }
 

@@ -40,7 +40,7 @@ export function isClusterRequest(body: unknown): body is ClusterRequest {
 }
 
 /** Answers an administrative request. @throws NotLeaderError */
-export async function answerOperator(
+export async function handleClusterRequest(
   { node, peers, status, serveBackup }: ClusterParts,
   request: ClusterRequest,
   signal: AbortSignal | undefined,

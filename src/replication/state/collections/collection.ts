@@ -17,7 +17,7 @@ export interface Collection {
   /** Adds a record of {@link Collection.records} to a new collection. */
   load(record: readonly unknown[]): void;
   /** Finishes loading after the last record. Awaits `yieldToLoop` every few milliseconds to yield to the event loop. */
-  loaded?(rest: () => Promise<void>): Promise<void>;
+  loaded?(yieldToLoop: () => Promise<void>): Promise<void>;
 }
 
 /**

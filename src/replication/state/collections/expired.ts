@@ -81,10 +81,10 @@ export class ExpiredEntries {
       expiredPages.set(page, this.horizon);
       return true;
     });
-    return without(entries, isExpired);
+    return omitKeys(entries, isExpired);
   }
 }
 
-function* without<K, V>(entries: Iterable<[K, V]>, isOmitted: (key: K) => boolean): Generator<[K, V]> {
+function* omitKeys<K, V>(entries: Iterable<[K, V]>, isOmitted: (key: K) => boolean): Generator<[K, V]> {
   for (const entry of entries) if (!isOmitted(entry[0])) yield entry;
 }

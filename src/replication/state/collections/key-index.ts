@@ -13,7 +13,7 @@ const shardOfHash = /* @__PURE__ */ Uint8Array.from({ length: 4096 }, (_, hash) 
 const HASHED_UNITS = 8;
 
 /** Loading yields to the event loop after this many keys, which take about a millisecond to add. */
-const STEP_KEYS = 4096;
+const KEYS_PER_YIELD = 4096;
 
 /**
  * A sharded map from key to entry. A single `Map` of a million keys would block the event loop for 0.1 s on each
@@ -43,7 +43,7 @@ export class KeyIndex<K extends Key, Entry extends object> {
       if (entries === undefined) continue;
       const shard = new Map<K, Entry>();
       for (let i = 0; i < entries.length; i += 2) {
-        if (i % (2 * STEP_KEYS) === 0) await yieldToLoop();
+        if (i % (2 * KEYS_PER_YIELD) === 0) await yieldToLoop();
         shard.set(entries[i] as K, entries[i + 1] as Entry);
       }
       this.#shards[at] = shard;

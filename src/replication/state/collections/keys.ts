@@ -107,8 +107,8 @@ function normalizeBound(bound: unknown): unknown {
 
 function checkPart(part: Key, at: number): Key {
   if (typeof part === 'string' || Number.isFinite(part)) return checkKey(part);
-  const found = `part ${at} of the key is ${describeValue(part)}`;
-  throw new QuorateError('invalid-key', `${found}; it must be a string or a finite number`);
+  const problem = `part ${at} of the key is ${describeValue(part)}`;
+  throw new QuorateError('invalid-key', `${problem}; it must be a string or a finite number`);
 }
 
 /**

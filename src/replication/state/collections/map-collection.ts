@@ -41,8 +41,8 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     return this.count - (this.#expired?.size ?? 0);
   }
 
-  get(given: K): V | undefined {
-    const key = this.#normalized(given, normalizeKey(given));
+  get(rawKey: K): V | undefined {
+    const key = this.#normalized(rawKey, normalizeKey(rawKey));
     return this.changes.lend(this.#lookUp(key), this, key);
   }
 
@@ -64,9 +64,9 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     else this.put(checked, copy);
   }
 
-  delete(given: K): boolean {
+  delete(rawKey: K): boolean {
     this.changes.requireOpen();
-    const key = this.#normalized(given, normalizeKey(given));
+    const key = this.#normalized(rawKey, normalizeKey(rawKey));
     return this.#expired?.has(key) !== true && this.discard(key);
   }
 
@@ -87,8 +87,8 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
    */
   #normalized<T>(original: T, stored: T): T {
     if (!this.changes.sharesBytes || Object.is(original, stored)) return stored;
-    const found = 'a command looks up a key with half a character, which matches no entry while the log holds calls';
-    this.changes.warnOnce(found, 'invalid-key', () => `${found}; pass key.toWellFormed()`);
+    const problem = 'a command looks up a key with half a character, which matches no entry while the log holds calls';
+    this.changes.warnOnce(problem, 'invalid-key', () => `${problem}; pass key.toWellFormed()`);
     return original;
   }
 

@@ -8,7 +8,7 @@ import { isBefore, type StateKey } from './keys.js';
 const MIN_ABBREVIATED = 32;
 
 /** How many characters an abbreviated key packs, at one byte each. Six bytes fit into the 53 bits of a safe integer. */
-const UNITS = 6;
+const ABBREVIATED_CHARS = 6;
 
 /**
  * Keys in ascending order. A search among strings compares abbreviated keys, which are numbers in contiguous memory,
@@ -24,7 +24,7 @@ export class SortedKeys<K extends StateKey> {
   #prefix = '';
   #abbreviations: number[] | null = null;
   /** The index after the last lookup. Keys are often looked up in order, and then need no search. */
-  #finger = 0;
+  #nextIndexHint = 0;
 
   constructor(keys: K[]) {
     this.keys = keys;
@@ -38,10 +38,10 @@ export class SortedKeys<K extends StateKey> {
     const abbreviations = this.#abbreviations ?? this.#abbreviate();
     if (!key.startsWith(this.#prefix)) return key < this.#prefix ? 0 : keys.length;
     const target = abbreviated(key, this.#prefix.length);
-    const finger = this.#finger;
-    const isNext = finger < keys.length && abbreviations[finger] === target && keys[finger] === key;
-    const index = isNext ? finger : this.#search(abbreviations, target, key);
-    this.#finger = index + 1;
+    const hint = this.#nextIndexHint;
+    const isNext = hint < keys.length && abbreviations[hint] === target && keys[hint] === key;
+    const index = isNext ? hint : this.#search(abbreviations, target, key);
+    this.#nextIndexHint = index + 1;
     return index;
   }
 
@@ -123,7 +123,7 @@ function abbreviated(key: StateKey, from: number): number {
   if (typeof key !== 'string') return typeof key === 'number' ? -1 : Infinity;
   let number = 0;
   let unit = 0;
-  for (let at = from; at < from + UNITS; at++) {
+  for (let at = from; at < from + ABBREVIATED_CHARS; at++) {
     // After a unit that does not fit into a byte, later units must not affect the order.
     if (unit < 0xff) unit = at < key.length ? Math.min(key.charCodeAt(at), 0xff) : 0;
     number = number * 0x100 + unit;

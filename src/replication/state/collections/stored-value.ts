@@ -12,7 +12,7 @@ const SLAB_BYTES = 1024;
 const HEAP_BYTES = 64;
 
 let slab = /* @__PURE__ */ new Uint8Array(0);
-let used = 0;
+let slabOffset = 0;
 
 /**
  * Returns a deep-frozen ("sealed") copy of a value, for storage in a collection. Small byte arrays share a slab, since
@@ -23,11 +23,11 @@ let used = 0;
  */
 export function copyForStorage<V>(value: V): V {
   if (!isBytes(value) || value.length <= HEAP_BYTES || value.length > SLAB_BYTES / 2) return seal(value);
-  if (used + value.length > slab.length) {
+  if (slabOffset + value.length > slab.length) {
     slab = new Uint8Array(SLAB_BYTES);
-    used = 0;
+    slabOffset = 0;
   }
-  const copy = slab.subarray(used, (used += value.length));
+  const copy = slab.subarray(slabOffset, (slabOffset += value.length));
   copy.set(value);
   return copy as V & Uint8Array;
 }

@@ -36,10 +36,10 @@ export class Timetable extends KeyOrderedMap<ExpirySlot, EntryRef> {
   }
 
   /** Sets or clears a slot, and updates both indexes. `entry` identifies the map entry that expires in the slot. */
-  protected override write(slot: ExpirySlot, place: EntryRef | undefined): EntryRef | undefined {
-    const before = super.write(slot, place);
+  protected override write(slot: ExpirySlot, entry: EntryRef | undefined): EntryRef | undefined {
+    const before = super.write(slot, entry);
     if (before !== undefined) this.#index(slot, before, -1);
-    if (place !== undefined) this.#index(slot, place, 1);
+    if (entry !== undefined) this.#index(slot, entry, 1);
     return before;
   }
 

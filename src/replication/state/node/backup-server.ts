@@ -84,8 +84,8 @@ export class BackupServer {
   #touch(id: string): BackupSource {
     const backup = this.#open.get(id);
     if (backup === undefined) {
-      const why = `the leader restarted or changed, or nothing was fetched for ${BACKUP_IDLE_MS} ms`;
-      throw new QuorateError('not-found', `the backup was interrupted: ${why}; take it again`);
+      const reason = `the leader restarted or changed, or nothing was fetched for ${BACKUP_IDLE_MS} ms`;
+      throw new QuorateError('not-found', `the backup was interrupted: ${reason}; take it again`);
     }
     backup.cancelExpiry();
     backup.cancelExpiry = this.#clock.after(BACKUP_IDLE_MS, () => void this.#end(id));

@@ -37,11 +37,11 @@ export async function claimDirectory(journal: FileJournal, expected: PartGroup):
   const label = await readLabel(directory);
   if (label?.group === expected.group ? label.part === expected.part : groups.includes(expected.group)) return;
   if (isNewGroupName(expected, groups, label)) return; // the node warns that it starts empty
-  const found = groups.map((group) => (group === label?.group ? describeGroup(label) : `the group ${group}`));
+  const descriptions = groups.map((group) => (group === label?.group ? describeGroup(label) : `the group ${group}`));
   const remedy = [expected.part, label?.part].includes('app')
     ? 'openApp cannot share a directory with another opener: open it as before, or use an empty directory'
     : 'Check the directory and the option group (--group); a new part needs an empty directory';
-  const message = `${directory} holds ${found.join(' and ')}, but was opened for ${describeGroup(expected)}. Nothing was changed. ${remedy}`;
+  const message = `${directory} holds ${descriptions.join(' and ')}, but was opened for ${describeGroup(expected)}. Nothing was changed. ${remedy}`;
   throw new JournalError('journal-mismatch', message, { path: directory });
 }
 

@@ -54,13 +54,13 @@ export function watchHeap(monitor: CapacityMonitor): { close(): Promise<void> } 
   let isCollected = false;
   monitor.add(() => ({ resource: 'heap', used, limit, remedy, ...(!isCollected && { isNearlyFull: false }) }));
   // Detect full garbage collections with a throwaway object: V8 runs its finalizer only after a full collection.
-  const collections = new FinalizationRegistry(() => {
+  const gcRegistry = new FinalizationRegistry(() => {
     [used, isCollected] = [usedOldBytes(), true];
-    collections.register({}, null, monitor);
+    gcRegistry.register({}, null, monitor);
     monitor.check();
   });
-  collections.register({}, null, monitor);
-  return { close: async () => void collections.unregister(monitor) };
+  gcRegistry.register({}, null, monitor);
+  return { close: async () => void gcRegistry.unregister(monitor) };
 }
 
 function usedOldBytes(): number {

@@ -2,7 +2,7 @@ import { parseAddress, type HostPort } from '../../../base/core/address.js';
 import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.js';
 import type { Journal } from '../../../base/core/journal.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkOptions, checkProtectedKeys, checkRecord, pickOptions } from '../../../base/core/options.js';
+import { checkOptions, checkOptionKeysStrict, checkRecord, pickOptions } from '../../../base/core/options.js';
 import { reporter, warn, type LogOptions, type Report } from '../../../base/core/report.js';
 import { checkClock, systemRandomId } from '../../../base/core/system.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
@@ -11,7 +11,7 @@ import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journa
 import type { EncryptionOptions } from '../../../io/storage/encrypted/keyring.js';
 import type { FileJournal } from '../../../io/storage/file/file-journal.js';
 import { openFileJournal } from '../../../io/storage/file/open.js';
-import { openTcpTransportIn, type TcpTransport } from '../../../io/transport/tcp.js';
+import { openTcpTransportInDomain, type TcpTransport } from '../../../io/transport/tcp.js';
 import { ELECTION_TIMEOUT_MS } from '../../log/log-options.js';
 import { RAFT_TUNING_KEYS } from '../../raft/node-options.js';
 import { RaftNode } from '../../raft/node.js';
@@ -42,7 +42,7 @@ import {
   removeOldIncarnation,
   hasHistory,
   readyAsVoter,
-  regainVote,
+  rejoinAsVoter,
   type RejoiningMember,
 } from './rejoin.js';
 import { checkStatefulSetConflicts, findPod, type InStatefulSet } from './stateful-set.js';
@@ -162,7 +162,7 @@ export type MemberOn<State extends AnyState, Node extends ReplicaNode> = Replica
 export function openMember<State extends AnyState>(
   options: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
 ): Promise<Member<State>> {
-  return openMemberBy('openMember', options, (parts) => RaftNode.open(parts));
+  return openMemberWith('openMember', options, (parts) => RaftNode.open(parts));
 }
 
 /**
@@ -175,7 +175,7 @@ export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
   options: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
   openNode: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>,
 ): Promise<MemberOn<State, Node>> {
-  return openMemberBy('openMemberOn', options, openNode);
+  return openMemberWith('openMemberOn', options, openNode);
 }
 
 /** The resources that a member must close, in the order in which they were opened. */
@@ -183,13 +183,13 @@ type Resources = { close(): Promise<void> }[];
 type OpenNode<Node> = (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>;
 
 /** Opens the journal, the transport and the replica, in that order. Closes them again if a later step fails. */
-async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
-  call: string,
+async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
+  callName: string,
   userOptions: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
   openNode: OpenNode<Node>,
 ): Promise<MemberOn<State, Node>> {
-  checkProtectedKeys(call, checkOptions('options', userOptions), `${MEMBER_KEYS} ${STATE_KEYS}`);
-  const { options, set } = await resolvePodOptions(userOptions);
+  checkOptionKeysStrict(callName, checkOptions('options', userOptions), `${MEMBER_KEYS} ${STATE_KEYS}`);
+  const { options, set: podSet } = await resolvePodOptions(userOptions);
   const { clock, group, reporting } = checkClientSettings(options);
   const { members, cluster, listen } = checkMemberOptions(options);
   const { id, directory, rejoin = false, encryption } = options;
@@ -218,15 +218,16 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     const journal = withEncryption(file);
     // Open the transport last: requests that arrive before the replica exists get no answer, and would time out.
     const connection = pickOptions(options, TRANSPORT_KEYS);
-    const transport = await openTcpTransportIn(set?.domain, { ...connection, id, cluster, listen, addresses: members });
+    const tcpOptions = { ...connection, id, cluster, listen, addresses: members };
+    const transport = await openTcpTransportInDomain(podSet?.domain, tcpOptions);
     opened.push(reloadingTls(transport, options));
     const pendingAddresses = new Map(Object.entries(members));
-    if (set === null)
+    if (podSet === null)
       setRedirect(
         transport,
         options.moved === true ? preferConfigured(pendingAddresses) : isolateFromOriginal(options, transport),
       );
-    const open = nodeOpener({ ...options, cluster }, { set, openNode, opened });
+    const open = nodeOpener({ ...options, cluster }, { set: podSet, openNode, opened });
     const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
     const replica = await openLogReplica(settings, open, { closeOthers: closeAll, serveBackup: backups.serve });
     opened.push(watchHeap(capacityOf(replica)));
@@ -234,7 +235,7 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
     if (options.exitOnFailure === true)
       exitOnFailure(replica.node, reporter(options, `${id} failed, so its process exits`));
     if (rejoining !== null) {
-      const vote = regainVote(rejoining, isNew, reporter(options, `${id} cannot rejoin yet`));
+      const vote = rejoinAsVoter(rejoining, isNew, reporter(options, `${id} cannot rejoin yet`));
       opened.push(vote);
       replica.ready = readyAsVoter(replica, { ...reporting, clock, isNew, regained: vote.ended });
     }
@@ -256,15 +257,15 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
 /** Returns a function that opens the node as an initial member, a joining member, or a pod of a StatefulSet. */
 function nodeOpener<Node extends ReplicaNode>(
   options: MemberOptions & { readonly cluster: string },
-  { set, openNode, opened }: { set: PodSet | null; openNode: OpenNode<Node>; opened: Resources },
+  { set: podSet, openNode, opened }: { set: PodSet | null; openNode: OpenNode<Node>; opened: Resources },
 ): (parts: NodeParts) => Promise<Node> {
   const { members, directory, cluster, electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
   const { members: _, ...tuning } = pickOptions(options, RAFT_TUNING_KEYS);
   const join = options.rejoin || options.join === true;
   return async (parts) => {
-    if (set === null) return openNode({ ...tuning, ...(!join && { members }), ...parts });
+    if (podSet === null) return openNode({ ...tuning, ...(!join && { members }), ...parts });
     const volume = { store: volumeFile(directory, cluster), newVolumeId: systemRandomId().slice(0, VOLUME_ID_LENGTH) };
-    const pod = await openPod({ ...parts, ...volume, set, electionTimeoutMs }, (gate) =>
+    const pod = await openPod({ ...parts, ...volume, set: podSet, electionTimeoutMs }, (gate) =>
       openNode({ ...tuning, ...parts, transport: gate }),
     );
     opened.push(pod);
@@ -289,8 +290,8 @@ async function resolvePodOptions<State extends AnyState>(
   const { statefulSet } = userOptions as Partial<InStatefulSet<MemberOptions<State>>>;
   if (statefulSet === undefined) return { options: userOptions as MemberOptions<State>, set: null };
   checkStatefulSetConflicts(userOptions);
-  const { set, id, members, listen } = await findPod(statefulSet);
-  return { options: { ...userOptions, id, members, listen: userOptions.listen ?? listen }, set };
+  const { set: podSet, id, members, listen } = await findPod(statefulSet);
+  return { options: { ...userOptions, id, members, listen: userOptions.listen ?? listen }, set: podSet };
 }
 
 /**

@@ -15,7 +15,7 @@ import { seeRecoveryGuide } from '../../log/log-errors.js';
 import type { ClusterCalls } from '../cluster/calls.js';
 import { every } from '../every.js';
 import type { ReplicaNode } from '../replica.js';
-import { untilDone } from './until-done.js';
+import { retryUntilDone } from './until-done.js';
 
 /** How often to check whether the log has the given addresses, in milliseconds. */
 const CHECK_MS = 250;
@@ -95,12 +95,12 @@ function findOriginalMembers(options: AddressOptions, stored: readonly Member[])
   // changed every address since. So do not treat the directory as a copy.
   const isListCurrent = listen === undefined || formatAddress(listen.host, listen.port) === members[id];
   const isIsolated = isListCurrent && stored.some((member) => member.id !== id && Object.hasOwn(members, member.id));
-  const found = `the log has ${id} at ${ownAddress}, but the option members has it at ${members[id]}`;
+  const problem = `the log has ${id} at ${ownAddress}, but the option members has it at ${members[id]}`;
   const effect = isIsolated
     ? 'if those are other servers, it dials only the addresses in members'
     : 'it dials the addresses in the log';
   const remedy = `if the directory was moved or copied, list all members and set moved ${seeRecoveryGuide('new-addresses')}`;
-  warn(options, 'invalid-option', `${found}; ${effect}; ${remedy}`);
+  warn(options, 'invalid-option', `${problem}; ${effect}; ${remedy}`);
   return isIsolated ? stored : [];
 }
 
@@ -133,6 +133,6 @@ export function storeNewAddress(
     const member = { id: listed.id, address: address! };
     await changeMembers({ type: 'add', member, role: listed.voter ? 'voter' : 'learner' }, { signal });
   };
-  const attempts = untilDone(clock, store, report);
+  const attempts = retryUntilDone(clock, store, report);
   return { close: () => (stopChecking(), attempts.close()) };
 }

@@ -17,7 +17,7 @@ import type { MemberProblemReason } from '../../log/problems.js';
 import { READY_TIMEOUT_MS } from '../../log/ready.js';
 import type { ClusterCalls } from '../cluster/calls.js';
 import type { Replica, ReplicaNode } from '../replica.js';
-import { untilDone, type RetryHandle } from './until-done.js';
+import { retryUntilDone, type RetryHandle } from './until-done.js';
 
 /** A member that rejoins under its old id, and its client for the rest of the cluster. */
 export interface RejoiningMember {
@@ -97,8 +97,8 @@ async function waitUntilDown({ id, cluster, clock }: RejoiningMember): Promise<b
     )
       return true;
     if (waitedMs >= GONE_WITHIN_MS) {
-      const found = `member ${id} is still running at ${former.address ?? 'an unknown address'}`;
-      throw new QuorateError('member-running', `${found}; stop it before another process rejoins as ${id}`);
+      const problem = `member ${id} is still running at ${former.address ?? 'an unknown address'}`;
+      throw new QuorateError('member-running', `${problem}; stop it before another process rejoins as ${id}`);
     }
     await sleep(clock, POLL_MS);
   }
@@ -109,7 +109,7 @@ async function waitUntilDown({ id, cluster, clock }: RejoiningMember): Promise<b
  *
  * @param isNew - whether the member was just removed. Otherwise this only completes an interrupted rejoin
  */
-export function regainVote(member: RejoiningMember, isNew: boolean, report: Report): RetryHandle {
+export function rejoinAsVoter(member: RejoiningMember, isNew: boolean, report: Report): RetryHandle {
   const { id, address, cluster, clock } = member;
   const attempt = async (signal: AbortSignal): Promise<void> => {
     const { members } = await cluster.clusterStatus({ signal });
@@ -117,7 +117,7 @@ export function regainVote(member: RejoiningMember, isNew: boolean, report: Repo
     if (listed === undefined ? !isNew : listed.voter) return;
     await cluster.changeMembers({ type: 'add', member: { id, address }, role: 'voter' }, { signal });
   };
-  const attempts = untilDone(clock, attempt, report);
+  const attempts = retryUntilDone(clock, attempt, report);
   const closed = attempts.ended.then(() => cluster.close());
   return { ended: attempts.ended, close: () => attempts.close().then(() => closed) };
 }

@@ -71,7 +71,7 @@ export interface PodEnvironment {
 
 /** The limit of the option `founders`. With more initial members, each write would wait for too many voters. */
 export const MAX_INITIAL_MEMBERS = 9;
-const LABEL = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/;
+const DNS_LABEL = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/;
 
 function currentEnvironment(): PodEnvironment {
   const namespaceFile = '/var/run/secrets/kubernetes.io/serviceaccount/namespace';
@@ -84,7 +84,7 @@ export async function findPod(options: StatefulSetOptions, host = currentEnviron
   checkOptionKeys('statefulSet', options, 'service namespace domain port founders removeAfterMs pod');
   const { POD_NAME, POD_IP } = host.environment;
   const id = options.pod ?? (POD_NAME || host.hostName.split('.')[0]!);
-  const name = typeof id === 'string' && LABEL.test(id) ? id.replace(/-\d+$/, '') : null;
+  const name = typeof id === 'string' && DNS_LABEL.test(id) ? id.replace(/-\d+$/, '') : null;
   if (name === null || ordinalOf({ name }, id) === null) {
     const source = options.pod === undefined ? (POD_NAME ? 'POD_NAME' : 'the host name') : 'statefulSet.pod';
     const allowed = `the name of a pod of a StatefulSet with an ordinal below ${MAX_MEMBERS}, such as app-0`;
@@ -113,7 +113,7 @@ async function domainOf(options: StatefulSetOptions, name: string, host: PodEnvi
   if (
     typeof domain === 'string' &&
     domain.length <= MAX_DOMAIN_LENGTH &&
-    domain.split('.').every((label) => LABEL.test(label))
+    domain.split('.').every((label) => DNS_LABEL.test(label))
   )
     return domain;
   throw new InvalidOptionError('statefulSet.domain', domain, 'a DNS name such as app.shop.svc.cluster.local');
@@ -130,7 +130,7 @@ async function namespaceOf({ namespace }: StatefulSetOptions, host: PodEnvironme
 }
 
 function checkLabel(option: string, value: unknown): string {
-  if (typeof value === 'string' && LABEL.test(value)) return value;
+  if (typeof value === 'string' && DNS_LABEL.test(value)) return value;
   throw new InvalidOptionError(`statefulSet.${option}`, value, 'a name of lowercase letters, digits and hyphens');
 }
 

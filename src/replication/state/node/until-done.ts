@@ -11,10 +11,14 @@ export interface RetryHandle {
 }
 
 /** Retries `attempt` with backoff until it succeeds, and reports each failure. */
-export function untilDone(clock: Clock, attempt: (signal: AbortSignal) => Promise<void>, report: Report): RetryHandle {
-  const end = new AbortController();
-  const { signal } = end;
+export function retryUntilDone(
+  clock: Clock,
+  attempt: (signal: AbortSignal) => Promise<void>,
+  report: Report,
+): RetryHandle {
+  const controller = new AbortController();
+  const { signal } = controller;
   const options = { backoffMs: 500, maxBackoffMs: 10_000, clock, signal };
   const ended = retryForever(options, () => attempt(signal), report).catch(() => {}); // rejects only after `close`
-  return { ended, close: () => (end.abort(), ended) };
+  return { ended, close: () => (controller.abort(), ended) };
 }

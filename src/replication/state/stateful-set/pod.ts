@@ -95,7 +95,7 @@ class Pod implements MembershipManager {
   readonly #report: Report;
   /** The last hello from each pod; at most 64 entries. */
   readonly #hellos = new Map<NodeId, Hello & { readonly at: number }>();
-  readonly #end = new AbortController();
+  readonly #closeController = new AbortController();
   readonly #pause: WakeablePause;
   readonly #stops: Cancel[];
   readonly #running: Promise<void>;
@@ -128,14 +128,14 @@ class Pod implements MembershipManager {
     return hasRole(this.#view(), this.#node.status().membership);
   }
 
-  explain(found: readonly MemberProblem[]): MemberProblem[] {
+  explain(nodeProblems: readonly MemberProblem[]): MemberProblem[] {
     const { membership, leader, addresses } = this.#node.status();
     const { peers } = this.#options.transport.status();
-    return podProblems(this.#view(), { membership, leader, members: Object.keys(addresses), peers }, found);
+    return podProblems(this.#view(), { membership, leader, members: Object.keys(addresses), peers }, nodeProblems);
   }
 
   close(): Promise<void> {
-    this.#end.abort();
+    this.#closeController.abort();
     for (const stop of this.#stops) stop();
     return this.#running;
   }
@@ -176,7 +176,7 @@ class Pod implements MembershipManager {
   }
 
   async #run(): Promise<void> {
-    const { signal } = this.#end;
+    const { signal } = this.#closeController;
     while (!signal.aborted && this.#node.status().failed === null) {
       await this.#reconcile().catch(this.#report);
       await this.#pause.wait(HELLO_EVERY * this.#options.electionTimeoutMs, signal);
@@ -205,10 +205,10 @@ class Pod implements MembershipManager {
     const { addresses, leader } = this.#node.status();
     const isFirst = view.volume.founding === null && ordinalOf(set, view.id) === 0;
     const leaders = leader === null ? view.others.flatMap((pod) => (pod.isUp ? (pod.leader ?? []) : [])) : [];
-    const wanted = [...leaders, ...(isFirst ? firstPods(set, 2 * set.initialMemberCount) : [])];
-    for (const id of new Set([...wanted, ...transport.status().peers.map((peer) => peer.id)])) {
+    const podsToDial = [...leaders, ...(isFirst ? firstPods(set, 2 * set.initialMemberCount) : [])];
+    for (const id of new Set([...podsToDial, ...transport.status().peers.map((peer) => peer.id)])) {
       if (ordinalOf(set, id) === null || isInitialMember(set, id) || Object.hasOwn(addresses, id)) continue;
-      transport.setAddress(id, wanted.includes(id) ? addressOf(set, id) : null);
+      transport.setAddress(id, podsToDial.includes(id) ? addressOf(set, id) : null);
     }
   }
 
@@ -222,7 +222,7 @@ class Pod implements MembershipManager {
     const volume = { id: this.#volume.id, founding: initialVolumes };
     if (initialVolumes.includes(volume.id) && !(await this.#bootstrap(initialVolumes))) return;
     await this.#options.store.write(volume);
-    if (this.#end.signal.aborted) return;
+    if (this.#closeController.signal.aborted) return;
     this.#volume = volume;
     this.#gate.open(clusterOf(initialVolumes));
     this.#sendHellos();
@@ -243,7 +243,7 @@ class Pod implements MembershipManager {
    */
   async #bootstrap(initialVolumes: InitialVolumes): Promise<boolean> {
     const { set, clock, electionTimeoutMs } = this.#options;
-    const { signal } = this.#end;
+    const { signal } = this.#closeController;
     this.#node.found(inOrder(firstPods(set, initialVolumes.length).map((id) => ({ id, address: addressOf(set, id) }))));
     while (this.#node.status().storedIndex === 0) {
       if (signal.aborted || this.#node.status().failed !== null) return false;
@@ -254,19 +254,19 @@ class Pod implements MembershipManager {
 
   #leadsIn(term: number): boolean {
     const status = this.#node.status();
-    return status.role === 'leader' && status.term === term && !this.#end.signal.aborted;
+    return status.role === 'leader' && status.term === term && !this.#closeController.signal.aborted;
   }
 
   async #applyStep(step: PodStep, term: number): Promise<void> {
     const { set, clock, electionTimeoutMs, log, onError } = this.#options;
     const wasMember = Object.hasOwn(this.#node.status().addresses, step.id);
-    const limit = { clock, timeoutMs: STEP_TIMEOUT * electionTimeoutMs, signal: this.#end.signal };
+    const limit = { clock, timeoutMs: STEP_TIMEOUT * electionTimeoutMs, signal: this.#closeController.signal };
     try {
       await withTimeout({ ...limit, what: `the membership change for ${step.id}` }, (end) =>
         applyMembershipStep(step, this.#node, set, end),
       );
     } catch (error) {
-      if (!this.#end.signal.aborted && !isExpectedError(error)) this.#report(error);
+      if (!this.#closeController.signal.aborted && !isExpectedError(error)) this.#report(error);
       return;
     }
     if (step.type !== 'welcome' || !this.#leadsIn(term)) return;

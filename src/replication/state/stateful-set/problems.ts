@@ -10,10 +10,10 @@ import { isNewcomer, isFromOtherCluster, type PodView } from './decisions.js';
 import { firstPods, shouldVote } from './set.js';
 
 const GUIDE = '(see docs/guide/stateful-set.md)';
-const AUTOMATIC = 'wait: the leader does this automatically';
-const NO_LEADER = `wait for the other pods; if most volumes are lost, restore from one that is left ${seeRecoveryGuide('lost-majority')}`;
-const NO_DNS_NAME = `wait until the pod runs and DNS has its name; its headless Service needs publishNotReadyAddresses: true ${GUIDE}`;
-const NOT_UP = `a new cluster begins once all founders run; that needs podManagementPolicy: Parallel, and publishNotReadyAddresses: true on the headless Service ${GUIDE}`;
+const AUTOMATIC_REMEDY = 'wait: the leader does this automatically';
+const NO_LEADER_REMEDY = `wait for the other pods; if most volumes are lost, restore from one that is left ${seeRecoveryGuide('lost-majority')}`;
+const NO_DNS_NAME_REMEDY = `wait until the pod runs and DNS has its name; its headless Service needs publishNotReadyAddresses: true ${GUIDE}`;
+const NOT_UP_REMEDY = `a new cluster begins once all founders run; that needs podManagementPolicy: Parallel, and publishNotReadyAddresses: true on the headless Service ${GUIDE}`;
 
 /** The status of a pod's node. */
 export interface NodeView {
@@ -34,7 +34,7 @@ export function hasRole({ set, id, volume }: PodView, membership: NodeView['memb
  * A pod's problems, with its own first. Adapts the node's problems, which recommend manual steps and know nothing about
  * volumes.
  */
-export function podProblems(view: PodView, node: NodeView, found: readonly MemberProblem[]): MemberProblem[] {
+export function podProblems(view: PodView, node: NodeView, nodeProblems: readonly MemberProblem[]): MemberProblem[] {
   const { founding: initialVolumes } = view.volume;
   if (initialVolumes === null) return blankVolumeProblems(view, node);
   const up = view.others.filter(({ isUp }) => isUp);
@@ -45,9 +45,9 @@ export function podProblems(view: PodView, node: NodeView, found: readonly Membe
     .filter((pod) => isNewcomer(initialVolumes, pod) && node.members.includes(pod.id))
     .map(({ id }) => lostProblem(id, node));
   const explained = [...otherClusters, ...lost].map(({ member }) => member);
-  const rest = found
+  const rest = nodeProblems
     .filter(({ member, reason }) => reason !== 'not-a-member' && !explained.includes(member))
-    .map((problem) => (problem.reason === 'unknown-host' ? { ...problem, remedy: NO_DNS_NAME } : problem));
+    .map((problem) => (problem.reason === 'unknown-host' ? { ...problem, remedy: NO_DNS_NAME_REMEDY } : problem));
   return [...otherClusters, ...(hasRole(view, node.membership) ? [] : [joiningProblem(view, node)]), ...lost, ...rest];
 }
 
@@ -60,14 +60,19 @@ export function otherClusterProblem(ownId: NodeId, member: NodeId): MemberProble
 
 function lostProblem(member: NodeId, { leader }: NodeView): MemberProblem {
   const message = `${member} has lost its volume, and must be removed and added again`;
-  return { member, reason: 'journal-lost', message, remedy: leader === null ? NO_LEADER : AUTOMATIC };
+  return { member, reason: 'journal-lost', message, remedy: leader === null ? NO_LEADER_REMEDY : AUTOMATIC_REMEDY };
 }
 
 function joiningProblem({ id, others }: PodView, { membership, leader }: NodeView): MemberProblem {
-  const what =
+  const situation =
     membership === 'none' ? 'is not a member, and waits to be added' : 'is catching up, and waits to become a voter';
   const hasLeader = leader !== null || others.some((pod) => pod.isUp && pod.leader !== null);
-  return { member: id, reason: 'not-a-member', message: `${id} ${what}`, remedy: hasLeader ? AUTOMATIC : NO_LEADER };
+  return {
+    member: id,
+    reason: 'not-a-member',
+    message: `${id} ${situation}`,
+    remedy: hasLeader ? AUTOMATIC_REMEDY : NO_LEADER_REMEDY,
+  };
 }
 
 function blankVolumeProblems({ set, id, others }: PodView, { peers }: NodeView): MemberProblem[] {
@@ -81,16 +86,16 @@ function blankVolumeProblems({ set, id, others }: PodView, { peers }: NodeView):
   if (survivor === undefined && unreachable.length > 0) return unreachable;
   const message = `${id} has an empty volume, and waits`;
   if (survivor === undefined)
-    return [{ member: id, reason: 'no-leader', message: `${message} for the cluster to begin`, remedy: NOT_UP }];
+    return [{ member: id, reason: 'no-leader', message: `${message} for the cluster to begin`, remedy: NOT_UP_REMEDY }];
   if (others.some((pod) => pod.isUp && pod.leader !== null))
-    return [{ member: id, reason: 'not-a-member', message: `${message} to be added`, remedy: AUTOMATIC }];
-  const why = `${message}: ${survivor.id} has the log of a cluster that has no leader`;
-  return [{ member: id, reason: 'no-majority', message: why, remedy: NO_LEADER }, ...unreachable];
+    return [{ member: id, reason: 'not-a-member', message: `${message} to be added`, remedy: AUTOMATIC_REMEDY }];
+  const explanation = `${message}: ${survivor.id} has the log of a cluster that has no leader`;
+  return [{ member: id, reason: 'no-majority', message: explanation, remedy: NO_LEADER_REMEDY }, ...unreachable];
 }
 
 /** The problem of an initial member that does not answer a pod with a blank volume. */
 function unreachableProblem(member: NodeId, cause: PeerStatus['problem']): MemberProblem {
   const message = `the founder ${member} does not answer${cause === undefined ? '' : ` (${cause.message})`}`;
   const isDown = cause === undefined || ['unknown-host', 'not-listening', 'no-answer'].includes(cause.reason);
-  return isDown ? { member, reason: 'never-up', message, remedy: NOT_UP } : { ...cause, member, message };
+  return isDown ? { member, reason: 'never-up', message, remedy: NOT_UP_REMEDY } : { ...cause, member, message };
 }

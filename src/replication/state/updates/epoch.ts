@@ -21,7 +21,7 @@ import { UpdateWriter, type Update } from './update.js';
  * How many expired entries one update deletes. It may delete up to four times as many, so that entries written by the
  * same command disappear together.
  */
-const STEP_ENTRIES = 128;
+const EXPIRIES_PER_UPDATE = 128;
 
 /** How long a scheduled command is postponed if this program lacks it, in milliseconds. */
 const UNKNOWN_RETRY_MS = 10_000;
@@ -132,17 +132,17 @@ export class Epoch {
     // New commands keep running while a backlog of expired entries is deleted. So that the backlog still shrinks, raise
     // this step's quota by the number of entries added since the last step.
     const added = Math.max(scheduler.size - this.#sizeWithBacklog, 0);
-    let last: number | undefined;
-    for (let count = -added; shouldContinue() && count < 4 * STEP_ENTRIES; count++) {
+    let lastCommand: number | undefined;
+    for (let count = -added; shouldContinue() && count < 4 * EXPIRIES_PER_UPDATE; count++) {
       const [, command] = scheduler.next!;
-      if (count >= STEP_ENTRIES && command !== last) break;
-      last = command;
+      if (count >= EXPIRIES_PER_UPDATE && command !== lastCommand) break;
+      lastCommand = command;
       this.#runSlot(scheduler.next!);
     }
     // Run the due scheduled calls now, instead of leaving them queued behind the backlog of expired entries.
     for (
       let count = 0;
-      count < STEP_ENTRIES && runsCalls && shouldContinue() && this.hasExpired && this.hasDueCall;
+      count < EXPIRIES_PER_UPDATE && runsCalls && shouldContinue() && this.hasExpired && this.hasDueCall;
       count++
     )
       this.#runSlot(scheduler.nextCall!);

@@ -35,7 +35,7 @@ export class LogKind {
   }
 
   /** The other members that have announced a program: none in a new log. */
-  get announced(): NodeId[] {
+  get announcedMembers(): NodeId[] {
     return this.#machine.programs.members.filter((member) => this.#peers.others.includes(member));
   }
 
@@ -54,7 +54,7 @@ export class LogKind {
 
   /** The reason why the state cannot use a log of calls; `null` if it can. */
   #obstacle(version: number): string | null {
-    const { scheduler, foreign } = this.#machine.contents.store;
+    const { scheduler, undeclared: foreign } = this.#machine.contents.store;
     if (version > 1) return `the data has version ${version}`;
     if (scheduler.next !== undefined) return 'entries wait to expire, or commands are scheduled';
     return foreign.length === 0 ? null : `the collection ${foreign[0]!.name} has data, and is not declared`;

@@ -63,7 +63,7 @@ const STEP_BYTES = 128 * 1024;
 export class Primary {
   readonly lostRuns = new LostRuns();
   readonly #options: PrimaryOptions;
-  readonly #sizes = new ProposalLimits();
+  readonly #limits = new ProposalLimits();
   #current: { readonly epoch: Epoch; readonly outbox: UpdateSender } | null = null;
   #waiting: QueuedRequest[] = [];
   #waitingBytes = 0;
@@ -176,7 +176,7 @@ export class Primary {
     const { contents } = machine;
     const outbox: UpdateSender = new UpdateSender({
       epoch,
-      sizes: this.#sizes,
+      sizes: this.#limits,
       propose,
       drained: () =>
         void (this.#current?.outbox === outbox && (this.#waiting.length > 0 || this.#round !== null) && this.wake()),
@@ -201,11 +201,11 @@ export class Primary {
     const mayDelete = this.#expiryUpdate === null;
     const hasDeleted = this.#migrate(epoch, mayDelete);
     const refusal = versions.refusalOfCall(epoch);
-    const serves = refusal === null;
-    const runsDue = serves && (mayDelete ? epoch.hasDue : epoch.hasDueCall);
+    const mayRunFunctions = refusal === null;
+    const runsDue = mayRunFunctions && (mayDelete ? epoch.hasDue : epoch.hasDueCall);
     if (runsDue) epoch.runDue(true);
     const hadDue = hasDeleted || runsDue;
-    if (serves && epoch.hasDueCall) return epoch.take();
+    if (mayRunFunctions && epoch.hasDueCall) return epoch.take();
     for (let bytes = 0; round.requests > 0 && bytes < STEP_BYTES; round.requests--) {
       const request = this.#waiting.shift()!;
       bytes += request.bytes;

@@ -24,7 +24,7 @@ export class Speculation {
   /** Oldest first. */
   readonly #pending: PendingUpdate[] = [];
   /** The changes that `hideOnly` has undone, while all other changes are visible. */
-  readonly #hiddenParts = new Map<Collection, ChangeList>();
+  readonly #hiddenByCollection = new Map<Collection, ChangeList>();
   #isShown = false;
 
   constructor(changes: ChangeLog) {
@@ -37,7 +37,7 @@ export class Speculation {
 
   /** Applies the uncommitted changes to the collections. */
   show(): void {
-    this.#showParts();
+    this.#showHiddenCollections();
     if (this.#isShown) return;
     this.#isShown = true;
     for (const pending of this.#pending) {
@@ -48,7 +48,7 @@ export class Speculation {
 
   /** Undoes the uncommitted changes, so that the collections hold only committed data. */
   hide(): void {
-    this.#showParts();
+    this.#showHiddenCollections();
     if (!this.#isShown) return;
     this.#isShown = false;
     for (let at = this.#pending.length - 1; at >= 0; at--) undo(this.#pending[at]!.changes);
@@ -57,17 +57,17 @@ export class Speculation {
   /** Like `hide`, for some collections only. Cheaper if they have few of the changes. */
   hideOnly(collections: readonly Collection[]): void {
     for (const collection of this.#isShown ? collections : []) {
-      if (this.#hiddenParts.has(collection)) continue;
+      if (this.#hiddenByCollection.has(collection)) continue;
       const changes = this.#pending.flatMap((pending) => changesOf(pending.changes, collection));
       undo(changes);
-      this.#hiddenParts.set(collection, changes);
+      this.#hiddenByCollection.set(collection, changes);
     }
   }
 
-  #showParts(): void {
-    if (this.#hiddenParts.size === 0) return;
-    for (const changes of this.#hiddenParts.values()) visit(changes, redo);
-    this.#hiddenParts.clear();
+  #showHiddenCollections(): void {
+    if (this.#hiddenByCollection.size === 0) return;
+    for (const changes of this.#hiddenByCollection.values()) visit(changes, redo);
+    this.#hiddenByCollection.clear();
   }
 
   /** Adds an update whose changes were just made. */
@@ -82,7 +82,7 @@ export class Speculation {
   confirm({ epoch, sequence }: UpdatePart): PendingUpdate | null {
     const [first] = this.#pending;
     if (first?.epoch !== epoch || first.sequence !== sequence) return null;
-    this.#showParts();
+    this.#showHiddenCollections();
     this.#pending.shift();
     if (!this.#isShown) visit(first.changes, redo);
     return first;

@@ -32,15 +32,15 @@ const PARTS_QUEUE = '$parts';
  * `speculation` holds this member's own uncommitted updates.
  */
 export class UpdateLog {
-  readonly #parts: MachineParts;
+  readonly #machine: MachineParts;
 
   constructor(parts: MachineParts) {
-    this.#parts = parts;
+    this.#machine = parts;
   }
 
   /** Applies a part of an update, or the start of an epoch, which is answered with the epoch's index. */
   apply({ index, data }: CommittedCommand): CommandAnswer {
-    const contents = this.#parts.contents();
+    const contents = this.#machine.contents();
     const { store, speculation } = contents;
     const chain = contents.chain!;
     if (isEpochStart(data)) {
@@ -86,14 +86,14 @@ export class UpdateLog {
       if (call !== null && 'name' in call && call.name === ANNOUNCEMENT) programs.announce(call);
       return results[index - first];
     };
-    this.#parts.throughSessions(
+    this.#machine.throughSessions(
       commands.map((data, at) => ({ index: first + at, data })),
       resultOf,
     );
   }
 
   #advance(contents: StateContents, { number, time, version, isLast, changes }: Update): void {
-    const observer = this.#parts.observer();
+    const observer = this.#machine.observer();
     if (version !== contents.chain!.version) observer.changedAll();
     else if (observer.isWatching) visit(changes, observer.changed);
     contents.number = number;

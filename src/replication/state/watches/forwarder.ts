@@ -35,7 +35,7 @@ export class WatchForwarder {
   async forward(request: WatchRequest, callerSignal?: AbortSignal): Promise<unknown> {
     if (this.#open++ === 0) this.#stopProbing = every(this.#clock, PROBE_MS, () => this.#probe());
     try {
-      return await this.#rounds.during((round, lost) =>
+      return await this.#rounds.track((round, lost) =>
         withAnySignal([callerSignal, lost], (signal) =>
           this.#ask({ ...request, round }, { signal, timeoutMs: WATCH_TIMEOUT_MS }),
         ),

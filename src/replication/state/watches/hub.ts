@@ -42,7 +42,7 @@ interface Waiter {
 }
 
 /** How often a query that reads the time is rerun, since its answer can change without a write. In milliseconds. */
-const TIMED_EVERY_MS = 1000;
+const TIME_QUERY_REFRESH_MS = 1000;
 
 /** How long to refresh watches before yielding to the event loop, in milliseconds. */
 const STEP_MS = 2;
@@ -131,7 +131,7 @@ export class WatchHub implements ChangeObserver {
       const unwatch = signal && onAbort(signal, () => (end(), reject(signal.reason)));
       group.waiting.add(waiting);
       this.#count++;
-      this.#deadlines.add(waiting, this.#options.clock.now() + (group.hasReadTime ? TIMED_EVERY_MS : WAIT_MS));
+      this.#deadlines.add(waiting, this.#options.clock.now() + (group.hasReadTime ? TIME_QUERY_REFRESH_MS : WAIT_MS));
     });
   }
 

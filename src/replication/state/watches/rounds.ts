@@ -14,7 +14,7 @@ export class SentRounds {
   #round = 0;
 
   /** Counts a request while it is open. The signal aborts if it must be sent again. */
-  async during<Answer>(ask: (round: number, lost: AbortSignal) => Promise<Answer>): Promise<Answer> {
+  async track<Answer>(ask: (round: number, lost: AbortSignal) => Promise<Answer>): Promise<Answer> {
     const round = this.#round;
     const open = this.#open.get(round) ?? { count: 0, lost: new AbortController() };
     this.#open.set(round, open);
@@ -47,12 +47,12 @@ export class HeldRounds {
   readonly #clients = new Map<string, Map<number, number>>();
 
   /** Counts a request until it is answered. */
-  during(client: string, round: number, answer: Promise<unknown>): Promise<unknown> {
+  track(client: string, round: number, answer: Promise<unknown>): Promise<unknown> {
     this.#add(client, round, 1);
     return answer.finally(() => this.#add(client, round, -1));
   }
 
-  of(client: string): Record<number, number> {
+  countsOf(client: string): Record<number, number> {
     return Object.fromEntries(this.#clients.get(client) ?? []);
   }
 

@@ -149,7 +149,7 @@ export class Watches {
     const { ask, currentMember } = this.#options;
     if (this.#target?.member !== currentMember()) this.#dropTarget();
     const { left: targetChanged } = (this.#target ??= { member: currentMember(), left: new AbortController() });
-    const answer = await this.#rounds.during((round, lost) =>
+    const answer = await this.#rounds.track((round, lost) =>
       withAnySignal([closed, targetChanged.signal, lost], (signal) =>
         ask({ ...request, round }, { signal, timeoutMs: WATCH_TIMEOUT_MS }),
       ),
@@ -195,7 +195,7 @@ export class Watches {
 /** One watch. It sends requests only while its consumer awaits `next`. */
 class Watch implements QueryWatch<unknown> {
   readonly #ask: (digest: string | null, closed: AbortSignal) => Promise<WatchAnswer>;
-  readonly #ended: () => void;
+  readonly #onEnded: () => void;
   readonly #closed = new AbortController();
   readonly #unwatch: Cancel | undefined;
   #digest: string | null = null;
@@ -205,11 +205,11 @@ class Watch implements QueryWatch<unknown> {
 
   constructor(
     ask: (digest: string | null, closed: AbortSignal) => Promise<WatchAnswer>,
-    ended: () => void,
+    onEnded: () => void,
     signal: AbortSignal | undefined,
   ) {
     this.#ask = ask;
-    this.#ended = ended;
+    this.#onEnded = onEnded;
     this.#unwatch = signal && onAbort(signal, () => this.#end({ reason: signal.reason }));
   }
 
@@ -254,6 +254,6 @@ class Watch implements QueryWatch<unknown> {
     this.#failure = failure;
     this.#unwatch?.();
     this.#closed.abort(new ClosedError('the watch'));
-    this.#ended();
+    this.#onEnded();
   }
 }

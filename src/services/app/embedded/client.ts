@@ -44,14 +44,14 @@ export function openAppClient<State extends AnyState, ExtraCalls extends object 
   });
   try {
     const operator = clusterCallsOf(cluster);
-    const parts = partsOfState<State>(cluster, options);
-    const jobs = Object.assign(parts.jobs, { cluster: operator });
+    const stateParts = partsOfState<State>(cluster, options);
+    const jobs = Object.assign(stateParts.jobs, { cluster: operator });
     const clientOf = (group: string): StateClient<typeof storeState> =>
       openClientWith({ ...clientOptions, group, state: storeState }, () => ({}), route);
     const store = Object.assign(toStoreClient(clientOf(STORE_GROUP), options), operator);
     const streams = createClientStreams(clientOf(STREAMS_GROUP), operator, options);
     return {
-      ...parts,
+      ...stateParts,
       store,
       jobs,
       streams,

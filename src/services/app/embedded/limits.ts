@@ -73,7 +73,7 @@ export function limitsState(maxBytes: number): LimitsState {
   const commands = {
     charge(state: Buckets, charges: readonly Charge[], capacity: number): number[] {
       const now = state.context.time * 1000;
-      const names = [...new Set(charges.map(({ key }) => nameOf(key)))];
+      const names = [...new Set(charges.map(({ key }) => limiterPrefixOf(key)))];
       const limiterBytes = (): number => names.reduce((sum, name) => sum + (state.bytesByName.get(name) ?? 0), 0);
       const bytesBefore = limiterBytes();
       deleteFullBuckets(state, now);
@@ -119,11 +119,11 @@ function liveBytes({ bytes, byTime, context }: QueryState<typeof collections>): 
 function chargeKey(state: Buckets, charge: Charge, capacity: number, now: number): number {
   const { key } = charge;
   const debt = Math.max((state.fullAt.get(key) ?? now) - now, 0);
-  const after = Math.floor(debtAfter(debt, charge, capacity));
-  if (after === debt) return debt;
+  const newDebt = Math.floor(debtAfter(debt, charge, capacity));
+  if (newDebt === debt) return debt;
   deleteBucket(state, key);
-  state.fullAt.set(key, now + after);
-  state.byTime.set([now + after, key], true);
+  state.fullAt.set(key, now + newDebt);
+  state.byTime.set([now + newDebt, key], true);
   countBytes(state, key, 1);
   return debt;
 }
@@ -146,7 +146,7 @@ function deleteBucket(state: Buckets, key: string): void {
 }
 
 function countBytes({ bytes, bytesByName }: Buckets, key: string, sign: number): void {
-  const [name, change] = [nameOf(key), sign * (KEY_OVERHEAD_BYTES + key.length)];
+  const [name, change] = [limiterPrefixOf(key), sign * (KEY_OVERHEAD_BYTES + key.length)];
   bytes.add(change);
   const sum = (bytesByName.get(name) ?? 0) + change;
   if (sum > 0) bytesByName.set(name, sum);
@@ -154,7 +154,7 @@ function countBytes({ bytes, bytesByName }: Buckets, key: string, sign: number):
 }
 
 /** The limiter that a stored key belongs to. Hashed keys count as one limiter. */
-function nameOf(key: string): string {
+function limiterPrefixOf(key: string): string {
   return key.slice(0, key.indexOf('/') + 1);
 }
 

@@ -73,7 +73,7 @@ const SNAPSHOT_EVERY_BYTES = 256 * 1024 ** 2;
  */
 export function openAppReplica<State extends AnyState>(options: AppReplicaOptions<State>): Promise<AppMember<State>> {
   const tuning = tuningOf(options);
-  return openAppMemberBy<State>(options, (settings, openNode) =>
+  return openAppMemberWithHost<State>(options, (settings, openNode) =>
     openLogReplica({ ...pickOptions(options, LOG_REPLICA_KEYS), ...settings }, (parts) =>
       openNode({ ...tuning, ...parts }),
     ),
@@ -81,7 +81,7 @@ export function openAppReplica<State extends AnyState>(options: AppReplicaOption
 }
 
 /** Like {@link openAppReplica}, but `openHost` opens the main replica. */
-export async function openAppMemberBy<State extends AnyState>(
+export async function openAppMemberWithHost<State extends AnyState>(
   options: Options<State>,
   openHost: OpenHost<State>,
 ): Promise<AppMember<State>> {
@@ -100,7 +100,7 @@ export async function openAppMemberBy<State extends AnyState>(
  */
 class Replicas<State extends AnyState> {
   readonly #options: Options<State>;
-  readonly #records: StreamsHost;
+  readonly #streamsHost: StreamsHost;
   /** The guest replicas, by the group name under which clients reach them. */
   readonly #guests = new Map<string, Guest>();
   #host: Replica<State> | undefined;
@@ -108,7 +108,7 @@ class Replicas<State extends AnyState> {
 
   constructor(options: Options<State>) {
     this.#options = options;
-    this.#records = new StreamsHost(options, options);
+    this.#streamsHost = new StreamsHost(options, options);
   }
 
   async open(openHost: OpenHost<State>): Promise<AppMember<State>> {
@@ -120,7 +120,7 @@ class Replicas<State extends AnyState> {
     const host = (this.#host = await openHost(settings, (parts) => this.#openNode(parts)));
     leaderSince = clock.now();
     host.node.on('leader', () => (leaderSince = clock.now()));
-    this.#records.watchCapacity(host);
+    this.#streamsHost.watchCapacity(host);
     return this.#createParts(host);
   }
 
@@ -134,7 +134,9 @@ class Replicas<State extends AnyState> {
     const stateMachine = new SharedMachine(parts.stateMachine);
     const shared = { snapshotEveryBytes: SNAPSHOT_EVERY_BYTES, ...logLimits(this.#options), ...parts, stateMachine };
     return this.#openGuest(STORE_GROUP, shares.store, shared, () =>
-      this.#openGuest(STREAMS_GROUP, shares.groups, shared, () => this.#records.openNode(shared, parts.stateMachine)),
+      this.#openGuest(STREAMS_GROUP, shares.groups, shared, () =>
+        this.#streamsHost.openNode(shared, parts.stateMachine),
+      ),
     );
   }
 
@@ -153,13 +155,13 @@ class Replicas<State extends AnyState> {
     };
     let node: Node | undefined;
     const join = async ({ stateMachine }: NodeParts): Promise<ReplicaNode> => {
-      const number = shared.addGuest(stateMachine);
+      const guestNumber = shared.addGuest(stateMachine);
       node = await openNode();
-      return guestNode(node, number, () => this.#stopHost());
+      return guestNode(node, guestNumber, () => this.#stopHost());
     };
     const open = (settings: StoreSettings): Promise<Guest['replica']> => {
       const state = { ...settings.state, part: 'app' } as const;
-      const onRequest = this.#records.wrapHandler(settings.onRequest);
+      const onRequest = this.#streamsHost.wrapHandler(settings.onRequest);
       return openLogReplica({ ...options, state, onRequest }, join, { isGuest: true, closeOthers: async () => {} });
     };
     this.#guests.set(group, await serveStore(options, open));
@@ -180,10 +182,10 @@ class Replicas<State extends AnyState> {
     for (const { replica } of [storeGuest, streamsGuest]) replica.onApplied(() => capacityOf(host).checkSoon());
     const groups = this.#createStore(streamsGuest);
     const streams = Object.assign(
-      this.#records.createStreams(streamsGuest.replica, groups, () => groups.close()),
+      this.#streamsHost.createStreams(streamsGuest.replica, groups, () => groups.close()),
       { member },
     );
-    const close = closerOf({ jobs, streams, store }, () => this.#stop().finally(() => this.#records.close()));
+    const close = closerOf({ jobs, streams, store }, () => this.#stop().finally(() => this.#streamsHost.close()));
     return { ...parts, store, jobs, streams, member: host, close };
   }
 
@@ -204,7 +206,7 @@ class Replicas<State extends AnyState> {
   /** Closes what a failed start has opened. */
   async abandon(): Promise<void> {
     await this.#host?.close();
-    await this.#records.close();
+    await this.#streamsHost.close();
     for (const { service, replica } of this.#guests.values()) {
       service.close();
       await replica.close();

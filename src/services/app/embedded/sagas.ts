@@ -16,7 +16,14 @@ import { checksumOf } from '../../transaction/checksum.js';
 import { compactEvent } from '../../transaction/coordinator/events.js';
 import type { StoredStepOutcome, StoredEvent, StoredRun } from '../../transaction/coordinator/history.js';
 import { EVENT, isFailure, parseStoredName, RUN } from '../../transaction/records.js';
-import { countBytes, timeKey, ROW_BYTES, stepBytes, stepsOf, transactionState } from '../../transaction/store/state.js';
+import {
+  countBytes,
+  timeKey,
+  ROW_BYTES,
+  stepBytes,
+  stepKeyRange,
+  transactionState,
+} from '../../transaction/store/state.js';
 import { hasEnded, type NewTransaction, type TransactionChange } from '../../transaction/store/store.js';
 
 const quotaCollections = {
@@ -43,7 +50,7 @@ type Sagas = CommandState<Collections>;
 const [STEPS, PAYLOADS] = [0, 1];
 
 /** Inputs up to this length are kept, because replacing them with a checksum would save no space. */
-const SHORT_INPUT = 48;
+const MAX_KEPT_INPUT_LENGTH = 48;
 
 /**
  * The fixed overhead that a finished saga counts against the quota, instead of `ROW_BYTES`. It is deliberately below
@@ -77,8 +84,8 @@ export function sagasState(maxBytes: number): AnyState {
       update(state, id: string, token: number, change: TransactionChange): boolean {
         if (!commands.update(state, id, token, change)) return false;
         if (change.state === undefined || !hasEnded(change.state)) return true;
-        index(state, timeKey(state.context.time, id), id);
-        catchUp(state);
+        addToIndex(state, timeKey(state.context.time, id), id);
+        repairIndex(state);
         return true;
       },
       clean(state, olderThanMs: number, limit: number): number {
@@ -121,8 +128,8 @@ function sampleEnded({ ended, rows }: QueryState<Collections>): string[] {
   if (ended.size <= SAMPLE_SIZE) return [...ended.values()];
   const [[first], [last]] = [ended.values(), ended.values({ reverse: true })];
   const [start, end] = [rows.get(first!)!.at, rows.get(last!)!.at];
-  return Array.from({ length: SAMPLE_SIZE }, (_, at) => {
-    const [id] = ended.values({ from: timeKey(Math.floor(start + ((end - start) * at) / SAMPLE_SIZE), '') });
+  return Array.from({ length: SAMPLE_SIZE }, (_, index) => {
+    const [id] = ended.values({ from: timeKey(Math.floor(start + ((end - start) * index) / SAMPLE_SIZE), '') });
     return id!;
   });
 }
@@ -134,14 +141,14 @@ function usedBytes({ sagaBytes, ended }: QueryState<Collections>): number {
 /** Compacts the oldest finished sagas until there is space. @throws QuorateError with code `store-full` */
 function ensureCapacity(state: Sagas, { name, input }: NewTransaction, maxBytes: number): void {
   if (usedBytes(state) < maxBytes) return;
-  catchUp(state);
+  repairIndex(state);
   const bytes = ROW_BYTES + input.length;
   // If usage is far above the limit, free only a bounded amount, and leave the rest to later commands.
   const target = Math.max(maxBytes, usedBytes(state) - BATCH_SIZE * bytes);
   for (const key of state.compactable.keys()) {
     const id = state.ended.get(key[1]);
     if (id !== undefined) compact(state, id, key[0]);
-    unindex(state, key);
+    removeFromIndex(state, key);
     if (usedBytes(state) < target) return;
   }
   const bytesOfName = state.bytesByName.get(parseStoredName(name).name) ?? 0;
@@ -150,7 +157,7 @@ function ensureCapacity(state: Sagas, { name, input }: NewTransaction, maxBytes:
 }
 
 /** Indexes the sagas that ended under a leader of version 0.3, and unindexes those that it deleted. */
-function catchUp(state: Sagas): void {
+function repairIndex(state: Sagas): void {
   const { ended, rows, indexedUntil, context } = state;
   let until = context.time;
   let remaining = BATCH_SIZE;
@@ -161,12 +168,12 @@ function catchUp(state: Sagas): void {
       until = rows.get(id)!.at;
       break;
     }
-    if (!state.compactable.has([STEPS, endedKey])) index(state, endedKey, id);
+    if (!state.compactable.has([STEPS, endedKey])) addToIndex(state, endedKey, id);
   }
   indexedUntil.add(Math.floor(until) - indexedUntil.value);
 }
 
-function index(state: Sagas, endedKey: string, id: string): void {
+function addToIndex(state: Sagas, endedKey: string, id: string): void {
   for (const stage of [STEPS, PAYLOADS]) {
     if (state.compactable.has([stage, endedKey])) continue;
     const { bytes } = planCompaction(state, id, stage);
@@ -176,7 +183,7 @@ function index(state: Sagas, endedKey: string, id: string): void {
   }
 }
 
-function unindex({ compactable, compactableBytes }: Sagas, key: readonly [number, string]): void {
+function removeFromIndex({ compactable, compactableBytes }: Sagas, key: readonly [number, string]): void {
   compactableBytes.add(-compactable.get([...key])!);
   compactable.delete([...key]);
 }
@@ -186,7 +193,7 @@ function unindexDeleted(state: Sagas, limit: number): void {
     let remaining = limit;
     for (const key of state.compactable.keys({ prefix: [stage] })) {
       if (remaining-- === 0 || state.ended.has(key[1])) break;
-      unindex(state, key);
+      removeFromIndex(state, key);
     }
   }
 }
@@ -194,10 +201,10 @@ function unindexDeleted(state: Sagas, limit: number): void {
 /** Plans one compaction stage of a finished saga: the changes, and the bytes that they free. */
 function planCompaction({ rows, steps }: QueryState<Collections>, id: string, stage: number) {
   const { input, state } = rows.get(id)!;
-  const dropsInput = stage === PAYLOADS && input.length > SHORT_INPUT;
+  const dropsInput = stage === PAYLOADS && input.length > MAX_KEPT_INPUT_LENGTH;
   const records = new Map<string, string | null>();
   let bytes = dropsInput ? input.length : 0;
-  for (const [key, value] of steps.entries(stepsOf(id))) {
+  for (const [key, value] of steps.entries(stepKeyRange(id))) {
     const name = key.slice(id.length + 1);
     if (stage !== (name.startsWith(EVENT) ? PAYLOADS : STEPS)) continue;
     const compacted = compactRecord(name, value, state === 'committed');

@@ -35,16 +35,16 @@ export function sharesOf(limits: AppLimits): Record<'jobs' | 'sagas' | 'store' |
 /**
  * Combines the user's state, if any, with the states of jobs, sagas and rate limits.
  *
- * @param ledForMs - only on a member
+ * @param msSinceLeaderChange - only on a member
  * @throws InvalidOptionError if the user's state has a custom collection, or an option is invalid
  */
 export function appState<State extends AnyState>(
   options: AppOptionsOf<ClientSettings, State> & AppLimits,
-  ledForMs = (): number => Infinity,
+  msSinceLeaderChange = (): number => Infinity,
 ): State {
   const { state } = options;
   const shares = sharesOf(options);
-  const jobs = jobsState({ maxBytes: shares.jobs, ledForMs });
+  const jobs = jobsState({ maxBytes: shares.jobs, ledForMs: msSinceLeaderChange });
   const settings = checkClientSettings({ ...options, state: state ?? jobs });
   if (state !== undefined && !new Store(state, null).canRedo)
     throw new InvalidOptionError(

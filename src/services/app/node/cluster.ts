@@ -13,7 +13,7 @@ import type { AppOptions } from './options.js';
 import type { ClusterLocation } from './location.js';
 
 /** Opens a member of the cluster that a URL names, or a client if the options name no member. */
-export function openMembers(location: ClusterLocation, appOptions: AppOptions): Promise<AppEngine> {
+export function openClusterEngine(location: ClusterLocation, appOptions: AppOptions): Promise<AppEngine> {
   const { members } = location;
   const {
     id,
@@ -75,11 +75,11 @@ export function requireProtection(members: ClusterLocation['members'], options: 
   if (secret || (tls && tls.clientCertificates !== false)) return;
   const hosts = Object.values(members).map((address) => parseAddress('the URL', address).host);
   if (listen?.host !== undefined) hosts.push(listen.host);
-  const exposed = statefulSet === undefined ? hosts.find((host) => !isLoopback(host)) : 'the address of a pod';
-  if (exposed === undefined) return;
+  const exposedHost = statefulSet === undefined ? hosts.find((host) => !isLoopback(host)) : 'the address of a pod';
+  if (exposedHost === undefined) return;
   throw new QuorateError(
     'invalid-option',
-    `${exposed} is not a loopback address, so anyone who reaches it could read and change the data; give all members and clients ` +
+    `${exposedHost} is not a loopback address, so anyone who reaches it could read and change the data; give all members and clients ` +
       'the option secret (make one by openssl rand -base64 32), ?secret-file=FILE in the URL, or tls with client certificates',
   );
 }

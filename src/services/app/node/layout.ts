@@ -51,7 +51,7 @@ interface Schema {
   readonly parts: string | null;
 }
 
-const SCHEMAS = `SELECT nspname::text AS name, array_position(current_schemas(false), nspname) AS position,
+const LIST_SCHEMAS_SQL = `SELECT nspname::text AS name, array_position(current_schemas(false), nspname) AS position,
     has_schema_privilege(n.oid, 'CREATE') AS writable, to_regrole(quote_ident(nspname)) IS NOT NULL AS personal,
     EXISTS (SELECT FROM pg_proc WHERE pronamespace = n.oid AND proname = 'next_revision') AS store,
     (SELECT string_agg(key, ' ') FROM json_each_text($1::text::json)
@@ -59,7 +59,7 @@ const SCHEMAS = `SELECT nspname::text AS name, array_position(current_schemas(fa
   FROM pg_namespace n ORDER BY position, name`;
 
 /** Whether a store can be created in the schema `$1` without changing name resolution for the user's statements. */
-const IS_FREE = `SELECT 1 WHERE to_regrole(quote_ident($1)) IS NULL AND current_setting('search_path') !~* ('\\m' || $1 || '\\M')
+const CAN_CREATE_STORE_SQL = `SELECT 1 WHERE to_regrole(quote_ident($1)) IS NULL AND current_setting('search_path') !~* ('\\m' || $1 || '\\M')
   AND COALESCE((SELECT has_schema_privilege(n.oid, 'CREATE') AND NOT EXISTS (SELECT FROM pg_class WHERE relnamespace = n.oid)
     FROM pg_namespace n WHERE nspname = $1), has_database_privilege(current_database(), 'CREATE'))`;
 
@@ -85,15 +85,15 @@ export async function prepareLayout(database: Database, naming: TableNaming, log
     // store concurrently.
     const choose = async (query: Query): Promise<void> => {
       await query(`SELECT ${SET_IDLE_TIMEOUT}, pg_advisory_xact_lock(hashtext('quorate app'))`);
-      const { store, mainSchema: home } = await scanSchemas(database, query, naming);
-      if (store === undefined) await createStore(query, home, naming);
+      const { store, mainSchema } = await scanSchemas(database, query, naming);
+      if (store === undefined) await createStore(query, mainSchema, naming);
     };
     await database.transaction(choose, localBounds('BEGIN ISOLATION LEVEL READ COMMITTED')).catch((error: unknown) => {
       if (classifySqlError(error) !== 'duplicate') throw error; // another opener was faster
     });
     result = await scan();
   }
-  const problem = problemOf(result, naming);
+  const problem = layoutWarningOf(result, naming);
   if (problem !== undefined) warn(logging, 'unsafe-setting', problem);
   return { schemaOf: (part) => result.schemaOf(part).name, hasStoreSchema: result.store === 'schema' };
 }
@@ -132,61 +132,68 @@ async function scanSchemas(
   };
   const located: Row =
     schema === undefined ? await findInPostgres(query, tables.jobs, setsUpConnections(database)) : { schema };
-  const all = (await query(SCHEMAS, [JSON.stringify(tables)])) as unknown as readonly Schema[];
-  const named = (name: unknown): Schema | undefined => all.find((each) => each.name === name);
+  const all = (await query(LIST_SCHEMAS_SQL, [JSON.stringify(tables)])) as unknown as readonly Schema[];
+  const schemaNamed = (name: unknown): Schema | undefined => all.find((each) => each.name === name);
   const onPath = all.filter(({ position }) => position !== null);
-  const first = 'schema' in located ? named(located['schema']) : onPath[0];
-  if (first === undefined) throw noSchema(schema);
+  const first = 'schema' in located ? schemaNamed(located['schema']) : onPath[0];
+  if (first === undefined) throw missingSchemaError(schema);
   const path = schema === undefined ? onPath : [first, ...all.filter(({ name }) => name === 'public')];
-  const storeSchema = named(prefix)?.store === true ? named(prefix) : undefined;
+  const storeSchema = schemaNamed(prefix)?.store === true ? schemaNamed(prefix) : undefined;
   // The store schema that version 0.3.0 created may precede the app's schema in the search path.
   const isStoreFirst = schema === undefined && first === storeSchema;
-  const shadowed = isStoreFirst ? path.find((each) => each !== first && hasApp(each)) : named(located['inherited']);
-  const home = isStoreFirst && !hasPart(first, 'jobs') ? (shadowed ?? first) : first;
-  const searched = home.writable ? path.slice(0, path.indexOf(home) + 1) : path;
+  const shadowed = isStoreFirst
+    ? path.find((each) => each !== first && hasApp(each))
+    : schemaNamed(located['inherited']);
+  const mainSchema = isStoreFirst && !hasPart(first, 'jobs') ? (shadowed ?? first) : first;
+  const searched = mainSchema.writable ? path.slice(0, path.indexOf(mainSchema) + 1) : path;
   const schemaOf = (part: AppPartName): Schema =>
-    part === 'jobs' ? home : (searched.find((each) => hasPart(each, part)) ?? home);
-  const others = all.filter((each) => each !== home && hasApp(each));
+    part === 'jobs' ? mainSchema : (searched.find((each) => hasPart(each, part)) ?? mainSchema);
+  const others = all.filter((each) => each !== mainSchema && hasApp(each));
   // A new app takes over a store of `connectPostgres`, unless that belongs to another app.
-  const usesSchema = storeSchema !== undefined && (hasApp(home) || others.every((each) => hasPart(each, 'store')));
+  const usesSchema =
+    storeSchema !== undefined && (hasApp(mainSchema) || others.every((each) => hasPart(each, 'store')));
   const store = hasPart(schemaOf('store'), 'store') ? 'tables' : usesSchema ? 'schema' : undefined;
-  return { mainSchema: home, schemaOf, store, others, shadowed: others.find((each) => each === shadowed) };
+  return { mainSchema, schemaOf, store, others, shadowed: others.find((each) => each === shadowed) };
 }
 
 /**
  * Creates the store's schema, or else its first table. That is enough for other processes to detect which kind of store
  * was chosen.
  */
-async function createStore(query: Query, home: Schema, { prefix = 'quorate', isUrl }: TableNaming): Promise<void> {
+async function createStore(
+  query: Query,
+  mainSchema: Schema,
+  { prefix = 'quorate', isUrl }: TableNaming,
+): Promise<void> {
   // Compatibility: a default setup gets the schema of `connectPostgres`, because existing programs call it with the
   // app's URL to share the app's locks.
-  const isDefaultSetup = isUrl && (home.writable ? home.name === 'public' : hasApp(home));
-  if (isDefaultSetup && (await query(IS_FREE, [prefix])).length > 0)
+  const isDefaultSetup = isUrl && (mainSchema.writable ? mainSchema.name === 'public' : hasApp(mainSchema));
+  if (isDefaultSetup && (await query(CAN_CREATE_STORE_SQL, [prefix])).length > 0)
     return void (await query(createSchemaSql(prefix, LOCK_TIMEOUT_MS)));
-  if (!home.writable) {
+  if (!mainSchema.writable) {
     const remedy = 'grant it CREATE on that schema, or open the app once with a role that has this permission';
     throw new QuorateError(
       'no-permission',
-      `this role may not create the app's tables in the schema ${home.name}; ${remedy}`,
+      `this role may not create the app's tables in the schema ${mainSchema.name}; ${remedy}`,
     );
   }
-  await query(storeSchemaOf('postgres', qualifierIn('postgres', home.name) + tablesOf(prefix).store)[0]!);
+  await query(storeSchemaOf('postgres', qualifierIn('postgres', mainSchema.name) + tablesOf(prefix).store)[0]!);
 }
 
-function problemOf({ mainSchema: home, store, others, shadowed }: SchemaScan, naming: TableNaming): string | undefined {
+function layoutWarningOf({ mainSchema, store, others, shadowed }: SchemaScan, naming: TableNaming): string | undefined {
   const guide = 'docs/guide/engines/app-sql.md';
-  if (shadowed !== undefined && hasApp(home))
-    return `this app has tables in two schemas: it uses those in ${home.name}, and does not see the jobs, records and sagas in ${shadowed.name}; follow "Recover a split app" in ${guide}`;
-  const nearby = others.find(({ position, personal }) => position !== null || personal);
-  if (nearby !== undefined && !hasPart(home, 'jobs') && naming.schema === undefined)
-    return `a new app is created in the schema ${home.name}, separate from the app in ${nearby.name}; if they should be one, name its schema as ${guide} shows`;
+  if (shadowed !== undefined && hasApp(mainSchema))
+    return `this app has tables in two schemas: it uses those in ${mainSchema.name}, and does not see the jobs, records and sagas in ${shadowed.name}; follow "Recover a split app" in ${guide}`;
+  const visibleApp = others.find(({ position, personal }) => position !== null || personal);
+  if (visibleApp !== undefined && !hasPart(mainSchema, 'jobs') && naming.schema === undefined)
+    return `a new app is created in the schema ${mainSchema.name}, separate from the app in ${visibleApp.name}; if they should be one, name its schema as ${guide} shows`;
   const sharingApp = others.find((each) => !hasPart(each, 'store'));
   if (sharingApp !== undefined && store === 'schema' && naming.prefix === undefined)
-    return `the apps in the schemas ${home.name} and ${sharingApp.name} share the store in the schema quorate; add prefix=quorate to the URL to keep it so, or separate them as ${guide} shows`;
+    return `the apps in the schemas ${mainSchema.name} and ${sharingApp.name} share the store in the schema quorate; add prefix=quorate to the URL to keep it so, or separate them as ${guide} shows`;
   return undefined;
 }
 
-function noSchema(name: string | undefined): QuorateError {
+function missingSchemaError(name: string | undefined): QuorateError {
   const problem =
     name === undefined
       ? 'no schema of the search path exists that this role may use'

@@ -37,7 +37,7 @@ export interface DatabaseLocation {
 /** Where an app stores its data. */
 export type AppLocation = { readonly engine: 'memory' } | ClusterLocation | ServerLocation;
 
-const FORMS = 'memory:, quorate://a=HOST:PORT, sqlite:FILE, postgres://, mysql://, mariadb:// or redis://';
+const URL_FORMATS = 'memory:, quorate://a=HOST:PORT, sqlite:FILE, postgres://, mysql://, mariadb:// or redis://';
 
 /**
  * Reads the URL of an app, and the files that it names. Errors never include secrets.
@@ -51,7 +51,7 @@ export async function readAppUrl(input: unknown, source = URL_ARGUMENT): Promise
       found === 'object'
         ? 'pass a string, such as url.href, or wrap your pool with postgresDatabase, mysqlDatabase or sqliteDatabase'
         : 'if you pass QUORATE_URL, set that variable';
-    throw source.error(`${source.name} must be like ${FORMS}, found ${found}; ${remedy}`);
+    throw source.error(`${source.name} must be like ${URL_FORMATS}, found ${found}; ${remedy}`);
   }
   const text = input.trim();
   if (/^memory:(\/\/)?$/.test(text)) return { engine: 'memory' };
@@ -60,7 +60,7 @@ export async function readAppUrl(input: unknown, source = URL_ARGUMENT): Promise
     return parseClusterUrl(await readStoreUrl(text, ['cluster', 'secret'], source), source);
   const isRedis = /^rediss?(\+sentinel|\+cluster)?:/.test(text);
   if (!isRedis && !/^(postgres|postgresql|mysql|mariadb):/.test(text))
-    throw source.error(`${source.name} must be like ${FORMS}, found ${shownScheme(text)}`);
+    throw source.error(`${source.name} must be like ${URL_FORMATS}, found ${shownScheme(text)}`);
   const url = await readStoreUrl(text, ['prefix'], source);
   const { prefix } = url.parameters;
   if (!isRedis) checkPrefix(prefix, source);
@@ -112,10 +112,12 @@ function parseClusterUrl(url: StoreUrl, { name, error }: UrlSource): ClusterLoca
   if (unknown !== undefined)
     throw error(`${name} takes ${known}, each once, and secret-file; found ${unknown.split('=')[0]}`);
   const members = new Map<string, string>();
-  for (const [at, host] of url.hosts.entries()) {
+  for (const [index, host] of url.hosts.entries()) {
     const [, id, address] = /^([^=]+)=([^=]+)$/.exec(host.trim()) ?? [];
     if (id === undefined || address === undefined)
-      throw error(`member ${at + 1} in ${name} must be ID=HOST:PORT, as in quorate://a=10.0.0.1:4100,b=10.0.0.2:4100`);
+      throw error(
+        `member ${index + 1} in ${name} must be ID=HOST:PORT, as in quorate://a=10.0.0.1:4100,b=10.0.0.2:4100`,
+      );
     parseAddress(`the address of ${checkNodeId(`an id in ${name}`, id)} in ${name}`, address);
     if (members.has(id) || [...members.values()].includes(address))
       throw error(`${name} repeats the id or the address of ${host}; give each member its own`);

@@ -9,7 +9,7 @@ import { defaultMaxBytes } from '../../coordination/node/heap.js';
 import { nodeCryptography } from '../../stream/node/cryptography.js';
 import { DirectoryFiles } from '../../stream/node/files.js';
 import { openAppClient, type AppClient } from '../embedded/client.js';
-import { openAppMemberBy, type AppMember, type MemberSettings } from '../embedded/member.js';
+import { openAppMemberWithHost, type AppMember, type MemberSettings } from '../embedded/member.js';
 import type { AppOptionsOf } from '../embedded/parts.js';
 
 /** Options of {@link openAppMember}. */
@@ -27,8 +27,9 @@ export async function openAppMember<State extends AnyState>(
   const { maxBytes = defaultMaxBytes() } = options;
   const files = new DirectoryFiles(checkDirectory('directory', options.directory));
   const memberOptions = { ...pickMemberOptions(options), stopOnSignals: false };
-  return openAppMemberBy<State>({ ...options, maxBytes, files, cryptography: nodeCryptography }, (settings, openNode) =>
-    openMemberOn({ ...memberOptions, ...settings }, openNode),
+  return openAppMemberWithHost<State>(
+    { ...options, maxBytes, files, cryptography: nodeCryptography },
+    (settings, openNode) => openMemberOn({ ...memberOptions, ...settings }, openNode),
   );
 }
 

@@ -1,5 +1,5 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkOptions, checkProtectedKeys } from '../../../base/core/options.js';
+import { checkOptions, checkOptionKeysStrict } from '../../../base/core/options.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { AnyState } from '../../../replication/state/define.js';
 import { closeOnSignals } from '../../engine-client/node/close-on-signals.js';
@@ -46,8 +46,8 @@ export async function openApp<State extends AnyState>(
   const { prefix } = checkOptions('options', options);
   const isDatabase = typeof (Object(target) as Partial<Database>).dialect === 'string';
   const location = isDatabase ? locationIn(target as Database, prefix) : await readAppUrl(target);
-  if (isDatabase) checkProtectedKeys('openApp', options, `${APP_KEYS} prefix`);
-  else checkProtectedKeys('openApp', options as AppOptions<State>, APP_KEYS);
+  if (isDatabase) checkOptionKeysStrict('openApp', options, `${APP_KEYS} prefix`);
+  else checkOptionKeysStrict('openApp', options as AppOptions<State>, APP_KEYS);
   const { sagas = [] } = options;
   if (!Array.isArray(sagas)) throw new InvalidOptionError('sagas', sagas, 'an array of sagas, such as [checkout]');
   const open = (): Promise<AppEngine> => openEngine(location, options);
@@ -67,7 +67,7 @@ export async function openEngine(location: AppLocation | DatabaseLocation, optio
       if (options.state === undefined) return (await import('../memory.js')).memoryEngine(options);
       return (await import('./cluster.js')).openMemoryMember(options);
     case 'embedded':
-      return (await import('./cluster.js')).openMembers(location, options);
+      return (await import('./cluster.js')).openClusterEngine(location, options);
     case 'sql':
       refuseUnsupported(location, options);
       return (await import('./sql.js')).openSql(location, options);

@@ -43,7 +43,7 @@ export function createPgPool(
   class FailoverPool extends pg.Pool {
     override async connect(): Promise<Pg.PoolClient> {
       for (let failures = 0; ;) {
-        const at = urls.indexOf(this.options.connectionString!);
+        const hostIndex = urls.indexOf(this.options.connectionString!);
         try {
           const client = await super.connect();
           if (urls.length > 1) await requirePrimary(client);
@@ -52,7 +52,7 @@ export function createPgPool(
           const lacksTls = isOptional && reasonOf(error).includes('does not support SSL');
           this.options.ssl = lacksTls ? false : options.ssl;
           if (lacksTls) continue;
-          this.options.connectionString = urls[(at + 1) % urls.length];
+          this.options.connectionString = urls[(hostIndex + 1) % urls.length];
           if (++failures === urls.length || isRefusedLogin(error)) throw error;
         }
       }

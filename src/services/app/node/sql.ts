@@ -67,8 +67,8 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
   const tables = tablesOf(naming.prefix);
   const engineOptions = pickOptions(options, LINK_KEYS);
   const storeOptions = pickOptions(options, `${COMMON_KEYS} callTimeoutMs pollMs`);
-  const limit = { clock: database.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'the database' };
-  return withTimeout(limit, async () => {
+  const timeout = { clock: database.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'the database' };
+  return withTimeout(timeout, async () => {
     const { schemaOf, hasStoreSchema } = await prepareLayout(database, naming, options);
     const poolFor = (part: AppPartName): Connections => ({ ...pool, schema: schemaOf(part), log: options.log });
     const tableOf = (part: AppPartName): string => qualifierIn(database.dialect, schemaOf(part)) + tables[part];

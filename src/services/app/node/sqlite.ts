@@ -24,7 +24,7 @@ const FIRST_READ = 'SELECT count(*) FROM sqlite_master';
  * The settings for a file that several processes share. SQLite blocks the event loop while it waits for a lock, so the
  * busy timeout is short, and the app retries the transaction instead.
  */
-const SHARED_SQLITE = `PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; ${FIRST_READ}; PRAGMA busy_timeout = 20`;
+const MULTI_PROCESS_PRAGMAS = `PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; ${FIRST_READ}; PRAGMA busy_timeout = 20`;
 
 /** How often a call checks whether the user's transaction has ended. */
 const POLL_MS = 5;
@@ -58,7 +58,7 @@ function sqliteDriver(name: string, className = 'default'): OpenDatabase {
       const database = sqliteDatabase(handle, pickOptions(settings, 'clock'));
       if (!creates) return { ...borrowConnections(database), close };
       database.ownerLogging = { log: settings.log };
-      await database.retryConflicts(async () => handle?.exec(SHARED_SQLITE));
+      await database.retryConflicts(async () => handle?.exec(MULTI_PROCESS_PRAGMAS));
       return withReopening(database, handle, (file) => new Sqlite(file));
     } catch (error) {
       await close();
@@ -77,8 +77,8 @@ const inodeOf = (path: string): bigint | undefined => statSync(path, { bigint: t
 function withReopening(database: Database, first: Handle, open: (file: string) => Handle): OpenedDatabase {
   const [{ file }] = first.prepare('PRAGMA database_list').all() as [{ readonly file: string }];
   const [wal, inode, handles] = [`${file}-wal`, inodeOf(file), [first]];
-  const use = (driver: Handle) => ({ driver, query: sqliteQuery(driver), walInode: inodeOf(wal) });
-  let current = use(first);
+  const connectionOf = (driver: Handle) => ({ driver, query: sqliteQuery(driver), walInode: inodeOf(wal) });
+  let current = connectionOf(first);
   let isClosed = false;
   const isStale = (): boolean => !isClosed && inodeOf(wal) !== current.walInode && inodeOf(file) === inode;
   const closeAll = (): void => {
@@ -91,8 +91,8 @@ function withReopening(database: Database, first: Handle, open: (file: string) =
     if (inodeOf(wal) === undefined) closeAll(); // if a new WAL file exists, closing the old handles would delete it
     current.walInode = -1n; // stale until the new handle works
     handles.push(open(file));
-    handles.at(-1)!.exec(`PRAGMA busy_timeout = 5000; ${SHARED_SQLITE}`);
-    current = use(handles.at(-1)!);
+    handles.at(-1)!.exec(`PRAGMA busy_timeout = 5000; ${MULTI_PROCESS_PRAGMAS}`);
+    current = connectionOf(handles.at(-1)!);
   };
   const query: DriverQuery = (text, values) => {
     if (text === 'COMMIT' && isStale()) throw new QuorateError('database-unavailable', `${problem}; try again`);

@@ -43,10 +43,14 @@ const URL_PATTERN = /^([a-z+]+):\/\/(?:([^:@/?]*)(?::([^/?]*))?@)?([^/?@]*)(\/[^
 /**
  * Parses a store URL, and reads the files that it names. Errors never include a password or token.
  *
- * @param known - the engine's parameters, other than those for TLS and the password
+ * @param knownParameters - the engine's parameters, other than those for TLS and the password
  * @throws the error from `source.error`
  */
-export async function readStoreUrl(url: string, known: readonly string[], source = URL_ARGUMENT): Promise<StoreUrl> {
+export async function readStoreUrl(
+  url: string,
+  knownParameters: readonly string[],
+  source = URL_ARGUMENT,
+): Promise<StoreUrl> {
   const [, scheme, user, secret, hosts, path = '', query = ''] = URL_PATTERN.exec(url) ?? [];
   if (scheme === undefined || path.includes('@'))
     throw source.error(
@@ -54,11 +58,11 @@ export async function readStoreUrl(url: string, known: readonly string[], source
     );
   const params = new QueryParameters(query, source);
   const parameters: Record<string, string | undefined> = {};
-  const secrets = known.includes('secret') ? await params.takeFiles('secret') : [];
-  for (const name of known) parameters[name] = params.take(name) ?? (await params.takeFile(name));
-  const password = (await params.takeFile('password')) ?? (secret && decoded(secret, source));
+  const secrets = knownParameters.includes('secret') ? await params.takeFiles('secret') : [];
+  for (const name of knownParameters) parameters[name] = params.take(name) ?? (await params.takeFile(name));
+  const password = (await params.takeFile('password')) ?? (secret && percentDecode(secret, source));
   const tls = await tlsOf(params, source);
-  const username = user === undefined || user === '' ? undefined : decoded(user, source);
+  const username = user === undefined || user === '' ? undefined : percentDecode(user, source);
   const { ca, cert, key } = params.paths;
   const security = { username, password, secrets, tls, tlsFiles: { ca, cert, key } };
   return { scheme, hosts: hosts!.split(','), path, ...security, parameters, others: params.remaining };
@@ -99,8 +103,10 @@ class QueryParameters {
   }
 
   take(name: string): string | undefined {
-    const at = this.remaining.findIndex((pair) => pair.startsWith(`${name}=`));
-    return at < 0 ? undefined : decoded(this.remaining.splice(at, 1)[0]!.slice(name.length + 1), this.#source);
+    const index = this.remaining.findIndex((pair) => pair.startsWith(`${name}=`));
+    return index < 0
+      ? undefined
+      : percentDecode(this.remaining.splice(index, 1)[0]!.slice(name.length + 1), this.#source);
   }
 
   /** Reads the file that `NAME-file` names, without trailing newlines. */
@@ -121,7 +127,7 @@ class QueryParameters {
   }
 }
 
-function decoded(text: string, source: UrlSource): string {
+function percentDecode(text: string, source: UrlSource): string {
   try {
     return decodeURIComponent(text);
   } catch {

@@ -11,10 +11,10 @@ import { isLiteral, KeyCodec } from './keys.js';
  */
 export async function chooseKeys(client: ConsulClient, prefix: string, report: Report): Promise<KeyCodec> {
   const [encoded, literal] = [new KeyCodec(prefix, true), new KeyCodec(prefix, false)];
-  if (encoded.stored === prefix || !isLiteral(prefix)) return encoded;
+  if (encoded.storedPrefix === prefix || !isLiteral(prefix)) return encoded;
   const permission = await probePermission(client, encoded);
   if (permission === WRITE || (await probePermission(client, literal)) <= permission) return encoded;
-  const why = `the token may not write ${encoded.stored}, so the keys are under ${prefix}`;
+  const why = `the token may not write ${encoded.storedPrefix}, so the keys are under ${prefix}`;
   const remedy =
     'pass encodePrefix: false in all processes; otherwise a process with more rights will miss these keys and locks';
   report(new QuorateError('unauthorized', `${why}; ${remedy}`));
@@ -28,6 +28,6 @@ async function probePermission(client: ConsulClient, keys: KeyCodec): Promise<nu
   // Tests write access without side effects: no key has the index 0, so this conditional delete never matches.
   const deletion = client.transact([{ KV: { Verb: 'delete-cas', Key: keys.encode('quorate'), Index: 0 } }]);
   if ((await nullOnError('unauthorized', deletion)) !== null) return WRITE;
-  const read = client.ask({ path: `kv/${keys.path('quorate')}`, accept: 404, decode: () => READ });
+  const read = client.request({ path: `kv/${keys.path('quorate')}`, accept: 404, decode: () => READ });
   return (await nullOnError('unauthorized', read)) ?? NONE;
 }

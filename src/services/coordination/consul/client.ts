@@ -91,7 +91,7 @@ export class ConsulClient {
    *
    * @throws QuorateError; the reason of the signal
    */
-  ask<Result>(request: ConsulRequest<Result>): Promise<Result> {
+  request<Result>(request: ConsulRequest<Result>): Promise<Result> {
     const { kind = request.body === undefined ? 'read' : 'write' } = request;
     if (kind === 'wait' || kind === 'upkeep') return this.#send(request, true);
     const limiter = kind === 'deletion' ? this.#deletionLimiter : this.#requestLimiter;
@@ -112,7 +112,7 @@ export class ConsulClient {
       return { pairs: (Results ?? []).flatMap(({ KV }) => KV ?? []), failure: Errors?.[0] };
     };
     const path = kind === 'read' ? 'txn?consistent' : 'txn';
-    const result = await this.ask({ path, body: operations, kind, signal, accept: 409, decode });
+    const result = await this.request({ path, body: operations, kind, signal, accept: 409, decode });
     // Strip the key from the message first: its name could match an error pattern.
     const error = errorFromMessage(result.failure?.What.replace(/key "[^"]*"/, 'the key') ?? '');
     if (error !== null) throw error;
@@ -131,13 +131,13 @@ export class ConsulClient {
       try {
         const response = await fetch(url, { method, headers, signal, ...(body && { body: JSON.stringify(body) }) });
         if (/^(kv|txn)/.test(path)) this.#warnOfHiddenKeys(response);
-        return readAnswer(request, await readAnswerText(response), response, url);
+        return decodeResponse(request, await readAnswerText(response), response, url);
       } catch (error) {
         throw networkError('Consul', url, error, signal);
       }
     };
     return calls.run(request.signal, (signal) =>
-      this.#endpoints.ask(isRepeatable, signal, (endpoint) => {
+      this.#endpoints.send(isRepeatable, signal, (endpoint) => {
         const unresponsive = isWait ? this.#endpoints.unresponsiveSignal(endpoint) : undefined;
         return withAnySignal([signal, unresponsive], (combined) => send(endpoint, combined));
       }),
@@ -160,7 +160,7 @@ export class ConsulClient {
   }
 }
 
-function readAnswer<Result>(
+function decodeResponse<Result>(
   { decode, accept }: ConsulRequest<Result>,
   text: string,
   response: Response,

@@ -48,9 +48,9 @@ export class ConsulEngine implements StoreEngine {
   readonly #client: ConsulClient;
   readonly #keys: KeyCodec;
   readonly #reader: ConsulReader;
-  readonly #waits: ChangeWaiter;
+  readonly #changeWaiter: ChangeWaiter;
   readonly #sessions: ConsulSessions;
-  readonly #rollbacks: RollbackDetector;
+  readonly #rollbackDetector: RollbackDetector;
 
   private constructor(client: ConsulClient, keys: KeyCodec, settings: ConsulSettings) {
     this.clock = settings.clock;
@@ -58,9 +58,9 @@ export class ConsulEngine implements StoreEngine {
     this.#client = client;
     this.#keys = keys;
     this.#reader = new ConsulReader(client, keys);
-    this.#waits = new ChangeWaiter(this.#reader, settings.clock);
+    this.#changeWaiter = new ChangeWaiter(this.#reader, settings.clock);
     this.#sessions = new ConsulSessions(client, settings);
-    this.#rollbacks = new RollbackDetector(this.name, settings.report);
+    this.#rollbackDetector = new RollbackDetector(this.name, settings.report);
   }
 
   /** Creates the engine. Contacts Consul only if it must choose between the encoded and the literal prefix. */
@@ -90,23 +90,25 @@ export class ConsulEngine implements StoreEngine {
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
-    return (await this.#reader.key(key, signal)).entries[0] ?? null;
+    return (await this.#reader.readKey(key, signal)).entries[0] ?? null;
   }
 
   list(prefix: string, signal?: AbortSignal, limit?: number): Promise<Listing> {
-    return limit === undefined ? this.#reader.tree(prefix, signal) : this.#reader.first(prefix, limit, signal);
+    return limit === undefined
+      ? this.#reader.readPrefix(prefix, signal)
+      : this.#reader.readFirst(prefix, limit, signal);
   }
 
   async count(prefix: string, signal?: AbortSignal): Promise<number> {
     return (await this.#reader.names(prefix, signal)).names.length;
   }
 
-  changed(prefix: string, known: Listing, signal: AbortSignal): Promise<void> {
-    return this.#waits.changed(prefix, known, signal);
+  changed(prefix: string, lastListing: Listing, signal: AbortSignal): Promise<void> {
+    return this.#changeWaiter.changed(prefix, lastListing, signal);
   }
 
   untilGone(key: string, signal: AbortSignal): Promise<void> {
-    return this.#waits.untilGone(key, signal);
+    return this.#changeWaiter.untilGone(key, signal);
   }
 
   async put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
@@ -119,7 +121,7 @@ export class ConsulEngine implements StoreEngine {
       ...this.#conditions(key, conditions),
       this.#step(key, { Verb: 'delete' }), // otherwise the key would stay attached to its current session
       this.#step(key, write),
-    ]).then(this.#rollbacks.expect());
+    ]).then(this.#rollbackDetector.beginCheck());
   }
 
   async delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {

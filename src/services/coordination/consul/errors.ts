@@ -1,6 +1,6 @@
 /** Converts Consul's error responses to `QuorateError`s. */
 import { QuorateError } from '../../../base/core/errors.js';
-import { tagRefusal, unavailableError } from '../../../io/client/errors.js';
+import { tagServerError, unavailableError } from '../../../io/client/errors.js';
 import { SessionLostError } from '../errors.js';
 
 /**
@@ -14,7 +14,7 @@ export function errorFromMessage(message: string): QuorateError | null {
   if (/too large|exceeds \d+ byte limit/i.test(message)) return tooLargeError(why);
   if (/invalid session ttl/i.test(message)) return new QuorateError('not-supported', `${why}; choose another ttlMs`);
   const rejection = (): QuorateError => unavailableError('Consul', message, { outcome: 'failed' });
-  if (/missing node registration/i.test(message)) return tagRefusal('unknown-node', rejection());
+  if (/missing node registration/i.test(message)) return tagServerError('unknown-node', rejection());
   return /rate limit exceeded|no known consul servers/i.test(message) ? rejection() : null;
 }
 

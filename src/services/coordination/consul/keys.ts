@@ -2,25 +2,25 @@ import { encoder } from '../../../base/core/utf8.js';
 import { decoder } from '../entry.js';
 
 const SLASH = 0x2f;
-const PLAIN = /[\w-]/;
+const UNESCAPED_CHARACTER = /[\w-]/;
 
 /** Maps store keys to Consul keys and back. */
 export class KeyCodec {
   readonly #prefix: string;
   readonly #encodedLength: number;
   /** The prefix as it is stored in Consul. */
-  readonly stored: string;
+  readonly storedPrefix: string;
 
   constructor(prefix: string, encodesPrefix: boolean) {
     const encoded = encodeKey(prefix);
     this.#prefix = prefix;
     this.#encodedLength = encoded.length;
-    this.stored = encodesPrefix ? encoded : prefix;
+    this.storedPrefix = encodesPrefix ? encoded : prefix;
   }
 
   /** Returns the Consul name of a key or key prefix. */
   encode(key: string): string {
-    return this.stored + encodeKey(this.#prefix + key).slice(this.#encodedLength);
+    return this.storedPrefix + encodeKey(this.#prefix + key).slice(this.#encodedLength);
   }
 
   /** Returns the Consul name of a key, escaped for a URL path. */
@@ -30,7 +30,7 @@ export class KeyCodec {
 
   /** The inverse of {@link KeyCodec.encode}. */
   decode(name: string): string {
-    const encoded = name.slice(this.stored.length);
+    const encoded = name.slice(this.storedPrefix.length);
     if (!encoded.includes('.')) return encoded;
     const binary = encoded.replace(/\.([0-9a-f]{2})/g, (_, hex: string) =>
       String.fromCharCode(Number.parseInt(hex, 16)),
@@ -53,7 +53,7 @@ function encodeKey(key: string): string {
   let previous = SLASH;
   for (const byte of encoder.encode(key)) {
     const character = String.fromCharCode(byte);
-    const isPlain = byte === SLASH ? previous !== SLASH : PLAIN.test(character);
+    const isPlain = byte === SLASH ? previous !== SLASH : UNESCAPED_CHARACTER.test(character);
     encoded += isPlain ? character : `.${byte.toString(16).padStart(2, '0')}`;
     previous = byte;
   }

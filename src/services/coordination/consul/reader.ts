@@ -26,26 +26,26 @@ export class ConsulReader {
   /**
    * Reads one key.
    *
-   * @param after - blocks until Consul's modification index exceeds this value, for up to a minute
+   * @param afterIndex - blocks until Consul's modification index exceeds this value, for up to a minute
    */
-  key(key: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
-    return this.#listing(key, '', signal, after);
+  readKey(key: string, signal: AbortSignal | undefined, afterIndex?: bigint): Promise<Listing> {
+    return this.#listing(key, '', signal, afterIndex);
   }
 
   /**
    * Reads all entries under a prefix.
    *
-   * @param after - see {@link ConsulReader.key}
+   * @param afterIndex - see {@link ConsulReader.readKey}
    */
-  async tree(prefix: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
-    const listing = await this.#listing(prefix, '&recurse', signal, after);
-    if (after === undefined) await this.#checkAccessIfEmpty(listing.entries, signal);
+  async readPrefix(prefix: string, signal: AbortSignal | undefined, afterIndex?: bigint): Promise<Listing> {
+    const listing = await this.#listing(prefix, '&recurse', signal, afterIndex);
+    if (afterIndex === undefined) await this.#checkAccessIfEmpty(listing.entries, signal);
     return listing;
   }
 
   /** Lists the encoded keys under a prefix, without values. */
   async names(prefix: string, signal?: AbortSignal): Promise<{ readonly names: string[]; readonly revision: bigint }> {
-    const found = await this.#client.ask({
+    const found = await this.#client.request({
       path: `kv/${this.#keys.path(prefix)}?consistent&keys`,
       signal,
       accept: 404,
@@ -59,13 +59,13 @@ export class ConsulReader {
    * Reads the first `limit` entries. Consul cannot limit a listing, so this lists all keys and then fetches only the
    * values needed.
    */
-  async first(prefix: string, limit: number, signal?: AbortSignal): Promise<Listing> {
+  async readFirst(prefix: string, limit: number, signal?: AbortSignal): Promise<Listing> {
     const { names, revision } = await this.names(prefix, signal);
     const keys = names.map((name) => this.#keys.decode(name)).sort();
     const entries: Entry[] = [];
     while (entries.length < limit && keys.length > 0) {
       const batch = keys.splice(0, Math.min(limit - entries.length, MAX_OPERATIONS));
-      entries.push(...(await this.trees(batch, signal)).filter(({ key }) => batch.includes(key)));
+      entries.push(...(await this.readPrefixes(batch, signal)).filter(({ key }) => batch.includes(key)));
     }
     return {
       entries,
@@ -74,7 +74,7 @@ export class ConsulReader {
   }
 
   /** Reads the entries under up to {@link MAX_OPERATIONS} prefixes in one request. */
-  async trees(prefixes: readonly string[], signal?: AbortSignal): Promise<readonly Entry[]> {
+  async readPrefixes(prefixes: readonly string[], signal?: AbortSignal): Promise<readonly Entry[]> {
     const operations = prefixes.map((prefix) => ({ KV: { Verb: 'get-tree', Key: this.#keys.encode(prefix) } }));
     const { pairs, failure } = await this.#client.transact(operations, { signal, kind: 'read' });
     if (failure !== undefined) throw unavailableError('Consul', failure.What, { outcome: 'failed' });
@@ -87,16 +87,16 @@ export class ConsulReader {
    * keys instead of an error, but rejects an unauthorized read of a single key, so this reads one key.
    */
   async #checkAccessIfEmpty(found: readonly unknown[], signal: AbortSignal | undefined): Promise<void> {
-    if (found.length === 0) await this.key(PROBE_KEY, signal);
+    if (found.length === 0) await this.readKey(PROBE_KEY, signal);
   }
 
-  #listing(key: string, options: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
-    const wait = after === undefined ? '' : `&index=${after}&wait=${WAIT_MS}ms`;
-    return this.#client.ask({
+  #listing(key: string, options: string, signal: AbortSignal | undefined, afterIndex?: bigint): Promise<Listing> {
+    const wait = afterIndex === undefined ? '' : `&index=${afterIndex}&wait=${WAIT_MS}ms`;
+    return this.#client.request({
       path: `kv/${this.#keys.path(key)}?consistent${options}${wait}`,
       signal,
       accept: 404,
-      ...(after !== undefined && { kind: 'wait' }),
+      ...(afterIndex !== undefined && { kind: 'wait' }),
       decode: (answer, response) => ({
         entries: ((answer ?? []) as readonly ConsulPair[]).map((pair) => this.#entry(pair)).sort(byKey),
         revision: consulIndexOf(response),

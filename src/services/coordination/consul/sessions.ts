@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemRandom } from '../../../base/core/system.js';
-import { isRefusal, nullOnError } from '../../../io/client/errors.js';
+import { hasServerErrorTag, nullOnError } from '../../../io/client/errors.js';
 import type { EngineSession } from '../engine.js';
 import type { ConsulClient, ConsulSettings } from './client.js';
 
@@ -51,7 +51,7 @@ export class ConsulSessions {
   async #open(ttlMs: number, signal: AbortSignal | undefined): Promise<EngineSession> {
     const client = this.#client;
     const create = (node?: string): Promise<string> =>
-      client.ask({
+      client.request({
         path: 'session/create',
         // Health checks are disabled, because an agent that is wrongly reported as failed would lose the session.
         // Consul's lock delay is not needed, because lock holders detect expiry with their own clocks.
@@ -64,7 +64,7 @@ export class ConsulSessions {
     this.cluster = (await nullOnError('unauthorized', this.#readCluster(signal))) ?? undefined;
     const renew = (renewSignal: AbortSignal): Promise<boolean> => {
       const decode = (_: unknown, { status }: Response): boolean => status === 200;
-      return client.ask({
+      return client.request({
         path: `session/renew/${id}`,
         body: {},
         kind: 'upkeep',
@@ -74,7 +74,7 @@ export class ConsulSessions {
       });
     };
     const end = (): Promise<void> =>
-      client.ask({ path: `session/destroy/${id}`, body: {}, kind: 'upkeep', decode: () => {} });
+      client.request({ path: `session/destroy/${id}`, body: {}, kind: 'upkeep', decode: () => {} });
     return { id, ttlMs, renew, end };
   }
 
@@ -82,7 +82,7 @@ export class ConsulSessions {
     try {
       return await create(NODE);
     } catch (error) {
-      if (!isRefusal(error, 'unknown-node')) throw error;
+      if (!hasServerErrorTag(error, 'unknown-node')) throw error;
     }
     const { random = systemRandom } = this.#settings;
     const Meta = { [CLUSTER_FIELD]: Math.floor(random() * 2 ** 52).toString(16) };
@@ -103,7 +103,7 @@ export class ConsulSessions {
 
   #readCluster(signal: AbortSignal | undefined): Promise<string | undefined> {
     const decode = (answer: unknown): string | undefined => (answer as CatalogNode | null)?.Node?.Meta?.[CLUSTER_FIELD];
-    return this.#client.ask({ path: `catalog/node/${NODE}?consistent`, signal, decode });
+    return this.#client.request({ path: `catalog/node/${NODE}?consistent`, signal, decode });
   }
 }
 

@@ -44,20 +44,24 @@ export class ChangeWaiter {
   }
 
   /** Resolves when something under a prefix may have changed since a listing. */
-  async changed(prefix: string, known: Listing, signal: AbortSignal): Promise<void> {
+  async changed(prefix: string, lastListing: Listing, signal: AbortSignal): Promise<void> {
     // The empty prefix always gets a blocking query: polling uses transactions, which cannot read that prefix.
     if (this.#canBlock() || prefix === '')
-      return void (await this.#block(signal, () => this.#reader.tree(prefix, signal, known.revision)));
+      return void (await this.#block(signal, () => this.#reader.readPrefix(prefix, signal, lastListing.revision)));
     const differs = ({ key, revision }: Entry, index: number): boolean =>
-      known.entries[index]?.key !== key || known.entries[index].revision !== revision;
-    await this.#poll(prefix, signal, (entries) => entries.length !== known.entries.length || entries.some(differs));
+      lastListing.entries[index]?.key !== key || lastListing.entries[index].revision !== revision;
+    await this.#poll(
+      prefix,
+      signal,
+      (entries) => entries.length !== lastListing.entries.length || entries.some(differs),
+    );
   }
 
   async untilGone(key: string, signal: AbortSignal): Promise<void> {
-    for (let found = await this.#reader.key(key, signal); found.entries.length > 0;) {
+    for (let found = await this.#reader.readKey(key, signal); found.entries.length > 0;) {
       if (!this.#canBlock()) return this.#poll(key, signal, (entries) => entries[0]?.key !== key);
       const { revision } = found;
-      found = await this.#block(signal, () => this.#reader.key(key, signal, revision));
+      found = await this.#block(signal, () => this.#reader.readKey(key, signal, revision));
     }
   }
 
@@ -67,12 +71,12 @@ export class ChangeWaiter {
     return this.#queries.size < MAX_BLOCKING;
   }
 
-  async #block(signal: AbortSignal, ask: () => Promise<Listing>): Promise<Listing> {
+  async #block(signal: AbortSignal, sendQuery: () => Promise<Listing>): Promise<Listing> {
     signal.throwIfAborted();
     const [query, sentAt] = [{ freeAt: Infinity }, this.#clock.now()];
     this.#queries.add(query);
     try {
-      return await ask();
+      return await sendQuery();
     } finally {
       if (signal.aborted) query.freeAt = sentAt + MAX_WAIT_MS;
       else this.#queries.delete(query);
@@ -105,7 +109,7 @@ export class ChangeWaiter {
   async #pollBatch(waits: readonly PolledWait[]): Promise<void> {
     if (waits.length === 0) return;
     try {
-      const entries = await this.#reader.trees(waits.map(({ prefix }) => prefix));
+      const entries = await this.#reader.readPrefixes(waits.map(({ prefix }) => prefix));
       for (const { prefix, isDone, resolve } of waits)
         if (isDone(entries.filter(({ key }) => key.startsWith(prefix)))) resolve();
     } catch (error) {

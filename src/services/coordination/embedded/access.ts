@@ -8,7 +8,7 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CallSettings } from '../../../replication/state/caller.js';
 import type { WithRouteSignal, WithPayloadLimit } from '../../../replication/state/client.js';
 import type { Calls } from '../../../replication/state/define.js';
-import { setRouteSignal, loggingOf, type StoreOptions } from '../background.js';
+import { setRouteSignal, logOptionsOf, type StoreOptions } from '../background.js';
 import { createStore, STORE_KEYS } from '../create-store.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf } from '../waits.js';
@@ -39,7 +39,7 @@ export interface StoreAccess extends WithRouteSignal, WithPayloadLimit {
   /** Renews leases. Resolves with the TTL of each in milliseconds, or 0 if the lease no longer exists. */
   renew(ids: readonly string[], signal: AbortSignal): Promise<readonly number[]>;
   /** Returns each lease's remaining time in milliseconds, or a negative number if the lease no longer exists. */
-  left(ids: readonly string[]): Promise<readonly number[]>;
+  remainingMs(ids: readonly string[]): Promise<readonly number[]>;
   /** Revokes a lease, unless the request times out. */
   revoke(id: string): Promise<unknown>;
   /** Returns the store's status, as its leader sees it. */
@@ -62,19 +62,19 @@ export function createLeaseGranter(client: Pick<StoreAccess, 'with'>, random = s
   };
 }
 
-const accesses = new WeakMap<CoordinationStore, StoreAccess>();
+const accessByStore = new WeakMap<CoordinationStore, StoreAccess>();
 
 /** Wraps a `StoreAccess` in a `CoordinationStore`. */
 export function createEmbeddedStore(access: StoreAccess, options: StoreOptions = {}): CoordinationStore {
   const store = createStore(new EmbeddedEngine(access), pickOptions(options, STORE_KEYS));
-  accesses.set(store, access);
+  accessByStore.set(store, access);
   setRouteSignal(store, access.retrySignal);
   return store;
 }
 
 /** Returns the low-level API of an embedded store. @throws QuorateError with code `not-supported` */
 export function accessOf(store: CoordinationStore): StoreAccess {
-  const access = accesses.get(store);
+  const access = accessByStore.get(store);
   if (access !== undefined) return access;
   const remedy = 'pass what openStore, connectStore, openStoreReplica or openStoreClient returned';
   throw new QuorateError(
@@ -93,7 +93,7 @@ const STATUS_TIMEOUT_MS = 10_000;
  * if no leader answers for 10 s
  */
 export async function storeStatus(store: CoordinationStore, options?: CallOptions): Promise<StoreStatus> {
-  const signal = signalOf('storeStatus', options, loggingOf(store));
+  const signal = signalOf('storeStatus', options, logOptionsOf(store));
   const access = accessOf(store);
   const deadline = store.clock.now() + STATUS_TIMEOUT_MS;
   const mayRetry = (error: unknown): boolean => isTemporary(error) && store.clock.now() <= deadline;

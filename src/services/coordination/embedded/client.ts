@@ -61,7 +61,7 @@ export function toStoreClient(
     },
     grant: createLeaseGranter(client, random),
     renew: async (ids, signal) => (await client.ask({ renew: ids }, { signal, idempotent: true })) as readonly number[],
-    left: async (ids) => (await client.ask({ left: ids }, { idempotent: true })) as readonly number[],
+    remainingMs: async (ids) => (await client.ask({ left: ids }, { idempotent: true })) as readonly number[],
     revoke: (id) => client.state.revoke(id),
     status: async (signal) => (await client.ask('status', { signal, idempotent: true })) as StoreStatus,
     close: () => client.close(),

@@ -43,7 +43,7 @@ export function history(): CollectionKind<History, HistoryReader> {
  * The undo log of the running command. Its `note` method records a previous value, so that a failed command can be
  * rolled back.
  */
-type ChangeLog = Parameters<CollectionKind['create']>[0];
+type UndoLog = Parameters<CollectionKind['create']>[0];
 type Collection = ReturnType<CollectionKind['create']>;
 
 /**
@@ -73,11 +73,11 @@ class Revision {
 }
 
 class RecentChanges implements History, Collection {
-  readonly #log: ChangeLog;
+  readonly #undoLog: UndoLog;
   readonly #revisions = new NumberMap<Revision>();
 
-  constructor(log: ChangeLog) {
-    this.#log = log;
+  constructor(log: UndoLog) {
+    this.#undoLog = log;
   }
 
   get size(): number {
@@ -93,17 +93,17 @@ class RecentChanges implements History, Collection {
   }
 
   add(revision: number, changes: Changes): number {
-    this.#log.requireOpen();
-    this.#log.note(this, revision, undefined);
+    this.#undoLog.requireOpen();
+    this.#undoLog.note(this, revision, undefined);
     const added = new Revision(revision, changes);
     this.#revisions.set(revision, added);
     return added.bytes;
   }
 
   forget(revision: number): number {
-    this.#log.requireOpen();
+    this.#undoLog.requireOpen();
     const before = this.#revisions.get(revision)!;
-    this.#log.note(this, revision, before);
+    this.#undoLog.note(this, revision, before);
     this.#revisions.delete(revision);
     return before.bytes;
   }
@@ -147,7 +147,7 @@ function bytesOf(changes: Changes): number {
 type StoredChanges = readonly (string | number | null)[];
 
 /** The number of fields in a row. */
-const ROW_PARTS = 5;
+const FIELDS_PER_ROW = 5;
 const NO_ROW = [null, 0, 0, 0, ''] as const;
 
 function serialize(changes: Changes): StoredChanges {
@@ -156,8 +156,8 @@ function serialize(changes: Changes): StoredChanges {
 
 function deserialize(parts: StoredChanges): Changes {
   const changes: (string | Row | null)[] = [];
-  for (let index = 0; index < parts.length; index += 1 + ROW_PARTS) {
-    const row = parts.slice(index + 1, index + 1 + ROW_PARTS);
+  for (let index = 0; index < parts.length; index += 1 + FIELDS_PER_ROW) {
+    const row = parts.slice(index + 1, index + 1 + FIELDS_PER_ROW);
     changes.push(parts[index] as string, row[0] === null ? null : (Object.freeze(row) as unknown as Row));
   }
   return changes;

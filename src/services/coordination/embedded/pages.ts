@@ -63,10 +63,10 @@ type FetchPage = (request: PageRequest) => Promise<Page>;
  *
  * @throws QuorateError with code `unavailable` if that revision keeps being compacted; any error of `fetchPage`
  */
-export async function readRowsPaged(query: RowQuery, ask: FetchPage): Promise<Omit<Page, 'more'>> {
+export async function readRowsPaged(query: RowQuery, fetchPage: FetchPage): Promise<Omit<Page, 'more'>> {
   for (let attempt = 1; ; attempt++) {
     try {
-      return await readPages(query, ask);
+      return await readPages(query, fetchPage);
     } catch (cause) {
       if (query.revision !== undefined || !isQuorateError(cause, 'compacted')) throw cause;
       if (attempt < MAX_ATTEMPTS) continue;
@@ -76,14 +76,14 @@ export async function readRowsPaged(query: RowQuery, ask: FetchPage): Promise<Om
   }
 }
 
-async function readPages(query: RowQuery, ask: FetchPage): Promise<Omit<Page, 'more'>> {
+async function readPages(query: RowQuery, fetchPage: FetchPage): Promise<Omit<Page, 'more'>> {
   const { limit = Infinity } = query;
-  let page = await ask({ ...query, paged: true });
+  let page = await fetchPage({ ...query, paged: true });
   const revision = query.revision ?? page.revision;
   const rows = [...page.rows];
   while (page.more && rows.length < limit) {
     const rest = { from: `${rows.at(-1)![0]}\0`, ...(limit !== Infinity && { limit: limit - rows.length }) };
-    page = await ask({ ...query, ...rest, revision, paged: true });
+    page = await fetchPage({ ...query, ...rest, revision, paged: true });
     for (const row of page.rows) rows.push(row);
   }
   return { rows, revision };
@@ -127,9 +127,9 @@ export function pageOfChanges(answer: WatchAnswer, skip: number | undefined, roo
 }
 
 /** Fetches pages until one ends on a revision boundary. */
-export async function readChangesPaged(ask: (skip: number) => Promise<ChangesPage>): Promise<WatchAnswer> {
+export async function readChangesPaged(fetchPage: (skip: number) => Promise<ChangesPage>): Promise<WatchAnswer> {
   for (let received: readonly Change[] = []; ;) {
-    const { changes, revision, continues = false, isPartial = false } = await ask(received.length);
+    const { changes, revision, continues = false, isPartial = false } = await fetchPage(received.length);
     if (changes === null) return { changes, revision };
     received = continues ? received.concat(changes) : changes;
     if (!isPartial) return { changes: received, revision };

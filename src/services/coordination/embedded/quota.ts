@@ -57,7 +57,7 @@ export interface StoreQuotaOptions {
   readonly limit: SizeLimit;
   readonly isLeader: () => boolean;
   /** Returns the calls in a command or batch that have not been applied before. */
-  readonly callsIn: (command: Uint8Array) => readonly StateCall[];
+  readonly decodeNewCalls: (command: Uint8Array) => readonly StateCall[];
 }
 
 /**
@@ -89,7 +89,7 @@ export class StoreQuota {
 
   /** Proposes a client's command or batch, or rejects with `store-full` or `overloaded`. */
   admit(command: Uint8Array, propose: () => Promise<CommandAnswer>): Promise<CommandAnswer> {
-    const { limit, isLeader, callsIn: decodeNewCalls } = this.#options;
+    const { limit, isLeader, decodeNewCalls } = this.#options;
     const laneForSize = this.#laneOf(command.length);
     const session = laneForSize.hasCapacity && this.#lastQueued.size === 0 ? undefined : sessionOf(command);
     const previous = this.#lastQueued.get(session);
@@ -122,7 +122,7 @@ export class StoreQuota {
    * is near its limit.
    */
   #reservationFor(command: Uint8Array): number | QuorateError {
-    const { local, limit, callsIn: decodeNewCalls } = this.#options;
+    const { local, limit, decodeNewCalls } = this.#options;
     const { bytes, leases } = (this.#size ??= local.size());
     const allowsLease = limit.allowsLease(leases);
     const estimate = MAX_GROWTH_FACTOR * command.length;

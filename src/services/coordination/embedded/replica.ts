@@ -181,7 +181,7 @@ export async function serveStore<Node extends ReplicaNode>(
     clientUrls: storeService.clientUrls,
     grant: createLeaseGranter(replica, random),
     renew: (renew, signal) => replica.ask({ renew }, { signal, idempotent: true }) as Promise<readonly number[]>,
-    left: (left) => replica.ask({ left }, { idempotent: true }) as Promise<readonly number[]>,
+    remainingMs: (leaseIds) => replica.ask({ left: leaseIds }, { idempotent: true }) as Promise<readonly number[]>,
     revoke: (id) => {
       const limit = { clock, timeoutMs: REVOKE_TIMEOUT_MS, what: 'the request to end a session' };
       return withTimeout(limit, (signal) => replica.with({ signal }).revoke(id));

@@ -71,7 +71,7 @@ export interface StoreServiceOptions extends Pick<LeaseKeeperOptions, 'clock' | 
 export type StoreResource = 'store' | 'consumer-groups';
 
 /** Watch responses above this size are encoded one per event loop turn. */
-const LARGE_BYTES = 64 * 1024;
+const LARGE_RESPONSE_BYTES = 64 * 1024;
 
 /** The non-replicated work of a store member: serving watches, expiring leases and enforcing the size limit. */
 export class StoreService {
@@ -103,7 +103,7 @@ export class StoreService {
       local: replica.local,
       limit,
       isLeader: () => this.#isLeader,
-      callsIn: decodeNewCalls,
+      decodeNewCalls,
     });
     logReplica.guard((command, propose) => quota.admit(command, propose));
     this.#unsubscribe = replica.onApplied(() => {
@@ -112,17 +112,17 @@ export class StoreService {
       this.#watchHub.onApplied();
       this.#leaseKeeper.onApplied();
     });
-    replica.node.on('leader', () => this.#watchHub.release());
+    replica.node.on('leader', () => this.#watchHub.releaseAll());
     onNodeFailure(replica.node, () => {
       this.#hasFailed = true;
-      this.#watchHub.release();
+      this.#watchHub.releaseAll();
     });
   }
 
   /** Validates and answers a {@link StoreRequest}. */
   answer(body: unknown, signal?: AbortSignal): Promise<WatchAnswer | number[]> | StoreStatus | string[] {
     if (body === CLIENT_URLS) return [...this.clientUrls.localUrls].flatMap((urlOf) => urlOf() ?? []);
-    const request = parse(body);
+    const request = parseRequest(body);
     if (request === 'status') return this.#status();
     if ('renew' in request) return this.#leaseKeeper.renew(request.renew);
     if ('left' in request) return this.#leaseKeeper.remainingMs(request.left);
@@ -130,7 +130,7 @@ export class StoreService {
     this.#requireLeader();
     return this.watch(request.watch, signal).then((answer) => {
       const page = pageOfChanges(answer, request.skip, request.roomBytes);
-      return minBytesOf(page, LARGE_BYTES) > LARGE_BYTES ? this.#nextTurn().then(() => page) : page;
+      return minBytesOf(page, LARGE_RESPONSE_BYTES) > LARGE_RESPONSE_BYTES ? this.#nextTurn().then(() => page) : page;
     });
   }
 
@@ -210,7 +210,7 @@ export class StoreService {
 }
 
 /** Validates the body of a client's request. @throws MalformedError */
-function parse(body: unknown): StoreRequest {
+function parseRequest(body: unknown): StoreRequest {
   if (body === 'status') return body;
   const { watch, skip, roomBytes, renew, left } = Object(body) as Readonly<Record<string, unknown>>;
   if (isStringArray(renew)) return { renew };

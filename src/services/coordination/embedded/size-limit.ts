@@ -46,7 +46,7 @@ export class SizeLimit {
   maxBytes(bytes: number, growth = 0): number {
     if (this.#heapHeadroom === undefined) return this.#maxBytes;
     if (bytes > this.#initialMaxBytes)
-      this.#warnOnce('large', 'store-full', () => describeLarge(this.#initialMaxBytes));
+      this.#warnOnce('large', 'store-full', () => largeStoreWarning(this.#initialMaxBytes));
     // Data replayed from the journal or accepted by another leader can exceed the limit. Raise the limit slightly above
     // the current size, so that small writes such as locks still succeed.
     if (bytes > this.#maxBytes) this.#raiseTo(bytes + MIB);
@@ -76,7 +76,7 @@ export class SizeLimit {
   }
 }
 
-function describeLarge(limit: number): string {
+function largeStoreWarning(limit: number): string {
   const problem = `the store holds more than ${limit} bytes, a quarter of the heap`;
   const risk = 'a member may run out of memory while it receives a snapshot';
   return `${problem}, so ${risk}; raise --max-old-space-size, or set maxBytes`;

@@ -35,25 +35,25 @@ export const storeState = defineState(
     /** Stores a value; returns the revision. */
     put(state, key: string, value: string, lease?: string, conditions?: Conditions): number {
       if (conditions !== undefined) requireConditions(state, key, conditions);
-      const write = new RevisionWriter(state);
-      write.put(key, value, lease ?? '');
-      return write.commit();
+      const writer = new RevisionWriter(state);
+      writer.put(key, value, lease ?? '');
+      return writer.commit();
     },
     /** Creates a key. Returns its revision and its predecessor: the most recently written row under the prefix. */
     enqueue(state, prefix: string, key: string, value: string, lease?: string): readonly [number, KeyRow | null] {
       requireConditions(state, key, { ifRevision: 0 });
-      const write = new RevisionWriter(state);
-      const previous = lastBefore(state.rows, prefix, write.revision);
-      write.put(key, value, lease ?? '');
-      return [write.commit(), previous];
+      const writer = new RevisionWriter(state);
+      const previous = lastBefore(state.rows, prefix, writer.revision);
+      writer.put(key, value, lease ?? '');
+      return [writer.commit(), previous];
     },
     /** Deletes a key; returns whether it existed. */
     remove(state, key: string, conditions?: Conditions): boolean {
       if (!state.rows.has(key)) return false;
       if (conditions !== undefined) requireConditions(state, key, conditions);
-      const write = new RevisionWriter(state);
-      write.delete(key);
-      write.commit();
+      const writer = new RevisionWriter(state);
+      writer.delete(key);
+      writer.commit();
       return true;
     },
     transact: (state, transaction: Transaction): TransactionResult => transact(state, transaction),
@@ -70,9 +70,9 @@ export const storeState = defineState(
       const id = requestedId ?? String(state.context.index);
       if (state.leaseNumbers.has(id)) throw refusal('lease-exists', `there is a lease ${id}; choose another id`);
       if (state.leases.size >= MAX_LEASES) throw refusal('overloaded', `there are ${MAX_LEASES} leases; end some`);
-      const number = state.grants.add();
-      state.leases.set(number, [id, ttlMs]);
-      state.leaseNumbers.set(id, number);
+      const leaseNumber = state.grants.add();
+      state.leases.set(leaseNumber, [id, ttlMs]);
+      state.leaseNumbers.set(id, leaseNumber);
       return id;
     },
     /** Revokes a lease and deletes its keys; returns whether the lease existed. */
@@ -83,8 +83,8 @@ export const storeState = defineState(
      */
     keep: ({ keeper, context }): number => keeper.add(context.index - keeper.value),
     /** Revokes expired leases, provided `epoch` is the current lease epoch. */
-    expire: (state, keeper: number, ids: readonly string[]): number => {
-      return headOf(state).keeper === keeper ? revoke(state, ids) : 0;
+    expire: (state, epoch: number, ids: readonly string[]): number => {
+      return headOf(state).keeper === epoch ? revoke(state, ids) : 0;
     },
   },
   {
@@ -120,9 +120,9 @@ export const storeState = defineState(
     /** The TTL of each lease, or 0 if it does not exist. */
     ttls: (state, ids: readonly string[]): number[] => ids.map((id) => ttlOf(state, id)),
     /** The next batch of leases after a sequence number, as `[sequence, id, ttlMs]`. */
-    leasesAfter: ({ leases }, number: number): [number, string, number][] => {
+    leasesAfter: ({ leases }, leaseNumber: number): [number, string, number][] => {
       const found: [number, string, number][] = [];
-      for (const [sequence, [id, ttlMs]] of leases.entries({ from: number + 1 })) {
+      for (const [sequence, [id, ttlMs]] of leases.entries({ from: leaseNumber + 1 })) {
         if (found.push([sequence, id, ttlMs]) === LEASE_BATCH_SIZE) break;
       }
       return found;
@@ -149,16 +149,16 @@ function requireConditions({ rows }: WritableStore, key: string, { ifRevision, g
 
 /** Revokes leases in a single revision. Returns how many of them existed. */
 function revoke(state: WritableStore, ids: readonly string[]): number {
-  const write = new RevisionWriter(state);
+  const writer = new RevisionWriter(state);
   let count = 0;
-  for (const id of ids) if (write.revoke(id)) count++;
-  write.commit();
+  for (const id of ids) if (writer.revoke(id)) count++;
+  writer.commit();
   return count;
 }
 
 function ttlOf({ leaseNumbers, leases }: ReadableStore, id: string): number {
-  const number = leaseNumbers.get(id);
-  return number === undefined ? 0 : leases.get(number)![1];
+  const leaseNumber = leaseNumbers.get(id);
+  return leaseNumber === undefined ? 0 : leases.get(leaseNumber)![1];
 }
 
 function lastBefore(rows: ReadableStore['rows'], prefix: string, revision: number): KeyRow | null {

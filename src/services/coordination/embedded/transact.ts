@@ -6,7 +6,7 @@ import { toBinary } from '../../../base/core/binary-text.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { loggingOf } from '../background.js';
+import { logOptionsOf } from '../background.js';
 import { checkKey, checkPrefix, checkRevision, checkValue } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { Session } from '../session.js';
@@ -69,8 +69,8 @@ export async function transact(
 ): Promise<TransactionOutcome> {
   const access = accessOf(store);
   const { if: conditions = [], then, else: otherwise = [] } = checkOptions('transaction', transaction);
-  checkOptionKeys('a transaction', transaction, 'if then else', loggingOf(store));
-  const answer = access.with({ signal: signalOf('transact', options, loggingOf(store)) }).transact({
+  checkOptionKeys('a transaction', transaction, 'if then else', logOptionsOf(store));
+  const answer = access.with({ signal: signalOf('transact', options, logOptionsOf(store)) }).transact({
     compare: checkList('if', conditions, 'conditions').map((condition) => toComparison(store, condition)),
     success: checkList('then', then, 'steps').map((step) => toOperation(store, step)),
     failure: checkList('else', otherwise, 'steps').map((step) => toOperation(store, step)),
@@ -119,7 +119,7 @@ export async function listAt(
 ): Promise<Listing> {
   const range = rangeOf(toBinary(checkPrefix(store, prefix)));
   const at = Number(checkRevision('revision', revision));
-  const calls = accessOf(store).with({ signal: signalOf('listAt', options, loggingOf(store)) });
+  const calls = accessOf(store).with({ signal: signalOf('listAt', options, logOptionsOf(store)) });
   const listing = readRowsPaged({ ...range, revision: at, roomBytes: accessOf(store).roomBytes }, (page) =>
     calls.range(page),
   );

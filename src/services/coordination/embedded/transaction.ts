@@ -64,9 +64,9 @@ const NO_ROW: Row = ['', 0, 0, 0, ''];
  * these semantics must not change.
  */
 export function transact(state: WritableStore, transaction: Transaction): TransactionResult {
-  const write = new RevisionWriter(state);
-  const result = runBranch(state, transaction, write, new Set());
-  return { ...result, revision: write.commit() };
+  const writer = new RevisionWriter(state);
+  const result = runBranch(state, transaction, writer, new Set());
+  return { ...result, revision: writer.commit() };
 }
 
 type BranchResult = Omit<TransactionResult, 'revision'>;
@@ -74,7 +74,7 @@ type BranchResult = Omit<TransactionResult, 'revision'>;
 function runBranch(
   state: WritableStore,
   transaction: Transaction,
-  write: RevisionWriter,
+  writer: RevisionWriter,
   writtenKeys: Set<string>,
 ): BranchResult {
   const { compare, success, failure } = transaction;
@@ -83,28 +83,28 @@ function runBranch(
   }
   const succeeded = compare.every((comparison) => holds(state, comparison));
   const operations = succeeded ? success : failure;
-  return { succeeded, results: operations.map((operation) => runOperation(state, operation, write, writtenKeys)) };
+  return { succeeded, results: operations.map((operation) => runOperation(state, operation, writer, writtenKeys)) };
 }
 
 function runOperation(
   state: WritableStore,
   operation: Operation,
-  write: RevisionWriter,
+  writer: RevisionWriter,
   writtenKeys: Set<string>,
 ): OperationResult {
   switch (operation.type) {
     case 'range':
       return { type: 'range', result: readRange(state, operation.request) };
     case 'put':
-      return put(state, operation, write, writtenKeys);
+      return put(state, operation, writer, writtenKeys);
     case 'delete': {
       const rows = [...state.rows.entries(boundsOf(operation.range))];
-      for (const [key] of rows) write.delete(key);
+      for (const [key] of rows) writer.delete(key);
       return { type: 'delete', count: rows.length, previous: operation.withPrevious ? rows : [] };
     }
     case 'transaction': {
-      const result = runBranch(state, operation.transaction, write, writtenKeys);
-      return { type: 'transaction', result: { ...result, revision: write.revision } };
+      const result = runBranch(state, operation.transaction, writer, writtenKeys);
+      return { type: 'transaction', result: { ...result, revision: writer.revision } };
     }
   }
 }
@@ -112,7 +112,7 @@ function runOperation(
 function put(
   state: WritableStore,
   { key, value, lease, withPrevious }: Extract<Operation, { type: 'put' }>,
-  write: RevisionWriter,
+  writer: RevisionWriter,
   writtenKeys: Set<string>,
 ): OperationResult {
   if (writtenKeys.has(key)) throw refusal('duplicate-key', 'a transaction writes each key once');
@@ -121,7 +121,7 @@ function put(
   if (before === undefined && (value === null || lease === null)) {
     throw refusal('no-such-key', 'a key that is not there has no value or lease to keep');
   }
-  write.put(key, value ?? before![0], lease ?? before![4]);
+  writer.put(key, value ?? before![0], lease ?? before![4]);
   return { type: 'put', previous: withPrevious && before !== undefined ? [key, before] : null };
 }
 

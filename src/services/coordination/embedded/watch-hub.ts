@@ -104,7 +104,7 @@ export class WatchHub {
   }
 
   /** Sends all pending watches an empty response, so that they poll again, possibly on another member. */
-  release(): void {
+  releaseAll(): void {
     this.#answerAll({ changes: [], revision: this.#revision });
   }
 
@@ -113,7 +113,7 @@ export class WatchHub {
   }
 
   close(): void {
-    this.release();
+    this.releaseAll();
     this.#deadlines.close();
   }
 }

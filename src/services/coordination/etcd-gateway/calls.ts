@@ -79,26 +79,26 @@ export class EtcdCalls {
   runInLane<Result>(
     bytes: number,
     caller: { readonly signal: AbortSignal },
-    answer: () => Promise<Result>,
+    handle: () => Promise<Result>,
   ): Promise<Result> {
-    if (bytes <= TINY_BYTES) return answer();
+    if (bytes <= TINY_BYTES) return handle();
     const lane = this.#laneOf(bytes);
-    if (lane.hasCapacity) return lane.run(bytes, answer);
+    if (lane.hasCapacity) return lane.run(bytes, handle);
     if (lane.bytes >= MAX_LANE_BYTES)
       return Promise.reject(new OverloadedError('the size of waiting requests in bytes', MAX_LANE_BYTES));
-    const limit = {
+    const timeoutOptions = {
       clock: this.#store.clock,
       signal: caller.signal,
       timeoutMs: LANE_TIMEOUT_MS,
       what: 'a large request',
     };
-    return withTimeout({ ...limit, outcome: 'failed', awaitsAction: true }, (signal) =>
-      lane.run(bytes, answer, signal),
+    return withTimeout({ ...timeoutOptions, outcome: 'failed', awaitsAction: true }, (signal) =>
+      lane.run(bytes, handle, signal),
     );
   }
 
   async range(fields: Fields, signal?: AbortSignal, quota?: ResponseQuota): Promise<EtcdResponse> {
-    const [calls, request] = [this.#reads(signal, fields.flag('serializable')), toRangeRequest(fields)];
+    const [calls, request] = [this.#callsForRead(signal, fields.flag('serializable')), toRangeRequest(fields)];
     if (request.revision !== undefined) checkReadable(await calls.head(), request.revision);
     const result = await readThrottled(request, {
       calls,
@@ -133,7 +133,7 @@ export class EtcdCalls {
     // In etcd, a watch can still start at the compacted revision. Keep that revision's changes by compacting only up to
     // the one before it.
     if (revision - 1 > FIRST_REVISION) await this.#linearizable.compact(revision - 1);
-    return this.answer();
+    return this.buildResponse();
   }
 
   async grant(fields: Fields): Promise<EtcdResponse> {
@@ -143,7 +143,7 @@ export class EtcdCalls {
     const ID = await (requestedId === ''
       ? this.#access.grant(TTL * 1000)
       : this.#linearizable.grant(TTL * 1000, requestedId));
-    return this.answer({ ID, TTL });
+    return this.buildResponse({ ID, TTL });
   }
 
   async revoke(fields: Fields): Promise<EtcdResponse> {
@@ -164,20 +164,20 @@ export class EtcdCalls {
   }
 
   async timeToLive(fields: Fields, signal?: AbortSignal): Promise<EtcdResponse> {
-    const [ID, calls] = [fields.id('ID'), this.#reads(signal)];
-    const [[remainingMs], [ttlMs]] = await Promise.all([this.#access.left([ID]), calls.ttls([ID])]);
-    if (ttlMs === 0 || remainingMs! < 0) return this.answer({ ID, TTL: -1 });
+    const [ID, calls] = [fields.id('ID'), this.#callsForRead(signal)];
+    const [[remainingMs], [ttlMs]] = await Promise.all([this.#access.remainingMs([ID]), calls.ttls([ID])]);
+    if (ttlMs === 0 || remainingMs! < 0) return this.buildResponse({ ID, TTL: -1 });
     const keys = fields.flag('keys') ? await calls.leaseKeys(ID) : [];
-    return this.answer({ ID, TTL: secondsOf(remainingMs!), grantedTTL: secondsOf(ttlMs!), keys });
+    return this.buildResponse({ ID, TTL: secondsOf(remainingMs!), grantedTTL: secondsOf(ttlMs!), keys });
   }
 
   async leases(_: Fields, signal?: AbortSignal): Promise<EtcdResponse> {
-    const calls = this.#reads(signal);
+    const calls = this.#callsForRead(signal);
     const leases: { readonly ID: string }[] = [];
     for (let batch = await calls.leasesAfter(0); batch.length > 0; batch = await calls.leasesAfter(batch.at(-1)![0])) {
       for (const [, ID] of batch) leases.push({ ID });
     }
-    return this.answer({ leases });
+    return this.buildResponse({ leases });
   }
 
   /** Resolves if a majority of the members is available. */
@@ -186,11 +186,11 @@ export class EtcdCalls {
   }
 
   /** Builds a response with the nearest member's revision. */
-  async answer(fields?: object): Promise<EtcdResponse> {
+  async buildResponse(fields?: object): Promise<EtcdResponse> {
     return responseAt((await this.#local.head()).revision, fields);
   }
 
-  #reads(signal: AbortSignal | undefined, isLocal = false): StoreCalls {
+  #callsForRead(signal: AbortSignal | undefined, isLocal = false): StoreCalls {
     if (signal !== undefined) return this.#access.with({ signal, reads: isLocal ? 'local' : 'linearizable' });
     return isLocal ? this.#local : this.#linearizable;
   }

@@ -50,7 +50,7 @@ export function etcdGateway(store: CoordinationStore, options: GatewayOptions = 
 }
 
 /** The dependencies of {@link jsonGateway}. */
-interface GatewayParts {
+interface GatewayDeps {
   readonly calls: EtcdCalls;
   readonly guard: RequestGuard;
   readonly methods: Methods;
@@ -59,22 +59,22 @@ interface GatewayParts {
 }
 
 /** Creates an HTTP handler that serves etcd's methods as JSON. */
-export function jsonGateway(parts: GatewayParts, memory = new MessageMemory(parts.calls.feed.clock)): GatewayHandler {
-  const methods = Object.values(parts.methods).flatMap((service) => Object.values(service));
+export function jsonGateway(deps: GatewayDeps, memory = new MessageMemory(deps.calls.feed.clock)): GatewayHandler {
+  const methods = Object.values(deps.methods).flatMap((service) => Object.values(service));
   const byPath = new Map<string, Method>(
     methods.flatMap((definition) => definition.paths.map((path) => [`/v3/${path}`, definition] as const)),
   );
   const route = async (request: Request): Promise<Response> => {
     const path = new URL(request.url).pathname.replace(/^\/v3beta\//, '/v3/');
     const method = byPath.get(path);
-    const isAnonymous = await parts.guard.check(request, request.method === 'GET' || method?.isOpenInJson === true);
-    if (request.method === 'GET') return (await answerGet(parts.calls, path)) ?? notFound('GET', path, byPath.keys());
+    const isAnonymous = await deps.guard.check(request, request.method === 'GET' || method?.isOpenInJson === true);
+    if (request.method === 'GET') return (await answerGet(deps.calls, path)) ?? notFound('GET', path, byPath.keys());
     if (request.method !== 'POST') return Response.json({ error: 'Method Not Allowed', code: 12 }, { status: 501 });
     if (method === undefined) return notFound('POST', path, byPath.keys());
-    const call = new JsonCall(request, memory, parts.calls.feed.clock);
+    const call = new JsonCall(request, memory, deps.calls.feed.clock);
     const caller = { host: hostOf(request), signal: request.signal, isAnonymous, quota: call };
     return call.serve(isAnonymous ? MAX_ANONYMOUS_BYTES : MAX_BODY_BYTES, (body) =>
-      parts.calls.runInLane(body.length, request, () => answerPost(parts, method, body, caller)),
+      deps.calls.runInLane(body.length, request, () => answerPost(deps, method, body, caller)),
     );
   };
   return (request) => route(request).catch(errorResponse);
@@ -82,7 +82,7 @@ export function jsonGateway(parts: GatewayParts, memory = new MessageMemory(part
 
 /** Handles a POST request. `caller.quota` is the call object, which reserves memory for the response and sends it. */
 async function answerPost(
-  parts: GatewayParts,
+  deps: GatewayDeps,
   { answer }: Method,
   body: Uint8Array,
   caller: Required<Omit<Caller, 'mayBePeerHost'>> & { readonly quota: JsonCall },
@@ -90,12 +90,12 @@ async function answerPost(
   const { quota: call, signal } = caller;
   const objects = parseObjects(decoder.decode(body));
   if (answer === 'keepAlive') {
-    const lines = (await parts.calls.keepAlive(objects, signal)).map((result) => ({ result }));
+    const lines = (await deps.calls.keepAlive(objects, signal)).map((result) => ({ result }));
     return call.respond(lines, '\n');
   }
   if (answer !== 'watch') return call.respond([await answer(objects[0] ?? new JsonFields({}), caller)]);
   const requests = toWatchRequests(objects);
-  return call.respondEach((streamSignal) => watch(parts, requests, streamSignal), parts.calls.feed);
+  return call.respondEach((streamSignal) => watch(deps, requests, streamSignal), deps.calls.feed);
 }
 
 async function answerGet(calls: EtcdCalls, path: string): Promise<Response | undefined> {
@@ -124,7 +124,7 @@ function toWatchRequests(objects: readonly Fields[]): WatchStreamRequest[] {
 }
 
 /** etcd's mapping from gRPC codes to HTTP statuses. @defaultValue 400, for all other codes */
-const statuses: Readonly<Record<number, number | undefined>> = {
+const HTTP_STATUSES: Readonly<Record<number, number | undefined>> = {
   5: 404,
   7: 403,
   8: 429,
@@ -138,12 +138,12 @@ const statuses: Readonly<Record<number, number | undefined>> = {
 function errorResponse(error: unknown): Response {
   const { message = String(error) } = Object(error) as Partial<Error>;
   const { code, text } = refusalOf(error) ?? { code: isQuorateError(error) ? 14 : 13, text: message };
-  return Response.json({ error: text, message: text, code }, { status: statuses[code] ?? 400 });
+  return Response.json({ error: text, message: text, code }, { status: HTTP_STATUSES[code] ?? 400 });
 }
 
 /** Yields watch responses. The stream ends without an error when the server stops. */
 async function* watch(
-  { calls, stopping }: GatewayParts,
+  { calls, stopping }: GatewayDeps,
   requests: readonly WatchStreamRequest[],
   signal: AbortSignal,
 ): AsyncGenerator<EtcdResponse> {

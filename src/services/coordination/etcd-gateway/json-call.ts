@@ -30,7 +30,7 @@ export class JsonCall {
   }
 
   /** Reads the body and calls `handle`. The body's memory stays reserved until there is a response. */
-  async serve(maxBytes: number, answer: (body: Uint8Array) => Promise<Response>): Promise<Response> {
+  async serve(maxBytes: number, handle: (body: Uint8Array) => Promise<Response>): Promise<Response> {
     const request = this.#request;
     const quota = new InputQuota(this.#memory, this, (error) => input.fail(error));
     const limits = { maxBytes, remedy: 'send less at once', quota };
@@ -40,7 +40,7 @@ export class JsonCall {
       this.#release();
     });
     try {
-      return await answer((await input.next())!);
+      return await handle((await input.next())!);
     } finally {
       unwatch();
       quota.release();
@@ -62,14 +62,16 @@ export class JsonCall {
    * Responds with JSON objects, each followed by `terminator`. A large response is encoded incrementally, as the client
    * reads it.
    */
-  respond(objects: readonly object[], end = ''): Response {
+  respond(objects: readonly object[], terminator = ''): Response {
     const { sending } = this.#memory;
     const bytes = sizeOf(objects);
     if (bytes <= SMALL_BYTES)
-      return new Response(objects.map((object) => JSON.stringify(toJson(object)) + end).join(''), { headers: HEADERS });
+      return new Response(objects.map((object) => JSON.stringify(toJson(object)) + terminator).join(''), {
+        headers: HEADERS,
+      });
     if (!sending.mayExceed(this)) throw buffersFullError('the answer to a call that took effect was dropped');
     sending.take(this, bytes);
-    return this.#stream(() => this.#chunks(objects, end));
+    return this.#stream(() => this.#chunks(objects, terminator));
   }
 
   /** Streams one JSON line per response. @param open - receives a signal that aborts when the client stops reading */
@@ -77,7 +79,7 @@ export class JsonCall {
     return this.#stream((signal) => this.#lines(open(signal), feed, signal));
   }
 
-  async *#chunks(objects: readonly object[], end: string): AsyncGenerator<Uint8Array, void> {
+  async *#chunks(objects: readonly object[], terminator: string): AsyncGenerator<Uint8Array, void> {
     let chunk = '';
     for (const object of objects) {
       for (const part of jsonParts('', object)) {
@@ -88,7 +90,7 @@ export class JsonCall {
         chunk = '';
         await new Promise<void>((resolve) => soon(this.#clock, resolve));
       }
-      chunk += end;
+      chunk += terminator;
     }
     yield encoder.encode(chunk);
   }
@@ -98,16 +100,16 @@ export class JsonCall {
    * as a complete JSON object.
    */
   async *#lines(
-    answers: AsyncIterable<EtcdResponse>,
+    responses: AsyncIterable<EtcdResponse>,
     feed: WatchFeed,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array, void> {
-    for await (const answer of answers) {
-      const bytes = sizeOf(answer);
+    for await (const response of responses) {
+      const bytes = sizeOf(response);
       signal.throwIfAborted();
       if (bytes > SMALL_BYTES) await this.reserveMemory(bytes)?.then(() => feed.yieldTurn());
       signal.throwIfAborted();
-      yield lineOf(answer);
+      yield encodeLine(response);
       this.#release();
     }
   }
@@ -152,6 +154,6 @@ export class JsonCall {
   }
 }
 
-function lineOf(result: EtcdResponse): Uint8Array {
+function encodeLine(result: EtcdResponse): Uint8Array {
   return encoder.encode(`${JSON.stringify({ result: toJson(result) })}\n`);
 }

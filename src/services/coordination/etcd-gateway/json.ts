@@ -76,8 +76,8 @@ const BYTE_FIELDS = new Set(['key', 'value', 'keys']);
 /**
  * Converts a response to etcd's JSON form: bytes as base64 and numbers as strings. Omits 0, `false` and empty values.
  */
-export function toJson(answer: object): Record<string, unknown> {
-  const fields = Object.entries(answer).map(([name, value]) => [name, jsonOf(name, value)] as const);
+export function toJson(response: object): Record<string, unknown> {
+  const fields = Object.entries(response).map(([name, value]) => [name, jsonOf(name, value)] as const);
   return Object.fromEntries(fields.filter(([, value]) => !isEmpty(value)));
 }
 
@@ -86,7 +86,7 @@ const PART_BYTES = 48 * 1024;
 
 /** Yields the serialized output of {@link toJson} in small chunks. */
 export function* jsonParts(name: string, value: unknown): Generator<string> {
-  if (isOnePart(value)) yield JSON.stringify(jsonOf(name, value));
+  if (fitsOneChunk(value)) yield JSON.stringify(jsonOf(name, value));
   else if (typeof value === 'string') yield* BYTE_FIELDS.has(name) ? base64Parts(value) : [JSON.stringify(value)];
   else if (Array.isArray(value)) {
     for (const [index, item] of value.entries()) {
@@ -96,7 +96,7 @@ export function* jsonParts(name: string, value: unknown): Generator<string> {
     yield ']';
   } else {
     const fields = Object.entries(value as object).filter(
-      ([key, part]) => !isOnePart(part) || !isEmpty(jsonOf(key, part)),
+      ([key, part]) => !fitsOneChunk(part) || !isEmpty(jsonOf(key, part)),
     );
     for (const [index, [key, part]] of fields.entries()) {
       yield `${index === 0 ? '{' : ','}"${key}":`;
@@ -106,7 +106,7 @@ export function* jsonParts(name: string, value: unknown): Generator<string> {
   }
 }
 
-function isOnePart(value: unknown): boolean {
+function fitsOneChunk(value: unknown): boolean {
   return sizeOf(value, PART_BYTES) <= PART_BYTES;
 }
 

@@ -72,7 +72,7 @@ export function etcdMethods(calls: EtcdCalls, guard: RequestGuard, member?: Memb
     'etcdserverpb.Auth': {
       Authenticate: {
         paths: ['auth/authenticate'],
-        answer: async (fields) => calls.answer({ token: await guard.authenticate(fields.text('password')) }),
+        answer: async (fields) => calls.buildResponse({ token: await guard.authenticate(fields.text('password')) }),
         isOpenInJson: true,
       },
       ...unimplementedMethods(
@@ -97,7 +97,7 @@ function memberMethods(calls: EtcdCalls, member: MemberHandlers): Methods {
     return member.list(caller);
   };
   const alarm = (fields: Fields): Promise<EtcdResponse> => {
-    if (fields.choice('action', ['GET', 'ACTIVATE', 'DEACTIVATE']) === 'GET') return calls.answer();
+    if (fields.choice('action', ['GET', 'ACTIVATE', 'DEACTIVATE']) === 'GET') return calls.buildResponse();
     throw unimplemented('changes of alarms', 'a full store raises no alarm, and accepts writes again once it has room');
   };
   return {

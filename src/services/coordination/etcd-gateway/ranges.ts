@@ -21,17 +21,17 @@ interface ReadContext {
  */
 export async function readThrottled(
   request: RangeRequest,
-  { calls, localCalls, yieldTurn: turn, reserveMemory: reserve }: ReadContext,
+  { calls, localCalls, yieldTurn, reserveMemory }: ReadContext,
 ): Promise<RangeResult> {
-  const probesFirst = localCalls !== undefined && request.to !== `${request.from}\0`;
-  const hasTurn = probesFirst && (await isLargeRange(calls, request));
-  if (hasTurn) await turn();
-  const result = await (probesFirst ? localCalls : calls).range(request);
+  const checksSizeFirst = localCalls !== undefined && request.to !== `${request.from}\0`;
+  const hasYielded = checksSizeFirst && (await isLargeRange(calls, request));
+  if (hasYielded) await yieldTurn();
+  const result = await (checksSizeFirst ? localCalls : calls).range(request);
   const bytes = bytesOfRows(result.rows);
   if (bytes <= SMALL_BYTES) return result;
-  const waiting = reserve(bytes);
-  if (waiting !== undefined) return waiting.then(turn).then(() => (localCalls ?? calls).range(request));
-  if (!hasTurn) await turn();
+  const waiting = reserveMemory(bytes);
+  if (waiting !== undefined) return waiting.then(yieldTurn).then(() => (localCalls ?? calls).range(request));
+  if (!hasYielded) await yieldTurn();
   return result;
 }
 

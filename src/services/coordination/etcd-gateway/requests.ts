@@ -21,8 +21,8 @@ function toRange(fields: Fields, from = keyOf(fields)): KeyRange {
   return end === '\0' ? { from: from === '\0' ? '' : from } : { from, to: end };
 }
 
-const targets = ['KEY', 'VERSION', 'CREATE', 'MOD', 'VALUE'] as const;
-const sortedBy = { KEY: 'key', VERSION: 'version', CREATE: 'created', MOD: 'modified', VALUE: 'value' } as const;
+const SORT_TARGETS = ['KEY', 'VERSION', 'CREATE', 'MOD', 'VALUE'] as const;
+const SORT_FIELDS = { KEY: 'key', VERSION: 'version', CREATE: 'created', MOD: 'modified', VALUE: 'value' } as const;
 
 /** Parses a range request. Its bounds on the creation and modification revisions become the `within` filters. */
 export function toRangeRequest(fields: Fields): RangeRequest {
@@ -36,7 +36,7 @@ export function toRangeRequest(fields: Fields): RangeRequest {
     ...toRange(fields),
     ...(revision > 0 && { revision }),
     ...(fields.flag('count_only') ? { limit: 0 } : limit > 0 && { limit }),
-    sortBy: sortedBy[fields.choice('sort_target', targets)],
+    sortBy: SORT_FIELDS[fields.choice('sort_target', SORT_TARGETS)],
     descending: fields.choice('sort_order', ['NONE', 'ASCEND', 'DESCEND']) === 'DESCEND',
     ...(within.length > 0 && { within }),
     keysOnly: fields.flag('keys_only'),
@@ -113,13 +113,13 @@ export interface WatchSpec {
 export type WatchStreamRequest = { readonly create: WatchSpec } | { readonly cancel: bigint } | 'progress';
 
 /** Parses a watch message. Returns `undefined` for an unknown kind, which etcd ignores. */
-export function toWatchRequest(fields: Fields, hasFragments: boolean): WatchStreamRequest | undefined {
-  if (fields.has('create_request')) return { create: toWatch(fields.object('create_request'), hasFragments) };
+export function toWatchRequest(fields: Fields, supportsFragments: boolean): WatchStreamRequest | undefined {
+  if (fields.has('create_request')) return { create: toWatch(fields.object('create_request'), supportsFragments) };
   if (fields.has('cancel_request')) return { cancel: fields.object('cancel_request').integer('watch_id') };
   return fields.has('progress_request') ? 'progress' : undefined;
 }
 
-function toWatch(fields: Fields, hasFragments: boolean): WatchSpec {
+function toWatch(fields: Fields, supportsFragments: boolean): WatchSpec {
   return {
     id: fields.integer('watch_id'),
     range: toRange(fields, fields.bytes('key') || '\0'),
@@ -127,7 +127,7 @@ function toWatch(fields: Fields, hasFragments: boolean): WatchSpec {
     withPrevious: fields.flag('prev_kv'),
     filters: new Set(fields.list('filters').map((filter) => parseEnum('filter', filter, FILTERS))),
     progressNotify: fields.flag('progress_notify'),
-    allowsFragments: hasFragments && fields.flag('fragment'),
+    allowsFragments: supportsFragments && fields.flag('fragment'),
   };
 }
 

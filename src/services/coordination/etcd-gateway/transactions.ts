@@ -100,7 +100,7 @@ interface BranchPath {
  */
 async function resolvePath(calls: StoreCalls, transaction: Transaction, conditions: Comparison[]): Promise<BranchPath> {
   let succeeded = true;
-  for (const comparison of transaction.compare) succeeded &&= await holds(calls, comparison, conditions);
+  for (const comparison of transaction.compare) succeeded &&= await evaluateComparison(calls, comparison, conditions);
   const steps: (Operation | BranchPath)[] = [];
   for (const step of succeeded ? transaction.success : transaction.failure) {
     steps.push(step.type === 'transaction' ? await resolvePath(calls, step.transaction, conditions) : step);
@@ -112,7 +112,11 @@ async function resolvePath(calls: StoreCalls, transaction: Transaction, conditio
  * Evaluates a comparison on the current rows, and adds conditions that fail if its result changes. In a comparison,
  * `what` is the field, `is` the operator, and `than` the operand.
  */
-async function holds(calls: StoreCalls, comparison: Comparison, conditions: Comparison[]): Promise<boolean> {
+async function evaluateComparison(
+  calls: StoreCalls,
+  comparison: Comparison,
+  conditions: Comparison[],
+): Promise<boolean> {
   const { from, to, what } = comparison;
   const range = { from, ...(to !== undefined && { to }) };
   const { rows, revision } = await calls.range({ ...range, keysOnly: what !== 'value' });
@@ -148,13 +152,13 @@ async function runPath(
   path: BranchPath,
   conditions: Comparison[],
 ): Promise<TransactionResult | null> {
-  const all = stepsOf(path);
-  const historicalReads = all.filter((step) => revisionOf(step) !== undefined);
+  const allSteps = stepsOf(path);
+  const historicalReads = allSteps.filter((step) => revisionOf(step) !== undefined);
   if (historicalReads.length > 0) {
     const head = await calls.head();
     for (const step of historicalReads) checkReadable(head, revisionOf(step)!);
   }
-  const steps = [...historicalReads, ...all.filter((step) => revisionOf(step) === undefined)];
+  const steps = [...historicalReads, ...allSteps.filter((step) => revisionOf(step) === undefined)];
   const answer = await calls.transact(buildGuarded(conditions, steps));
   const results = resultsOf(answer);
   if (results === null) return null;

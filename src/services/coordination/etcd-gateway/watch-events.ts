@@ -16,10 +16,10 @@ export interface EventPage {
 }
 
 /** Returns a watch's matching events in the revisions (`after`, `last`]: as many whole revisions as fit in a page. */
-export function firstPage(watch: WatchSpec, all: readonly WatchEvent[], after: number, last: number): EventPage {
+export function firstPage(watch: WatchSpec, allEvents: readonly WatchEvent[], after: number, last: number): EventPage {
   const events: WatchEvent[] = [];
   let [bytes, wholeBytes, wholeCount] = [0, 0, 0];
-  for (const event of all) {
+  for (const event of allEvents) {
     const [key, revision, row] = event;
     if (revision <= after || !isInRange(watch.range, key) || watch.filters.has(row === null ? 'NODELETE' : 'NOPUT'))
       continue;
@@ -53,12 +53,12 @@ function bytesOf({ withPrevious }: WatchSpec, [key, , row, before]: WatchEvent):
   return withPrevious && before ? bytes + key.length + before[0].length + ROW_BYTES : bytes;
 }
 
-const DELETE = 1;
+const DELETE_EVENT_TYPE = 1;
 
 /** Converts an event to etcd's `Event` message. */
 export function fromEvent([key, revision, row]: WatchEvent, before: Row | null): object {
   const prev_kv = before === null ? undefined : keyValue([key, before]);
   return row === null
-    ? { type: DELETE, kv: { key, mod_revision: revision }, prev_kv }
+    ? { type: DELETE_EVENT_TYPE, kv: { key, mod_revision: revision }, prev_kv }
     : { kv: keyValue([key, row]), prev_kv };
 }

@@ -55,7 +55,7 @@ export class WatchFeed {
   readonly #readers = new Set<FeedReader>();
   #subscription: AbortController | undefined;
   #revision = 0;
-  #watches = 0;
+  #watchCount = 0;
   #keyBytes = 0;
 
   constructor(store: CoordinationStore) {
@@ -93,14 +93,14 @@ export class WatchFeed {
 
   /** Counts a watch against the limits. Returns `false` if it would exceed them. */
   reserve(range: KeyRange): boolean {
-    if (this.#watches === MAX_WATCHES || this.#keyBytes + bytesOf(range) > MAX_KEY_BYTES) return false;
-    this.#watches++;
+    if (this.#watchCount === MAX_WATCHES || this.#keyBytes + bytesOf(range) > MAX_KEY_BYTES) return false;
+    this.#watchCount++;
     this.#keyBytes += bytesOf(range);
     return true;
   }
 
   release(range: KeyRange): void {
-    this.#watches--;
+    this.#watchCount--;
     this.#keyBytes -= bytesOf(range);
   }
 

@@ -65,10 +65,10 @@ export class WatchStream implements FeedReader {
   readonly #workAvailable: WakeablePause;
   readonly #spaceAvailable: WakeablePause;
   #queue: QueueItem[] = [];
-  #bytes = 0;
+  #queuedBytes = 0;
   #nextId = 0n;
   /** The revision that the pending progress response must reach, or `null` if none was requested. */
-  #progress: number | null = null;
+  #progressRevision: number | null = null;
 
   /** @param signal - ends the stream with its reason */
   constructor(feed: WatchFeed, signal: AbortSignal) {
@@ -82,7 +82,7 @@ export class WatchStream implements FeedReader {
   /** Handles requests as they arrive. The watches continue after the last request. */
   answerEach(requests: AsyncIterable<WatchStreamRequest>): AsyncGenerator<EtcdResponse> {
     this.#handleRequests(requests).catch((error: unknown) => this.fail(error));
-    return this.#answers(PROGRESS_NOTIFY_MS, () => true);
+    return this.#responses(PROGRESS_NOTIFY_MS, () => true);
   }
 
   /** Handles all requests of one JSON body before the first event. The stream ends when no watch is left. */
@@ -97,7 +97,7 @@ export class WatchStream implements FeedReader {
     } catch (error) {
       this.fail(error);
     }
-    yield* this.#answers(WATCH_MS, () => this.#watches.size > 0);
+    yield* this.#responses(WATCH_MS, () => this.#watches.size > 0);
   }
 
   onAdvance(): void {
@@ -113,7 +113,7 @@ export class WatchStream implements FeedReader {
     for await (const request of requests) {
       while (this.#isFull) await this.#spaceAvailable.wait(Infinity);
       signal.throwIfAborted();
-      if (request === 'progress') this.#progress = await this.#attach();
+      if (request === 'progress') this.#progressRevision = await this.#attach();
       else if ('create' in request) this.#create(request.create, await this.#attach());
       else this.#cancel(request.cancel, this.#feed.revision);
       this.#workAvailable.wake();
@@ -212,15 +212,15 @@ export class WatchStream implements FeedReader {
 
   #push(item: QueueItem): void {
     this.#queue.push(item);
-    this.#bytes += item.bytes;
+    this.#queuedBytes += item.bytes;
     this.#workAvailable.wake();
   }
 
   get #isFull(): boolean {
-    return this.#bytes >= PAGE_BYTES && !this.#aborter.signal.aborted;
+    return this.#queuedBytes >= PAGE_BYTES && !this.#aborter.signal.aborted;
   }
 
-  async *#answers(notifyMs: number, shouldContinue: () => boolean): AsyncGenerator<EtcdResponse> {
+  async *#responses(notifyMs: number, shouldContinue: () => boolean): AsyncGenerator<EtcdResponse> {
     const [{ signal }, { clock }] = [this.#aborter, this.#feed];
     try {
       for (let notifyAt = clock.now() + notifyMs; ;) {
@@ -249,7 +249,7 @@ export class WatchStream implements FeedReader {
       this.#aborter.signal.throwIfAborted();
       if ('answer' in item) yield item.answer;
       else yield* this.#sendEvents(item.watch, item);
-      this.#bytes -= item.bytes;
+      this.#queuedBytes -= item.bytes;
       this.#spaceAvailable.wake();
     }
   }
@@ -303,11 +303,11 @@ export class WatchStream implements FeedReader {
    * revision follows.
    */
   #answerProgress(): void {
-    if (this.#progress === null || this.#lagging.size > 0) return;
+    if (this.#progressRevision === null || this.#lagging.size > 0) return;
     const { revision, waiting } = this.#feed;
-    if (revision < this.#progress || ![...this.#watches.values()].every((watch) => this.#isSynced(watch)))
+    if (revision < this.#progressRevision || ![...this.#watches.values()].every((watch) => this.#isSynced(watch)))
       return void waiting.add(this);
-    this.#progress = null;
+    this.#progressRevision = null;
     this.#respond(revision, { watch_id: NO_WATCH });
   }
 
@@ -323,7 +323,7 @@ export class WatchStream implements FeedReader {
     for (const watch of this.#watches.values()) this.#remove(watch);
     this.#feed.detach(this);
     this.#queue = [];
-    this.#progress = null;
+    this.#progressRevision = null;
     this.#workAvailable.wake();
     this.#spaceAvailable.wake();
   }

@@ -18,7 +18,7 @@ import { NO_LEADER, noLeaderError } from './errors.js';
 const VERSION = '3.5.13';
 
 /** How clients reach the members. */
-interface Urls {
+interface UrlSettings {
   readonly scheme: 'http' | 'https';
   /** The option `advertiseUrl`. */
   readonly advertised: string | undefined;
@@ -30,11 +30,11 @@ export class EtcdMember implements MemberHandlers {
   readonly #store: StoreMember<ReplicaNode>;
   readonly #clusterId: bigint;
   readonly #id: bigint;
-  readonly #urls: Urls;
+  readonly #urls: UrlSettings;
   #listen: HostPort | undefined;
   #cachedStatus: ReplicatedLogStatus | undefined;
 
-  constructor(store: StoreMember<ReplicaNode>, cluster: string, urls: Urls) {
+  constructor(store: StoreMember<ReplicaNode>, cluster: string, urls: UrlSettings) {
     this.#urls = urls;
     this.#store = store;
     this.#clusterId = etcdIdOf(cluster);
@@ -59,14 +59,14 @@ export class EtcdMember implements MemberHandlers {
   }
 
   /** Builds a response with this member's revision. */
-  #answer(fields: object): EtcdResponse {
+  #buildResponse(fields: object): EtcdResponse {
     return { header: this.headerAt(this.#store.contents().revision), ...fields };
   }
 
   status(): EtcdResponse {
     const [status, { bytes }] = [this.#store.node.status(), this.#store.contents()];
     const { id, leader, learners, commitIndex, appliedIndex } = status;
-    return this.#answer({
+    return this.#buildResponse({
       version: VERSION,
       dbSize: bytes,
       leader: leader === null ? 0 : etcdIdOf(leader),
@@ -81,11 +81,11 @@ export class EtcdMember implements MemberHandlers {
 
   /** Publishes this member's client URL to the other members. Returns a function that withdraws it. */
   publish(listen: HostPort): Cancel {
-    const { localUrls: own } = this.#urls.clientUrls;
+    const { localUrls } = this.#urls.clientUrls;
     const urlOf = (): string | undefined => this.#urls.advertised ?? this.#urlAt(listen);
     this.#listen = listen;
-    own.add(urlOf);
-    return () => void own.delete(urlOf);
+    localUrls.add(urlOf);
+    return () => void localUrls.delete(urlOf);
   }
 
   /**
@@ -104,21 +104,21 @@ export class EtcdMember implements MemberHandlers {
    * Lists the members. An unreachable member that has never reported its URL gets a `.invalid` URL, so that its health
    * check fails.
    */
-  async list({ host, mayBePeerHost: mayNameOther = false, isAnonymous = false }: Caller): Promise<EtcdResponse> {
+  async list({ host, mayBePeerHost = false, isAnonymous = false }: Caller): Promise<EtcdResponse> {
     const { scheme, advertised, clientUrls } = this.#urls;
-    const others = await clientUrls.fetchPeerUrls();
+    const urlsByPeer = await clientUrls.fetchPeerUrls();
     const { id, addresses, learners } = this.#store.node.status();
     const count = Object.keys(addresses).length;
     if (count === 0) throw noLeaderError(); // this member has not joined yet
-    const listen = mayNameOther && count > 1 ? this.#listen : undefined;
+    const listen = mayBePeerHost && count > 1 ? this.#listen : undefined;
     const ownUrl = advertised ?? (listen && this.#urlAt(listen)) ?? `${scheme}://${host}`;
     const members = Object.entries(addresses).map(([name, address]) => {
       const peerURLs = address === null || isAnonymous ? [] : [address];
       const placeholderUrl = `${scheme}://${name.replace(/[^\w-]/g, '-')}.invalid:2379`;
-      const clientURLs = name === id ? [ownUrl] : (others.get(name) ?? [placeholderUrl]);
+      const clientURLs = name === id ? [ownUrl] : (urlsByPeer.get(name) ?? [placeholderUrl]);
       return { ID: etcdIdOf(name), name, peerURLs, clientURLs, isLearner: learners.includes(name) };
     });
-    return this.#answer({ members });
+    return this.#buildResponse({ members });
   }
 }
 

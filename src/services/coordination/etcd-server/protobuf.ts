@@ -49,12 +49,14 @@ export function etcdCodec(headerAt: (revision: number) => object): CallCodec {
   return {
     type: PROTOBUF_TYPE,
     of(_, method) {
-      const [request, answer] = (MESSAGES[method] ?? [{}, {}]).map((fields) => messageCodec(fields, toBytes));
+      const [requestCodec, responseCodec] = (MESSAGES[method] ?? [{}, {}]).map((fields) =>
+        messageCodec(fields, toBytes),
+      );
       return {
-        input: { ...request!, decode: (bytes) => new ProtobufFields(request!.decode(bytes), bytes.length) },
+        input: { ...requestCodec!, decode: (bytes) => new ProtobufFields(requestCodec!.decode(bytes), bytes.length) },
         output: {
-          ...answer!,
-          encode: (value: EtcdResponse) => answer!.encode({ ...value, header: headerAt(value.header.revision) }),
+          ...responseCodec!,
+          encode: (value: EtcdResponse) => responseCodec!.encode({ ...value, header: headerAt(value.header.revision) }),
         },
       };
     },

@@ -1,7 +1,7 @@
 import { isLoopback, type HostPort } from '../../../base/core/address.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNodeId } from '../../../base/core/node-id.js';
-import { checkOptions, checkProtectedKeys, pickOptions } from '../../../base/core/options.js';
+import { checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.js';
 import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { checkListen } from '../../../io/transport/tcp/address.js';
 import type { ReplicaNode } from '../../../replication/state/replica.js';
@@ -76,7 +76,7 @@ const CLOSE_MS = 3000;
  */
 export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: EtcdServerOptions): Promise<EtcdServer> {
   checkOptions('options', options, 'an object with listen');
-  const { tls, cluster = 'quorate' } = checkProtectedKeys(
+  const { tls, cluster = 'quorate' } = checkOptionKeysStrict(
     'openEtcdServer',
     options,
     'listen advertiseUrl tls hosts token cluster onError log',

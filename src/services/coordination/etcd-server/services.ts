@@ -17,7 +17,7 @@ import { etcdCodec, ProtobufFields } from './protobuf.js';
 import { inBatches, type StreamTerminator } from './streams.js';
 
 /** The dependencies of {@link etcdServices}. */
-export interface ServiceParts {
+export interface EtcdServiceDeps {
   readonly store: CoordinationStore;
   readonly calls: EtcdCalls;
   readonly member: EtcdMember;
@@ -29,10 +29,10 @@ export interface ServiceParts {
 type GrpcHandler = readonly [stream: StreamKind, handler: (input: never, context: CallContext) => unknown];
 
 /** Builds the gRPC services for etcd's methods. */
-export function etcdServices(parts: ServiceParts): Implementation[] {
-  const codec = etcdCodec((revision) => parts.member.headerAt(revision));
-  return Object.entries(parts.methods).map(([name, service]) => {
-    const entries = Object.entries(service).map(([key, definition]) => [key, toHandler(parts, definition)] as const);
+export function etcdServices(deps: EtcdServiceDeps): Implementation[] {
+  const codec = etcdCodec((revision) => deps.member.headerAt(revision));
+  return Object.entries(deps.methods).map(([name, service]) => {
+    const entries = Object.entries(service).map(([key, definition]) => [key, toHandler(deps, definition)] as const);
     const methods = Object.fromEntries(entries.map(([key, [stream]]) => [key, method({ input: type(), stream })]));
     const handlers = Object.fromEntries(entries.map(([key, [, handler]]) => [key, handler]));
     return { service: { ...defineService(name, methods), codec }, handlers };
@@ -44,7 +44,7 @@ export function etcdServices(parts: ServiceParts): Implementation[] {
  * response.
  */
 function toHandler(
-  { store, calls, streams, needsToken }: ServiceParts,
+  { store, calls, streams, needsToken }: EtcdServiceDeps,
   { answer, isRetriedInGrpc = false }: Method,
 ): GrpcHandler {
   const stream = (

@@ -15,7 +15,7 @@ const [LEADER_CHECK_MS, MAX_MISSES] = [500, 6];
 /** Ends all streams when the server stops, and the streams that require a leader when the member has none. */
 export class StreamTerminator {
   readonly #stopping: AbortSignal;
-  readonly #needLeader = new Set<AbortController>();
+  readonly #streamsNeedingLeader = new Set<AbortController>();
   /** Stops the periodic leader check. */
   readonly close: () => void;
 
@@ -24,7 +24,7 @@ export class StreamTerminator {
     this.#stopping = stopping;
     this.close = every(clock, LEADER_CHECK_MS, async () => {
       misses = hasLeader() ? 0 : misses + 1;
-      if (misses >= MAX_MISSES) for (const controller of this.#needLeader) controller.abort(noLeaderError());
+      if (misses >= MAX_MISSES) for (const controller of this.#streamsNeedingLeader) controller.abort(noLeaderError());
     });
   }
 
@@ -39,13 +39,13 @@ export class StreamTerminator {
   ): AsyncGenerator<EtcdResponse> {
     const controller = new AbortController();
     const unlink = linkAbort(controller, [call.signal, this.#stopping]);
-    if (call.needsLeader) this.#needLeader.add(controller);
+    if (call.needsLeader) this.#streamsNeedingLeader.add(controller);
     try {
       yield* open(controller.signal);
     } catch (error) {
       throw controller.signal.aborted ? controller.signal.reason : toEtcdError(error);
     } finally {
-      this.#needLeader.delete(controller);
+      this.#streamsNeedingLeader.delete(controller);
       unlink();
       controller.abort();
     }

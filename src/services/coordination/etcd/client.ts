@@ -5,7 +5,7 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import { linkAbort, onAbort } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
-import { isRefusal, unavailableError } from '../../../io/client/errors.js';
+import { hasServerErrorTag, unavailableError } from '../../../io/client/errors.js';
 import type { EngineCredentials } from '../checks.js';
 import { Endpoints } from '../requests/endpoints.js';
 import { isInBrowser, networkError, readAnswerText, readLines } from '../requests/fetch.js';
@@ -57,7 +57,7 @@ type ResponseReader<Result> = (response: Response, url: string, endpoint: string
 export class EtcdClient {
   /** The cluster id in the latest `kv/` response. */
   cluster: string | undefined;
-  readonly #rollbacks: RollbackDetector;
+  readonly #rollbackDetector: RollbackDetector;
   readonly #options: EtcdSettings;
   readonly #endpoints: Endpoints;
   readonly #calls: EngineCalls;
@@ -67,7 +67,7 @@ export class EtcdClient {
   constructor(options: EtcdSettings) {
     const { endpoints, callTimeoutMs: timeoutMs, clock } = options;
     this.#options = options;
-    this.#rollbacks = new RollbackDetector('etcd', options.report);
+    this.#rollbackDetector = new RollbackDetector('etcd', options.report);
     this.#endpoints = new Endpoints(endpoints);
     this.#calls = new EngineCalls({ engine: 'etcd', clock, timeoutMs });
   }
@@ -84,7 +84,7 @@ export class EtcdClient {
 
   #call<Answer, Result>(request: EtcdRequest<Answer, Result>, isRepeatable: boolean): Promise<Result> {
     const { path, body } = request;
-    const checkRevision = this.#rollbacks.expect();
+    const checkRevision = this.#rollbackDetector.beginCheck();
     const decode = (answer: Answer): Result => {
       if (path.startsWith('kv/')) {
         const { header } = answer as { readonly header: Header }; // headers from other paths may be stale
@@ -94,7 +94,7 @@ export class EtcdClient {
       return request.decode(answer);
     };
     return this.#calls.run(request.signal, (signal) =>
-      this.#sendAuthorized({ path, body, signal, isRepeatable }, readWhole(decode)),
+      this.#sendAuthorized({ path, body, signal, isRepeatable }, wholeBodyReader(decode)),
     );
   }
 
@@ -102,19 +102,20 @@ export class EtcdClient {
    * Opens a response stream, and resolves once its first message arrives. The stream lasts until the signal aborts or
    * the server stops responding.
    */
-  open<Answer, Result>(request: EtcdRequest<Answer, Result>, end: AbortSignal): Promise<EtcdStream<Result>> {
+  open<Answer, Result>(request: EtcdRequest<Answer, Result>, streamSignal: AbortSignal): Promise<EtcdStream<Result>> {
     const { path, body, decode } = request;
     const connection = new AbortController();
-    return this.#calls.run(end, (callSignal) => {
-      linkAbort(connection, [end, callSignal]); // no need to unlink: neither signal outlives the stream
+    return this.#calls.run(streamSignal, (callSignal) => {
+      linkAbort(connection, [streamSignal, callSignal]); // no need to unlink: neither signal outlives the stream
       return this.#sendAuthorized(
         { path, body, signal: connection.signal, isRepeatable: true },
         async (response, url, endpoint) => {
-          const others = readEach(response, url, decode);
-          const { value, done } = await others.next();
+          const laterMessages = readMessages(response, url, decode);
+          const { value, done } = await laterMessages.next();
           if (done === true) throw unavailableError('etcd', `${url} closed the stream without sending anything`);
-          if (!end.aborted) onAbort(end, linkAbort(connection, [this.#endpoints.unresponsiveSignal(endpoint)]));
-          return { first: value, others };
+          if (!streamSignal.aborted)
+            onAbort(streamSignal, linkAbort(connection, [this.#endpoints.unresponsiveSignal(endpoint)]));
+          return { first: value, others: laterMessages };
         },
       );
     });
@@ -133,7 +134,7 @@ export class EtcdClient {
   async #sendAuthorized<Result>(request: PreparedRequest, read: ResponseReader<Result>): Promise<Result> {
     const token = this.#token ?? this.#renewToken();
     try {
-      return await this.#ask(request, await token, read);
+      return await this.#send(request, await token, read);
     } catch (error) {
       // Discard the token after a timeout, in case the cluster was rebuilt. A token contains a log index, and a rebuilt
       // cluster blocks the request until its log reaches that index instead of rejecting the token.
@@ -141,7 +142,7 @@ export class EtcdClient {
       if (this.#options.user === null || !isQuorateError(error, 'unauthorized')) throw error;
     }
     if (this.#token === token) this.#token = null;
-    return this.#ask(request, await (this.#token ?? this.#renewToken()), read);
+    return this.#send(request, await (this.#token ?? this.#renewToken()), read);
   }
 
   #renewToken(): Promise<string> {
@@ -156,20 +157,20 @@ export class EtcdClient {
     const decode = ({ token }: { readonly token: string }): string => token;
     try {
       return await this.#calls.run(undefined, (signal) =>
-        this.#ask({ path: 'auth/authenticate', body: user, signal, isRepeatable: true }, '', readWhole(decode)),
+        this.#send({ path: 'auth/authenticate', body: user, signal, isRepeatable: true }, '', wholeBodyReader(decode)),
       );
     } catch (error) {
-      if (isRefusal(error, 'auth-disabled')) return '';
+      if (hasServerErrorTag(error, 'auth-disabled')) return '';
       throw error;
     }
   }
 
-  #ask<Result>(
+  #send<Result>(
     { path, body, signal, isRepeatable }: PreparedRequest,
     token: string,
     read: ResponseReader<Result>,
   ): Promise<Result> {
-    return this.#endpoints.ask(isRepeatable, signal, async (endpoint) => {
+    return this.#endpoints.send(isRepeatable, signal, async (endpoint) => {
       const url = `${endpoint}/v3/${path}`;
       const headers = {
         'content-type': 'application/json',
@@ -186,11 +187,11 @@ export class EtcdClient {
   }
 }
 
-function readWhole<Answer, Result>(decode: (answer: Answer) => Result): ResponseReader<Result> {
+function wholeBodyReader<Answer, Result>(decode: (answer: Answer) => Result): ResponseReader<Result> {
   return async (response, url) => readAnswer(await readAnswerText(response), response.status, url, decode);
 }
 
-async function* readEach<Answer, Result>(
+async function* readMessages<Answer, Result>(
   response: Response,
   url: string,
   decode: (answer: Answer) => Result,

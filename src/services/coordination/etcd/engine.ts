@@ -62,11 +62,11 @@ export class EtcdEngine implements StoreEngine {
   }
 
   get(key: string, signal?: AbortSignal): Promise<Entry | null> {
-    return this.#range({ key: this.#keys.encode(key) }, signal, (found) => this.#firstOf(found));
+    return this.#range({ key: this.#keys.encode(key) }, signal, (response) => this.#firstEntry(response));
   }
 
   async put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
-    return this.#write(key, conditions, [this.#put(key, value, conditions.session)], signal, (answer) => {
+    return this.#write(key, conditions, [this.#putRequest(key, value, conditions.session)], signal, (answer) => {
       if (answer.succeeded === true) return revisionOf(answer.header);
       throw this.#conditionError(key, conditions, answer);
     });
@@ -77,7 +77,7 @@ export class EtcdEngine implements StoreEngine {
     return this.#write(key, conditions, [deletion], signal, (answer) => {
       const [first] = answer.responses ?? [];
       if (answer.succeeded === true) return Number(first?.response_delete_range?.deleted) > 0;
-      if (this.#firstOf(first?.response_range) === null) return false;
+      if (this.#firstEntry(first?.response_range) === null) return false;
       throw this.#conditionError(key, conditions, answer);
     });
   }
@@ -92,13 +92,13 @@ export class EtcdEngine implements StoreEngine {
     const key = prefix + name;
     const conditions = { ifRevision: 0n };
     const readPrevious = { request_range: { ...this.#keys.startingWith(prefix), ...NEWEST } };
-    return this.#write(key, conditions, [readPrevious, this.#put(key, value, session)], signal, (answer) => {
+    return this.#write(key, conditions, [readPrevious, this.#putRequest(key, value, session)], signal, (answer) => {
       if (answer.succeeded !== true) throw this.#conditionError(key, conditions, answer);
-      return { revision: revisionOf(answer.header), previous: this.#firstOf(answer.responses?.[0]?.response_range) };
+      return { revision: revisionOf(answer.header), previous: this.#firstEntry(answer.responses?.[0]?.response_range) };
     });
   }
 
-  #put(key: string, value: string | Uint8Array, session: string | undefined): object {
+  #putRequest(key: string, value: string | Uint8Array, session: string | undefined): object {
     return { request_put: { key: this.#keys.encode(key), value: toBase64(value), lease: session } };
   }
 
@@ -129,7 +129,7 @@ export class EtcdEngine implements StoreEngine {
   }
 
   #conditionError(key: string, { ifRevision, guard }: WriteConditions, { responses = [] }: TxnAnswer): QuorateError {
-    if (guard !== undefined && this.#firstOf(responses[1]?.response_range)?.revision !== guard.token) {
+    if (guard !== undefined && this.#firstEntry(responses[1]?.response_range)?.revision !== guard.token) {
       return notHeldError(guard);
     }
     return conflictError(key, ifRevision ?? 0n);
@@ -160,29 +160,29 @@ export class EtcdEngine implements StoreEngine {
   async previous(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null> {
     if (revision <= 1n) return null; // a max_mod_revision of 0 would mean no limit
     const range = { ...this.#keys.startingWith(prefix), ...NEWEST, max_mod_revision: String(revision - 1n) };
-    return this.#range(range, signal, (found) => this.#firstOf(found));
+    return this.#range(range, signal, (response) => this.#firstEntry(response));
   }
 
   #range<Result>(
     range: object,
     signal: AbortSignal | undefined,
-    decode: (found: RangeAnswer) => Result,
+    decode: (response: RangeAnswer) => Result,
   ): Promise<Result> {
     return this.#client.read({ path: 'kv/range', body: range, signal, decode });
   }
 
-  #firstOf({ kvs: [first] = [] }: Pick<RangeAnswer, 'kvs'> = {}): Entry | null {
+  #firstEntry({ kvs: [first] = [] }: Pick<RangeAnswer, 'kvs'> = {}): Entry | null {
     return first === undefined ? null : this.#keys.entry(first);
   }
 
   subscribe(
     prefix: string,
-    push: (change: StoreChange) => void,
-    gap: () => void,
+    onChange: (change: StoreChange) => void,
+    onGap: () => void,
     options?: Pick<RangeWatch, 'signal' | 'report'>,
   ): Promise<() => void> {
-    const parts = { client: this.#client, keys: this.#keys, clock: this.clock, random: this.#random };
-    return followRange({ ...parts, ...options!, prefix, push, gap }); // the store always passes options
+    const deps = { client: this.#client, keys: this.#keys, clock: this.clock, random: this.#random };
+    return followRange({ ...deps, ...options!, prefix, push: onChange, gap: onGap }); // the store always passes options
   }
 
   async close(): Promise<void> {

@@ -3,7 +3,7 @@
  */
 import { toBase64 } from '../../../base/core/binary-text.js';
 import { QuorateError } from '../../../base/core/errors.js';
-import { isRefusal } from '../../../io/client/errors.js';
+import { hasServerErrorTag } from '../../../io/client/errors.js';
 import type { StoreChange } from '../watches.js';
 import type { RangeAnswer } from './responses.js';
 import type { EtcdClient } from './client.js';
@@ -64,8 +64,8 @@ export async function verifyCheckpoint(
     if (await target.client.read({ path: 'kv/range', body: checkpoint.range, signal, decode: checkpoint.isSame }))
       return checkpoint;
   } catch (error) {
-    if (isRefusal(error, 'compacted')) return readCheckpoint(target, signal);
-    if (!isRefusal(error, 'future-revision')) throw error;
+    if (hasServerErrorTag(error, 'compacted')) return readCheckpoint(target, signal);
+    if (!hasServerErrorTag(error, 'future-revision')) throw error;
   }
   throw new QuorateError(
     'went-back',

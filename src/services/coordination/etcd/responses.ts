@@ -1,6 +1,6 @@
 /** The JSON responses of etcd, and the conversion of its failures to `QuorateError`s. */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { tagRefusal, unavailableError } from '../../../io/client/errors.js';
+import { tagServerError, unavailableError } from '../../../io/client/errors.js';
 import { SessionLostError } from '../errors.js';
 import { parseObject } from '../recipes/json.js';
 
@@ -78,8 +78,8 @@ export function readAnswer<Answer, Result>(
   const result = Object(answer?.['result'] ?? answer) as { readonly header?: unknown };
   const failure = failureOf(answer);
   if (failure !== null) {
-    const [, refusal] = TAGGED_MESSAGES.find(([phrase]) => failure.message.includes(phrase)) ?? [];
-    throw tagRefusal(refusal, etcdError(failure.code, failure.message, url));
+    const [, tag] = TAGGED_MESSAGES.find(([phrase]) => failure.message.includes(phrase)) ?? [];
+    throw tagServerError(tag, etcdError(failure.code, failure.message, url));
   }
   if (status >= 400) throw httpError(text, status, url);
   try {
@@ -119,8 +119,8 @@ function httpError(text: string, status: number, url: string): QuorateError {
 function failureOf(answer: Record<string, unknown> | null): { readonly code: number; readonly message: string } | null {
   const inner = answer?.['error'];
   const { code, grpc_code, message } = Object(typeof inner === 'object' ? inner : answer) as Record<string, unknown>;
-  const number = code ?? grpc_code;
-  return typeof number === 'number' && typeof message === 'string' ? { code: number, message } : null;
+  const grpcCode = code ?? grpc_code;
+  return typeof grpcCode === 'number' && typeof message === 'string' ? { code: grpcCode, message } : null;
 }
 
 /** Maps a gRPC code and message to an error. */

@@ -34,7 +34,7 @@ export interface RangeWatch {
  * How long a stream is used before it is reopened, in milliseconds. A dropped connection or a partitioned server just
  * stays silent, and Node.js takes 300,000 ms to close a silent stream.
  */
-const STREAM_MS = 60_000;
+const STREAM_LIFETIME_MS = 60_000;
 
 /** The backoff before reopening a stream. */
 const BACKOFF = { backoffMs: 50, maxBackoffMs: 1000 };
@@ -48,10 +48,10 @@ export async function followRange(watch: RangeWatch): Promise<() => void> {
   const unlink = linkAbort(controller, [watch.signal]);
   try {
     const [stream, checkpoint] = await Promise.all([
-      open(watch, 0n, controller.signal),
+      openStream(watch, 0n, controller.signal),
       readCheckpoint(watch, controller.signal),
     ]);
-    void follow(watch, stream, checkpoint, controller.signal);
+    void deliverChanges(watch, stream, checkpoint, controller.signal);
   } catch (error) {
     controller.abort();
     throw error;
@@ -65,7 +65,7 @@ export async function followRange(watch: RangeWatch): Promise<() => void> {
  * Delivers the changes of a stream, and of each stream that replaces it. A stream's `first` message confirms the watch,
  * and the `others` carry the changes.
  */
-async function follow(
+async function deliverChanges(
   watch: RangeWatch,
   initialStream: Stream,
   checkpoint: HistoryCheckpoint,
@@ -78,14 +78,14 @@ async function follow(
     const attempt = async (): Promise<Stream> => {
       // This read also ensures that the server is not partitioned from the cluster.
       checkpoint = await verifyCheckpoint(watch, checkpoint, signal);
-      return open(watch, revision, signal);
+      return openStream(watch, revision, signal);
     };
     const mayRetry = (error: unknown): boolean => isTemporary(error) && (reportFailure(error), true);
     return retryTemporary({ ...BACKOFF, clock, random, signal }, attempt, mayRetry);
   };
   try {
     for (let stream = initialStream; ; stream = await reopen()) {
-      const cancel = onDeadline(clock, STREAM_MS, stream.end);
+      const cancel = onDeadline(clock, STREAM_LIFETIME_MS, stream.end);
       try {
         // A different cluster id means that etcd was replaced. A lower revision means that it lost data.
         if (stream.first.cluster !== initialStream.first.cluster || stream.first.revision < revision)
@@ -129,7 +129,11 @@ interface Stream extends EtcdStream<WatchUpdate> {
  * @param revision - the last revision seen, or `0n` to start with the next change. The stream starts at this revision
  *   instead of the next, because etcd silently omits deletions if the start revision is exactly the compacted one.
  */
-async function open({ client, keys, prefix }: RangeWatch, revision: bigint, signal: AbortSignal): Promise<Stream> {
+async function openStream(
+  { client, keys, prefix }: RangeWatch,
+  revision: bigint,
+  signal: AbortSignal,
+): Promise<Stream> {
   const connection = new AbortController();
   const create_request = { ...keys.startingWith(prefix), start_revision: String(revision), progress_notify: true };
   const decode = (answer: WatchAnswer): WatchUpdate => {

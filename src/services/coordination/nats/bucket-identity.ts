@@ -40,7 +40,7 @@ export class BucketIdentity {
   /** The bucket's last known replica count. */
   replicas: number | undefined;
   readonly #options: BucketIdentityOptions;
-  #created: string | undefined;
+  #createdAt: string | undefined;
   /** The sequence of this process's last write. A server that reports a lower sequence is stale or has lost data. */
   #lastWritten = 0;
 
@@ -54,30 +54,30 @@ export class BucketIdentity {
    * @throws QuorateError with code `unavailable` if the state is stale
    */
   async read(signal: AbortSignal, readState: () => Promise<BucketState>): Promise<BucketState> {
-    const written = this.#lastWritten;
+    const lastWrittenAtStart = this.#lastWritten;
     const state = await readState();
     this.replicas = state.config.num_replicas;
-    const mayBeRecreated = state.created !== this.#created;
+    const mayBeRecreated = state.created !== this.#createdAt;
     if (mayBeRecreated) {
       const id = await this.#identify(signal, state.created);
       const isRecreated = this.id !== undefined && id !== undefined && id !== this.id;
-      [this.id, this.#created] = [id, state.created];
+      [this.id, this.#createdAt] = [id, state.created];
       if (isRecreated) this.#reportLoss('was recreated');
     }
-    if (state.last >= Math.min(written, this.#lastWritten)) return state;
+    if (state.last >= Math.min(lastWrittenAtStart, this.#lastWritten)) return state;
     const mayBeOldLeader = this.replicas > 1 && (this.id !== undefined || !mayBeRecreated);
     if (mayBeOldLeader) throw unavailableError('NATS', 'an outdated leader answered', { outcome: 'failed' });
-    this.#reportLoss(`went back from revision ${written} to ${state.last}`);
+    this.#reportLoss(`went back from revision ${lastWrittenAtStart} to ${state.last}`);
     return state;
   }
 
   /** Writes a message, and checks its sequence for data loss. */
   async write(signal: AbortSignal, write: () => Promise<number | null>): Promise<number | null> {
-    const written = this.#lastWritten;
+    const lastWrittenAtStart = this.#lastWritten;
     const sequence = await write();
     if (sequence === null) return null;
-    if (sequence <= Math.min(written, this.#lastWritten)) {
-      this.#reportLoss(`went back from revision ${written} to ${sequence}`);
+    if (sequence <= Math.min(lastWrittenAtStart, this.#lastWritten)) {
+      this.#reportLoss(`went back from revision ${lastWrittenAtStart} to ${sequence}`);
       await this.read(signal, () => this.#options.bucket.state(signal, null)).catch((cause: unknown) => {
         throw unavailableError('NATS', 'it lost data, and the write may be in the old bucket or the new one', {
           cause,

@@ -69,12 +69,12 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
   const { servers, bucket = 'quorate', replicas = 1, pollMs = 1000 } = checkOptions('options', options);
   checkOptionKeys('connectNats', options, `${ACCESS_KEYS} user pass bucket replicas pollMs ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
-  const list = checkServers(servers);
+  const serverUrls = checkServers(servers);
   if (!/^[\w-]+$/.test(bucket)) throw new InvalidOptionError('bucket', bucket, 'letters, digits, - and _');
   checkNumber('replicas', replicas, { min: 1, max: 5 });
   checkNumber('pollMs', pollMs, { min: 1 });
-  const purpose = { purpose: 'coordination', hints: `quorate.${bucket}` };
-  const { link, headers, connection } = await openLink(options, settings, purpose);
+  const linkOptions = { purpose: 'coordination', hints: `quorate.${bucket}` };
+  const { link, headers, connection } = await openLink(options, settings, linkOptions);
   const { max_payload: maxPayloadBytes = Infinity, tls_required, tls_available } = connection.info ?? {};
   const warnUnsafe = (message: string): void => warn(options, 'unsafe-setting', message);
   const engine = new NatsEngine({
@@ -90,7 +90,7 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
   });
   return startStore(engine, options, async () => {
     await engine.open();
-    if (list.some((server) => server.startsWith('tls:')) && tls_required !== true && tls_available !== true)
+    if (serverUrls.some((server) => server.startsWith('tls:')) && tls_required !== true && tls_available !== true)
       warnUnsafe(
         'the NATS url has tls://, but the server offers no TLS, so nothing is encrypted; pass tls: true to require TLS',
       );
@@ -98,15 +98,15 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
 }
 
 function checkServers(servers: NatsOptions['servers']): readonly string[] {
-  const list = typeof servers === 'string' ? [servers] : checkList('servers', servers, 'addresses');
-  if (list.some((server) => server.includes('@'))) {
+  const serverUrls = typeof servers === 'string' ? [servers] : checkList('servers', servers, 'addresses');
+  if (serverUrls.some((server) => server.includes('@'))) {
     throw new InvalidOptionError(
       'servers',
       'a url with a password',
       'a url without a password; use the options username and password',
     );
   }
-  return list;
+  return serverUrls;
 }
 
 /** An open connection, with the client's factories for headers and inboxes. */
@@ -122,7 +122,7 @@ export interface OpenLink extends Pick<typeof Transport, 'headers' | 'createInbo
 export async function openLink(
   options: NatsOptions,
   settings: ServerSettings,
-  { purpose, ...use }: { readonly purpose: string } & Pick<NatsLinkOptions, 'hints' | 'onReconnect'>,
+  { purpose, ...linkOptions }: { readonly purpose: string } & Pick<NatsLinkOptions, 'hints' | 'onReconnect'>,
 ): Promise<OpenLink> {
   const { callTimeoutMs, clock, report } = settings;
   const servers = checkServers(options.servers);
@@ -130,6 +130,6 @@ export async function openLink(
   const connection = await dial(transport, servers, loginOf(transport, options), settings);
   const client = jetstream(connection, { timeout: 2 * callTimeoutMs }); // so that the engine's timeout fires first
   const manager = await client.jetstreamManager(false);
-  const link = new NatsLink({ connection, client, manager }, { ...use, clock, report });
+  const link = new NatsLink({ connection, client, manager }, { ...linkOptions, clock, report });
   return { link, connection, headers: transport.headers, createInbox: transport.createInbox };
 }

@@ -37,7 +37,7 @@ export class NatsLink {
   readonly #options: NatsLinkOptions;
   /** Aborts when the connection drops. */
   #disconnected = new AbortController();
-  #isUp = true;
+  #isConnected = true;
   #reconnected = deferred();
   /** Why the last reconnect attempt was rejected. */
   #reconnectError: Error | null = null;
@@ -61,14 +61,14 @@ export class NatsLink {
 
   #onStatus(status: Status): void {
     if (status.type === 'error') this.#onError(status.error);
-    if (status.type === 'disconnect' && this.#isUp) {
-      this.#isUp = false;
+    if (status.type === 'disconnect' && this.#isConnected) {
+      this.#isConnected = false;
       this.#reconnected = deferred();
       this.#disconnected.abort(storeError(new Error('the connection was cut'), 'unknown'));
     }
     if (status.type === 'reconnect') {
       this.#disconnected = new AbortController();
-      this.#isUp = this.#mayPublish = true;
+      this.#isConnected = this.#mayPublish = true;
       this.#reconnectError = this.#leaderlessSince = null;
       if (this.#subscribed === 'refused') this.#subscribed = 'no';
       this.#reconnected.resolve();
@@ -82,7 +82,7 @@ export class NatsLink {
     if (subject !== undefined && subject !== this.#options.hints) return;
     if (operation === 'publish') this.#mayPublish = false;
     if (operation === 'subscription') this.#subscribed = 'refused';
-    if (!this.#isUp) this.#reconnectError = error;
+    if (!this.#isConnected) this.#reconnectError = error;
     this.#options.report(storeError(error, 'failed'));
   }
 
@@ -97,7 +97,7 @@ export class NatsLink {
     outcome: Outcome,
     action: (jetStream: JetStream) => Promise<Result>,
   ): Promise<Result> {
-    while (!this.#isUp) {
+    while (!this.#isConnected) {
       // Report a rejected reconnect as a temporary error, even if authentication failed: a server that has just started
       // may not have loaded its users yet.
       const cause = this.#reconnectError;
@@ -105,10 +105,10 @@ export class NatsLink {
       await unlessAborted(this.#reconnected.promise, signal);
     }
     signal.throwIfAborted();
-    const before = this.#successes;
+    const successesAtStart = this.#successes;
     const unwatch = onAbort(signal, () => {
       // If the call timed out and no other request succeeded meanwhile, the server may be partitioned, so try another.
-      if (isQuorateError(signal.reason, 'timeout') && this.#successes === before) this.#switchServer();
+      if (isQuorateError(signal.reason, 'timeout') && this.#successes === successesAtStart) this.#switchServer();
     });
     try {
       const result = await unlessAborted(action(this.#jetStream), this.#disconnected.signal);
@@ -138,7 +138,7 @@ export class NatsLink {
 
   /** Publishes a hint to other clients, if connected and permitted. */
   publishHint(message: string): void {
-    if (this.#isUp && this.#mayPublish) this.#jetStream.connection.publish(this.#options.hints, message);
+    if (this.#isConnected && this.#mayPublish) this.#jetStream.connection.publish(this.#options.hints, message);
   }
 
   /** Subscribes to other clients' hints, unless already subscribed or denied. */

@@ -86,7 +86,7 @@ export class NatsEngine implements StoreEngine {
   }
 
   get cluster(): string | undefined {
-    return this.#entries.origin;
+    return this.#entries.bucketId;
   }
 
   /** Creates the bucket if it does not exist. */
@@ -141,15 +141,15 @@ export class NatsEngine implements StoreEngine {
           this.#inBackground((innerSignal) => this.#entries.state(innerSignal));
         return isAlive;
       },
-      end: () => this.#end(session),
+      end: () => this.#endSession(session),
     };
   }
 
   /** Deletes a session's keys and ends it. Readers treat any leftover keys as deleted. */
-  async #end(session: OpenSession): Promise<void> {
-    const owned = this.#keysBySession.get(session.id) ?? [];
+  async #endSession(session: OpenSession): Promise<void> {
+    const ownedKeys = this.#keysBySession.get(session.id) ?? [];
     this.#keysBySession.delete(session.id);
-    await Promise.allSettled(Array.from(owned, ([key, ifRevision]) => this.delete(key, { ifRevision })));
+    await Promise.allSettled(Array.from(ownedKeys, ([key, ifRevision]) => this.delete(key, { ifRevision })));
     await this.#calls.run(undefined, (callSignal) => this.#entries.sessions.end(callSignal, session));
   }
 
@@ -191,13 +191,13 @@ export class NatsEngine implements StoreEngine {
 
   delete(key: string, { ifRevision }: WriteConditions, signal?: AbortSignal): Promise<boolean> {
     return this.#calls.run(signal, async (callSignal) => {
-      for (let tried = 0n; ;) {
+      for (let triedRevision = 0n; ;) {
         const { entry } = await this.#entries.find(callSignal, key);
         if (entry === null) return false;
         if (ifRevision !== undefined && ifRevision !== entry.revision) throw conflictError(key, ifRevision);
-        if (entry.revision === tried)
+        if (entry.revision === triedRevision)
           throw unavailableError(this.name, 'an outdated leader answered', { outcome: 'failed' });
-        tried = entry.revision;
+        triedRevision = entry.revision;
         if (!(await this.#entries.remove(callSignal, entry))) continue;
         this.#keysBySession.get(entry.session)?.delete(key);
         return true;
@@ -211,7 +211,7 @@ export class NatsEngine implements StoreEngine {
     signal: AbortSignal,
     isExactKey = false,
   ): Promise<void> {
-    this.#listen();
+    this.#subscribeToHints();
     const controller = new AbortController();
     const unlink = linkAbort(controller, [signal]);
     const waiter = { sessions: sessionsOf(entries as readonly OwnedEntry[]), wake: () => controller.abort() };
@@ -239,13 +239,13 @@ export class NatsEngine implements StoreEngine {
     return BigInt(last);
   }
 
-  #listen(): void {
+  #subscribeToHints(): void {
     this.#options.link.subscribeToHints((message) => this.#poller.hint(message));
   }
 
   async untilGone(key: string, signal: AbortSignal): Promise<void> {
     // Subscribe before reading, or a deletion just after the read would go unnoticed until the next poll.
-    this.#listen();
+    this.#subscribeToHints();
     for (let entry = await this.get(key, signal); entry !== null; entry = await this.get(key, signal)) {
       await this.changed(key, { entries: [entry], revision: entry.revision }, signal, true);
     }

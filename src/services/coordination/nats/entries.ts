@@ -92,7 +92,7 @@ export class NatsEntries {
   }
 
   /** An id that distinguishes the bucket from all others, including earlier buckets with the same name. */
-  get origin(): string | undefined {
+  get bucketId(): string | undefined {
     return this.#identity.id;
   }
 
@@ -111,11 +111,16 @@ export class NatsEntries {
   }
 
   async #findAll(signal: AbortSignal, keys: readonly string[]): Promise<readonly KeyLookup[]> {
-    const all = await Promise.all(keys.map((key) => this.#read(signal, key)));
-    const ended = await this.sessions.findEnded(signal, sessionsOf(all.flatMap(({ entry }) => entry ?? [])));
-    if (ended.size === 0) return all;
+    const lookups = await Promise.all(keys.map((key) => this.#read(signal, key)));
+    const endedSessions = await this.sessions.findEnded(
+      signal,
+      sessionsOf(lookups.flatMap(({ entry }) => entry ?? [])),
+    );
+    if (endedSessions.size === 0) return lookups;
     return Promise.all(
-      all.map(async (found) => (ended.has(found.entry?.session ?? '') ? this.#deleteExpired(signal, found) : found)),
+      lookups.map(async (found) =>
+        endedSessions.has(found.entry?.session ?? '') ? this.#deleteExpired(signal, found) : found,
+      ),
     );
   }
 
@@ -147,33 +152,33 @@ export class NatsEntries {
   }
 
   async list(signal: AbortSignal, prefix: string, limit: number): Promise<Listing> {
-    if (limit === Infinity) return this.#listOf(signal, await this.#keyCache.all(signal, prefix), limit);
+    if (limit === Infinity) return this.#readEntries(signal, await this.#keyCache.all(signal, prefix), limit);
     for (let needsAll = false; ; needsAll = true) {
-      const head = await this.#keyCache.first(signal, prefix, needsAll);
-      const gone = new Set<string>();
-      const listing = await this.#listOf(signal, head, limit, gone);
-      this.#keyCache.remember(prefix, head, gone);
-      if (head.isAll || listing.entries.length === limit) return listing;
+      const firstKeys = await this.#keyCache.first(signal, prefix, needsAll);
+      const deletedKeys = new Set<string>();
+      const listing = await this.#readEntries(signal, firstKeys, limit, deletedKeys);
+      this.#keyCache.remember(prefix, firstKeys, deletedKeys);
+      if (firstKeys.isAll || listing.entries.length === limit) return listing;
     }
   }
 
   /**
    * Reads the entries of the given keys in batches, until `limit` entries are found.
    *
-   * @param gone - collects the keys that have no entry
+   * @param deletedKeys - collects the keys that have no entry
    */
-  async #listOf(
+  async #readEntries(
     signal: AbortSignal,
     { keys, last: lastSequence }: FirstKeys,
     limit: number,
-    gone?: Set<string>,
+    deletedKeys?: Set<string>,
   ): Promise<Listing> {
     const entries: OwnedEntry[] = [];
     for (let offset = 0; offset < keys.length && entries.length < limit;) {
       const batch = keys.slice(offset, offset + Math.min(limit - entries.length, READ_CONCURRENCY));
       for (const [n, { entry, sequence }] of (await this.#findAll(signal, batch)).entries()) {
         if (entry !== null) entries.push(entry);
-        else gone?.add(batch[n]!);
+        else deletedKeys?.add(batch[n]!);
         if (entry === null && sequence > 0 && sequence < lastSequence - STALE_TOMBSTONE_AGE)
           this.#removeTombstone(batch[n]!, sequence);
       }

@@ -51,8 +51,8 @@ export function storeError(cause: unknown, outcome: Outcome): QuorateError {
   const found = ERROR_PATTERNS.find(([pattern]) => pattern.test(`${name} ${reason}`));
   const remedy = status === undefined ? 'check that the servers are reachable, and try again' : 'try again later';
   const [, code, advice] = found ?? [null, 'unavailable', remedy];
-  const isRefusal = found !== undefined || (status !== undefined && status < 500);
-  return new QuorateError(code, `NATS: ${reason}; ${advice}`, { cause, outcome: isRefusal ? 'failed' : outcome });
+  const hadNoEffect = found !== undefined || (status !== undefined && status < 500);
+  return new QuorateError(code, `NATS: ${reason}; ${advice}`, { cause, outcome: hadNoEffect ? 'failed' : outcome });
 }
 
 /** Whether JetStream has answered with this error. */

@@ -53,17 +53,17 @@ export class FirstKeysCache {
     // Read the last sequence before listing. The sequence that a paged listing reports may include writes that its
     // earlier pages missed.
     const { last: lastSequence } = await this.#readState(signal, null);
-    const all = async (): Promise<FirstKeys> => ({ ...(await this.all(signal, prefix)), last: lastSequence });
+    const listAll = async (): Promise<FirstKeys> => ({ ...(await this.all(signal, prefix)), last: lastSequence });
     const cached = this.#cache.get(prefix);
-    if (cached === undefined || needsAll) return all();
+    if (cached === undefined || needsAll) return listAll();
     const keys = new Set(cached.keys);
-    for (let seen = cached.last, updates = 0; seen < lastSequence; updates++) {
-      if (updates === MAX_UPDATES) return all();
-      const message = await this.#bucket.next(signal, filterOf(prefix), seen + 1);
+    for (let lastSeenSequence = cached.last, updates = 0; lastSeenSequence < lastSequence; updates++) {
+      if (updates === MAX_UPDATES) return listAll();
+      const message = await this.#bucket.next(signal, filterOf(prefix), lastSeenSequence + 1);
       if (message === null) break;
       const key = decodeKey(message.key);
       if (key.startsWith(prefix) && key < cached.keys.at(-1)!) keys.add(key);
-      seen = message.sequence;
+      lastSeenSequence = message.sequence;
     }
     return { keys: [...keys].sort(), isAll: false, last: lastSequence };
   }
@@ -71,11 +71,11 @@ export class FirstKeysCache {
   /**
    * Caches the start of a long listing.
    *
-   * @param gone - keys found deleted after the listing; if one is written again, it shows up as a new message
+   * @param deletedKeys - keys found deleted after the listing; if one is written again, it shows up as a new message
    */
-  remember(prefix: string, { keys, isAll, last: lastSequence }: FirstKeys, gone: ReadonlySet<string>): void {
+  remember(prefix: string, { keys, isAll, last: lastSequence }: FirstKeys, deletedKeys: ReadonlySet<string>): void {
     this.#cache.delete(prefix);
-    const remaining = keys.filter((key) => !gone.has(key));
+    const remaining = keys.filter((key) => !deletedKeys.has(key));
     if (remaining.length <= (isAll ? MAX_KEYS : 0)) return;
     evictOldest(this.#cache, MAX_PREFIXES - 1);
     this.#cache.set(prefix, { keys: remaining.slice(0, MAX_KEYS), isAll: false, last: lastSequence });

@@ -2,7 +2,7 @@
 import { encoder } from '../../../base/core/utf8.js';
 import { decoder } from '../entry.js';
 /** The characters that need no escaping in a subject token. */
-const PLAIN = /^[\w-]$/;
+const UNESCAPED_CHARACTER = /^[\w-]$/;
 
 /**
  * Encodes a key for use in a subject. `/` becomes `.`, so that the server can filter by segment. Disallowed bytes
@@ -17,7 +17,7 @@ export function encodePart(part: string): string {
   if (part === '') return '='; // subject tokens cannot be empty
   const bytes = Array.from(encoder.encode(part), (byte) => {
     const character = String.fromCharCode(byte);
-    return PLAIN.test(character) ? character : `=${byte.toString(16).padStart(2, '0')}`;
+    return UNESCAPED_CHARACTER.test(character) ? character : `=${byte.toString(16).padStart(2, '0')}`;
   });
   return bytes.join('');
 }

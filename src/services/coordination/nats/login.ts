@@ -17,13 +17,15 @@ export function loginOf({ credsAuthenticator, nkeyAuthenticator }: typeof Transp
   const { username: user = options.user, password: pass = options.pass, token, credentials, nkey } = options;
   const authenticator: Transport.Authenticator[] = [];
   if (credentials !== undefined) {
-    const read = (text: string) => credsAuthenticator(encoder.encode(`${text.replaceAll('\r', '')}\n`));
-    authenticator.push(signerOf('credentials', credentials, read, 'the contents of a .creds file, not its path'));
+    const parseSecret = (text: string) => credsAuthenticator(encoder.encode(`${text.replaceAll('\r', '')}\n`));
+    authenticator.push(
+      createAuthenticator('credentials', credentials, parseSecret, 'the contents of a .creds file, not its path'),
+    );
   }
   if (nkey !== undefined) {
     if (credentials !== undefined) throw new InvalidOptionError('nkey', 'given', 'left out when credentials are given');
-    const read = (text: string) => nkeyAuthenticator(encoder.encode(text));
-    authenticator.push(signerOf('nkey', nkey, read, 'the seed of a user, which begins with SU'));
+    const parseSecret = (text: string) => nkeyAuthenticator(encoder.encode(text));
+    authenticator.push(createAuthenticator('nkey', nkey, parseSecret, 'the seed of a user, which begins with SU'));
   }
   return {
     ...(user !== undefined && { user }),
@@ -36,17 +38,17 @@ export function loginOf({ credsAuthenticator, nkeyAuthenticator }: typeof Transp
 /**
  * Creates an authenticator from a secret, and signs a test string so that an invalid secret fails before connecting.
  */
-function signerOf(
+function createAuthenticator(
   option: string,
   secret: string | Uint8Array,
-  read: (text: string) => Transport.Authenticator,
-  allowed: string,
+  parseSecret: (text: string) => Transport.Authenticator,
+  expectedFormat: string,
 ): Transport.Authenticator {
   try {
-    const signer = read((isBytes(secret) ? decoder.decode(secret) : secret).trim());
+    const signer = parseSecret((isBytes(secret) ? decoder.decode(secret) : secret).trim());
     signer('a trial');
     return signer;
   } catch {
-    throw new InvalidOptionError(option, 'something else', allowed);
+    throw new InvalidOptionError(option, 'something else', expectedFormat);
   }
 }

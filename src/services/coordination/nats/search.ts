@@ -9,12 +9,12 @@ type ReadNext<Message> = (from: number) => Promise<Message | null>;
  * @returns `null` if there is none; `undefined` if the server has no message at or after `before`, and so may be stale
  */
 export async function lastBefore<Message extends { readonly sequence: number }>(
-  next: ReadNext<Message>,
+  readNext: ReadNext<Message>,
   before: number,
 ): Promise<Message | null | undefined> {
   let found: Message | null = null;
   for (let requests = 0; requests < 2; requests++) {
-    const message: Message | null = await next((found?.sequence ?? 0) + 1);
+    const message: Message | null = await readNext((found?.sequence ?? 0) + 1);
     if (message === null) return undefined;
     if (message.sequence >= before) return found;
     found = message;
@@ -23,7 +23,7 @@ export async function lastBefore<Message extends { readonly sequence: number }>(
   // binary search once a step would pass the midpoint.
   for (let end = before, step = 2; found!.sequence + 1 < end; step *= 4) {
     const from = Math.max(end - step, Math.ceil((found!.sequence + end) / 2));
-    const message = await next(from);
+    const message = await readNext(from);
     if (message === null) return undefined;
     if (message.sequence < before) found = message;
     else end = from;

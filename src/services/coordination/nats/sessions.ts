@@ -8,7 +8,7 @@ import type { NatsLink } from './connection.js';
  * The supported TTLs, in seconds. A TTL applies to a whole bucket, so there is one bucket per TTL, and a session's TTL
  * is rounded up.
  */
-const TTLS = [1, 2, 5, 10, 15, 20, 30, 60, 120, 300, 600, 1800, 3600, 21_600, 86_400];
+const TTL_SECONDS = [1, 2, 5, 10, 15, 20, 30, 60, 120, 300, 600, 1800, 3600, 21_600, 86_400];
 
 /** Up to this many sessions are checked individually. For more, their buckets are listed. */
 const MAX_SINGLE_READS = 4;
@@ -38,7 +38,7 @@ export class NatsSessions {
   }
 
   async open(signal: AbortSignal, ttlMs: number): Promise<OpenSession> {
-    const seconds = TTLS.find((ttl) => ttl * 1000 >= ttlMs)!;
+    const seconds = TTL_SECONDS.find((ttl) => ttl * 1000 >= ttlMs)!;
     const bucket = this.#bucket(seconds);
     const { config } = await bucket.open(signal);
     const id = `${seconds}-${newIdentity()}`;
@@ -48,7 +48,7 @@ export class NatsSessions {
 
   /** Renews a session. Resolves with `false` if it has ended. */
   async renew(signal: AbortSignal, id: string): Promise<boolean> {
-    const bucket = this.#bucket(secondsOf(id));
+    const bucket = this.#bucket(ttlSecondsOf(id));
     const message = await bucket.last(signal, id);
     if (message === null) return false;
     if ((await bucket.write(signal, id, '', { expected: message.sequence })) !== null) return true;
@@ -59,13 +59,13 @@ export class NatsSessions {
   }
 
   async isAlive(signal: AbortSignal, id: string): Promise<boolean> {
-    return (await this.#bucket(secondsOf(id)).last(signal, id)) !== null;
+    return (await this.#bucket(ttlSecondsOf(id)).last(signal, id)) !== null;
   }
 
   /** Returns the subset of `ids` whose sessions have ended. */
   async findEnded(signal: AbortSignal, ids: ReadonlySet<string>): Promise<ReadonlySet<string>> {
     const all = [...ids];
-    const ttls = all.length <= MAX_SINGLE_READS ? [] : [...new Set(all.map(secondsOf))];
+    const ttls = all.length <= MAX_SINGLE_READS ? [] : [...new Set(all.map(ttlSecondsOf))];
     const states = ttls.map((seconds) => nullOnError('unauthorized', this.#bucket(seconds).state(signal, '>')));
     const listed = new Set((await Promise.all(states)).flatMap((state) => state?.keys ?? []));
     const unconfirmed = all.filter((id) => !listed.has(id));
@@ -74,7 +74,7 @@ export class NatsSessions {
   }
 
   async end(signal: AbortSignal, { id, config }: OpenSession): Promise<void> {
-    const bucket = this.#bucket(secondsOf(id));
+    const bucket = this.#bucket(ttlSecondsOf(id));
     const message = await bucket.last(signal, id);
     if (message !== null) await bucket.remove(signal, message, config);
   }
@@ -85,6 +85,6 @@ export class NatsSessions {
   }
 }
 
-function secondsOf(id: string): number {
+function ttlSecondsOf(id: string): number {
   return Number.parseInt(id, 10);
 }

@@ -1,4 +1,4 @@
-import { checkProtectedKeys, pickOptions } from '../../../base/core/options.js';
+import { checkOptionKeysStrict, pickOptions } from '../../../base/core/options.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
 import type { BackupCall } from '../../../replication/state/node/backup.js';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
@@ -25,18 +25,18 @@ export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & 
  * @throws whatever `openMember` from `quorate/state/node` throws
  */
 export async function openStore(options: OpenStoreOptions | InStatefulSet<OpenStoreOptions>): Promise<StoreMember> {
-  checkProtectedKeys('openStore', options, `${MEMBER_KEYS} maxBytes`);
-  const limited = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
-  const { stopOnSignals: shouldStop, ...memberOptions } = pickMemberOptions(options);
+  checkOptionKeysStrict('openStore', options, `${MEMBER_KEYS} maxBytes`);
+  const optionsWithLimit = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
+  const { stopOnSignals: stopsOnSignals, ...memberOptions } = pickMemberOptions(options);
   const store = await openStoreMember(
-    limited,
-    (settings) => openMember({ ...memberOptions, ...logLimits(limited), ...settings }),
-    limited.maxBytes === options.maxBytes ? undefined : createHeapMeter(),
+    optionsWithLimit,
+    (settings) => openMember({ ...memberOptions, ...logLimits(optionsWithLimit), ...settings }),
+    optionsWithLimit.maxBytes === options.maxBytes ? undefined : createHeapMeter(),
   );
-  if (shouldStop !== true) return store;
-  const release = stopOnSignals(() => store.close(), pickOptions(options, 'onError log'));
+  if (stopsOnSignals !== true) return store;
+  const removeSignalHandlers = stopOnSignals(() => store.close(), pickOptions(options, 'onError log'));
   const close = store.close.bind(store);
-  return Object.assign(store, { close: () => close().finally(release) });
+  return Object.assign(store, { close: () => close().finally(removeSignalHandlers) });
 }
 
 /** Options of {@link connectStore}: the options of `connect`, except `state`. */
@@ -52,7 +52,7 @@ export interface ConnectedStore extends StoreClient, BackupCall {}
  * @throws whatever `connect` from `quorate/state/node` throws
  */
 export async function connectStore(options: ConnectStoreOptions): Promise<ConnectedStore> {
-  checkProtectedKeys('connectStore', options, CONNECT_KEYS);
+  checkOptionKeysStrict('connectStore', options, CONNECT_KEYS);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
   return Object.assign(toStoreClient(client, options), { backUp: client.backUp.bind(client) });
 }

@@ -61,15 +61,15 @@ export interface PostgresOptions extends ServerStoreOptions {
  *   `missing-package`
  */
 export function connectPostgres(options: PostgresOptions): Promise<CoordinationStore> {
-  return openOn(options, (settings) => resolvePool(options, settings));
+  return openWithPool(options, (settings) => resolvePool(options, settings));
 }
 
 /** Like {@link connectPostgres}, on connections shared with other engines. Closing the store leaves them open. */
 export function postgresStoreOn(connections: Connections, options: PostgresOptions): Promise<CoordinationStore> {
-  return openOn(options, async (settings) => listeningPool(connections, settings));
+  return openWithPool(options, async (settings) => listeningPool(connections, settings));
 }
 
-async function openOn(
+async function openWithPool(
   options: PostgresOptions,
   openPool: (settings: Omit<PoolOptions, 'url'>) => Promise<Pool>,
 ): Promise<CoordinationStore> {
@@ -79,13 +79,13 @@ async function openOn(
   const pollMs = checkNumber('pollMs', options.pollMs ?? 1000, { min: 1 });
   checkSchema(schema);
   checkNumber('maxConnections', maxConnections, { min: 2 });
-  const hint = (message: string): void => engine.hint(message);
+  const onNotification = (message: string): void => engine.hint(message);
   const engine: PostgresEngine = new PostgresEngine({
     ...settings,
     schema,
     isNamed: options.schema !== undefined,
     pollMs,
-    pool: await openPool({ ...settings, maxConnections, channel: schema, hint }),
+    pool: await openPool({ ...settings, maxConnections, channel: schema, hint: onNotification }),
     log: options.log,
   });
   return startStore(engine, options, () => engine.prepare());

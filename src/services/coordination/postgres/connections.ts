@@ -16,13 +16,13 @@ export interface PoolOptions extends PostgresClientOptions {
  * are allowed), and the rest run other statements.
  */
 export function createPool(postgres: Postgres, options: PoolOptions): Pool {
-  const { maxConnections, channel, hint, report } = options;
-  const main = new PostgresClient(postgres, { ...options, prepares: true }, Math.max(maxConnections - 2, 1));
-  const urgent = maxConnections > 2 ? new PostgresClient(postgres, options, 1) : main;
+  const { maxConnections, channel, hint: onHint, report } = options;
+  const mainClient = new PostgresClient(postgres, { ...options, prepares: true }, Math.max(maxConnections - 2, 1));
+  const renewalClient = maxConnections > 2 ? new PostgresClient(postgres, options, 1) : mainClient;
   let listening: Promise<unknown> | undefined;
   let isOpen = true;
   const listen = (): void => {
-    const attempt = main.listen(channel, hint, () => {}); // watches also poll, so a missed hint does no harm
+    const attempt = mainClient.listen(channel, onHint, () => {}); // watches also poll, so a missed hint does no harm
     listening = attempt;
     attempt.catch((error: unknown) => {
       if (!isOpen || listening !== attempt) return;
@@ -30,24 +30,24 @@ export function createPool(postgres: Postgres, options: PoolOptions): Pool {
       report(postgresError(error));
     });
   };
-  main.onReplaced = () => {
+  mainClient.onReplaced = () => {
     if (listening !== undefined) listen();
   };
   return {
-    query: (text, values, signal) => main.query(text, values, signal),
+    query: (text, values, signal) => mainClient.query(text, values, signal),
     urgentQuery: (text, values, signal) => {
-      const urgentResult = urgent.query(text, values, signal);
-      if (urgent === main || urgent.isConnected) return urgentResult;
+      const renewalResult = renewalClient.query(text, values, signal);
+      if (renewalClient === mainClient || renewalClient.isConnected) return renewalResult;
       // The connection for renewals is not open, and the server may reject a new one. So also send the renewal through
       // the main pool, which may be busy, and use the first success. Renewing twice is harmless.
-      return Promise.any([urgentResult, main.query(text, values, signal)]).catch(() => urgentResult);
+      return Promise.any([renewalResult, mainClient.query(text, values, signal)]).catch(() => renewalResult);
     },
     listen() {
       if (isOpen && listening === undefined) listen();
     },
     async close() {
       isOpen = false;
-      await Promise.all([main.close(), urgent.close()]);
+      await Promise.all([mainClient.close(), renewalClient.close()]);
     },
   };
 }

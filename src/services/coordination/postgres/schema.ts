@@ -1,5 +1,5 @@
 /** The SQL that creates and upgrades the tables and functions of a store on PostgreSQL. */
-import { MICROS } from '../../../io/sql/time.js';
+import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
 
 /**
  * The schema version. A later version must give its functions new names, because both versions may run side by side.
@@ -64,7 +64,7 @@ function identitySql(schema: string): string {
 function tablesSql(schema: string): string {
   return `
   CREATE TABLE "${schema}".store (format int NOT NULL, revision bigint NOT NULL);
-  INSERT INTO "${schema}".store VALUES (${FORMAT}, ${MICROS.postgres});
+  INSERT INTO "${schema}".store VALUES (${FORMAT}, ${NOW_MICROS_SQL.postgres});
   CREATE TABLE "${schema}".sessions (id text PRIMARY KEY, ends_at timestamptz NOT NULL);
   CREATE INDEX ON "${schema}".sessions (ends_at);
   CREATE TABLE "${schema}".entries (

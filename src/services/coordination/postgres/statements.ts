@@ -81,7 +81,7 @@ const COLLISION_BACKOFF = { backoffMs: 2, maxBackoffMs: 50 };
  * Fractions of the call timeout. The server ends lock waits at `LOCK_TIMEOUT_FRACTION`, so a statement still running at
  * `STUCK_FRACTION` is stuck.
  */
-const [LOCK_SHARE, STUCK_SHARE] = [0.8, 0.9];
+const [LOCK_TIMEOUT_FRACTION, STUCK_FRACTION] = [0.8, 0.9];
 
 /** The longest `lock_timeout`, in milliseconds. */
 const MAX_LOCK_TIMEOUT_MS = 2 ** 31 - 1;
@@ -109,7 +109,7 @@ export class StatementRunner {
     const { clock, callTimeoutMs: timeoutMs } = settings;
     this.#settings = settings;
     this.calls = new EngineCalls({ engine: 'PostgreSQL', clock, timeoutMs });
-    this.lockTimeoutMs = Math.min(Math.ceil(timeoutMs * LOCK_SHARE), MAX_LOCK_TIMEOUT_MS);
+    this.lockTimeoutMs = Math.min(Math.ceil(timeoutMs * LOCK_TIMEOUT_FRACTION), MAX_LOCK_TIMEOUT_MS);
   }
 
   /** Runs one or more statements as a single call. @throws QuorateError with one of the codes of `CoordinationStore` */
@@ -151,7 +151,7 @@ export class StatementRunner {
    */
   async findStuck(send: Send): Promise<string | null> {
     const { schema, callTimeoutMs } = this.#settings;
-    const age = `${Math.min(Math.ceil(callTimeoutMs * STUCK_SHARE), MAX_LOCK_TIMEOUT_MS)} ms`;
+    const age = `${Math.min(Math.ceil(callTimeoutMs * STUCK_FRACTION), MAX_LOCK_TIMEOUT_MS)} ms`;
     const event = (await firstRowIfAllowed(send(FIND_STUCK_SQL, () => [`"${schema}"[.][a-z]`, age])))?.['wait_event'];
     this.#mayBeStuck = typeof event === 'string';
     return typeof event === 'string' ? event : null;

@@ -5,10 +5,10 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { warn } from '../../../base/core/report.js';
 import type { EngineCalls } from '../../../io/client/engine-calls.js';
-import { MICROS } from '../../../io/sql/time.js';
+import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
 import { createAndWarnOfOtherStore } from '../other-store.js';
 import { needsSchemaSetup } from '../../../io/sql/postgres-errors.js';
-import { isMarked, prepared } from '../../../io/sql/prepared.js';
+import { hasPrepareMark, markPrepared } from '../../../io/sql/prepared.js';
 import { createSchemaSql, FORMAT, upgradeSchemaSql } from './schema.js';
 import {
   firstRowIfAllowed,
@@ -41,7 +41,7 @@ const RISKS_SQL = `SELECT current_setting('fsync') = 'off' AS skips_disk,
  * not raised, since users may keep its tokens in 32-bit columns.
  */
 const raiseToClockSql = (schema: string, lockTimeoutMs: number, condition: string): string => `WITH raised AS (
-  UPDATE "${schema}".store SET revision = ${MICROS.postgres} WHERE revision BETWEEN ${2 ** 32} AND ${MICROS.postgres} AND ${condition}
+  UPDATE "${schema}".store SET revision = ${NOW_MICROS_SQL.postgres} WHERE revision BETWEEN ${2 ** 32} AND ${NOW_MICROS_SQL.postgres} AND ${condition}
     AND set_config('lock_timeout', '${lockTimeoutMs}', true) IS NOT NULL RETURNING 1)`;
 
 /**
@@ -93,32 +93,35 @@ export class StoreTables {
   selectWithin(
     kind: StatementKind,
     select: string,
-    count: number,
+    parameterCount: number,
     values: LazyValues,
     callSignal: AbortSignal,
   ): Promise<readonly PostgresRow[]> {
-    const isKnown = `${this.#incarnationSql} = $${count + 1}`;
+    const incarnationMatchesSql = `${this.#incarnationSql} = $${parameterCount + 1}`;
     // `OFFSET 0` keeps the planner from merging the subqueries, so that the settings apply before the statement runs.
     // Warnings are enabled because only a warning reveals a cancelled wait for a standby. Some drivers parse all
     // `bytea` as hex. Sequential scans are off because functions cache their plans, even those made while a table was
     // small. JIT is off because it would then compile each scan of `store`, which has no index.
     const buildSql = (
-      raises: boolean,
-    ): string => `${raises ? raiseToClockSql(this.#settings.schema, this.#statements.lockTimeoutMs, isKnown) : ''} SELECT server.incarnation, result.* FROM (
+      raisesRevision: boolean,
+    ): string => `${raisesRevision ? raiseToClockSql(this.#settings.schema, this.#statements.lockTimeoutMs, incarnationMatchesSql) : ''} SELECT server.incarnation, result.* FROM (
         SELECT ${this.#incarnationSql} AS incarnation, set_config('lock_timeout', '${this.#statements.lockTimeoutMs}', true),
           set_config('client_min_messages', 'warning', true), set_config('bytea_output', 'hex', true),
           set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true),
           CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN set_config('synchronous_commit', 'on', true) END
-          ${raises ? 'FROM (SELECT count(*) FROM raised) AS done' : ''}
+          ${raisesRevision ? 'FROM (SELECT count(*) FROM raised) AS done' : ''}
         OFFSET 0
-      ) AS server LEFT JOIN LATERAL (${select} WHERE server.incarnation = $${count + 1} OFFSET 0) AS result ON true`;
+      ) AS server LEFT JOIN LATERAL (${select} WHERE server.incarnation = $${parameterCount + 1} OFFSET 0) AS result ON true`;
     const attempt = async (send: Send): Promise<readonly PostgresRow[] | null> => {
-      const known = this.#incarnation;
-      const raises = kind === 'write' && this.#raisedIncarnation !== known;
-      const text = buildSql(raises);
-      const rows = await send(isMarked(select) && !raises ? prepared(text) : text, () => [...values(), known ?? null]);
-      if (rows[0]!['incarnation'] !== known) return null;
-      if (raises) this.#raisedIncarnation = known;
+      const expectedIncarnation = this.#incarnation;
+      const raisesRevision = kind === 'write' && this.#raisedIncarnation !== expectedIncarnation;
+      const text = buildSql(raisesRevision);
+      const rows = await send(hasPrepareMark(select) && !raisesRevision ? markPrepared(text) : text, () => [
+        ...values(),
+        expectedIncarnation ?? null,
+      ]);
+      if (rows[0]!['incarnation'] !== expectedIncarnation) return null;
+      if (raisesRevision) this.#raisedIncarnation = expectedIncarnation;
       return rows;
     };
     return this.#statements.runWithin(kind, callSignal, async (send) => {
@@ -154,7 +157,7 @@ export class StoreTables {
   async #prepare(send: Send): Promise<void> {
     const { schema, isNamed = false, log } = this.#settings;
     const table = `"${schema}".store`;
-    const seen = this.#highestRevision;
+    const highestSeen = this.#highestRevision;
     const [found] = await send(`SELECT to_regclass('${table}') IS NOT NULL AS is_there`);
     const isMissing = found!['is_there'] !== true;
     await createAndWarnOfOtherStore({ opener: 'connectPostgres', table, isNamed, query: send, log }, async () => {
@@ -165,7 +168,8 @@ export class StoreTables {
     const cluster = /^quorate store (\S+)$/.exec(String(store['comment']))?.[1];
     // New tables start their revision at the current time, so the revision alone does not reveal the loss.
     const isReplaced = isMissing || (cluster !== undefined && this.cluster !== undefined && cluster !== this.cluster);
-    if (seen > 0n && (isReplaced || BigInt(store['revision'] as string) < seen)) await this.#skipAhead(send, seen);
+    if (highestSeen > 0n && (isReplaced || BigInt(store['revision'] as string) < highestSeen))
+      await this.#skipAhead(send, highestSeen);
     await this.#warnOfRisks(send);
     await this.#statements.findStuck(send);
     this.cluster = cluster;
@@ -198,10 +202,10 @@ export class StoreTables {
   }
 
   /** Keeps tokens rising on a server that has lost writes. */
-  async #skipAhead(send: Send, seen: bigint): Promise<void> {
+  async #skipAhead(send: Send, highestSeen: bigint): Promise<void> {
     const { report } = this.#settings;
-    await this.#raise(send, seen + REVISION_JUMP);
-    const lost = `PostgreSQL has lost writes up to revision ${seen}, so ids may repeat`;
+    await this.#raise(send, highestSeen + REVISION_JUMP);
+    const lost = `PostgreSQL has lost writes up to revision ${highestSeen}, so ids may repeat`;
     report(new QuorateError('went-back', `${lost}; use synchronous replication, and check for duplicate ids`));
   }
 

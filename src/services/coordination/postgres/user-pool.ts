@@ -21,8 +21,8 @@ export function wrapUserQuery(query: PostgresQuery): Pool {
  * @throws InvalidOptionError
  */
 export function databasePool(database: Database): Pool {
-  const lateQuery = queryOf(database);
-  return { ...wrapUserQuery(lateQuery), lazyQuery: lateQuery };
+  const lazyQuery = queryOf(database);
+  return { ...wrapUserQuery(lazyQuery), lazyQuery };
 }
 
 /**
@@ -31,7 +31,7 @@ export function databasePool(database: Database): Pool {
  */
 export function listeningPool(
   { database, listen }: Connections,
-  { channel, hint }: Pick<PoolOptions, 'channel' | 'hint'>,
+  { channel, hint: onNotification }: Pick<PoolOptions, 'channel' | 'hint'>,
 ): Pool {
   let listening: Promise<() => Promise<unknown>> | undefined;
   let isOpen = true;
@@ -44,7 +44,7 @@ export function listeningPool(
     ...databasePool(database),
     listen() {
       if (!isOpen || listening !== undefined) return;
-      listening = listen?.(channel, hint, stop);
+      listening = listen?.(channel, onNotification, stop);
       listening?.catch(stop);
     },
     async close() {

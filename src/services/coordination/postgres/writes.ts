@@ -1,6 +1,6 @@
 import { toBase64 } from '../../../base/core/binary-text.js';
 import { Batch, deferred } from '../../../base/waiting/index.js';
-import { prepared } from '../../../io/sql/prepared.js';
+import { markPrepared } from '../../../io/sql/prepared.js';
 import type { PutConditions } from '../engine.js';
 import type { KeyRange } from '../key-range.js';
 import { sendBatch, type BatchedCall } from '../sql/send-batch.js';
@@ -57,9 +57,9 @@ export class WriteBatcher {
   async #send(calls: readonly WriteCall[], signal: AbortSignal): Promise<readonly PostgresRow[]> {
     if (calls.length === 1) {
       const [text, values] = singleWriteSql(this.#schema, calls[0]!.write);
-      return this.#tables.selectWithin('write', prepared(text), values.length, () => values, signal);
+      return this.#tables.selectWithin('write', markPrepared(text), values.length, () => values, signal);
     }
-    const text = prepared(batchSql(this.#schema));
+    const text = markPrepared(batchSql(this.#schema));
     const rows = await this.#tables.selectWithin('write', text, 1, () => [encodeWrites(calls)], signal);
     const byCall = new Map(rows.map((row) => [Number(row['at']), row]));
     return calls.map((_, index) => byCall.get(index) ?? {}); // an aborted call has no row

@@ -7,7 +7,7 @@ import type { CoordinationStore } from '../store.js';
 import { retryCall, withLockOptions, type LockOptions } from '../waits.js';
 import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from './queue.js';
 
-const REVISION = /^\d{1,24}$/;
+const REVISION_PATTERN = /^\d{1,24}$/;
 
 /**
  * The keys of failed waits, which may still be in the store. The next wait deletes them first, so that this process is
@@ -51,8 +51,8 @@ export class Barrier {
    * it
    */
   wait(options: LockOptions = {}): Promise<void> {
-    const about = { call: 'wait', what: `the barrier ${this.#queue.prefix}`, logging: this.#queue.logging };
-    return withLockOptions(this.#store, about, options, (signal) => this.#join(signal));
+    const callInfo = { call: 'wait', what: `the barrier ${this.#queue.prefix}`, logging: this.#queue.logging };
+    return withLockOptions(this.#store, callInfo, options, (signal) => this.#join(signal));
   }
 
   async #join(signal: AbortSignal | undefined): Promise<void> {
@@ -65,7 +65,10 @@ export class Barrier {
     }
     let ownKey: string | undefined;
     try {
-      await this.#queue.join((turn) => this.#waitAtGate(turn), signal, { waits: true, onKey: (key) => (ownKey = key) });
+      await this.#queue.join((position) => this.#waitAtGate(position), signal, {
+        waits: true,
+        onKey: (key) => (ownKey = key),
+      });
     } catch (error) {
       if (ownKey !== undefined) abandoned.add(ownKey);
       throw error;
@@ -81,13 +84,13 @@ export class Barrier {
       const { entries } = await retryCall(store, signal, () => store.list(this.#queue.prefix, { signal }));
       if (!entries.some(({ key }) => key === ticket.key)) throw new SessionLostError('the engine has ended it');
       const gate = entries.find(({ key }) => key === this.#gateKey);
-      const gateRevision = gate !== undefined && REVISION.test(gate.text) ? BigInt(gate.text) : 0n;
+      const gateRevision = gate !== undefined && REVISION_PATTERN.test(gate.text) ? BigInt(gate.text) : 0n;
       if (ticket.token <= gateRevision) break;
       const arrivals = entries.filter((entry) => entry !== gate && entry.revision > gateRevision);
       const lastArrival = arrivals.map(({ revision }) => revision).sort((a, b) => (a < b ? -1 : 1))[this.#parties - 1];
-      const known = gate?.revision ?? 0n;
-      if (lastArrival === undefined) await untilChanged(store, this.#gateKey, known, { signal });
-      else await this.#openGate(lastArrival, known, signal);
+      const knownRevision = gate?.revision ?? 0n;
+      if (lastArrival === undefined) await untilChanged(store, this.#gateKey, knownRevision, { signal });
+      else await this.#openGate(lastArrival, knownRevision, signal);
     }
     void ticket.release();
   }
@@ -100,9 +103,14 @@ export class Barrier {
 }
 
 /** Waits until a key's revision differs from `knownRevision`, where `0n` means that the key does not exist. */
-async function untilChanged(store: CoordinationStore, key: string, known: bigint, options: CallOptions): Promise<void> {
+async function untilChanged(
+  store: CoordinationStore,
+  key: string,
+  knownRevision: bigint,
+  options: CallOptions,
+): Promise<void> {
   for await (const event of store.watch(key, options)) {
     if (event.type !== 'resync') return;
-    if ((event.entries.find((entry) => entry.key === key)?.revision ?? 0n) !== known) return;
+    if ((event.entries.find((entry) => entry.key === key)?.revision ?? 0n) !== knownRevision) return;
   }
 }

@@ -27,7 +27,7 @@ export class Election {
   readonly #queue: Queue;
   readonly #lock: QueueLock;
   readonly #report: Report;
-  readonly #reportWork: Report;
+  readonly #reportWorkError: Report;
   /** The current campaign and term of `run`. */
   #term: Promise<void> | null = null;
   #resignation = new AbortController();
@@ -42,7 +42,7 @@ export class Election {
     this.#queue = new Queue(store, `elections/${checkName(name)}/`, checkOwnerOptions('Election', options));
     this.#lock = new QueueLock(this.#queue, { abortsOnRelease: true });
     this.#report = reporterOf(store, options ?? {}, WATCH_FAILED);
-    this.#reportWork = reporterOf(store, options ?? {}, 'the work of a leader failed');
+    this.#reportWorkError = reporterOf(store, options ?? {}, 'the work of a leader failed');
   }
 
   /**
@@ -86,7 +86,7 @@ export class Election {
         await sleepInBackground(store.clock, Infinity, signal);
       } catch (error) {
         const isStop = signal.aborted && [error, ...causesOf(error)].includes(signal.reason);
-        if (!isStop) this.#reportWork(error);
+        if (!isStop) this.#reportWorkError(error);
       } finally {
         unwatch();
       }
@@ -132,24 +132,24 @@ export class Election {
     const { store, prefix } = this.#queue;
     let successors: Holder[] = [];
     // New candidates queue behind the known ones, so the next known candidate is the leader if its key still exists.
-    const find = async (): Promise<Holder | null> => {
+    const findLeader = async (): Promise<Holder | null> => {
       const next = successors.at(-1);
       const stillQueued = next !== undefined && (await store.get(next.key, { signal }))?.revision === next.token;
       if (!stillQueued) successors = await this.#queue.holders(signal);
       return successors.pop() ?? null;
     };
     for (let last: Holder | null | undefined; ;) {
-      const leader = await retryWatch(store, signal, this.#report, find);
+      const leader = await retryWatch(store, signal, this.#report, findLeader);
       if (last === undefined || leader?.token !== last?.token) yield leader;
       last = leader;
-      if (leader === null) await untilAny(store, prefix, { signal, onError: this.#report });
+      if (leader === null) await untilAnyKeyExists(store, prefix, { signal, onError: this.#report });
       else await store.untilGone(leader.key, { signal });
     }
   }
 }
 
 /** Waits until there is a key with this prefix. */
-async function untilAny(store: CoordinationStore, prefix: string, options: WatchOptions): Promise<void> {
+async function untilAnyKeyExists(store: CoordinationStore, prefix: string, options: WatchOptions): Promise<void> {
   for await (const event of store.watch(prefix, options)) {
     if (event.type === 'put' || (event.type === 'resync' && event.entries.length > 0)) return;
   }

@@ -26,7 +26,7 @@ export interface FenceState {
 }
 
 /** Allows enough digits for any 64-bit token, with some margin. */
-const TOKEN = /^\d{1,24}$/;
+const TOKEN_PATTERN = /^\d{1,24}$/;
 
 /**
  * Protects a resource from a former lock owner that was paused or cut off and does not know that it lost the lock. The
@@ -76,11 +76,12 @@ export class Fence {
     const engine = checkEngine('engine', rawEngine);
     const cluster = checkCluster('cluster', fenced.cluster);
     const token = checkToken('token', rawToken);
-    if (this.#engine !== null && engine !== this.#engine) throw foreignToken(token, engine, this.#engine);
+    if (this.#engine !== null && engine !== this.#engine) throw foreignTokenError(token, engine, this.#engine);
     const isOtherCluster = cluster !== undefined && this.#cluster !== undefined && cluster !== this.#cluster;
-    if (isOtherCluster) throw foreignToken(token, `${engine} cluster ${cluster}`, `${engine} cluster ${this.#cluster}`);
+    if (isOtherCluster)
+      throw foreignTokenError(token, `${engine} cluster ${cluster}`, `${engine} cluster ${this.#cluster}`);
     const newest = isShared ? this.#exclusive : this.#highest; // readers do not fence each other out
-    if (token < newest) throw staleToken(token, newest);
+    if (token < newest) throw staleTokenError(token, newest);
     this.#engine = engine;
     this.#cluster ??= cluster;
     if (!isShared) this.#exclusive = token;
@@ -109,17 +110,17 @@ function checkCluster(name: string, cluster: string | undefined): string | undef
 
 function checkToken(name: string, token: bigint | string): bigint {
   if (typeof token === 'bigint' && token >= 0n) return token;
-  if (typeof token === 'string' && TOKEN.test(token)) return BigInt(token);
+  if (typeof token === 'string' && TOKEN_PATTERN.test(token)) return BigInt(token);
   throw new InvalidOptionError(name, token, 'the token of a lock: a bigint, or its digits as a string');
 }
 
-function staleToken(token: bigint, newest: bigint): QuorateError {
+function staleTokenError(token: bigint, newest: bigint): QuorateError {
   const why = `the lock has had another owner since, with token ${newest}`;
   return new QuorateError('stale-token', `the token ${token} is too old: ${why}; take the lock again`);
 }
 
-function foreignToken(token: bigint, engine: string, known: string): QuorateError {
-  const why = `this resource knows tokens of ${known}, and the two cannot be compared`;
-  const remedy = `create a new Fence once no process holds a lock of ${known}`;
+function foreignTokenError(token: bigint, engine: string, knownIssuer: string): QuorateError {
+  const why = `this resource knows tokens of ${knownIssuer}, and the two cannot be compared`;
+  const remedy = `create a new Fence once no process holds a lock of ${knownIssuer}`;
   return new QuorateError('foreign-token', `the token ${token} is from ${engine}: ${why}; ${remedy}`);
 }

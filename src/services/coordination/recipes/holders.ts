@@ -26,13 +26,13 @@ export class LockHolders implements LockSupervisor {
    * @throws ClosedError while the app is shutting down, unless the caller already holds another lock
    */
   async run<Result>(ticket: LockTicket, action: () => Result | Promise<Result>): Promise<Result> {
-    const outer = this.#callerTickets();
-    if (this.#isDraining && outer.length === 0) throw new ClosedError('the app');
+    const enclosingTickets = this.#callerTickets();
+    if (this.#isDraining && enclosingTickets.length === 0) throw new ClosedError('the app');
     const ended = deferred();
     this.#running.set(ticket, ended);
     runningCount++;
     try {
-      return await (heldLocks === undefined ? action() : heldLocks.run([...outer, ticket], action));
+      return await (heldLocks === undefined ? action() : heldLocks.run([...enclosingTickets, ticket], action));
     } finally {
       if (--runningCount === 0) heldLocks?.disable();
       this.#running.delete(ticket);

@@ -82,7 +82,7 @@ export class IdBlocks {
   readonly #logging: LogOptions;
   readonly #mayLoseWrites: boolean;
   /** The end of the last block that this process took. */
-  #end = 0;
+  #reservedEnd = 0;
   #block: IdBlock = { first: 1, last: 0 };
   #refilling: Promise<void> | null = null;
 
@@ -139,23 +139,26 @@ export class IdBlocks {
    * @throws OverloadedError when all numbers are used up
    */
   async take(options?: CallOptions): Promise<IdBlock> {
-    return holdProcessUntil(this.#store.clock, this.#take({ signal: signalOf('take', options, this.#logging) }));
+    return holdProcessUntil(
+      this.#store.clock,
+      this.#reserveBlock({ signal: signalOf('take', options, this.#logging) }),
+    );
   }
 
-  async #take(options: CallOptions): Promise<IdBlock> {
+  async #reserveBlock(options: CallOptions): Promise<IdBlock> {
     for (;;) {
-      const reservedEnd = this.#end; // capture first: the read may miss a block that is reserved concurrently
-      const { entry, skipped } = await this.#read(options);
+      const reservedEnd = this.#reservedEnd; // capture first: the read may miss a block that is reserved concurrently
+      const { entry, skipped } = await this.#readCounter(options);
       const counter = entry === null ? null : this.#parse(entry.text);
-      const jumps = this.#mayJump(counter, MIN_RESTORED_INDEX);
-      const first = this.#firstFree(counter) + (jumps ? skipped : 0);
+      const mayJump = this.#mayJump(counter, MIN_RESTORED_INDEX);
+      const first = this.#firstFree(counter) + (mayJump ? skipped : 0);
       if (first < reservedEnd) throw this.#rollbackError(first);
       const end = first + this.#size;
       if (end > Number.MAX_SAFE_INTEGER) throw new OverloadedError(this.#key, Number.MAX_SAFE_INTEGER);
       const put = this.#store.put(this.#key, `${end}`, { ...options, ifRevision: entry?.revision ?? 0n });
       if ((await nullOnError('conflict', put)) === null) continue; // another process was faster
-      this.#end = Math.max(this.#end, end);
-      if (!jumps && skipped >= RESTORE_GAP) this.#warnOfRestore(first);
+      this.#reservedEnd = Math.max(this.#reservedEnd, end);
+      if (!mayJump && skipped >= RESTORE_GAP) this.#warnOfRestore(first);
       return { first, last: end - 1 };
     }
   }
@@ -165,7 +168,7 @@ export class IdBlocks {
    * missing, so ids could repeat. A restore makes the embedded store's revision jump far ahead, so in a restored store
    * one id is skipped for each revision since the counter was written.
    */
-  async #read(options: CallOptions): Promise<{ readonly entry: Entry | null; readonly skipped: number }> {
+  async #readCounter(options: CallOptions): Promise<{ readonly entry: Entry | null; readonly skipped: number }> {
     if (this.#store.engine !== 'quorate') return { entry: await this.#store.get(this.#key, options), skipped: 0 };
     const { entries, revision } = await this.#store.list(this.#key, { ...options, limit: 1 });
     const entry = entries.find(({ key }) => key === this.#key) ?? null;
@@ -190,7 +193,7 @@ export class IdBlocks {
    * jumped there before.
    */
   #mayJump(counter: number | null, magnitude: number): boolean {
-    return !this.#hasFirst || (this.#first < magnitude && Math.max(counter ?? 0, this.#end) >= magnitude);
+    return !this.#hasFirst || (this.#first < magnitude && Math.max(counter ?? 0, this.#reservedEnd) >= magnitude);
   }
 
   #warnOfRestore(first: number): void {
@@ -206,7 +209,7 @@ export class IdBlocks {
   }
 
   #rollbackError(first: number): QuorateError {
-    const problem = `the counter ${this.#key} in ${this.#store.engine} went back from ${this.#end} to ${first}`;
+    const problem = `the counter ${this.#key} in ${this.#store.engine} went back from ${this.#reservedEnd} to ${first}`;
     return new QuorateError('went-back', `${problem}; set the option \`first\` above all ids issued so far`);
   }
 }

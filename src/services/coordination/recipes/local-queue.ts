@@ -29,8 +29,8 @@ export class LocalLockQueue {
   readonly #prefix: string;
   readonly #byPrefix: Map<string, LocalLockQueue>;
   readonly #waiters = new LinkedMap<Waiter, Waiter>();
-  #admitted = 0;
-  #areShared = false;
+  #admittedCount = 0;
+  #admittedAreShared = false;
   #hasError = false;
 
   private constructor(prefix: string, byPrefix: Map<string, LocalLockQueue>) {
@@ -58,8 +58,8 @@ export class LocalLockQueue {
     try {
       return await wait();
     } finally {
-      this.#admitted--;
-      this.#admit();
+      this.#admittedCount--;
+      this.#admitWaiters();
     }
   }
 
@@ -80,22 +80,22 @@ export class LocalLockQueue {
     try {
       await unlessAborted(promise, signal);
     } catch (error) {
-      if (!this.#waiters.delete(waiter)) this.#admitted--; // it was admitted just as it was aborted
-      this.#admit();
+      if (!this.#waiters.delete(waiter)) this.#admittedCount--; // it was admitted just as it was aborted
+      this.#admitWaiters();
       throw error;
     }
   }
 
   #canAdmit(isShared: boolean): boolean {
-    return this.#admitted === 0 || (isShared && this.#areShared && this.#admitted < MAX_SHARED);
+    return this.#admittedCount === 0 || (isShared && this.#admittedAreShared && this.#admittedCount < MAX_SHARED);
   }
 
   #markAdmitted(isShared: boolean): void {
-    this.#admitted++;
-    this.#areShared = isShared;
+    this.#admittedCount++;
+    this.#admittedAreShared = isShared;
   }
 
-  #admit(): void {
+  #admitWaiters(): void {
     for (
       let next = this.#waiters.first;
       next !== undefined && this.#canAdmit(next.isShared);
@@ -105,6 +105,6 @@ export class LocalLockQueue {
       this.#markAdmitted(next.isShared);
       next.admit();
     }
-    if (this.#admitted === 0) this.#byPrefix.delete(this.#prefix);
+    if (this.#admittedCount === 0) this.#byPrefix.delete(this.#prefix);
   }
 }

@@ -1,7 +1,7 @@
 import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
 import { checkList } from '../../../base/core/options.js';
 import { linkAbort, withAnySignal } from '../../../base/waiting/index.js';
-import { loggingOf } from '../background.js';
+import { logOptionsOf } from '../background.js';
 import { retryWhenLost, withLockOptions, type LockOptions } from '../waits.js';
 import type { Grant } from './grant.js';
 import type { QueueLock } from './queue-lock.js';
@@ -74,7 +74,7 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
       if (error.cause === undefined) return null;
       throw error.cause as Error;
     });
-  const callInfo = { call: 'lockAll', what: description, logging: loggingOf(store) };
+  const callInfo = { call: 'lockAll', what: description, logging: logOptionsOf(store) };
   return withLockOptions(store, callInfo, options, wait, tryTakeAll);
 }
 

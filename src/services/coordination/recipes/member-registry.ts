@@ -90,8 +90,8 @@ export class MemberRegistry implements ServiceRegistry {
    */
   endpoints(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly Endpoint[]> {
     const [prefix, cache] = [prefixOf(service), new Instances()];
-    const newest = (): Endpoint[] => this.#instances(prefix, cache).map(toEndpoint);
-    return skippingInvalid(this.#follow(newest, signalOf('endpoints', options)));
+    const readLatest = (): Endpoint[] => this.#instances(prefix, cache).map(toEndpoint);
+    return skippingInvalid(this.#follow(readLatest, signalOf('endpoints', options)));
   }
 
   #instances(prefix: string, cache = new Instances()): readonly RegisteredInstance[] {
@@ -107,16 +107,16 @@ export class MemberRegistry implements ServiceRegistry {
     return cache.replace(entries).list();
   }
 
-  #follow<List>(newest: () => List, signal: AbortSignal | undefined): Feed<List> {
+  #follow<List>(readLatest: () => List, signal: AbortSignal | undefined): Feed<List> {
     const membership = this.#membership;
     const stop = (): void => {
       unwatch();
-      for (const name of MEMBER_CHANGE_EVENTS) membership.off(name, changed);
+      for (const name of MEMBER_CHANGE_EVENTS) membership.off(name, onChange);
     };
-    const feed = new Feed({ newest, signal, stop });
-    const changed = (): void => feed.changed();
+    const feed = new Feed({ newest: readLatest, signal, stop });
+    const onChange = (): void => feed.changed();
     const unwatch = onAbort(membership.ended, () => feed.end());
-    for (const name of MEMBER_CHANGE_EVENTS) membership.on(name, changed);
+    for (const name of MEMBER_CHANGE_EVENTS) membership.on(name, onChange);
     if (membership.ended.aborted) feed.end();
     return feed;
   }

@@ -4,7 +4,7 @@ import { type LogOptions, type Report } from '../../../base/core/report.js';
 import { holdProcessUntil, withAnySignal } from '../../../base/waiting/index.js';
 import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { loggingOf, reporterOf, reportUnlessOutage } from '../background.js';
+import { logOptionsOf, reporterOf, reportUnlessOutage } from '../background.js';
 import { checkName, requireFencing } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { Session } from '../session.js';
@@ -62,7 +62,7 @@ export class NodeNumbers {
     checkOptionKeys('NodeNumbers', options, 'count ttlMs owner unsafe onError log');
     requireFencing(store, unsafe);
     this.#store = store;
-    this.#logging = loggingOf(store, options);
+    this.#logging = logOptionsOf(store, options);
     this.#prefix = `numbers/${checkName(name)}/`;
     this.#count = checkNumber('count', count, { min: 1, max: 65_536 });
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
@@ -94,18 +94,18 @@ export class NodeNumbers {
     const [store, prefix] = [this.#store, this.#prefix];
     const owner = { store, session, report: this.#report };
     // A unique value, so that this call can recognize its own key if the response to the write is lost.
-    const attempt = uniqueName(session);
-    const value = `${this.#owner} ${attempt}`.trimStart();
+    const attemptId = uniqueName(session);
+    const value = `${this.#owner} ${attemptId}`.trimStart();
     const kind = { isShared: true, abortsOnRelease: false, waits: true, localQueue: undefined };
-    const ticketOptions = { ...owner, ...kind, prefix, name: `${WAITER_PREFIX}${attempt}.`, owner: value };
+    const ticketOptions = { ...owner, ...kind, prefix, name: `${WAITER_PREFIX}${attemptId}.`, owner: value };
     let ticket: QueueTicket | undefined;
     try {
       for (;;) {
         const { entries } = await retryCall(store, signal, () => store.list(prefix, { signal }));
-        const ahead = this.#countAhead(entries, ticket);
-        const number = this.#pickFree(entries, ahead);
+        const waitersAhead = this.#countAhead(entries, ticket);
+        const number = this.#pickFree(entries, waitersAhead);
         const key = prefix + number;
-        const token = ticket === undefined && ahead > 0 ? null : await this.#create(key, value, session, signal);
+        const token = ticket === undefined && waitersAhead > 0 ? null : await this.#create(key, value, session, signal);
         if (token !== null) return Object.assign(new LockTicket(owner, { key, token }), { number });
         ticket ??= (await takeTicket(ticketOptions, signal)).ticket;
       }

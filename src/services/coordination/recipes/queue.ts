@@ -2,7 +2,7 @@ import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { holdProcess, withAnySignal } from '../../../base/waiting/index.js';
-import { loggingOf, reporterOf } from '../background.js';
+import { logOptionsOf, reporterOf } from '../background.js';
 import { requireFencing } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { Session } from '../session.js';
@@ -104,7 +104,7 @@ export class Queue {
     const { ttlMs = 15_000, owner = '', unsafe = false } = options;
     requireFencing(store, unsafe);
     this.store = store;
-    this.logging = loggingOf(store, options);
+    this.logging = logOptionsOf(store, options);
     this.prefix = prefix;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
     this.#owner = owner;
@@ -113,14 +113,14 @@ export class Queue {
 
   /** Joins the end of the queue and runs `action`. Leaves the queue if `action` fails. */
   async join<Result>(
-    action: (turn: QueuePosition) => Promise<Result>,
-    given?: AbortSignal,
+    action: (position: QueuePosition) => Promise<Result>,
+    callerSignal?: AbortSignal,
     options: JoinOptions = {},
   ): Promise<Result> {
     const release = holdProcess(this.store.clock);
     try {
-      const session = await this.#openSession(options.waits ?? false, given);
-      return await withAnySignal([given, session.signal], (signal) => {
+      const session = await this.#openSession(options.waits ?? false, callerSignal);
+      return await withAnySignal([callerSignal, session.signal], (signal) => {
         if (options.queuesLocally !== true) return this.#runWithTicket(action, { session, signal }, options);
         const localQueue = LocalLockQueue.of(this.store, this.prefix);
         const run = (): Promise<Result> => this.#runWithTicket(action, { session, signal, localQueue }, options);
@@ -132,7 +132,7 @@ export class Queue {
   }
 
   async #runWithTicket<Result>(
-    action: (turn: QueuePosition) => Promise<Result>,
+    action: (position: QueuePosition) => Promise<Result>,
     {
       session,
       signal,
@@ -172,7 +172,7 @@ export class Queue {
    * @throws QuorateError with code `unavailable` or `timeout` when the store has never answered
    */
   wait<Result>(
-    action: (turn: QueuePosition) => Promise<Result>,
+    action: (position: QueuePosition) => Promise<Result>,
     signal?: AbortSignal,
     kind?: TicketKind,
   ): Promise<Result> {

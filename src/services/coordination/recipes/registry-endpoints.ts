@@ -23,7 +23,7 @@ type WatchService = (signal: AbortSignal) => AsyncIterable<WatchEvent>;
  * Lists are built only when read.
  */
 export function endpointsOf(
-  follow: WatchService,
+  watchService: WatchService,
   { clock, graceMs, signal }: CallOptions & { readonly clock: Clock; readonly graceMs: number },
 ): Feed<readonly Endpoint[]> {
   const controller = new AbortController();
@@ -31,13 +31,13 @@ export function endpointsOf(
   /** Instances in their grace period, by address, in order of expiry. */
   const missing = new Map<string, MissingInstance>();
   let isCurrent = false;
-  let following: Promise<void> | undefined;
-  let cancel: Cancel = () => {};
+  let watchTask: Promise<void> | undefined;
+  let cancelTimer: Cancel = () => {};
   const dropExpired = (): void => {
-    cancel();
+    cancelTimer();
     for (const [address, { until }] of missing) {
       if (until > clock.now()) {
-        cancel = onDeadline(clock, until - clock.now(), dropExpired);
+        cancelTimer = onDeadline(clock, until - clock.now(), dropExpired);
         break;
       }
       missing.delete(address);
@@ -46,7 +46,7 @@ export function endpointsOf(
   };
   const run = async (): Promise<void> => {
     try {
-      for await (const event of follow(controller.signal)) {
+      for await (const event of watchService(controller.signal)) {
         for (const instance of instances.apply(event)) {
           missing.delete(instance.address);
           if (!instance.isDraining) missing.set(instance.address, { instance, until: clock.now() + graceMs });
@@ -57,18 +57,22 @@ export function endpointsOf(
     } catch (error) {
       feed.fail(error);
     }
-    cancel();
+    cancelTimer();
     feed.end();
   };
-  const newest = (): readonly Endpoint[] | undefined => {
-    following ??= run(); // start lazily: a watch keeps the process alive
+  const readLatest = (): readonly Endpoint[] | undefined => {
+    watchTask ??= run(); // start lazily: a watch keeps the process alive
     if (!isCurrent) return undefined;
     const lingering = Array.from(missing.values(), ({ instance }) => instance).filter(
       ({ address }) => !instances.has(address),
     );
     return [...instances.list(), ...lingering].sort(byAddress).map(toEndpoint);
   };
-  const feed = new Feed({ newest, signal, stop: () => controller.abort(new ClosedError('the list of servers')) });
+  const feed = new Feed({
+    newest: readLatest,
+    signal,
+    stop: () => controller.abort(new ClosedError('the list of servers')),
+  });
   return feed;
 }
 

@@ -4,7 +4,7 @@ import { type LogOptions, type Report, type ReportOptions } from '../../../base/
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
-import { loggingOf, reporterOf, WATCH_FAILED } from '../background.js';
+import { logOptionsOf, reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';
 import { signalOf } from '../waits.js';
@@ -54,7 +54,7 @@ export class Registry implements ServiceRegistry {
     if (candidate.list === undefined && candidate.watch === undefined && candidate.openSession === undefined)
       throw new InvalidOptionError('store', store, 'a store; for a membership use MemberRegistry');
     this.#store = store;
-    this.#logging = loggingOf(store, options);
+    this.#logging = logOptionsOf(store, options);
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
     this.#report = reporterOf(store, options, 'a registration failed and is retried');
     this.#reportWatch = reporterOf(store, options, WATCH_FAILED);

@@ -12,7 +12,7 @@ import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from 
  * Permits are shared tickets (queue entries), since several processes hold them at once. A call's own ticket is the
  * `place` of its `QueuePosition`.
  */
-const SHARED = { isShared: true };
+const SHARED_TICKET = { isShared: true };
 
 /**
  * Limits how many processes hold a permit at the same time. Waiters get permits in the order in which they asked.
@@ -54,7 +54,7 @@ export class Semaphore {
     const wait = async (signal: AbortSignal | undefined): Promise<Grant> => {
       const turnstileGrant = await this.#turnstile.lock({ signal });
       try {
-        return await this.#permits.wait((position) => this.#untilFree(position), signal, SHARED);
+        return await this.#permits.wait((position) => this.#untilFree(position), signal, SHARED_TICKET);
       } finally {
         void turnstileGrant.release();
       }
@@ -70,7 +70,7 @@ export class Semaphore {
       await position.place.release();
       return null;
     };
-    return this.#permits.join(take, signalOf('tryAcquire', options, this.#permits.logging), SHARED);
+    return this.#permits.join(take, signalOf('tryAcquire', options, this.#permits.logging), SHARED_TICKET);
   }
 
   /** Waits for a permit, runs `action`, and releases the permit. */

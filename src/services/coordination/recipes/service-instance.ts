@@ -30,10 +30,10 @@ export interface RegisteredInstance extends ServiceInstance {
 }
 
 /** Matches the addresses and zone names that balancers accept. */
-const NAME = /^[\x21-\x7e]{1,512}$/;
+const NAME_PATTERN = /^[\x21-\x7e]{1,512}$/;
 
 /** Matches wildcard listen addresses, such as `0.0.0.0` and `::`. */
-const ANY_ADDRESS = /^(\w+:\/\/)?(0\.0\.0\.0|\[::\]|::)(:|$)/;
+const WILDCARD_ADDRESS = /^(\w+:\/\/)?(0\.0\.0\.0|\[::\]|::)(:|$)/;
 
 /**
  * Validates this process's own instance, and warns of unknown fields. Other processes' instances get no warning, since
@@ -45,7 +45,7 @@ export function checkOwnInstance(instance: ServiceInstance, owner: LogOptions = 
   const fields: ServiceInstance & { readonly isDraining?: boolean } = checkOptions('instance', instance);
   checkOptionKeys('a service instance', fields, 'address weight zone version metadata isDraining', owner);
   const checked = checkInstance(instance);
-  if (ANY_ADDRESS.test(checked.address))
+  if (WILDCARD_ADDRESS.test(checked.address))
     warn(
       owner,
       'invalid-option',
@@ -57,9 +57,9 @@ export function checkOwnInstance(instance: ServiceInstance, owner: LogOptions = 
 /** Validates the fields of an instance, and returns a copy without unknown fields. @throws InvalidOptionError */
 function checkInstance(instance: ServiceInstance & { readonly isDraining?: boolean }): RegisteredInstance {
   const { address, weight, zone, version, metadata, isDraining = false } = checkOptions('instance', instance);
-  checkText('address', address, NAME, 'a name of 1 to 512 printable ASCII characters, such as 10.0.0.7:80');
+  checkText('address', address, NAME_PATTERN, 'a name of 1 to 512 printable ASCII characters, such as 10.0.0.7:80');
   if (weight !== undefined) checkNumber('weight', weight, { min: 0, integer: false });
-  if (zone !== undefined) checkText('zone', zone, NAME, 'a name of 1 to 512 printable ASCII characters');
+  if (zone !== undefined) checkText('zone', zone, NAME_PATTERN, 'a name of 1 to 512 printable ASCII characters');
   if (version !== undefined) checkText('version', version, /^/, 'a string');
   if (metadata !== undefined) checkMetadata(metadata);
   const options = Object.entries({ weight, zone, version, metadata }).filter(([, value]) => value !== undefined);
@@ -76,8 +76,8 @@ function checkMetadata(metadata: Readonly<Record<string, string>>): void {
   }
 }
 
-function checkText(name: string, value: unknown, form: RegExp, allowed: string): void {
-  if (typeof value !== 'string' || !form.test(value)) throw new InvalidOptionError(name, value, allowed);
+function checkText(name: string, value: unknown, pattern: RegExp, allowed: string): void {
+  if (typeof value !== 'string' || !pattern.test(value)) throw new InvalidOptionError(name, value, allowed);
 }
 
 /** Parses a stored instance. Returns `null` if it is invalid. */

@@ -74,7 +74,7 @@ export interface SetOptions extends CallOptions {
   readonly note?: string;
 }
 
-const SET_KEYS = 'ifVersion note signal';
+const SET_OPTION_KEYS = 'ifVersion note signal';
 
 /**
  * Settings that all processes share. They are stored as one value, so related fields always change together, and a
@@ -132,7 +132,7 @@ export class Settings<Value> {
       const cached = entry === undefined ? await this.#fromCache() : null;
       if (cached !== null) return cached;
       const found = await request;
-      return found === null ? this.#initialVersion : this.#accept(found.text);
+      return found === null ? this.#initialVersion : this.#parseAndCache(found.text);
     } finally {
       unlink();
       if (this.#lastSeen.hasCache) controller.abort(new ClosedError('the read of the settings'));
@@ -140,7 +140,7 @@ export class Settings<Value> {
   }
 
   /** Parses, validates and caches stored settings. @throws MalformedError; any error of `check` */
-  #accept(text: string): SettingsVersion<Value> {
+  #parseAndCache(text: string): SettingsVersion<Value> {
     const { value, ...version } = parseVersion({ key: this.#key, text });
     const accepted = { ...version, value: this.#check(value) };
     if (!this.#hasCheck) this.#warnOfMissing(value);
@@ -163,7 +163,7 @@ export class Settings<Value> {
     const text = await this.#lastSeen.load();
     if (text === null) return null;
     try {
-      return this.#accept(text);
+      return this.#parseAndCache(text);
     } catch (error) {
       this.#report(error);
       return null;
@@ -176,10 +176,10 @@ export class Settings<Value> {
    * @throws whatever `check` throws; QuorateError with code `conflict` when `ifVersion` is not the current version
    */
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
-    const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_KEYS, this.#owner);
+    const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_OPTION_KEYS, this.#owner);
     const input = tryOrUndefined(() => JSON.stringify(value)); // before `check`, which may change it in place
     const checked = this.#check(value);
-    const stored = this.#toStore(input, checked);
+    const stored = this.#valueToStore(input, checked);
     toJson('value', stored, this.#owner);
     return { ...(await holdProcessUntil(this.#store.clock, this.#set(stored, options, { signal }))), value: checked };
   }
@@ -188,7 +188,7 @@ export class Settings<Value> {
    * Chooses whether to store the input or the result of `check`. Readers run `check` again, so the result is preferred
    * only if it is plain data that a second call leaves unchanged.
    */
-  #toStore(input: string | undefined, checked: Value): Value {
+  #valueToStore(input: string | undefined, checked: Value): Value {
     const output = tryOrUndefined(() => JSON.stringify(checked));
     if (input === undefined || input === output) return checked;
     const read = (text: string): Value | undefined => tryOrUndefined(() => this.#check(JSON.parse(text)));
@@ -197,20 +197,24 @@ export class Settings<Value> {
     return isStable === true || read(input) === undefined ? checked : (JSON.parse(input) as Value);
   }
 
-  async #set(value: Value, { ifVersion, note = '' }: SetOptions, call: CallOptions): Promise<SettingsVersion<Value>> {
+  async #set(
+    value: Value,
+    { ifVersion, note = '' }: SetOptions,
+    callOptions: CallOptions,
+  ): Promise<SettingsVersion<Value>> {
     if (typeof note !== 'string') throw new InvalidOptionError('note', note, 'a string');
     const store = this.#store;
     for (;;) {
-      const entry = await store.get(this.#key, call);
+      const entry = await store.get(this.#key, callOptions);
       const { version } = entry === null ? this.#initialVersion : parseVersion(entry);
       if (ifVersion !== undefined && version !== ifVersion) {
         const problem = `the settings ${this.#prefix} have version ${version}, not ${ifVersion}`;
         throw new QuorateError('conflict', `${problem}; read them again before you change them`);
       }
       // Archive the old version first, so that a crash here leaves no gap in the history.
-      if (entry !== null && this.#historyLimit > 0) await store.put(this.#historyKey(version), entry.text, call);
+      if (entry !== null && this.#historyLimit > 0) await store.put(this.#historyKey(version), entry.text, callOptions);
       const next = { version: version + 1, value, changedAt: Math.max(Math.floor(store.clock.wall()), 0), note };
-      const put = store.put(this.#key, JSON.stringify(next), { ...call, ifRevision: entry?.revision ?? 0n });
+      const put = store.put(this.#key, JSON.stringify(next), { ...callOptions, ifRevision: entry?.revision ?? 0n });
       if ((await nullOnError('conflict', put)) === null) continue; // another process was faster
       await this.#pruneHistory(next.version - this.#historyLimit).catch(this.#report); // the next change retries this
       return next;
@@ -250,8 +254,8 @@ export class Settings<Value> {
    */
   async rollback(version: number, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     checkNumber('version', version, { min: 0 });
-    const { signal } = checkOptionKeys('rollback', checkOptions('options', options), SET_KEYS, this.#owner);
-    const setOptions = { note: `rollback to version ${version}`, ...pickOptions(options, SET_KEYS) };
+    const { signal } = checkOptionKeys('rollback', checkOptions('options', options), SET_OPTION_KEYS, this.#owner);
+    const setOptions = { note: `rollback to version ${version}`, ...pickOptions(options, SET_OPTION_KEYS) };
     if (version === 0) return this.set(this.#initial, setOptions);
     // Store the old value unchanged, since `check` may strip the fields of a newer release.
     const stored = await this.#readOldValue(version, { signal });
@@ -291,7 +295,7 @@ export class Settings<Value> {
       for (; ; next = events.next()) {
         const event = await next;
         if (event.done === true) return;
-        const found = this.#read(event.value, last);
+        const found = this.#versionAfterEvent(event.value, last);
         if (found === null || (found.version === last?.version && found.changedAt === last.changedAt)) continue;
         last = found;
         yield found;
@@ -302,12 +306,12 @@ export class Settings<Value> {
   }
 
   /** Returns the settings after a watch event, or `null` if the current settings remain in effect. */
-  #read(event: WatchEvent, last: SettingsVersion<Value> | null): SettingsVersion<Value> | null {
+  #versionAfterEvent(event: WatchEvent, last: SettingsVersion<Value> | null): SettingsVersion<Value> | null {
     if (event.type === 'delete') return null;
     const entry = event.type === 'put' ? event.entry : event.entries[0];
     if (entry === undefined) return last ?? this.#initialVersion;
     try {
-      return this.#accept(entry.text);
+      return this.#parseAndCache(entry.text);
     } catch (error) {
       if (last === null) throw error;
       this.#report(error);

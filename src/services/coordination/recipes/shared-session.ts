@@ -49,7 +49,7 @@ export async function sharedSession(store: CoordinationStore, ttlMs: number, sig
   checkSignal(signal);
   const byTtl = sessions.get(store) ?? new Map<number, Promise<Session>>();
   sessions.set(store, byTtl);
-  const opening = byTtl.get(ttlMs) ?? open(store, ttlMs, byTtl);
+  const opening = byTtl.get(ttlMs) ?? openSharedSession(store, ttlMs, byTtl);
   return new Promise((resolve, reject) => {
     opening.then(resolve, reject); // settles equally fast with or without a signal, so calls keep their order
     if (signal !== undefined) unlessAborted(opening, signal).catch(reject); // an abort does not affect other callers
@@ -74,7 +74,11 @@ export async function awaitSession(store: CoordinationStore, ttlMs: number, sign
   }
 }
 
-function open(store: CoordinationStore, ttlMs: number, byTtl: Map<number, Promise<Session>>): Promise<Session> {
+function openSharedSession(
+  store: CoordinationStore,
+  ttlMs: number,
+  byTtl: Map<number, Promise<Session>>,
+): Promise<Session> {
   const heldKeys = new Set<HeldKey>();
   const onError = (error: unknown): void => {
     if (heldKeys.size === 0) reporterOf(store, {}, SESSION_FAILED)(error);

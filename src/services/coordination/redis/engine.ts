@@ -56,7 +56,7 @@ export class RedisEngine implements StoreEngine {
       ...options,
       lua: options.ignoresMaxmemory ? SCRIPT_IGNORING_MAXMEMORY : SCRIPT,
       keys: KEYS.map((key) => keyPrefix + key),
-      hint: (message) => this.#poller.hint(message),
+      onHint: (message) => this.#poller.hint(message),
     });
     this.#calls = new EngineCalls({ engine: this.name, clock, timeoutMs: callTimeoutMs });
     this.#rollbacks = new RollbackDetector(this.name, options.report, WRITES_LOST);
@@ -64,7 +64,7 @@ export class RedisEngine implements StoreEngine {
   }
 
   async #run(signal: AbortSignal | undefined, ...args: readonly (string | Uint8Array)[]): Promise<RedisReply> {
-    const checkRevision = this.#rollbacks.expect();
+    const checkRevision = this.#rollbacks.beginCheck();
     const reply = (await this.#calls.run(signal, (callSignal) =>
       this.#connections.run(args, 'bytes', callSignal),
     )) as RedisReply;

@@ -20,7 +20,7 @@ export class Endpoints {
    * @param isRepeatable - whether the request may be resent even if an earlier attempt took effect
    * @param signal - aborts when the call is cancelled or times out
    */
-  async ask<Result>(
+  async send<Result>(
     isRepeatable: boolean,
     signal: AbortSignal,
     attempt: (url: string) => Promise<Result>,

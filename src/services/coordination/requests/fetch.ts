@@ -51,11 +51,11 @@ export function checkFetch(fetch: Fetch = platformFetch): Fetch {
 
 /** The size limit of a response or a response line: more than engines send, and less than a process can hold. */
 const MAX_BYTES = 256 * 1024 * 1024;
-const REMEDY = 'list fewer keys at once';
+const TOO_LARGE_REMEDY = 'list fewer keys at once';
 
 /** Reads a response body as a string. @throws QuorateError with code `too-large` */
 export async function readAnswerText(response: Response, maxBytes = MAX_BYTES): Promise<string> {
-  return new TextDecoder().decode(await readBody(response.body, maxBytes, REMEDY));
+  return new TextDecoder().decode(await readBody(response.body, maxBytes, TOO_LARGE_REMEDY));
 }
 
 /** Yields the non-empty lines of a response as they arrive. @throws QuorateError with code `too-large` */
@@ -70,7 +70,7 @@ export async function* readLines(response: Response, maxLength = MAX_BYTES): Asy
       partialLine = next;
     }
     if (partialLine.length > maxLength)
-      throw new QuorateError('too-large', `a line has more than ${maxLength} characters; ${REMEDY}`);
+      throw new QuorateError('too-large', `a line has more than ${maxLength} characters; ${TOO_LARGE_REMEDY}`);
   }
   if (partialLine !== '') yield partialLine;
 }

@@ -20,22 +20,22 @@ export interface Requester {
  * @throws InvalidOptionError; QuorateError with code `not-supported` where the modules of Node.js are missing
  */
 export function createTlsFetch({ servername, ...certificates }: EngineTls): Requester {
-  const client = new HttpsClient(builtin('https') as typeof Https, {
-    secureContext: contextOf(certificates),
+  const client = new HttpsClient(loadBuiltin('https') as typeof Https, {
+    secureContext: createSecureContext(certificates),
     ...(servername !== undefined && { servername }),
   });
   const fetch: Fetch = async (url, { method = 'GET', headers, body, signal }) => {
     const request = { method, headers: Object.fromEntries(new Headers(headers)), body, signal: signal ?? undefined };
-    const answer = await client.send(url, request).catch((cause: unknown) => {
+    const response = await client.send(url, request).catch((cause: unknown) => {
       throw new TypeError('fetch failed', { cause });
     });
-    return toResponse(answer);
+    return toResponse(response);
   };
   return { fetch, closeConnections: () => client.close() };
 }
 
 /** Loads a Node.js module without an import, so that bundlers and browsers can load this file. */
-function builtin(name: string): unknown {
+function loadBuiltin(name: string): unknown {
   const { process } = globalThis as { readonly process?: { getBuiltinModule?(name: string): unknown } };
   const module = process?.getBuiltinModule?.(`node:${name}`);
   if (module !== undefined) return module;
@@ -45,8 +45,8 @@ function builtin(name: string): unknown {
   );
 }
 
-function contextOf(certificates: EngineTls): Tls.SecureContext {
-  const tls = builtin('tls') as typeof Tls;
+function createSecureContext(certificates: EngineTls): Tls.SecureContext {
+  const tls = loadBuiltin('tls') as typeof Tls;
   try {
     return tls.createSecureContext(certificates);
   } catch (error) {
@@ -54,22 +54,22 @@ function contextOf(certificates: EngineTls): Tls.SecureContext {
   }
 }
 
-function toResponse(answer: IncomingMessage): Response {
-  const status = answer.statusCode!;
-  const headers = Object.entries(answer.headers).map(([name, value]): [string, string] => [name, String(value)]);
-  if (![204, 205, 304].includes(status)) return new Response(toStream(answer), { status, headers });
-  answer.resume();
+function toResponse(response: IncomingMessage): Response {
+  const status = response.statusCode!;
+  const headers = Object.entries(response.headers).map(([name, value]): [string, string] => [name, String(value)]);
+  if (![204, 205, 304].includes(status)) return new Response(toStream(response), { status, headers });
+  response.resume();
   return new Response(null, { status, headers });
 }
 
-function toStream(answer: IncomingMessage): ReadableStream<Uint8Array> {
-  const chunks: AsyncIterator<Uint8Array, unknown> = answer[Symbol.asyncIterator]();
+function toStream(response: IncomingMessage): ReadableStream<Uint8Array> {
+  const chunks: AsyncIterator<Uint8Array, unknown> = response[Symbol.asyncIterator]();
   return new ReadableStream({
     async pull(controller) {
       const chunk = await chunks.next();
       if (chunk.done === true) controller.close();
       else controller.enqueue(chunk.value);
     },
-    cancel: () => void answer.destroy(),
+    cancel: () => void response.destroy(),
   });
 }

@@ -90,7 +90,7 @@ export class SqlStoreEngine implements StoreEngine {
     });
     // The batch is not awaited, so that reads do not wait for earlier reads.
     this.#reads = new Batch(MAX_READS, async (calls) => void sendBatch(calls, this.#listAll.bind(this)), { clock });
-    this.#sessionChanges = new Batch(MAX_SESSIONS, (calls) => sendBatch(calls, this.#changeAll.bind(this)), {
+    this.#sessionChanges = new Batch(MAX_SESSIONS, (calls) => sendBatch(calls, this.#applySessionChanges.bind(this)), {
       clock,
     });
     this.#writes = new Batch(MAX_WRITES, (calls) => sendBatch(calls, this.#writeAll.bind(this)), {
@@ -126,8 +126,8 @@ export class SqlStoreEngine implements StoreEngine {
     });
   }
 
-  #changeAll(changes: readonly SessionChange[], signal: AbortSignal): Promise<readonly string[]> {
-    return this.#change(changes.length, signal, async (tables, firstRevision) => {
+  #applySessionChanges(changes: readonly SessionChange[], signal: AbortSignal): Promise<readonly string[]> {
+    return this.#transactWithRevisions(changes.length, signal, async (tables, firstRevision) => {
       const revisions = changes.map((_, index) => String(firstRevision + BigInt(index)));
       for (const [index, { apply }] of changes.entries()) await apply(tables, revisions[index]!);
       return revisions;
@@ -139,7 +139,7 @@ export class SqlStoreEngine implements StoreEngine {
    * revisions would not be enough: they come from the clock, so they rise even after a data loss. The transaction
    * returns its check function as `note`, so that the last new revision is recorded only after the commit.
    */
-  async #change<Result>(
+  async #transactWithRevisions<Result>(
     count: number,
     signal: AbortSignal,
     work: (tables: StoreTables, firstRevision: bigint) => Promise<Result>,
@@ -165,7 +165,7 @@ export class SqlStoreEngine implements StoreEngine {
   #expectRevision({ qualifier }: StoreTables): (revision: bigint) => bigint {
     const detector = this.#rollbacks.get(qualifier) ?? new RollbackDetector('the database', this.#report, WRITES_LOST);
     this.#rollbacks.set(qualifier, detector);
-    return detector.expect();
+    return detector.beginCheck();
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
@@ -189,11 +189,11 @@ export class SqlStoreEngine implements StoreEngine {
     });
   }
 
-  async #listAll(searches: readonly RangeQuery[], signal: AbortSignal): Promise<readonly Listing[]> {
+  async #listAll(queries: readonly RangeQuery[], signal: AbortSignal): Promise<readonly Listing[]> {
     const list = (): ReturnType<StoreTables['list']> =>
       this.access.read(signal, async (tables) => {
         const checkRevision = this.#expectRevision(tables);
-        const found = await tables.list(searches);
+        const found = await tables.list(queries);
         for (const { revision } of found.listings) checkRevision(revision);
         return found;
       });
@@ -229,7 +229,7 @@ export class SqlStoreEngine implements StoreEngine {
 
   async #writeAll(writes: readonly SqlWrite[], signal: AbortSignal): Promise<readonly SqlWriteResult[]> {
     try {
-      return await this.#change(writes.length, signal, (tables, firstRevision) =>
+      return await this.#transactWithRevisions(writes.length, signal, (tables, firstRevision) =>
         applyWrites(tables, writes, firstRevision),
       );
     } catch (error) {

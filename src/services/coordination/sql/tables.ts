@@ -3,7 +3,7 @@ import { compareKeys } from '../../../base/hashing/sharding/partition.js';
 import type { SqlDialect } from '../../../io/sql/database.js';
 import { createTableSql, exactTextTypes } from '../../../io/sql/schema.js';
 import { NOTHING, SqlSession } from '../../../io/sql/session.js';
-import { MICROS } from '../../../io/sql/time.js';
+import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
 import { joinSql, raw, sql, textOf } from '../../../io/sql/template.js';
 import { StoredEntry } from '../entry.js';
 import type { KeyRange } from '../key-range.js';
@@ -74,7 +74,7 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
    */
   async begin(count = 1): Promise<bigint> {
     const extra = count - 1;
-    const [head, time] = [this.table('head'), raw(MICROS[this.dialect])];
+    const [head, time] = [this.table('head'), raw(NOW_MICROS_SQL[this.dialect])];
     const onConflict = raw(this.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE' : 'ON CONFLICT (id) DO UPDATE SET');
     const greatest = raw(this.dialect === 'sqlite' ? 'max' : 'greatest');
     await this.run`INSERT INTO ${head} (id, revision) VALUES (1, ${time} + ${extra})

@@ -89,11 +89,11 @@ export class Connection {
    *
    * @throws QuorateError; the reason of the signal
    */
-  async ask<Results extends unknown[]>(
+  async request<Results extends unknown[]>(
     signal: AbortSignal,
     send: (client: Client, done: Done<Results>) => void,
   ): Promise<Results | null> {
-    await this.connected(signal);
+    await this.untilConnected(signal);
     const unwatch = onAbort(signal, () => {
       // The package does not detect an unresponsive connection. Reconnecting may reach a working server.
       if (isQuorateError(signal.reason, 'timeout')) this.#client.connectionManager.socket?.destroy();
@@ -112,7 +112,7 @@ export class Connection {
    * Waits for a connection. The package would queue a request sent while disconnected, and might run it long after the
    * call has ended.
    */
-  async connected(signal: AbortSignal): Promise<void> {
+  async untilConnected(signal: AbortSignal): Promise<void> {
     for (;;) {
       signal.throwIfAborted();
       this.ended.throwIfAborted();

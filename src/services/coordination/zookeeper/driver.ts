@@ -32,7 +32,7 @@ const CONNECTING = 1;
 /** The state of a {@link ConnectionManager} that has a session. */
 const CONNECTED = 2;
 
-const NO_SESSION =
+const NO_SESSION_MESSAGE =
   'the connection ended without a session; check that ZooKeeper has a leader, that maxClientCnxns is not reached, and whether this port needs tls';
 
 /**
@@ -41,7 +41,7 @@ const NO_SESSION =
 export function adaptDriver(manager: ConnectionManager, options: DriverOptions): void {
   manager.connect = () => {
     manager.setState(CONNECTING);
-    manager.findNextServer((address) => void (manager.state === CONNECTING && open(manager, address, options)));
+    manager.findNextServer((address) => void (manager.state === CONNECTING && openSocket(manager, address, options)));
   };
   // The package would restore all watches in one request, which may be too large. Instead, waiters re-read after each
   // reconnect.
@@ -49,9 +49,13 @@ export function adaptDriver(manager: ConnectionManager, options: DriverOptions):
   guardReading(manager, options);
 }
 
-function open(manager: ConnectionManager, address: Address, { tls, isConnected, onRefused }: DriverOptions): void {
+function openSocket(
+  manager: ConnectionManager,
+  address: Address,
+  { tls, isConnected, onRefused }: DriverOptions,
+): void {
   const socket = socketTo(address, tls);
-  let why = NO_SESSION;
+  let why = NO_SESSION_MESSAGE;
   manager.socket = socket;
   manager.pendingBuffer = null; // drop any partial response from the previous connection
   socket.setNoDelay();

@@ -21,7 +21,7 @@ const DISPOSABLE = /^(?:(?:locks|read-write-locks|elections|semaphores)\/[^/]+|t
 const UNUSED_MS = 3_600_000;
 
 /** The data that marks a folder as empty. Creating a key in the folder clears the mark. */
-const MARK = Buffer.from('empty');
+const EMPTY_MARK = Buffer.from('empty');
 
 /** Whether a folder may be removed as soon as it is empty. */
 export function isDisposable(folder: string): boolean {
@@ -31,16 +31,16 @@ export function isDisposable(folder: string): boolean {
 /**
  * Removes an empty folder, or marks it so that a later listing removes it.
  *
- * @param now - the stat of a znode that was just written, which carries the leader's time
+ * @param recentStat - the stat of a znode that was just written, which carries the leader's time
  */
 export async function cleanUpFolder(
   nodes: ZnodeRequests,
   { folder, path, stat }: { readonly folder: string; readonly path: string; readonly stat: Stat },
-  now: Stat,
+  recentStat: Stat,
 ): Promise<void> {
   const isMarked = stat.dataLength > 0;
-  const isUnused = isMarked && now.mtime.readBigInt64BE() - stat.mtime.readBigInt64BE() >= UNUSED_MS;
+  const isUnused = isMarked && recentStat.mtime.readBigInt64BE() - stat.mtime.readBigInt64BE() >= UNUSED_MS;
   const hasHadKeys = stat.version > 0;
   if (isDisposable(folder) || isUnused || !hasHadKeys) await nodes.remove(path, stat.version);
-  else if (!isMarked) await nodes.write(path, MARK, stat.version);
+  else if (!isMarked) await nodes.write(path, EMPTY_MARK, stat.version);
 }

@@ -19,7 +19,7 @@ import { isDisposable } from './empty-folders.js';
 import { listEntries, readEntry, type ZnodeReader } from './listing.js';
 import type { AccessList, Stat, Transaction, Watcher } from './load.js';
 import { EMPTY, ZnodeRequests, revisionOf } from './nodes.js';
-import { split, type ZnodePaths } from './paths.js';
+import { splitKey, type ZnodePaths } from './paths.js';
 import { Predecessors } from './predecessors.js';
 import { Renewals } from './renewals.js';
 
@@ -49,7 +49,7 @@ interface ZnodeWrite extends WriteConditions {
   /** Whether this is a deletion, which does nothing if the key is missing. */
   readonly isDeletion: boolean;
   /** Adds the write's operations to a transaction, based on the current znodes. */
-  readonly add: (transaction: Transaction, found: KeyStats) => Transaction;
+  readonly addOperations: (transaction: Transaction, found: KeyStats) => Transaction;
 }
 
 /** A call that waits for changes of some nodes. */
@@ -114,23 +114,23 @@ export class ZooKeeperEngine implements StoreEngine {
   #run<Result>(
     callerSignal: AbortSignal | undefined,
     action: (nodes: ZnodeRequests) => Promise<Result>,
-    owner?: Connection,
+    sessionConnection?: Connection,
   ): Promise<Result> {
-    return this.#call(callerSignal, owner, async (signal) =>
-      action(new ZnodeRequests(owner ?? (await this.#connected(signal)), signal)),
+    return this.#call(callerSignal, sessionConnection, async (signal) =>
+      action(new ZnodeRequests(sessionConnection ?? (await this.#connected(signal)), signal)),
     );
   }
 
   /** Runs a call, and adds the last connection error to a timeout. */
   async #call<Result>(
     callerSignal: AbortSignal | undefined,
-    owner: Connection | undefined,
+    sessionConnection: Connection | undefined,
     action: (signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
     try {
       return await this.#calls.run(callerSignal, action);
     } catch (error) {
-      const cause = (owner ?? this.#connection).connectError;
+      const cause = (sessionConnection ?? this.#connection).connectError;
       if (cause === undefined || callerSignal?.aborted === true || !isQuorateError(error, 'timeout')) throw error;
       throw new TimeoutError(this.name, this.#options.callTimeoutMs, { cause });
     }
@@ -140,7 +140,7 @@ export class ZooKeeperEngine implements StoreEngine {
     for (;;) {
       if (this.#connection.ended.aborted) this.#connection = this.#connect();
       try {
-        await this.#connection.connected(signal);
+        await this.#connection.untilConnected(signal);
         return this.#connection;
       } catch (error) {
         if (isQuorateError(signal.reason, 'timeout')) this.#connection.abandon();
@@ -173,8 +173,8 @@ export class ZooKeeperEngine implements StoreEngine {
     const renew = async (signal: AbortSignal): Promise<boolean> => {
       const sentAt = clock.now();
       // Renew with a write, because a read would succeed even on a follower that is partitioned from the leader.
-      const now = await new ZnodeRequests(connection, signal).write(this.#paths.now, EMPTY, -1);
-      if (now?.czxid.equals(czxid) !== true) abandon(new SessionLostError('the root node of the store was deleted'));
+      const stat = await new ZnodeRequests(connection, signal).write(this.#paths.syncPath, EMPTY, -1);
+      if (stat?.czxid.equals(czxid) !== true) abandon(new SessionLostError('the root node of the store was deleted'));
       renewals.add({ sentAt, answeredAt: clock.now() });
       return true;
     };
@@ -195,15 +195,15 @@ export class ZooKeeperEngine implements StoreEngine {
    * @returns the stat of the written znode, which has the store's revision
    */
   async #sync(nodes: ZnodeRequests): Promise<Stat> {
-    const { now } = this.#paths;
+    const { syncPath } = this.#paths;
     for (;;) {
-      const stat = await nodes.write(now, EMPTY, -1);
+      const stat = await nodes.write(syncPath, EMPTY, -1);
       if (stat !== null) {
         this.#cluster = stat.ctime.readBigInt64BE().toString(16);
         return stat;
       }
       const { PERSISTENT } = this.#options.library.CreateMode;
-      for (const path of await nodes.missing(now)) await nodes.create(path, this.#acl, PERSISTENT);
+      for (const path of await nodes.missing(syncPath)) await nodes.create(path, this.#acl, PERSISTENT);
     }
   }
 
@@ -219,13 +219,13 @@ export class ZooKeeperEngine implements StoreEngine {
     callerSignal?: AbortSignal,
   ): Promise<bigint> {
     const { session = NO_SESSION } = conditions;
-    const owner = this.#sessionConnections.get(session);
-    if (owner === undefined && session !== NO_SESSION) throw new SessionLostError('ZooKeeper has ended it');
+    const sessionConnection = this.#sessionConnections.get(session);
+    if (sessionConnection === undefined && session !== NO_SESSION) throw new SessionLostError('ZooKeeper has ended it');
     const { EPHEMERAL, PERSISTENT } = this.#options.library.CreateMode;
-    const mode = owner === undefined ? PERSISTENT : EPHEMERAL;
+    const mode = sessionConnection === undefined ? PERSISTENT : EPHEMERAL;
     const path = this.#paths.value(key);
     const data = typeof value === 'string' ? Buffer.from(value) : Buffer.from(value);
-    const add = (transaction: Transaction, [folder, found]: KeyStats): Transaction => {
+    const addOperations = (transaction: Transaction, [folder, found]: KeyStats): Transaction => {
       // The key already belongs to this session, so update it in place. Checking the folder's version ensures that the
       // znode has not been recreated by another session. Its own version is not checked here, so that unconditional
       // writes do not conflict.
@@ -237,14 +237,14 @@ export class ZooKeeperEngine implements StoreEngine {
         .setData(path, data, -1) // only the response to setData includes the revision
         .setData(this.#paths.folder(key), EMPTY, -1);
     };
-    const write = { ...conditions, key, isDeletion: false, add };
-    const checkRevision = this.#rollbacks.expect();
-    return checkRevision((await this.#run(callerSignal, (nodes) => this.#write(nodes, write), owner))!);
+    const write = { ...conditions, key, isDeletion: false, addOperations };
+    const checkRevision = this.#rollbacks.beginCheck();
+    return checkRevision((await this.#run(callerSignal, (nodes) => this.#write(nodes, write), sessionConnection))!);
   }
 
   async delete(key: string, conditions: WriteConditions, callerSignal?: AbortSignal): Promise<boolean> {
-    const add = (transaction: Transaction): Transaction => transaction.remove(this.#paths.value(key), -1);
-    const write = { ...conditions, key, isDeletion: true, add };
+    const addOperations = (transaction: Transaction): Transaction => transaction.remove(this.#paths.value(key), -1);
+    const write = { ...conditions, key, isDeletion: true, addOperations };
     return (await this.#run(callerSignal, (nodes) => this.#write(nodes, write))) !== null;
   }
 
@@ -256,22 +256,22 @@ export class ZooKeeperEngine implements StoreEngine {
    * @returns the revision, or `null` if there was nothing to delete
    */
   async #write(nodes: ZnodeRequests, write: ZnodeWrite): Promise<bigint | null> {
-    const { key, guard, ifRevision, isDeletion, add } = write;
+    const { key, guard, ifRevision, isDeletion, addOperations } = write;
     const { PERSISTENT } = this.#options.library.CreateMode;
     for (let isSynced = false; ; isSynced = true) {
       if (isSynced) await this.#sync(nodes);
       const [target, lock] = await Promise.all([
-        this.#find(nodes, key),
-        guard === undefined ? null : this.#find(nodes, guard.key),
+        this.#statKey(nodes, key),
+        guard === undefined ? null : this.#statKey(nodes, guard.key),
       ]);
       const [folder, value] = target;
       if (isDeletion && value === null) {
         if (isSynced) return null;
         continue;
       }
-      const refusal = conditionError(write, value, lock);
-      if (refusal !== null) {
-        if (isSynced) throw refusal;
+      const unmetCondition = conditionError(write, value, lock);
+      if (unmetCondition !== null) {
+        if (isSynced) throw unmetCondition;
         continue;
       }
       const missing = folder === null ? await nodes.missing(this.#paths.folder(key)) : [];
@@ -280,7 +280,7 @@ export class ZooKeeperEngine implements StoreEngine {
         for (const path of missing) transaction.create(path, EMPTY, this.#acl, PERSISTENT);
         if (lock !== null) this.#requireUnchanged(transaction, guard!.key, lock);
         if (value !== null && ifRevision !== undefined) this.#requireUnchanged(transaction, key, target);
-        add(transaction, target);
+        addOperations(transaction, target);
       });
       if (revision === null) continue;
       if (isDeletion && folder!.numChildren === 1) await this.#removeFolders(nodes, key);
@@ -290,7 +290,7 @@ export class ZooKeeperEngine implements StoreEngine {
 
   /** Removes the ancestors of a deleted key, as long as they are empty and disposable. */
   async #removeFolders(nodes: ZnodeRequests, key: string): Promise<void> {
-    for (let { folder } = split(key); isDisposable(folder); { folder } = split(folder.slice(0, -1))) {
+    for (let { folder } = splitKey(key); isDisposable(folder); { folder } = splitKey(folder.slice(0, -1))) {
       const removed = await nodes
         .remove(this.#paths.folder(folder), -1)
         .catch(reportUnlessOutage(this.#options.report));
@@ -299,7 +299,7 @@ export class ZooKeeperEngine implements StoreEngine {
   }
 
   /** Reads the stats of a key and its folder. Retries if the key was created between the two requests. */
-  async #find(nodes: ZnodeRequests, key: string): Promise<KeyStats> {
+  async #statKey(nodes: ZnodeRequests, key: string): Promise<KeyStats> {
     for (;;) {
       const found = await Promise.all([nodes.stat(this.#paths.folder(key)), nodes.stat(this.#paths.value(key))]);
       const [folder, value] = found;
@@ -338,13 +338,13 @@ export class ZooKeeperEngine implements StoreEngine {
     });
   }
 
-  async changed(prefix: string, known: Listing, signal: AbortSignal): Promise<void> {
+  async changed(prefix: string, lastListing: Listing, signal: AbortSignal): Promise<void> {
     await this.#watch(signal, async (waiter) => {
       const { entries } = await this.#list(prefix, signal, Infinity, waiter);
       const isSame = ({ key, revision }: Entry, index: number): boolean => {
-        return known.entries[index]?.key === key && known.entries[index].revision === revision;
+        return lastListing.entries[index]?.key === key && lastListing.entries[index].revision === revision;
       };
-      return entries.length !== known.entries.length || !entries.every(isSame);
+      return entries.length !== lastListing.entries.length || !entries.every(isSame);
     });
   }
 

@@ -34,15 +34,18 @@ const REFUSALS: Readonly<Record<number, readonly [name: string, code: QuorateErr
   [-127]: ['ThrottledOp', 'unavailable', 'try again later'],
 };
 
-/** Converts a ZooKeeper code to a store error. @param isOwner - whether locks depend on the session */
-export function errorOf(code: number | undefined, isOwner: boolean, cause?: Error): QuorateError {
+/** Converts a ZooKeeper code to a store error. @param ownsLocks - whether locks depend on the session */
+export function errorOf(code: number | undefined, ownsLocks: boolean, cause?: Error): QuorateError {
   const refusal = REFUSALS[code ?? 0];
   if (refusal !== undefined) {
-    const [name, meaning, remedy] = refusal;
-    return new QuorateError(meaning, `ZooKeeper refuses the request: ${name}; ${remedy}`, { cause, outcome: 'failed' });
+    const [name, storeCode, remedy] = refusal;
+    return new QuorateError(storeCode, `ZooKeeper refuses the request: ${name}; ${remedy}`, {
+      cause,
+      outcome: 'failed',
+    });
   }
   if (code !== SESSION_EXPIRED) return unavailableError('ZooKeeper', cause?.message ?? `error ${code}`, { cause });
-  if (isOwner) return new SessionLostError('ZooKeeper has ended it', { cause });
+  if (ownsLocks) return new SessionLostError('ZooKeeper has ended it', { cause });
   return unavailableError('ZooKeeper', 'the connection was down until its session expired', { cause });
 }
 

@@ -4,7 +4,7 @@ import type { Listing } from '../store.js';
 import { cleanUpFolder } from './empty-folders.js';
 import type { Stat, Watcher } from './load.js';
 import { EMPTY, revisionOf, type ZnodeRequests } from './nodes.js';
-import { readName, split, type ZnodePaths } from './paths.js';
+import { parseZnodeName, splitKey, type ZnodePaths } from './paths.js';
 
 /** The context for reading keys. */
 export interface ZnodeReader {
@@ -79,7 +79,7 @@ async function childrenOf(
   { nodes, paths, watch }: ZnodeReader,
   prefix: string,
 ): Promise<{ readonly children: Child[]; readonly path: string; readonly stat: Stat | undefined }> {
-  const { folder, name: namePrefix } = split(prefix);
+  const { folder, name: namePrefix } = splitKey(prefix);
   const path = paths.folder(folder);
   const watcher = watch?.(path);
   let answer = await nodes.children(path, watcher);
@@ -90,7 +90,7 @@ async function childrenOf(
   }
   const children: Child[] = [];
   for (const node of answer?.[0] ?? []) {
-    const { isFolder = false, name } = readName(node) ?? {};
+    const { isFolder = false, name } = parseZnodeName(node) ?? {};
     if (name?.startsWith(namePrefix) === true)
       children.push({ key: `${folder}${name}${isFolder ? '/' : ''}`, isFolder });
   }

@@ -21,18 +21,18 @@ export class ZnodeRequests {
   }
 
   async stat(path: string, watcher?: Watcher): Promise<Stat | null> {
-    const answer = await this.#connection.ask<[Stat | null]>(this.#signal, (client, done) =>
+    const answer = await this.#connection.request<[Stat | null]>(this.#signal, (client, done) =>
       client.exists(path, watcher, done),
     );
     return answer?.[0] ?? null;
   }
 
   read(path: string, watcher?: Watcher): Promise<[Buffer | undefined, Stat] | null> {
-    return this.#connection.ask(this.#signal, (client, done) => client.getData(path, watcher, done));
+    return this.#connection.request(this.#signal, (client, done) => client.getData(path, watcher, done));
   }
 
   children(path: string, watcher?: Watcher): Promise<[string[], Stat] | null> {
-    return this.#connection.ask(this.#signal, (client, done) => client.getChildren(path, watcher, done));
+    return this.#connection.request(this.#signal, (client, done) => client.getChildren(path, watcher, done));
   }
 
   /**
@@ -41,26 +41,26 @@ export class ZnodeRequests {
    * @param version - the version that the znode must have, or `-1` for any
    */
   async write(path: string, data: Buffer, version: number): Promise<Stat | null> {
-    const answer = await this.#connection.ask<[Stat]>(this.#signal, (client, done) =>
+    const answer = await this.#connection.request<[Stat]>(this.#signal, (client, done) =>
       client.setData(path, data, version, done),
     );
     return answer?.[0] ?? null;
   }
 
   create(path: string, access: AccessList, mode: number): Promise<[string] | null> {
-    return this.#connection.ask(this.#signal, (client, done) => client.create(path, EMPTY, access, mode, done));
+    return this.#connection.request(this.#signal, (client, done) => client.create(path, EMPTY, access, mode, done));
   }
 
   /** Removes a znode. Fails if the znode has children. @param version - `-1` for any */
   remove(path: string, version: number): Promise<[] | null> {
-    return this.#connection.ask(this.#signal, (client, done) => client.remove(path, version, done));
+    return this.#connection.request(this.#signal, (client, done) => client.remove(path, version, done));
   }
 
   /** Resolves with the revision of the transaction; `0n` if it changes no data. */
-  async commit(add: (transaction: Transaction) => void): Promise<bigint | null> {
-    const answer = await this.#connection.ask<[{ readonly stat?: Stat }[]]>(this.#signal, (client, done) => {
+  async commit(addOperations: (transaction: Transaction) => void): Promise<bigint | null> {
+    const answer = await this.#connection.request<[{ readonly stat?: Stat }[]]>(this.#signal, (client, done) => {
       const transaction = client.transaction();
-      add(transaction);
+      addOperations(transaction);
       transaction.commit(done);
     });
     return answer === null ? null : revisionOf(answer[0].find(({ stat }) => stat !== undefined)?.stat);

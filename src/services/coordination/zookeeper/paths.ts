@@ -10,16 +10,16 @@ export class ZnodePaths {
   readonly root: string;
 
   /** A znode that is written to learn the current revision. */
-  readonly now: string;
+  readonly syncPath: string;
 
   constructor(root: string) {
     this.root = root;
-    this.now = `${root}/now`;
+    this.syncPath = `${root}/now`;
   }
 
   /** The node of a key. */
   value(key: string): string {
-    const { folder, name } = split(key);
+    const { folder, name } = splitKey(key);
     return `${this.folder(folder)}/=${encodeURIComponent(name)}`;
   }
 
@@ -31,13 +31,13 @@ export class ZnodePaths {
 }
 
 /** Splits a key or prefix after its last slash. */
-export function split(key: string): { readonly folder: string; readonly name: string } {
+export function splitKey(key: string): { readonly folder: string; readonly name: string } {
   const end = key.lastIndexOf('/') + 1;
   return { folder: key.slice(0, end), name: key.slice(end) };
 }
 
 /** Parses a child znode's name as a value or a folder. Returns `null` for a znode that no store created. */
-export function readName(node: string): { readonly isFolder: boolean; readonly name: string } | null {
+export function parseZnodeName(node: string): { readonly isFolder: boolean; readonly name: string } | null {
   const isFolder = node.startsWith('+');
   if (!isFolder && !node.startsWith('=')) return null;
   return tryOrUndefined(() => ({ isFolder, name: decodeURIComponent(node.slice(1)) })) ?? null;

@@ -21,16 +21,16 @@ export class Predecessors {
   /**
    * Returns the newest entry under a prefix that is older than `revision`, or `null` if there is none.
    *
-   * @param now - the stat of a znode that was just written, which carries the current revision
+   * @param syncStat - the stat of a znode that was just written, which carries the current revision
    */
-  async find(reader: ZnodeReader, prefix: string, revision: bigint, now: Stat): Promise<Entry | null> {
+  async find(reader: ZnodeReader, prefix: string, revision: bigint, syncStat: Stat): Promise<Entry | null> {
     const cached = this.#earlierKeys.get(revision);
     const candidateKeys = cached !== undefined && prefix.startsWith(cached.prefix) ? cached.keys : undefined;
-    const { entries } = await listEntries({ ...reader, only: candidateKeys }, prefix, Infinity, now);
+    const { entries } = await listEntries({ ...reader, only: candidateKeys }, prefix, Infinity, syncStat);
     const earlier = entries.filter((entry) => entry.revision < revision);
     this.#earlierKeys.delete(revision);
     if (earlier.length === 0) return null;
-    if (revision <= revisionOf(now))
+    if (revision <= revisionOf(syncStat))
       this.#earlierKeys.set(revision, { prefix, keys: new Set(earlier.map(({ key }) => key)) });
     evictOldest(this.#earlierKeys, MAX_CACHED);
     return earlier.reduce((last, entry) => (entry.revision > last.revision ? entry : last));

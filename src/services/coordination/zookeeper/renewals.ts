@@ -19,7 +19,7 @@ export class Renewals {
   /**
    * Acknowledged renewals that the leader may not have counted yet, oldest first. They span about a quarter of the TTL.
    */
-  readonly #unproven: Renewal[] = [];
+  readonly #unconfirmed: Renewal[] = [];
   #countedAt: number;
 
   /**
@@ -38,8 +38,9 @@ export class Renewals {
 
   /** Records an acknowledged renewal, which must have been a write. */
   add(renewal: Renewal): void {
-    const unproven = this.#unproven;
-    unproven.push(renewal);
-    while (unproven[0]!.answeredAt + this.#reportDelayMs <= renewal.sentAt) this.#countedAt = unproven.shift()!.sentAt;
+    const unconfirmed = this.#unconfirmed;
+    unconfirmed.push(renewal);
+    while (unconfirmed[0]!.answeredAt + this.#reportDelayMs <= renewal.sentAt)
+      this.#countedAt = unconfirmed.shift()!.sentAt;
   }
 }

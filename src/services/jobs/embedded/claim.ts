@@ -40,27 +40,27 @@ export interface ClaimScope {
 export function claimJobs(writer: JobWriter, scope: ClaimScope, claim: Claim): { jobs: WireJob[]; bytes: number } {
   const { state, now } = writer;
   const { queue } = scope;
-  const until = now + claim.ttlMs;
+  const leaseExpiresAt = now + claim.ttlMs;
   const claimed = { jobs: [] as WireJob[], bytes: 0 };
-  const take = ({ number }: Row): void => {
+  const addToResponse = ({ number }: Row): void => {
     claimed.jobs.push(toWireJob(state, number));
     claimed.bytes += bytesOf(claimed.jobs.at(-1)!);
   };
   for (const number of claim.isRepeat ? [...state.leases.values(prefixRange(queue))] : []) {
     const row = rowAt(state, number);
     if (row.claim !== claim.id) continue;
-    writer.move(row, 'running', until);
-    take(row);
+    writer.move(row, 'running', leaseExpiresAt);
+    addToResponse(row);
   }
   if (claimed.jobs.length > 0 || statsOf(state, queue).isPaused) return claimed;
   const { rate } = scope.limits;
   const hasCapacity = (): boolean =>
     claimed.jobs.length < claim.maxJobs && claimed.bytes <= MAX_RESPONSE_BYTES && rateWaitMs(state, queue, rate) === 0;
   startJobs(writer, scope, hasCapacity, (row) => {
-    const next = writer.start(row, claim.id, until);
+    const next = writer.start(row, claim.id, leaseExpiresAt);
     spendToken(writer, queue, rate);
     if (row.key !== null) spendToken(writer, indexKey(queue, row.key), scope.limits.keyRate);
-    take(row);
+    addToResponse(row);
     return next;
   });
   return claimed;
@@ -222,8 +222,8 @@ function bucketOf(queueOrKey: string, { windowMs }: Pick<JobRate, 'windowMs'>): 
 
 /** The time until a token bucket is full again. */
 function refillMs({ buckets, context }: ReadableState, bucket: string): number {
-  const [at, ms] = buckets.get(bucket) ?? [0, 0];
-  return Math.max(0, ms - (context.time - at));
+  const [updatedAt, ms] = buckets.get(bucket) ?? [0, 0];
+  return Math.max(0, ms - (context.time - updatedAt));
 }
 
 function spendToken({ state, now }: JobWriter, queueOrKey: string, rate: JobRate | undefined): void {

@@ -45,7 +45,7 @@ interface LocalWorker {
  * How long to send job results and claims as separate commands after a version 0.2 leader has rejected the combined
  * `exchange` command.
  */
-const OLD_LEADER_MS = 1000;
+const EXCHANGE_FALLBACK_MS = 1000;
 
 /** The engine whose queues are a replicated state. */
 export class EmbeddedEngine implements Engine.JobEngine {
@@ -90,10 +90,10 @@ export class EmbeddedEngine implements Engine.JobEngine {
     if (!this.#wakeFor(jobs)) return add();
     // Delay the add until the woken worker sends its claim, so that both are replicated in one commit. Any other engine
     // call flushes the add first, to preserve call order.
-    this.#flush();
+    this.#flushAdd();
     return new Promise((resolve) => {
       this.#sendAdd = () => resolve(add());
-      soon(this.#clock, () => soon(this.#clock, this.#flush));
+      soon(this.#clock, () => soon(this.#clock, this.#flushAdd));
     });
   }
 
@@ -111,7 +111,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
     return false;
   }
 
-  readonly #flush = (): void => {
+  readonly #flushAdd = (): void => {
     const send = this.#sendAdd;
     this.#sendAdd = undefined;
     send?.();
@@ -151,9 +151,9 @@ export class EmbeddedEngine implements Engine.JobEngine {
     result: ClaimResult,
   ): EngineResult<'claim'> {
     if (result.nextInMs === 0) this.#likelyReady.add(queue);
-    const sent =
+    const wire =
       'jobs' in result ? result.jobs : await fetchAll(result.numbers, (numbers) => state.claimed(id, numbers));
-    const jobs = sent.map(fromWireJob).map(([job, wasLost]) => Object.assign(job, { wasLost }));
+    const jobs = wire.map(fromWireJob).map(([job, wasLost]) => Object.assign(job, { wasLost }));
     this.#setIdle(queue, jobs.length === 0);
     return { jobs, nextInMs: result.nextInMs };
   }
@@ -175,7 +175,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
         });
       } catch (error) {
         if (!isQuorateError(error, 'not-supported')) throw error;
-        this.#retryExchangeAt = this.#clock.now() + OLD_LEADER_MS;
+        this.#retryExchangeAt = this.#clock.now() + EXCHANGE_FALLBACK_MS;
       }
     }
     const answers = await this.settle(queue, settlements, options);
@@ -187,8 +187,8 @@ export class EmbeddedEngine implements Engine.JobEngine {
   }
 
   async get(queue: string, id: string, options?: CallOptions): EngineResult<'get'> {
-    const sent = await this.#call(options, (state) => state.get(queue, id));
-    return sent && fromWireJob(sent)[0];
+    const wire = await this.#call(options, (state) => state.get(queue, id));
+    return wire && fromWireJob(wire)[0];
   }
 
   states(queue: string, ids: readonly string[], options?: CallOptions): EngineResult<'states'> {
@@ -200,7 +200,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
       const { jobs, next } = await this.#call(options, (state) =>
         state.page(queue, page.state, after, page.limit, this.#maxResponseBytes),
       );
-      if (jobs.length > 0 || next === null) return { jobs: jobs.map((sent) => fromWireJob(sent)[0]), next };
+      if (jobs.length > 0 || next === null) return { jobs: jobs.map((wire) => fromWireJob(wire)[0]), next };
       after = next;
     }
   }
@@ -209,7 +209,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
     const page = await this.#call(options, (state) =>
       state.pageOfKey(queue, key, after, limit, this.#maxResponseBytes),
     );
-    return { ...page, jobs: page.jobs.map((sent) => fromWireJob(sent)[0]) };
+    return { ...page, jobs: page.jobs.map((wire) => fromWireJob(wire)[0]) };
   }
 
   childOutcomes(queue: string, id: string, from: number, options?: CallOptions): EngineResult<'childOutcomes'> {
@@ -318,7 +318,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
   }
 
   close(): Promise<void> {
-    this.#flush();
+    this.#flushAdd();
     this.#workers.clear();
     for (const watch of this.#watches) watch.abort();
     return (this.#closing ??= this.#access.close());
@@ -326,7 +326,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
 
   async #call<Result>(options: CallOptions = {}, call: (state: Calls<JobsState>) => Promise<Result>): Promise<Result> {
     const { signal } = options;
-    this.#flush();
+    this.#flushAdd();
     if (this.#closing !== undefined) throw new ClosedError(this.name);
     try {
       return await call(this.#access.with({ signal }));

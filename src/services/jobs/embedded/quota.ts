@@ -21,7 +21,7 @@ import {
 import { ENTRY_BYTES, jobBytes, type JobWriter } from './write.js';
 
 /** A result up to this length is stored even when the quota is full. */
-const SMALL_OUTCOME = 1024;
+const SMALL_RESULT_LENGTH = 1024;
 
 /**
  * Finding the oldest job requires reading every queue. To amortize that cost, an eviction removes at least one job for
@@ -98,11 +98,11 @@ export function enforceQuota(writer: JobWriter, maxBytes: number): void {
   // use, a large queue may evict only its own jobs. Otherwise it would take over the reserve by evicting the finished
   // jobs of small queues.
   const reserveThreshold = maxBytes + maxBytes / 32;
-  const isConfined =
+  const evictsOwnJobsOnly =
     usedBytes > reserveThreshold &&
     usageOf(state, maxBytes).used > reserveThreshold &&
     !fitsReserve(maxBytes, 0, queueBytes());
-  const queues = [...state.queues].filter(([queue]) => !isConfined || writer.addedTo.has(queue));
+  const queues = [...state.queues].filter(([queue]) => !evictsOwnJobsOnly || writer.addedTo.has(queue));
   for (const list of evictionOrder(state)) if (!fits()) evict(writer, queues, list, fits);
   if (fits() || fitsReserve(maxBytes, usedBytes + writer.growth, queueBytes())) return;
   const problem = `all queues hold ${usedBytes} bytes, and ${growth} more exceed the limit of ${maxBytes}`;
@@ -183,7 +183,7 @@ export function changesRetention({ queues }: ReadableState, queue: string, claim
  */
 export function dropOversizedResult(writer: JobWriter, settlement: Settlement, maxBytes: number): Settlement {
   const { type, outcome = '' } = settlement;
-  if (type !== 'done' || outcome.length <= SMALL_OUTCOME) return settlement;
+  if (type !== 'done' || outcome.length <= SMALL_RESULT_LENGTH) return settlement;
   const usedBytes = writer.state.bytes.value + writer.growth;
   if (usedBytes + outcome.length <= 1.5 * maxBytes + MAX_CALL_BYTES) return settlement;
   const message = `the result was not kept, since all queues hold ${usedBytes} bytes; keep fewer finished jobs, or raise maxBytes (${maxBytes})`;

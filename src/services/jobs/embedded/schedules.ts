@@ -20,9 +20,9 @@ export function setSchedule(writer: JobWriter, queue: string, { name, text, dueA
   const previous = schedules.get(key) ?? null;
   if (text === null) schedules.delete(key);
   else schedules.set(key, text);
-  const change = Number(text !== null) - Number(previous !== null);
-  writer.stats(queue).schedules += change;
-  writer.growth += change * ENTRY_BYTES + (text?.length ?? 0) - (previous?.length ?? 0);
+  const countDelta = Number(text !== null) - Number(previous !== null);
+  writer.stats(queue).schedules += countDelta;
+  writer.growth += countDelta * ENTRY_BYTES + (text?.length ?? 0) - (previous?.length ?? 0);
   setDueAt(writer, queue, name, text === null ? undefined : dueAt);
 }
 

@@ -4,7 +4,7 @@
  */
 import { checkNumber } from '../../../base/core/options.js';
 import { defineState } from '../../../replication/state/define.js';
-import { isDistinct } from '../engine-parts.js';
+import { isExemptFromDedup } from '../engine-parts.js';
 import { MAX_BATCH } from '../engine.js';
 import type {
   CancelMode,
@@ -162,7 +162,7 @@ function upsertJob(writer: JobWriter, job: UpsertedJob): Row | null {
   if (
     lastQueued?.parent !== null ||
     lastQueued.children > 0 ||
-    isDistinct(lastQueued.token, state.meta.get(lastQueued.number))
+    isExemptFromDedup(lastQueued.token, state.meta.get(lastQueued.number))
   ) {
     writer.add(job);
     return null;

@@ -230,14 +230,14 @@ export class JobWriter {
   }
 
   /** Starts a job under a claim. Returns the next job of its key, if that has become ready. */
-  start(row: Row, claim: string, until: number): Row | undefined {
+  start(row: Row, claim: string, leaseExpiresAt: number): Row | undefined {
     const { queue, key } = row;
     const wasQueuedByKey = isQueuedByKey(row);
     row.wasLost = row.state === 'running';
     row.claim = claim;
     row.attempts++;
     row.token = this.#nextToken(row);
-    this.move(row, 'running', until);
+    this.move(row, 'running', leaseExpiresAt);
     if (!wasQueuedByKey) return undefined;
     this.state.lines.delete(orderKeyOf(row));
     const started = addToCount(this.state.started, indexKey(queue, key!), 1);
@@ -260,17 +260,17 @@ export class JobWriter {
    */
   settle(row: Row, settlement: Settlement): true | CancelMode {
     const { type, progress, checkpoint, outcome } = settlement;
-    const mark = cancelMarkOf(this.state.outcome.get(row.number));
+    const cancelMode = cancelMarkOf(this.state.outcome.get(row.number));
     if (progress !== undefined) this.#setPayload('progress', row.number, progress);
     if (checkpoint !== undefined) this.#setPayload('checkpoint', row.number, checkpoint);
     if (settlement.isUncounted === true) row.attempts--;
-    if (mark === undefined || (mark === 'dead' && type === 'done')) {
-      if (mark !== undefined) this.#deletePayload('outcome', row.number);
+    if (cancelMode === undefined || (cancelMode === 'dead' && type === 'done')) {
+      if (cancelMode !== undefined) this.#deletePayload('outcome', row.number);
       if (outcome !== undefined) this.#setPayload('outcome', row.number, outcome);
       this.#moveAsSettled(row, settlement);
     } else if (type === 'renew') this.#moveAsSettled(row, settlement);
-    else this.#endCancelled(row, mark);
-    return mark ?? true;
+    else this.#endCancelled(row, cancelMode);
+    return cancelMode ?? true;
   }
 
   #moveAsSettled(row: Row, settlement: Settlement): void {

@@ -1,4 +1,4 @@
-import { checkOptions, checkProtectedKeys, pickOptions } from '../../../base/core/options.js';
+import { checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { BackupCall } from '../../../replication/state/node/backup.js';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
@@ -34,7 +34,7 @@ export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsO
  * @throws whatever `openMember` from `quorate/state/node` throws
  */
 export async function openJobs(options: OpenJobsOptions | InStatefulSet<OpenJobsOptions>): Promise<MemberJobs> {
-  checkProtectedKeys('openJobs', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} maxBytes`);
+  checkOptionKeysStrict('openJobs', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} maxBytes`);
   const memberOptions = { group: GROUP, ...pickMemberOptions(options), stopOnSignals: false };
   const limited = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
   return closeOnSignals(await openMemberJobs(limited, (state) => openMember({ ...memberOptions, state })), options);
@@ -47,7 +47,7 @@ export async function openJobs(options: OpenJobsOptions | InStatefulSet<OpenJobs
  * @throws whatever `connect` from `quorate/state/node` throws
  */
 export async function connectJobs(options: ConnectJobsOptions): Promise<ClientJobs<ClusterCalls & BackupCall>> {
-  checkProtectedKeys('connectJobs', checkOptions('options', options), `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
+  checkOptionKeysStrict('connectJobs', checkOptions('options', options), `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: jobsState() });
   const cluster = { ...clusterCallsOf(client), backUp: client.backUp.bind(client) };
   return closeOnSignals(clientJobs(client, cluster, options), options);

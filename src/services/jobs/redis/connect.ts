@@ -3,7 +3,7 @@ import { warn } from '../../../base/core/report.js';
 import type { EngineTlsOptions } from '../../../io/client/tls.js';
 import type { RedisAccess } from '../../../io/redis/address.js';
 import { loadRedis } from '../../../io/redis/connection.js';
-import { checkScriptOptions, SCRIPT_KEYS } from '../../../io/redis/script-client.js';
+import { checkScriptOptions, SCRIPT_OPTION_KEYS } from '../../../io/redis/script-client.js';
 import { Jobs } from '../jobs.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
 import type { JobsOptions } from '../link.js';
@@ -37,7 +37,7 @@ export interface RedisJobsOptions extends RedisAccess, JobsOptions {
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
  */
 export async function connectRedisJobs(options: RedisJobsOptions): Promise<Jobs> {
-  checkOptionKeys('connectRedisJobs', checkOptions('options', options), `${SCRIPT_KEYS} ${LINK_KEYS}`);
+  checkOptionKeys('connectRedisJobs', checkOptions('options', options), `${SCRIPT_OPTION_KEYS} ${LINK_KEYS}`);
   const settings = checkScriptOptions(options);
   const engine = new RedisJobEngine(await loadRedis('jobs on Redis'), settings);
   try {

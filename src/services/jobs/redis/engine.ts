@@ -216,8 +216,8 @@ export class RedisJobEngine implements Engine.JobEngine {
     return swept[0];
   }
 
-  async schedules(queue: string, only: NullableString, options?: CallOptions): EngineResult<'schedules'> {
-    const [now, found] = await this.#run<[number, ScheduleRow[]]>(options, ['schedules', queue, only]);
+  async schedules(queue: string, onlyName: NullableString, options?: CallOptions): EngineResult<'schedules'> {
+    const [now, found] = await this.#run<[number, ScheduleRow[]]>(options, ['schedules', queue, onlyName]);
     return { now, schedules: found.map(scheduleOf) };
   }
 
@@ -244,8 +244,8 @@ export class RedisJobEngine implements Engine.JobEngine {
   }
 
   watch(queue: string, topic: string, wake: () => void): Cancel {
-    const awaited = `${topic} ${queue}`;
-    return this.#client.listen((message) => void ((message === null || message === awaited) && wake()));
+    const expectedMessage = `${topic} ${queue}`;
+    return this.#client.listen((message) => void ((message === null || message === expectedMessage) && wake()));
   }
 
   watchControl(queue: string, topic: string, wake: () => void): Cancel {
@@ -256,11 +256,11 @@ export class RedisJobEngine implements Engine.JobEngine {
     this.#client.close();
   }
 
-  async #runForFlags<Word extends string = never>(
+  async #runForFlags<Status extends string = never>(
     options: CallOptions | undefined,
     args: readonly ScriptArgument[],
-  ): Promise<readonly (boolean | NoInfer<Word>)[]> {
-    return (await this.#run<(Flag | Word)[]>(options, args)).map(answerOf);
+  ): Promise<readonly (boolean | NoInfer<Status>)[]> {
+    return (await this.#run<(Flag | Status)[]>(options, args)).map(answerOf);
   }
 
   /**
@@ -325,7 +325,7 @@ function argumentsOfClaim({ id, maxJobs, ttlMs, limits, keepDone, keepsDead }: E
   return [id, maxJobs, ttlMs, concurrency, rate?.limit, rate?.windowMs, ...keyLimits, ...retention];
 }
 
-function answerOf<Word extends string>(reply: Flag | Word): boolean | Word {
+function answerOf<Status extends string>(reply: Flag | Status): boolean | Status {
   return typeof reply === 'string' ? reply : reply === 1;
 }
 

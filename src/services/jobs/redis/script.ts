@@ -1,4 +1,4 @@
-import { OWN_ID } from '../engine-parts.js';
+import { OWN_ID_MARKER } from '../engine-parts.js';
 import { BUFFER } from './buffer.js';
 import { FLOW } from './flow.js';
 import { LAYOUT } from './layout.js';
@@ -122,7 +122,7 @@ local function replaceable_of(queue, key)
   local last = range_before(STATES, line_prefix(queue, key), 1)[1]
   local job = last and read_job(queue, id_after_group(last))
   if not job or job.children > 0 or job.parent_id or job.token > 0 then return nil end
-  return not string.find(text_of(job, 'meta'), '${OWN_ID}', 1, true) and job.id
+  return not string.find(text_of(job, 'meta'), '${OWN_ID_MARKER}', 1, true) and job.id
 end
 
 local function overwrite(job, new, max_delay)

@@ -36,7 +36,7 @@ export class DefinitionContest {
    */
   #lastChallenge: { readonly stored: number; readonly mark: number } | undefined;
   /** The `contestedAt` of the unanswered challenge, and the local time at which the wait began. */
-  #pendingMark: { readonly mark: number; readonly at: number } | undefined;
+  #pendingChallenge: { readonly mark: number; readonly at: number } | undefined;
 
   constructor(name: string, definition: Definition, clock: Clock) {
     this.#name = name;
@@ -52,14 +52,14 @@ export class DefinitionContest {
 
   /** Whether this process is waiting for the stored definition to be defended. */
   get isOpen(): boolean {
-    return this.#pendingMark !== undefined;
+    return this.#pendingChallenge !== undefined;
   }
 
   /**
    * Restarts the wait. Call it after a failure, since the outage may also have kept other processes from responding.
    */
   reset(): void {
-    this.#pendingMark = undefined;
+    this.#pendingChallenge = undefined;
   }
 
   /** Decides how to update a record that was just read. @throws as {@link redefine} */
@@ -67,7 +67,7 @@ export class DefinitionContest {
     const { contestedAt: mark, ...uncontested } = record;
     const { definition, defended, replaced } = record;
     const storedChecksum = checksumOf(definition);
-    const pendingMark = this.#pendingMark;
+    const pendingChallenge = this.#pendingChallenge;
     this.reset();
     if (storedChecksum === this.#checksum) return mark === undefined ? {} : { record: uncontested };
     if (definition.runBy === 'workers' || definition.version > this.#definition.version) return {};
@@ -79,8 +79,8 @@ export class DefinitionContest {
     this.#lastChallenge = mark === undefined ? undefined : { stored: storedChecksum, mark };
     if (mark === undefined) return { record: { ...record, contestedAt: now } };
     if (this.#replaceableChecksum !== storedChecksum) return {};
-    this.#pendingMark = pendingMark?.mark === mark ? pendingMark : { mark, at: this.#clock.now() };
-    if (this.#clock.now() - this.#pendingMark.at < DEFENSE_TIMEOUT_MS) return {};
+    this.#pendingChallenge = pendingChallenge?.mark === mark ? pendingChallenge : { mark, at: this.#clock.now() };
+    if (this.#clock.now() - this.#pendingChallenge.at < DEFENSE_TIMEOUT_MS) return {};
     return redefine(this.#name, JSON.stringify(record), this.#definition, now, storedChecksum);
   }
 }

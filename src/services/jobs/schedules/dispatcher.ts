@@ -16,7 +16,7 @@ import { snapshotOf, readPage } from './stored.js';
 import { isoOf, timingOf } from './timing.js';
 
 /** How many due schedules are advanced at once. */
-const BATCH = 32;
+const BATCH_SIZE = 32;
 
 /** A temporary error is reported only after this many consecutive failures. */
 const REPORT_AFTER_FAILURES = 20;
@@ -76,7 +76,7 @@ export class ScheduleDispatcher {
   async #dispatch(): Promise<number> {
     const { engine, random } = this.#link;
     const { now, schedules, nextAt } = await this.#link.attempt(this.#signal, (signal) =>
-      engine.dueSchedules!(this.#rules.name, this.#isStandby ? 1 : BATCH, { signal }),
+      engine.dueSchedules!(this.#rules.name, this.#isStandby ? 1 : BATCH_SIZE, { signal }),
     );
     let waitMs = 0;
     if (schedules.length > 0) {
@@ -98,11 +98,11 @@ export class ScheduleDispatcher {
     const snapshot = snapshotOf(this.#link, this.#rules, { ...stored, now }, this.#signal);
     // Version 0.2.0 changes a schedule without its entry in the index. Storing it again corrects the entry.
     if (record.definition.runBy !== 'workers' || (record.next ?? Infinity) > now) return snapshot.replace(record, []);
-    const open = await snapshot.stillOpen(record);
+    const unfinishedRuns = await snapshot.stillOpen(record);
     const startedAt = (await snapshot.shouldSkipDueRuns?.(record)) ? Infinity : 0;
     let step: Step;
     try {
-      step = advance({ ...record, open }, timingOf(record.definition), { now, startedAt, maxRuns });
+      step = advance({ ...record, open: unfinishedRuns }, timingOf(record.definition), { now, startedAt, maxRuns });
     } catch (cause) {
       const message = `this worker cannot compute the times of the schedule ${stored.name}: ${reasonOf(cause)}`;
       return this.#postpone(stored, now, new QuorateError('not-supported', message, { cause }));

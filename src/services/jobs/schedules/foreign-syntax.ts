@@ -30,10 +30,10 @@ export function aliasedZone(options: object, logging: LogOptions): string | unde
   return undefined;
 }
 
-const WEEKDAYS = 'write weekdays as names such as MON, since 1 is Monday here';
+const WEEKDAY_HINT = 'write weekdays as names such as MON, since 1 is Monday here';
 
 /** Whether the fields are valid in AWS: a minute, an hour, a day, a month, a weekday and a year. */
-function fitsAws(fields: readonly string[]): boolean {
+function isValidAwsCron(fields: readonly string[]): boolean {
   if (fields.length !== 6 || !/^(\*|\d{4})/.test(fields[5]!)) return false;
   try {
     timingOf({ cron: fields.slice(0, 5).join(' '), zone: 'UTC' });
@@ -48,14 +48,14 @@ export function foreignSyntaxError(trigger: Trigger): InvalidOptionError | undef
   if ('everyMs' in trigger) return undefined;
   const { cron, zone } = trigger;
   const fields = cron.trim().split(/\s+/);
-  const questionMarks = fields.flatMap((field, at) => (field === '?' ? [at] : [])).join();
+  const questionMarks = fields.flatMap((field, index) => (field === '?' ? [index] : [])).join();
   // AWS needs one `?`, as the day or the weekday. With seconds first, those fields would be the hour and the month.
-  if ((questionMarks === '2' || questionMarks === '4') && fitsAws(fields)) {
+  if ((questionMarks === '2' || questionMarks === '4') && isValidAwsCron(fields)) {
     const why = 'six fields begin with the second here, but end with the year in AWS';
     return new InvalidOptionError(
       'cron',
       cron,
-      `five fields such as "${fields.slice(0, 5).join(' ')}": ${why}; ${WEEKDAYS}`,
+      `five fields such as "${fields.slice(0, 5).join(' ')}": ${why}; ${WEEKDAY_HINT}`,
     );
   }
   const intended = MISREAD_ZONES[zone.toUpperCase()];

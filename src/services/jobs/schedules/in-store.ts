@@ -82,8 +82,8 @@ export async function openSchedule<Input = undefined>(
     }
   };
   const startedAt = Math.floor(clock.wall());
-  const limit = { clock, signal: checkSignal(options.signal), what: store.engine, timeoutMs: OPEN_TIMEOUT_MS };
-  await withTimeout(limit, (signal) => retryCall(store, signal, () => define(signal)));
+  const timeout = { clock, signal: checkSignal(options.signal), what: store.engine, timeoutMs: OPEN_TIMEOUT_MS };
+  await withTimeout(timeout, (signal) => retryCall(store, signal, () => define(signal)));
   const loop = new ScheduleLoop({
     name,
     definition: checked,
@@ -91,7 +91,7 @@ export async function openSchedule<Input = undefined>(
     clock,
     random: randomOf(store) ?? systemRandom,
     report: reporterOf(store, options, `the schedule ${name} needs attention`),
-    read: (signal) => read(store, key, runs, signal),
+    read: (signal) => readSnapshot(store, key, runs, signal),
     onRecord: (record) => runs.runOpenSlots(record),
     onEnd: () => void runs.close(),
   });
@@ -112,7 +112,7 @@ export async function openSchedule<Input = undefined>(
   };
 }
 
-async function read(
+async function readSnapshot(
   store: CoordinationStore,
   key: string,
   runs: SlotRuns,

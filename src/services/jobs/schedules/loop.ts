@@ -72,7 +72,7 @@ export class ScheduleLoop {
   #awaitedSlot: number | null = null;
   /** Whether another replica took the last slot. */
   #isStandby = false;
-  #isFull = false;
+  #isQueueFull = false;
   readonly #stalledClock = new StalledClockGuard();
   /** A step that was sent, but whose outcome is still unknown. */
   #unconfirmedStep: Step | undefined;
@@ -136,7 +136,7 @@ export class ScheduleLoop {
     const record = this.#recordOf(snapshot);
     if (record === null) this.#contest.reset();
     else this.#contest.begin(record);
-    if (record !== null && !isFirst && (await this.#contend(snapshot, record))) return 0;
+    if (record !== null && !isFirst && (await this.#reconcileDefinition(snapshot, record))) return 0;
     if (record === null || record.next === null) return Infinity;
     const standByMs = backOffMs(STANDBY_DELAY, 1, random);
     if (record.next > now) {
@@ -157,7 +157,7 @@ export class ScheduleLoop {
    * Resolves a difference between the definitions of processes; see `DefinitionContest`. Returns whether the record
    * must be read again.
    */
-  async #contend(snapshot: ScheduleSnapshot, stored: ScheduleRecord): Promise<boolean> {
+  async #reconcileDefinition(snapshot: ScheduleSnapshot, stored: ScheduleRecord): Promise<boolean> {
     const { record, warning } = this.#contest.step(stored, snapshot.now);
     if (record === undefined) return false;
     if ((await snapshot.replace(record, [])) && warning !== undefined) this.#options.report(warning);
@@ -176,7 +176,7 @@ export class ScheduleLoop {
     if (this.#lastProblem?.code === 'not-found') this.#lastProblem = undefined;
     if (record instanceof QuorateError) return (this.#reportOnce(record), null);
     onRecord?.(record);
-    if (this.#unconfirmedStep?.record.next === record.next) this.#reportLosses(this.#unconfirmedStep);
+    if (this.#unconfirmedStep?.record.next === record.next) this.#reportLostSlots(this.#unconfirmedStep);
     this.#unconfirmedStep = undefined;
     const reached = Math.max(record.since, record.last ?? 0);
     if (reached - now > GRACE_MS) {
@@ -190,24 +190,24 @@ export class ScheduleLoop {
   /** Stores the next step. Returns `null` if another replica won the race. */
   async #advance(snapshot: ScheduleSnapshot, record: ScheduleRecord): Promise<Step | null> {
     const startedAt = (await snapshot.shouldSkipDueRuns?.(record)) ? Infinity : this.#startedAt;
-    const context = { now: snapshot.now, startedAt, maxRuns: this.#isFull ? 1 : Infinity };
+    const context = { now: snapshot.now, startedAt, maxRuns: this.#isQueueFull ? 1 : Infinity };
     const step = advance({ ...record, open: await snapshot.stillOpen(record) }, timingOf(record.definition), context);
     this.#unconfirmedStep = step;
     const isStored = await snapshot.replace(step.record, step.slots).catch((cause: unknown) => {
       if (isQuorateError(cause, 'queue-full')) {
         this.#unconfirmedStep = undefined;
-        this.#isFull = true; // the queue may never have capacity for all slots at once
+        this.#isQueueFull = true; // the queue may never have capacity for all slots at once
       }
       throw cause;
     });
     this.#unconfirmedStep = undefined;
     if (!isStored) return null;
-    this.#isFull &&= (step.record.next ?? Infinity) <= snapshot.now;
-    this.#reportLosses(step);
+    this.#isQueueFull &&= (step.record.next ?? Infinity) <= snapshot.now;
+    this.#reportLostSlots(step);
     return step;
   }
 
-  #reportLosses(step: Step): void {
+  #reportLostSlots(step: Step): void {
     for (const loss of lostSlotErrors(this.#options.name, step)) this.#options.report(loss);
   }
 

@@ -59,7 +59,7 @@ export function redefine(
     };
   }
   if (JSON.stringify(definition) === JSON.stringify(old.definition)) return { warning };
-  const recent = old.replaced.filter(([, at]) => now - at < REMEMBER_MS);
+  const recent = old.replaced.filter(([, replacedAt]) => now - replacedAt < REMEMBER_MS);
   const { version } = old.definition;
   const mayRevert = definition.runBy === 'workers' || previousChecksum === checksumOf(old.definition);
   const wasReplaced = !mayRevert && recent.some(([checksum]) => checksum === checksumOf(definition));

@@ -14,7 +14,7 @@ export class ScheduleQuota {
    */
   readonly #writes: Promise<unknown>[] = [];
   #maxWrites = 0;
-  #trustedUntil = 0;
+  #countExpiresAt = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -31,11 +31,11 @@ export class ScheduleQuota {
     signal: AbortSignal | undefined,
   ): Promise<boolean> {
     const { written } = await this.#lock.run(null, signal, async () => {
-      if (this.#writes.length >= this.#maxWrites || this.#clock.now() >= this.#trustedUntil) {
+      if (this.#writes.length >= this.#maxWrites || this.#clock.now() >= this.#countExpiresAt) {
         this.#maxWrites = 0;
         await Promise.all(this.#writes.splice(0));
         this.#maxWrites = (await countFree()) / 10; // use only a tenth: other processes share the quota
-        this.#trustedUntil = this.#clock.now() + COUNT_TTL_MS;
+        this.#countExpiresAt = this.#clock.now() + COUNT_TTL_MS;
       }
       const pending = write();
       this.#writes.push(pending.catch(() => {})); // the caller gets the error

@@ -170,7 +170,7 @@ export class SlotRuns {
       return open[3] === token ? open : [slot, 1, (open[2] ?? 0) + 1, token];
     };
     const guard = this.#store.caps.guards ? { guard: grant } : {};
-    const record = await this.#change(slot, start, guard);
+    const record = await this.#updateSlot(slot, start, guard);
     const attempt = record?.open.find(([other]) => other === slot)?.[2];
     if (attempt === undefined) return;
     let end: OpenRuns | null = null;
@@ -181,14 +181,18 @@ export class SlotRuns {
     } else if (!(await this.#run(record!, slot, attempt, grant))) end = [slot, 1, attempt - 1];
     // This write does not require the lock: a finished run should be recorded even if the lock was just lost. The token
     // comparison skips the write if another attempt has started.
-    await this.#change(slot, (open) => (open[3] === token ? end : open));
+    await this.#updateSlot(slot, (open) => (open[3] === token ? end : open));
   }
 
   /** Runs the handler. Returns `false` if `close` interrupted it. @throws SessionLostError */
   async #run({ definition }: ScheduleRecord, slot: number, attempt: number, grant: Grant): Promise<boolean> {
     const { input, overlap } = definition;
     const holdMs = overlap === 'allow' ? 0 : this.#maxStuckMs;
-    const runOptions = { what: `the handler of the schedule ${this.#name}`, item: `the slot ${isoOf(slot)}`, holdMs };
+    const runOptions = {
+      what: `the handler of the schedule ${this.#name}`,
+      item: `the slot ${isoOf(slot)}`,
+      stuckWaitMs: holdMs,
+    };
     const run = new Attempt();
     const slotRun = run.addSignalTo({ slot, input, attempt, token: grant.token });
     grant.requireHeld();
@@ -206,7 +210,7 @@ export class SlotRuns {
   }
 
   /** Replaces or removes a slot's entry, and returns the updated record. Retries while the store is unavailable. */
-  async #change(
+  async #updateSlot(
     slot: number,
     change: (open: OpenRuns) => OpenRuns | null,
     options: WriteOptions = {},
@@ -218,7 +222,7 @@ export class SlotRuns {
         const old = entry && readRecord(this.#name, entry.text);
         if (old === null || old instanceof QuorateError) return null; // `ScheduleLoop` reports this
         const open = old.open.map((item) => (item[0] === slot ? change(item) : item));
-        if (open.every((item, at) => item === old.open[at])) return old;
+        if (open.every((item, index) => item === old.open[index])) return old;
         const record = { ...old, open: open.filter((item) => item !== null) };
         if (await putRecord(store, key, record, { ...options, ifRevision: entry!.revision, signal })) return record;
       }

@@ -59,16 +59,16 @@ export function snapshotOf(
   const { engine } = link;
   const jobOf = ({ input, overlap }: Definition, slot: number): NewJob => {
     const key = overlap === 'allow' ? undefined : `schedule:${name}`;
-    return createDraft(link, rules, input, { id: idOf(name, slot), key }, { slot }).job;
+    return createDraft(link, rules, input, { id: jobIdOf(name, slot), key }, { slot }).job;
   };
   return {
     now,
     text,
     async stillOpen({ definition, open }) {
       if (open.length === 0 || definition.overlap === 'allow') return [];
-      const ids = open.map(([slot]) => idOf(name, slot));
+      const ids = open.map(([slot]) => jobIdOf(name, slot));
       const states = await link.attempt(closed, (signal) => engine.states(rules.name, ids, { signal }));
-      return open.filter((_, at) => states[at] === 'waiting' || states[at] === 'running');
+      return open.filter((_, index) => states[index] === 'waiting' || states[index] === 'running');
     },
     shouldSkipDueRuns: async ({ definition }) => definition.missed === 'skip' && isPaused(link, rules, closed),
     async replace(record, slots) {
@@ -95,7 +95,7 @@ async function isPaused(link: JobsLink, rules: QueueRules, closed: AbortSignal):
   return counts.isPaused;
 }
 
-function idOf(name: string, slot: number): string {
+function jobIdOf(name: string, slot: number): string {
   return `${name}@${isoOf(slot)}`;
 }
 
@@ -103,8 +103,8 @@ function groupOpenRuns({ open, definition }: ScheduleRecord, slots: readonly num
   const groups = [...open];
   const size = Math.ceil(definition.maxBacklog / MAX_GROUPS);
   for (const slot of slots) {
-    const joins = groups.length >= MAX_GROUPS || (groups.at(-1)?.[1] ?? size) < size;
-    groups.push([slot, joins ? groups.pop()![1] + 1 : 1]);
+    const joinsLastGroup = groups.length >= MAX_GROUPS || (groups.at(-1)?.[1] ?? size) < size;
+    groups.push([slot, joinsLastGroup ? groups.pop()![1] + 1 : 1]);
   }
   return groups;
 }

@@ -20,7 +20,7 @@ export interface Timing {
 /** Cron slots must be enumerated to be counted, so counting stops at this limit. */
 const MAX_COUNTED = 1000;
 
-const EXPRESSION = 'a cron expression such as "0 3 * * *" (minute, hour, day, month, weekday)';
+const EXPECTED_CRON = 'a cron expression such as "0 3 * * *" (minute, hour, day, month, weekday)';
 
 /** A cache: many schedules share an expression, and time zone calculations are slow. */
 const cronTimings = /* @__PURE__ */ new Map<string, Timing>();
@@ -51,7 +51,7 @@ function intervalTiming(everyMs: number): Timing {
     between(from, to, keep) {
       const count = Math.max(0, indexOf(to) - indexOf(from));
       const length = Math.min(count, keep);
-      return { count, slots: Array.from({ length }, (_, at) => (indexOf(to) - length + 1 + at) * everyMs) };
+      return { count, slots: Array.from({ length }, (_, index) => (indexOf(to) - length + 1 + index) * everyMs) };
     },
   };
 }
@@ -68,7 +68,7 @@ export function cronTiming(cron: Pick<Cron, 'nextRun' | 'previousRuns'>): Timing
     const message = `the cron expression gives no later time after ${isoOf(time)}; use another one, or the zone UTC`;
     throw new QuorateError('internal', message);
   };
-  const walk = (from: number, to: number): number[] => {
+  const listSlots = (from: number, to: number): number[] => {
     const slots: number[] = [];
     for (let slot = after(from); slot !== null && slot <= to; slot = after(slot))
       if (slots.push(slot) > MAX_COUNTED) break;
@@ -77,10 +77,10 @@ export function cronTiming(cron: Pick<Cron, 'nextRun' | 'previousRuns'>): Timing
   return {
     after,
     between(from, to, keep) {
-      const slots = walk(from, to);
+      const slots = listSlots(from, to);
       if (slots.length > MAX_COUNTED) {
         const first = cron.previousRuns(keep, dateAt(to + 1)).at(-1);
-        slots.push(...walk(Math.max(slots.at(-1)!, (first?.getTime() ?? 0) - 1), to));
+        slots.push(...listSlots(Math.max(slots.at(-1)!, (first?.getTime() ?? 0) - 1), to));
       }
       return { count: slots.length, slots: slots.slice(-keep) };
     },
@@ -91,14 +91,14 @@ function parse(cron: string, zone: string): Cron {
   if (zone !== 'UTC' && !isZone(zone))
     throw new InvalidOptionError('zone', zone, 'a time zone that this platform knows, such as Europe/Berlin');
   // croner would parse a string with a colon as a date.
-  if (typeof cron !== 'string' || cron.includes(':')) throw new InvalidOptionError('cron', cron, EXPRESSION);
+  if (typeof cron !== 'string' || cron.includes(':')) throw new InvalidOptionError('cron', cron, EXPECTED_CRON);
   try {
     // An offset avoids the slow zone data. `sloppyRanges` allows `0/5`.
     // With the default `fixedTimeRule`, `30 2,14 * * *` would lose a slot when clocks go forward.
     const zoneOptions = zone === 'UTC' ? { utcOffset: 0 } : { timezone: zone };
     return new Cron(cron, { ...zoneOptions, paused: true, sloppyRanges: true, fixedTimeRule: 'no-wildcard' });
   } catch (error) {
-    throw new InvalidOptionError('cron', cron, `${EXPRESSION}: ${reasonOf(error).replace('CronPattern: ', '')}`);
+    throw new InvalidOptionError('cron', cron, `${EXPECTED_CRON}: ${reasonOf(error).replace('CronPattern: ', '')}`);
   }
 }
 

@@ -51,11 +51,13 @@ export async function add(
 ): Promise<readonly boolean[]> {
   if (jobs.length === 0) return [];
   const paths = jobs.map(({ queue, id }) => qualify(queue, id));
-  const firstAt = new Map(paths.map((path, at) => [path, at] as const).reverse());
-  const additions = jobs.flatMap((job, at) => (firstAt.get(paths[at]!) === at ? flatten(job, null, paths[at]!) : []));
+  const firstIndexByPath = new Map(paths.map((path, index) => [path, index] as const).reverse());
+  const additions = jobs.flatMap((job, index) =>
+    firstIndexByPath.get(paths[index]!) === index ? flatten(job, null, paths[index]!) : [],
+  );
   const inserted =
     (await addInOneStatement(session, additions, context)) ?? (await addInSteps(session, additions, context));
-  return paths.map((path, at) => firstAt.get(path) === at && inserted.has(path));
+  return paths.map((path, index) => firstIndexByPath.get(path) === index && inserted.has(path));
 }
 
 /**
@@ -193,7 +195,7 @@ async function insert(
   );
   wakeups.delete(null);
   await session.insert('notes', [...wakeups.values()].reverse());
-  await resize(
+  await adjustQueueSizes(
     session,
     inserted.filter(({ stage }) => stage !== DEAD).map(({ queue }) => queue as string),
     1,
@@ -219,7 +221,7 @@ async function reserveIds(session: JobSession, rows: readonly Columns[]): Promis
 }
 
 /** Adds `step` to a queue's size for each occurrence of its name in `queues`. */
-export function resize(session: JobSession, queues: readonly string[], step: 1 | -1): Promise<void> {
+export function adjustQueueSizes(session: JobSession, queues: readonly string[], step: 1 | -1): Promise<void> {
   const amounts = new Map<string, number>();
   for (const queue of queues) amounts.set(queue, (amounts.get(queue) ?? 0) + step);
   return session.insert(
@@ -239,7 +241,7 @@ async function linkChildren(session: JobSession, additions: readonly Addition[],
   const orphans = children.filter(({ root }) => !inserted.has(root));
   const found = await session.find(orphans.map(({ path }) => path));
   await session.deleteJobs([...found.values()]);
-  await resize(
+  await adjustQueueSizes(
     session,
     orphans.map(({ job }) => job.queue),
     -1,

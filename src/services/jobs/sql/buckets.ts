@@ -64,10 +64,10 @@ export class Buckets {
   }
 
   async write(): Promise<void> {
-    const rows = Array.from(this.#charged, (line) => ({
-      line,
+    const rows = Array.from(this.#charged, (name) => ({
+      line: name,
       queue: this.#queue,
-      full_at: this.#now + this.#refillMs.get(line)!,
+      full_at: this.#now + this.#refillMs.get(name)!,
     }));
     await this.#session.upsert('rates', 'line', 'full_at', rows);
     if (rows.length > 0 && this.#limits.keyRate) await removeFullBuckets(this.#session, this.#queue);

@@ -10,8 +10,8 @@ import type { Columns } from '../../../io/sql/session.js';
 import { joinSql, numberOrNull, raw, sql, textOrNull } from '../../../io/sql/template.js';
 import { CANCEL_MARKS } from '../engine-parts.js';
 import { CANCELLED_OUTCOME, type CancelMode, type ChildOutcome, type Settlement } from '../engine.js';
-import { initialColumns, resize } from './add.js';
-import { IS_MARKED, type JobEntry } from './rows.js';
+import { initialColumns, adjustQueueSizes } from './add.js';
+import { HAS_CANCEL_MARK, type JobEntry } from './rows.js';
 import type { JobChange, JobSession } from './session.js';
 import {
   DEAD,
@@ -59,7 +59,7 @@ export async function renew(
     return { seq, progress, checkpoint, outcome, moment: sql`${session.now} + ${transitionOf(renewal).ms}` };
   });
   const claims = renewals.map(({ seq, claim }) => sql`WHEN ${seq} THEN ${claim}`);
-  const isHeld = sql`AND stage = ${RUNNING} AND claim = CASE seq ${joinSql(claims, ' ')} END AND NOT ${IS_MARKED}`;
+  const isHeld = sql`AND stage = ${RUNNING} AND claim = CASE seq ${joinSql(claims, ' ')} END AND NOT ${HAS_CANCEL_MARK}`;
   return (await session.update(changes, isHeld)) === renewals.length;
 }
 
@@ -79,9 +79,9 @@ export async function settle(
   );
   const changes: JobChange[] = [];
   const ended: EndedJob[] = [];
-  const answers = settlements.map((settlement, at) => {
+  const answers = settlements.map((settlement, index) => {
     const { claim, type, progress, checkpoint, outcome, isUncounted } = settlement;
-    const entry = entries[at];
+    const entry = entries[index];
     if (entry?.claim !== claim) return false;
     if (entry.stage !== RUNNING) return type !== 'renew';
     const { seq, mark: cancelMode } = entry;
@@ -136,24 +136,24 @@ async function propagateEnd(
   session: JobSession,
   queue: string,
   ended: readonly EndedJob[],
-  moment: number,
+  now: number,
 ): Promise<Set<string>> {
   const wakeups = new Map<string, { queue: string; line: string | null; path: string | null; moment: number }>();
   const parentQueues = new Set<string>();
   for (const { entry, state } of ended) {
     const { seq, line, parent } = entry;
-    if (line !== null) wakeups.set(`key ${line}`, { queue, line, path: null, moment });
+    if (line !== null) wakeups.set(`key ${line}`, { queue, line, path: null, moment: now });
     if (parent === null) continue;
     const [parentQueue, id, family, childIndex] = parent;
     const outcome =
       state === 'removed' ? null : sql`(SELECT outcome FROM ${session.table('jobs', 'PRIMARY')} WHERE seq = ${seq})`;
     await session.run`UPDATE ${session.table('children', 'PRIMARY')} SET state = ${state}, outcome = ${outcome}
       WHERE family = ${family} AND place = ${childIndex}`;
-    wakeups.set(`parent ${family}`, { queue: parentQueue, line: null, path: qualify(parentQueue, id), moment });
+    wakeups.set(`parent ${family}`, { queue: parentQueue, line: null, path: qualify(parentQueue, id), moment: now });
     parentQueues.add(parentQueue);
   }
   await session.insert('notes', [...wakeups.values()]);
-  await resize(
+  await adjustQueueSizes(
     session,
     ended.map(() => queue),
     -1,
@@ -175,7 +175,7 @@ export async function retry(session: JobSession, queue: string, ids: readonly st
   const ancestors = await lockAncestors(session, dead);
   const parentOf = ({ parent }: JobEntry) => (parent === null ? undefined : ancestors.get(parent[2]));
   for (const parent of ancestors.values())
-    await reopen(
+    await reopenParent(
       session,
       parent,
       dead.filter((child) => parentOf(child) === parent),
@@ -183,21 +183,21 @@ export async function retry(session: JobSession, queue: string, ids: readonly st
     );
   const keys = await session.reread(dead, raw('seq, job_key'));
   const requeued = new Map<number, JobEntry>();
-  for (const [at, entry] of dead.entries()) {
-    const key = textOrNull(keys[at]!['job_key']);
-    const line = key === null ? null : qualify(queue, key);
-    requeued.set(entry.seq, { ...entry, line, standing: LATER });
+  for (const [index, entry] of dead.entries()) {
+    const key = textOrNull(keys[index]!['job_key']);
+    const queueKey = key === null ? null : qualify(queue, key);
+    requeued.set(entry.seq, { ...entry, line: queueKey, standing: LATER });
     // Jobs with the same key run in order, and a parent waits for its children. An ancestor queued ahead of this job
     // under the same key would deadlock, so requeue it behind the job.
-    for (let ancestor = parentOf(entry); ancestor !== undefined && line !== null; ancestor = parentOf(ancestor)) {
+    for (let ancestor = parentOf(entry); ancestor !== undefined && queueKey !== null; ancestor = parentOf(ancestor)) {
       const current = requeued.get(ancestor.seq) ?? ancestor;
-      if (current.line !== line || current.standing === STARTED) continue;
+      if (current.line !== queueKey || current.standing === STARTED) continue;
       requeued.delete(ancestor.seq);
       requeued.set(ancestor.seq, current);
     }
   }
   await requeue(session, queue, [...requeued.values()], now);
-  await resize(
+  await adjustQueueSizes(
     session,
     dead.map(() => queue),
     1,
@@ -220,7 +220,7 @@ async function lockAncestors(session: JobSession, jobs: readonly JobEntry[]): Pr
  * Makes a parent wait again for dead children that are being retried. A parent that has already started under a key is
  * left alone: the children may need the same key, which would deadlock.
  */
-async function reopen(
+async function reopenParent(
   session: JobSession,
   parent: JobEntry,
   children: readonly JobEntry[],
@@ -243,8 +243,8 @@ async function reopen(
  */
 async function requeue(session: JobSession, queue: string, jobs: readonly JobEntry[], now: number): Promise<void> {
   const rows = await session.reread(jobs, raw('seq, job_key, attempts, run_at'));
-  const changes = jobs.map(({ seq, path, priority }, at) => {
-    const { job_key: key, attempts, run_at: stored } = rows[at]!;
+  const changes = jobs.map(({ seq, path, priority }, index) => {
+    const { job_key: key, attempts, run_at: stored } = rows[index]!;
     const dueAt = Number(attempts) === 0 ? Math.max(Number(stored), now) : now;
     // A parent that still waits for children has no due time.
     const job = { key: textOrNull(key), priority, runAt: numberOrNull(stored) === null ? null : dueAt };
@@ -254,7 +254,7 @@ async function requeue(session: JobSession, queue: string, jobs: readonly JobEnt
   await session.update(changes);
   await session.runBatched(seqs, (batch) => {
     const order = joinSql(
-      batch.map((seq, at) => sql`WHEN ${seq} THEN ${at}`),
+      batch.map((seq, index) => sql`WHEN ${seq} THEN ${index}`),
       ' ',
     );
     return sql`INSERT INTO ${session.table('jobs')} (path, ${COPIED_COLUMNS})
@@ -301,11 +301,11 @@ export async function runNow(session: JobSession, queue: string, ids: readonly s
   const entries = await lockJobs(session, queue, ids);
   const now = await session.time();
   const isWaiting = (entry: JobEntry | undefined): entry is JobEntry => entry !== undefined && entry.stage < RUNNING;
-  const early = entries.filter(isWaiting).filter(({ runAt }) => runAt !== null && runAt > now);
+  const notYetDue = entries.filter(isWaiting).filter(({ runAt }) => runAt !== null && runAt > now);
   await reschedule(
     session,
     queue,
-    early.map((entry) => ({ entry: { ...entry, runAt: now } })),
+    notYetDue.map((entry) => ({ entry: { ...entry, runAt: now } })),
     now,
   );
   return { answers: entries.map(isWaiting), parentQueues: new Set() };

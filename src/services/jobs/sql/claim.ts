@@ -8,7 +8,7 @@ import { KEY_FULL_DELAY_MS } from '../engine-parts.js';
 import { MAX_RESPONSE_BYTES, MAX_BATCH, type Claim, type JobLimits } from '../engine.js';
 import { Buckets } from './buckets.js';
 import { selectHeld, selectWakeups, readKeyHeads, readQueuedByKey, processWakeups, type KeyHead } from './wakeups.js';
-import { ENTRY, type JobEntry } from './rows.js';
+import { ENTRY_COLUMNS, type JobEntry } from './rows.js';
 import type { JobChange, JobSession } from './session.js';
 import { numberOrNull, raw, sql, type Sql } from '../../../io/sql/template.js';
 import { DELAYED, HELD, positionOf, READY, RUNNING, STARTED, THROTTLED, qualify } from './tables.js';
@@ -24,7 +24,7 @@ interface StartedJobs {
   readonly nextInMs: number | null;
 }
 
-const NONE: StartedJobs = { entries: [], lost: new Set(), drawn: new Map(), nextInMs: null };
+const NO_JOBS: StartedJobs = { entries: [], lost: new Set(), drawn: new Map(), nextInMs: null };
 
 /** The delay before the next claim when other transactions have locked the ready jobs. */
 export const LOCKED_RETRY_MS = 10;
@@ -103,19 +103,10 @@ export async function readSummary(
 
 /** How long until a job may start, if the rates allow it. */
 export function waitOf(summary: QueueSummary, { concurrency = Infinity }: JobLimits): number {
-  const {
-    now,
-    isPaused,
-    hasWakeups: hasNotes,
-    hasReady,
-    hasOverThrottled,
-    dueAt,
-    throttledUntil,
-    leaseEndsAt,
-    running,
-  } = summary;
+  const { now, isPaused, hasWakeups, hasReady, hasOverThrottled, dueAt, throttledUntil, leaseEndsAt, running } =
+    summary;
   if (isPaused) return Infinity;
-  const freeAt = hasNotes || hasReady || hasOverThrottled ? now : Math.min(dueAt, throttledUntil);
+  const freeAt = hasWakeups || hasReady || hasOverThrottled ? now : Math.min(dueAt, throttledUntil);
   const waitingAt = running >= concurrency ? Infinity : freeAt;
   return Math.max(0, Math.min(waitingAt, leaseEndsAt) - now);
 }
@@ -131,17 +122,19 @@ export const receiptOf = (queue: string, claim: Claim): string => `claim:${quali
  * sees the jobs of an earlier request, and a first request that arrives after its retry starts nothing.
  */
 export async function startOnce(session: JobSession, queue: string, claim: Claim): Promise<StartedJobs> {
-  const line = receiptOf(queue, claim);
+  const receiptKey = receiptOf(queue, claim);
   if (claim.isRepeat) {
-    await session.upsert('rates', 'line', 'full_at', [{ line, queue, full_at: sql`${session.now} + ${RECEIPT_MS}` }]);
+    await session.upsert('rates', 'line', 'full_at', [
+      { line: receiptKey, queue, full_at: sql`${session.now} + ${RECEIPT_MS}` },
+    ]);
     const entries = await reclaim(session, queue, claim);
     if (entries.length > 0)
-      return { ...NONE, entries, drawn: await allocateSerials(session, queue, entries), nextInMs: 0 };
+      return { ...NO_JOBS, entries, drawn: await allocateSerials(session, queue, entries), nextInMs: 0 };
   } else {
-    await session.upsert('rates', 'line', 'queue', [{ line, queue, full_at: 0 }]);
+    await session.upsert('rates', 'line', 'queue', [{ line: receiptKey, queue, full_at: 0 }]);
     const repeats =
-      await session.run`SELECT line FROM ${session.table('rates', 'PRIMARY')} WHERE line = ${line} AND full_at > 0`;
-    if (repeats.length > 0) return NONE;
+      await session.run`SELECT line FROM ${session.table('rates', 'PRIMARY')} WHERE line = ${receiptKey} AND full_at > 0`;
+    if (repeats.length > 0) return NO_JOBS;
   }
   return start(session, queue, claim);
 }
@@ -155,10 +148,12 @@ export async function reclaim(session: JobSession, queue: string, claim: Claim):
     running.map(({ path }) => path),
     'wait',
   );
-  const own = running.filter(({ path }) => locked.get(path)?.claim === claim.id && locked.get(path)!.stage === RUNNING);
+  const stillOwned = running.filter(
+    ({ path }) => locked.get(path)?.claim === claim.id && locked.get(path)!.stage === RUNNING,
+  );
   const moment = sql`${session.now} + ${Math.ceil(claim.ttlMs)}`;
-  await session.update(own.map(({ seq }) => ({ seq, moment })));
-  return own;
+  await session.update(stillOwned.map(({ seq }) => ({ seq, moment })));
+  return stillOwned;
 }
 
 /** Starts jobs, in a transaction. Only a claim with limits waits for the lock of its queue. */
@@ -167,21 +162,21 @@ export async function start(session: JobSession, queue: string, claim: Claim): P
   const isLocked = hasLimits(limits) && (await session.lockQueue(queue, 'wait'));
   const summary = await readSummary(session, queue, limits);
   const { now } = summary;
-  if (summary.isPaused) return NONE;
+  if (summary.isPaused) return NO_JOBS;
   if (summary.hasWakeups && (isLocked || (await session.lockQueue(queue, 'skip'))))
     await processWakeups(session, queue, limits.keyConcurrency ?? 1, now);
   const hasEnded = (tier: number): Sql => sql`AND tier = ${tier} AND moment <= ${now}`;
   const batchOf = (stage: number, columns: Sql, condition: Sql): Promise<JobEntry[]> =>
     session.entries(session.first(MAX_BATCH, session.selectByStage(columns, queue, stage, condition), 'skip'));
-  const admit = async (condition: Sql): Promise<void> => {
-    const due = await batchOf(DELAYED, ENTRY, condition);
+  const makeReady = async (condition: Sql): Promise<void> => {
+    const due = await batchOf(DELAYED, ENTRY_COLUMNS, condition);
     await session.update(
       due.map(({ seq, priority, moment }) => ({ seq, stage: READY, tier: -priority, moment: Math.min(moment, now) })),
     );
   };
-  if (summary.dueAt <= now) await admit(hasEnded(0));
-  if (summary.throttledUntil <= now) await admit(hasEnded(THROTTLED));
-  if (summary.hasOverThrottled) await admit(isOverThrottled(session, limits));
+  if (summary.dueAt <= now) await makeReady(hasEnded(0));
+  if (summary.throttledUntil <= now) await makeReady(hasEnded(THROTTLED));
+  if (summary.hasOverThrottled) await makeReady(isOverThrottled(session, limits));
   const selector = new JobSelector(session, queue, claim, summary);
   await selector.takeExpired(
     summary.leaseEndsAt <= now ? await batchOf(RUNNING, session.entryColumns, hasEnded(0)) : [],
@@ -210,7 +205,7 @@ class JobSelector {
   #freeSlots: number;
   #bytes = 0;
   /** The shortest time that a job with an expired lease must wait for its key's limits. */
-  #lostWaitMs = Infinity;
+  #expiredWaitMs = Infinity;
 
   constructor(session: JobSession, queue: string, claim: Claim, { now, running }: QueueSummary) {
     this.#session = session;
@@ -243,13 +238,13 @@ class JobSelector {
   }
 
   /** Takes jobs whose lease has expired. They already count towards `concurrency`. */
-  async takeExpired(lost: readonly JobEntry[]): Promise<void> {
-    await this.#buckets.read(keysOf(lost));
-    await this.#readKeyHeads(lost);
-    for (const entry of lost) {
+  async takeExpired(expired: readonly JobEntry[]): Promise<void> {
+    await this.#buckets.read(keysOf(expired));
+    await this.#readKeyHeads(expired);
+    for (const entry of expired) {
       const waitMs = this.#isKeyFull(entry) ? KEY_FULL_DELAY_MS : this.#buckets.waitMsOf(entry.line);
       if (waitMs === 0 && this.#remaining > 0) this.#take(entry);
-      else this.#lostWaitMs = Math.min(this.#lostWaitMs, waitMs);
+      else this.#expiredWaitMs = Math.min(this.#expiredWaitMs, waitMs);
     }
   }
 
@@ -262,10 +257,10 @@ class JobSelector {
     const ready = await session.entries(
       session.first(limit, session.selectByStage(session.entryColumns, this.#queue, READY), 'skip'),
     );
-    const fresh = keysOf(ready.filter(({ standing }) => standing !== STARTED));
+    const unstartedKeys = keysOf(ready.filter(({ standing }) => standing !== STARTED));
     const heads = await this.#readKeyHeads(ready);
     const depth = Math.min(keyConcurrency, limit) - 1;
-    const queued = await readQueuedByKey(session, depth > 0 ? fresh : [], depth, session.entryColumns);
+    const queued = await readQueuedByKey(session, depth > 0 ? unstartedKeys : [], depth, session.entryColumns);
     await this.#buckets.read(keysOf(ready));
     let hasPostponed = false;
     while (ready.length > 0 && Math.min(this.#remaining, this.#freeSlots) > 0) {
@@ -299,13 +294,13 @@ class JobSelector {
       this.#freeSlots--;
       if (head === undefined) continue;
       head.started++;
-      this.#offer(queued.get(line!)?.shift(), ready);
+      this.#addSuccessor(queued.get(line!)?.shift(), ready);
     }
     return hasPostponed;
   }
 
   /** Inserts the successor of a started job into `ready` by priority, if it is due. */
-  #offer(entry: JobEntry | undefined, ready: JobEntry[]): void {
+  #addSuccessor(entry: JobEntry | undefined, ready: JobEntry[]): void {
     if (entry === undefined) return;
     const { stage, tier } = positionOf(entry, this.#now, this.#now);
     if (stage !== READY) return;
@@ -351,8 +346,8 @@ class JobSelector {
       Array.from(this.#keysToWake, (line) => ({ queue, line, moment: this.#now })),
     );
     await this.#buckets.write();
-    const summary = await readSummary(session, queue, limits, this.#lostWaitMs === Infinity ? -1 : this.#now);
-    const waitMs = Math.max(Math.min(waitOf(summary, limits), this.#lostWaitMs), this.#buckets.waitMs);
+    const summary = await readSummary(session, queue, limits, this.#expiredWaitMs === Infinity ? -1 : this.#now);
+    const waitMs = Math.max(Math.min(waitOf(summary, limits), this.#expiredWaitMs), this.#buckets.waitMs);
     const lost = new Set(this.#taken.filter(({ stage }) => stage === RUNNING).map(({ seq }) => seq));
     return {
       entries: this.#taken,

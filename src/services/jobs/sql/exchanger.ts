@@ -9,7 +9,7 @@ import { PlanCache } from './plans.js';
 import { claimInPostgres, type ClaimOutcome } from './postgres-claim.js';
 import { settleInPostgres } from './postgres.js';
 import { BoundedCache } from './bounded-cache.js';
-import { JOB } from './rows.js';
+import { JOB_COLUMNS } from './rows.js';
 import type { JobSession } from './session.js';
 import { qualify } from './tables.js';
 import { claimedJobOf, advanceSerialsToClock } from './tokens.js';
@@ -97,7 +97,7 @@ export class Exchanger {
     const outcomeIfLost = settled.size > 0 ? 'unknown' : 'failed';
     const answers = await this.#change(signal, (session) => settle(session, queue, rest), outcomeIfLost);
     for (const { id, type } of rest) if (type !== 'renew') this.#seqs.delete(qualify(queue, id));
-    const byId = new Map(rest.map(({ id }, at) => [id, answers[at]!]));
+    const byId = new Map(rest.map(({ id }, index) => [id, answers[index]!]));
     return settlements.map(({ id }) => byId.get(id) ?? true);
   }
 
@@ -162,7 +162,7 @@ export class Exchanger {
     if (access.database.dialect === 'mysql') for (const { path, seq } of entries) this.#seqs.set(path, seq);
     // Read the payloads after the commit. Otherwise the server would hold its locks while sending a large response to a
     // frozen process.
-    const rows = await access.read(signal, (session) => session.reread(entries, sql`${JOB}, claim`), 'unknown');
+    const rows = await access.read(signal, (session) => session.reread(entries, sql`${JOB_COLUMNS}, claim`), 'unknown');
     const jobs = rows
       .filter((row) => textOrNull(row['claim']) === claim.id)
       .map((row) => claimedJobOf(queue, row, serials.get(Number(row['seq'])) ?? 0, lost.has(Number(row['seq']))));

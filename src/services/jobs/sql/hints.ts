@@ -23,7 +23,7 @@ export const FLOOR_MS = 250;
 const SLACK_MS = 100;
 
 /** A snapshot counts as old once this many transactions have written after it. */
-const OLD_AGE = 100;
+const OLD_SNAPSHOT_AGE = 100;
 
 interface SnapshotProbe {
   /** Identifies the oldest snapshot of the database, if that is old. */
@@ -58,8 +58,8 @@ export class ClaimHints {
     if (this.#floor !== undefined && this.#clock.now() < this.#floor.until) return this.#floor.moment;
     if (this.#floor === undefined && ++this.#claims % CLAIMS_PER_PROBE !== 0) return undefined;
     const { snapshot = null, readySince = 0 } = (await probe()) ?? {};
-    const isHeld = snapshot !== null && snapshot === this.#snapshot;
-    this.#floor = isHeld ? { moment: readySince - SLACK_MS, until: this.#clock.now() + FLOOR_MS } : undefined;
+    const isStillOpen = snapshot !== null && snapshot === this.#snapshot;
+    this.#floor = isStillOpen ? { moment: readySince - SLACK_MS, until: this.#clock.now() + FLOOR_MS } : undefined;
     this.#snapshot = snapshot;
     this.hasKeys = false;
     return undefined;
@@ -76,6 +76,6 @@ export async function probeSnapshot(session: JobSession, queue: string): Promise
       SELECT -32768, ${session.now} UNION ALL SELECT head.* FROM tiers, LATERAL (${firstOfTier}) head)
     SELECT min(moment) AS since, (
       SELECT oldest::text FROM pg_stat_activity, unnest(ARRAY[backend_xmin, backend_xid]) oldest
-      WHERE usesysid IS NOT NULL AND age(oldest) > ${OLD_AGE} ORDER BY age(oldest) DESC LIMIT 1) AS snapshot FROM tiers`;
+      WHERE usesysid IS NOT NULL AND age(oldest) > ${OLD_SNAPSHOT_AGE} ORDER BY age(oldest) DESC LIMIT 1) AS snapshot FROM tiers`;
   return { snapshot: textOrNull(row!['snapshot']), readySince: Number(row!['since']) };
 }

@@ -5,12 +5,12 @@
  */
 import type { Locking } from '../../../io/sql/session.js';
 import { raw, sql, type Sql } from '../../../io/sql/template.js';
-import { OWN_ID } from '../engine-parts.js';
+import { OWN_ID_MARKER } from '../engine-parts.js';
 import { CANCELLED_OUTCOME, MAX_BATCH, type JobEngine } from '../engine.js';
 import { MAX_COUNT } from '../rules.js';
 import { fullBuckets, removeFullBuckets } from './buckets.js';
 import { selectWakeups, processWakeups } from './wakeups.js';
-import { ENTRY } from './rows.js';
+import { ENTRY_COLUMNS } from './rows.js';
 import type { JobSession } from './session.js';
 import { STAGES } from './tables.js';
 import { leaveTombstones, tombstones } from './tokens.js';
@@ -24,7 +24,7 @@ const MAX_LEFTOVERS = 100;
  * An SQL condition for jobs with a user-chosen id. Such an id may be reused, so deleting the job leaves a tombstone
  * that keeps its fencing tokens increasing.
  */
-const HAS_OWN_ID = raw(`meta LIKE '%${OWN_ID}%'`);
+const HAS_OWN_ID = raw(`meta LIKE '%${OWN_ID_MARKER}%'`);
 
 const sizesOf = (session: JobSession, queue: string): Sql =>
   sql`SELECT seq, amount FROM ${session.table('sizes', 'by_order')} WHERE queue = ${queue}`;
@@ -79,7 +79,7 @@ export async function sweep(
       SELECT count(*) AS number, sum(cancelled) AS cancelled FROM swept`;
     return { removed: Number(row!['number']), cancelled: Number(row!['cancelled']) };
   }
-  const entries = await session.entries(old(ENTRY));
+  const entries = await session.entries(old(ENTRY_COLUMNS));
   await leaveTombstones(session, entries, sql`AND ${HAS_OWN_ID}`);
   const flags = state === 'dead' ? await session.run`${old(isCancelled)}` : [];
   await session.deleteJobs(entries);

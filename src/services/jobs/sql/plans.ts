@@ -1,5 +1,5 @@
 /** Makes PostgreSQL replan the job engine's prepared statements as the tables grow or shrink. */
-import { prepared } from '../../../io/sql/prepared.js';
+import { markPrepared } from '../../../io/sql/prepared.js';
 import type { Row } from '../../../io/sql/query.js';
 import { raw, sql, type Sql } from '../../../io/sql/template.js';
 import type { JobSession } from './session.js';
@@ -11,7 +11,7 @@ const TABLES = ['jobs', 'notes', 'rates'] as const;
  * The table sizes, in bytes, at which statements are planned again. They divide tables into size classes. No higher
  * bound is needed, because the planner then always prefers the indexes, and each extra class adds planning work.
  */
-const BOUNDS = raw(`'{${2 ** 17},${2 ** 20}}'::bigint[]`);
+const SIZE_CLASS_BOUNDS = raw(`'{${2 ** 17},${2 ** 20}}'::bigint[]`);
 
 /** Passes a number as a parameter that the planner cannot see, so that all values share one statement and one plan. */
 export const opaqueParam = (number: number): Sql => sql`(SELECT ${String(number)}::text::bigint)`;
@@ -22,21 +22,23 @@ export const opaqueParam = (number: number): Sql => sql`(SELECT ${String(number)
  */
 export class PlanCache {
   /** The size class of each table as one digit, as of the last statement. */
-  #classes = '000';
+  #sizeClasses = '000';
 
   /**
    * Runs a query that returns at least one row, and measures the tables in the same statement. The size classes go into
    * an SQL comment, so each combination is prepared separately.
    */
-  async run(session: JobSession, steps: readonly Sql[], selection: Sql): Promise<readonly Row[]> {
-    const assumed = this.#classes;
-    const classes = TABLES.map((table) => sql`width_bucket(pg_relation_size('${session.table(table)}'), ${BOUNDS})`);
-    const rows = await session.run`WITH ${steps}
-      SELECT (SELECT concat(${classes})) AS classes, ${selection} ${raw(prepared(`/* ${assumed} */`))}`;
+  async run(session: JobSession, ctes: readonly Sql[], selection: Sql): Promise<readonly Row[]> {
+    const assumed = this.#sizeClasses;
+    const classes = TABLES.map(
+      (table) => sql`width_bucket(pg_relation_size('${session.table(table)}'), ${SIZE_CLASS_BOUNDS})`,
+    );
+    const rows = await session.run`WITH ${ctes}
+      SELECT (SELECT concat(${classes})) AS classes, ${selection} ${raw(markPrepared(`/* ${assumed} */`))}`;
     const found = (rows[0]?.['classes'] as string | undefined) ?? assumed;
-    this.#classes = found;
+    this.#sizeClasses = found;
     // Vacuum has shrunk a table, so the statement for the large table may just have been planned on the small one.
-    if ([...found].some((digit, at) => digit < assumed[at]!)) await session.run`DISCARD PLANS`;
+    if ([...found].some((digit, index) => digit < assumed[index]!)) await session.run`DISCARD PLANS`;
     return rows;
   }
 }

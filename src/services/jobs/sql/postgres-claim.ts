@@ -13,7 +13,7 @@ import { LOCKED_RETRY_MS, receiptOf } from './claim.js';
 import { selectWakeups } from './wakeups.js';
 import { PlanCache, opaqueParam } from './plans.js';
 import { settleCtes } from './postgres.js';
-import { bytesOf, JOB } from './rows.js';
+import { bytesOf, JOB_COLUMNS } from './rows.js';
 import type { JobSession } from './session.js';
 import { DELAYED, HELD, LATER, NEXT, PARENT, READY, RUNNING, STARTED, THROTTLED } from './tables.js';
 import { claimedJobOf, nextToken } from './tokens.js';
@@ -201,9 +201,9 @@ function startCtes(session: JobSession, request: ClaimRequest): Sql {
   const readyOrFreed = sql`(${ready}) UNION ALL SELECT address, seq, line, tier, moment, bytes, false FROM freed WHERE stage = ${READY}
     ORDER BY tier, moment, seq LIMIT ${opaqueParam(claim.maxJobs)}`;
   // A worker with a higher `keyConcurrency` may have started another job of the key.
-  const isCrowded = sql`EXISTS (SELECT FROM ${jobs} WHERE line = job.line AND standing = ${STARTED} AND seq <> job.seq OFFSET 0)`;
+  const isKeyBusy = sql`EXISTS (SELECT FROM ${jobs} WHERE line = job.line AND standing = ${STARTED} AND seq <> job.seq OFFSET 0)`;
   const isLarge = sql`sum(bytes + ${ROW_BYTES}) OVER () > ${BUFFERED_BYTES} AND EXISTS (SELECT FROM turn)`;
-  const need = withKeys ? sql`${isLarge} OR ${isCrowded} THEN 'transaction'` : raw("line IS NOT NULL THEN 'keys'");
+  const need = withKeys ? sql`${isLarge} OR ${isKeyBusy} THEN 'transaction'` : raw("line IS NOT NULL THEN 'keys'");
   const keyCtes = sql`drawn AS (
       INSERT INTO ${session.table('notes')} (queue, line, moment) SELECT ${queue}::text, line, ${now} FROM chosen WHERE line IS NOT NULL
       RETURNING seq),
@@ -222,5 +222,5 @@ function startCtes(session: JobSession, request: ClaimRequest): Sql {
     started AS (
       UPDATE ${jobs} SET stage = ${RUNNING}, tier = 0, moment = ${now} + ${opaqueParam(Math.ceil(claim.ttlMs))}, standing = ${STARTED},
         claim = ${claim.id}, attempts = attempts + 1, token = ${token}
-      WHERE ctid = ANY (ARRAY(SELECT address FROM chosen)) RETURNING ${JOB})`;
+      WHERE ctid = ANY (ARRAY(SELECT address FROM chosen)) RETURNING ${JOB_COLUMNS})`;
 }

@@ -3,15 +3,15 @@
  * dialects share. The column `line` is a job's `queue/key`, `moment` is the timestamp that orders its stage, and the
  * table `notes` holds wake-up rows; see `tables.ts`.
  */
-import { prepared } from '../../../io/sql/prepared.js';
+import { markPrepared } from '../../../io/sql/prepared.js';
 import type { Row } from '../../../io/sql/query.js';
 import type { Settlement } from '../engine.js';
 import { opaqueParam, type PlanCache } from './plans.js';
-import { IS_MARKED } from './rows.js';
+import { HAS_CANCEL_MARK } from './rows.js';
 import { channelOf } from '../../../io/sql/wake-notifier.js';
 import type { JobSession } from './session.js';
 import { NOTHING, type Columns } from '../../../io/sql/session.js';
-import { MICROS } from '../../../io/sql/time.js';
+import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
 import { raw, sql, textOrNull, type Sql } from '../../../io/sql/template.js';
 import { transitionOf, READY, RUNNING, qualify } from './tables.js';
 
@@ -26,7 +26,7 @@ const COLUMNS = { added: columnsOf(NEW_JOB_COLUMNS), moved: columnsOf(MOVED_JOB_
 /** The select list for new jobs, with their relative times added to the server's clock. */
 const FROM_NOW = raw(NEW_JOB_COLUMNS.replace(/(\w+) \w+/g, '$1').replace(/moment|added_at|run_at/g, 'clock + $&'));
 
-const PREPARED = raw(prepared(''));
+const PREPARED = raw(markPrepared(''));
 
 /**
  * Sets a lock timeout below `deadlock_timeout`. An add that waits for an id in a user's transaction then fails before
@@ -128,14 +128,14 @@ export function settleCtes(session: JobSession, queue: string, settlements: read
     settled AS (
       UPDATE ${session.table('jobs')} job SET (stage, tier, moment, run_at, finished_at, line, attempts, progress, checkpoint, outcome) = (
         SELECT stage, CASE stage WHEN ${READY} THEN -job.priority ELSE 0 END,
-          CASE WHEN stage > ${RUNNING} THEN ${raw(MICROS.postgres)} + place ELSE ${now} + ms END,
+          CASE WHEN stage > ${RUNNING} THEN ${raw(NOW_MICROS_SQL.postgres)} + place ELSE ${now} + ms END,
           CASE WHEN stage < ${RUNNING} THEN ${now} + ms ELSE job.run_at END,
           CASE WHEN stage > ${RUNNING} THEN ${now} END, CASE WHEN stage <= ${RUNNING} THEN job.line END, job.attempts - uncounted,
           coalesce(progress, job.progress), coalesce(checkpoint, job.checkpoint), coalesce(outcome, job.outcome)
         FROM jsonb_to_record((SELECT changes FROM given) -> job.path)
           AS change (stage smallint, ms bigint, place integer, uncounted integer, progress text, checkpoint text, outcome text))
       WHERE path = ANY (ARRAY(SELECT jsonb_object_keys(changes) FROM given))
-        AND (stage = ${RUNNING} AND parent IS NULL AND NOT ${IS_MARKED} AND claim = (SELECT changes FROM given) -> path ->> 'claim') IS TRUE
+        AND (stage = ${RUNNING} AND parent IS NULL AND NOT ${HAS_CANCEL_MARK} AND claim = (SELECT changes FROM given) -> path ->> 'claim') IS TRUE
       RETURNING queue, path, job_key, finished_at),
     vacated AS (
       INSERT INTO ${session.table('notes')} (queue, line, moment)

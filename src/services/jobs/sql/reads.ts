@@ -15,13 +15,14 @@ import {
   type StoredJob,
 } from '../engine.js';
 import { readKeyHeads } from './wakeups.js';
-import { bytesOf, truncateToResponse, JOB, jobOf, entryOf, type JobEntry } from './rows.js';
+import { bytesOf, truncateToResponse, JOB_COLUMNS, jobOf, entryOf, type JobEntry } from './rows.js';
 import type { JobSession } from './session.js';
 import { numberOrNull, raw, sql, textOf, textOrNull } from '../../../io/sql/template.js';
 import { DELAYED, HELD, LATER, READY, RUNNING, STAGES, STARTED, stateOf, qualify } from './tables.js';
 
 export async function get(session: JobSession, queue: string, id: string): Promise<StoredJob | null> {
-  const [row] = await session.run`SELECT ${JOB} FROM ${session.table('jobs')} WHERE path = ${qualify(queue, id)}`;
+  const [row] =
+    await session.run`SELECT ${JOB_COLUMNS} FROM ${session.table('jobs')} WHERE path = ${qualify(queue, id)}`;
   return row === undefined ? null : jobOf(queue, row);
 }
 

@@ -36,12 +36,14 @@ export interface JobEntry {
  */
 export type Parent = readonly [queue: string, id: string, family: string, place: number];
 
-export const ENTRY = raw('seq, path, line, stage, tier, moment, standing, priority, run_at, claim, family, parent');
+export const ENTRY_COLUMNS = raw(
+  'seq, path, line, stage, tier, moment, standing, priority, run_at, claim, family, parent',
+);
 
 /** An SQL condition: cancellation was requested while the job ran, which leaves a sentinel value in `outcome`. */
-export const IS_MARKED = raw(`(outcome IN ('${CANCEL_MARKS.dead}', '${CANCEL_MARKS.removed}')) IS TRUE`);
+export const HAS_CANCEL_MARK = raw(`(outcome IN ('${CANCEL_MARKS.dead}', '${CANCEL_MARKS.removed}')) IS TRUE`);
 
-export const ENTRY_WITH_CANCEL_MARK = sql`${ENTRY}, CASE WHEN ${IS_MARKED} THEN outcome END AS mark`;
+export const ENTRY_WITH_CANCEL_MARK = sql`${ENTRY_COLUMNS}, CASE WHEN ${HAS_CANCEL_MARK} THEN outcome END AS mark`;
 
 function markOf(row: Row, outcome: string | null): CancelMode | undefined {
   return Number(row['stage']) === RUNNING ? cancelMarkOf(outcome) : undefined;
@@ -79,7 +81,8 @@ export function truncateToResponse<Item extends { readonly bytes: number }>(item
   return items.filter((item) => (bytes += item.bytes) - item.bytes <= MAX_RESPONSE_BYTES);
 }
 
-export const JOB = raw(`seq, path, job_key, priority, input, meta, stage, attempts, token, children, added_at, run_at,
+export const JOB_COLUMNS =
+  raw(`seq, path, job_key, priority, input, meta, stage, attempts, token, children, added_at, run_at,
   parent, finished_at, progress, checkpoint, outcome`);
 
 export function jobOf(queue: string, row: Row): StoredJob {

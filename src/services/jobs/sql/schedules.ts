@@ -28,12 +28,15 @@ async function queryWithTime(
   return { now: Number(rows[0]!['now']), rows: rows.filter((row) => row['name'] !== null) };
 }
 
-const allOf = (session: JobSession, queue: string): Sql =>
+const fromSchedules = (session: JobSession, queue: string): Sql =>
   sql`FROM ${session.table('schedules')} WHERE queue = ${queue}`;
 
 export async function read(session: JobSession, queue: string, name: string | null): EngineResult<'schedules'> {
   const isNamed = name === null ? NOTHING : sql`AND name = ${name}`;
-  const { now, rows } = await queryWithTime(session, sql`SELECT name, body ${allOf(session, queue)} ${isNamed}`);
+  const { now, rows } = await queryWithTime(
+    session,
+    sql`SELECT name, body ${fromSchedules(session, queue)} ${isNamed}`,
+  );
   return { now, schedules: rows.map(scheduleOf) };
 }
 
@@ -44,17 +47,17 @@ export async function list(
   limit: number,
 ): EngineResult<'listSchedules'> {
   if (limit === 0) {
-    const [row] = await session.run`SELECT ${session.now} AS now, count(*) AS number ${allOf(session, queue)}`;
+    const [row] = await session.run`SELECT ${session.now} AS now, count(*) AS number ${fromSchedules(session, queue)}`;
     return { now: Number(row!['now']), schedules: [], count: Number(row!['number']) };
   }
-  const later = sql`SELECT name, body ${allOf(session, queue)} AND name > ${after ?? ''} ORDER BY name`;
+  const later = sql`SELECT name, body ${fromSchedules(session, queue)} AND name > ${after ?? ''} ORDER BY name`;
   const { now, rows } = await queryWithTime(session, session.first(limit, later));
   return { now, schedules: rows.map(scheduleOf), count: 0 };
 }
 
 export async function due(session: JobSession, queue: string, limit: number): EngineResult<'dueSchedules'> {
   const name = sql`substr(line, ${qualify(dueIndexOf(queue), '').length + 1})`;
-  const body = sql`(SELECT body ${allOf(session, queue)} AND name = ${name})`;
+  const body = sql`(SELECT body ${fromSchedules(session, queue)} AND name = ${name})`;
   // Version 0.2.0 leaves the due-time row behind when it deletes a schedule, so skip rows that have no schedule.
   const earliest = sql`SELECT ${name} AS name, CASE WHEN full_at <= ${session.now} THEN ${body} END AS body, full_at
     FROM ${session.table('rates', 'by_order')} WHERE queue = ${dueIndexOf(queue)} AND ${body} IS NOT NULL ORDER BY full_at`;
@@ -74,8 +77,8 @@ export async function change(
   if (((await read(session, queue, name)).schedules[0]?.text ?? null) !== expected) return false;
   if (text === null) await session.delete('schedules', 'queue', [queue], sql`AND name = ${name}`);
   else await session.upsert('schedules', 'queue, name', 'body', [{ queue, name, body: text }]);
-  const line = qualify(dueIndexOf(queue), name);
-  if (text === null || dueAt === undefined) await session.delete('rates', 'line', [line]);
-  else await session.upsert('rates', 'line', 'full_at', [{ line, queue: dueIndexOf(queue), full_at: dueAt }]);
+  const dueKey = qualify(dueIndexOf(queue), name);
+  if (text === null || dueAt === undefined) await session.delete('rates', 'line', [dueKey]);
+  else await session.upsert('rates', 'line', 'full_at', [{ line: dueKey, queue: dueIndexOf(queue), full_at: dueAt }]);
   return true;
 }

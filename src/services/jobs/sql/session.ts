@@ -1,7 +1,7 @@
 import { NOTHING, SqlSession, type Columns, type Locking } from '../../../io/sql/session.js';
 import { affectedRows, type Row } from '../../../io/sql/query.js';
 import { toBatches, joinSql, raw, sql, type Sql } from '../../../io/sql/template.js';
-import { bytesOf, ENTRY, entryOf, JOB, ENTRY_WITH_CANCEL_MARK, type JobEntry } from './rows.js';
+import { bytesOf, ENTRY_COLUMNS, entryOf, JOB_COLUMNS, ENTRY_WITH_CANCEL_MARK, type JobEntry } from './rows.js';
 import type { Table } from './tables.js';
 
 /** New values for the job with this `seq`. */
@@ -49,7 +49,7 @@ export class JobSession extends SqlSession<Table> {
 
   /** The columns of an {@link JobEntry}, including its size in `bytes`. */
   get entryColumns(): Sql {
-    return sql`${ENTRY}, ${bytesOf(this.dialect)}`;
+    return sql`${ENTRY_COLUMNS}, ${bytesOf(this.dialect)}`;
   }
 
   async entries(query: Sql): Promise<JobEntry[]> {
@@ -58,7 +58,7 @@ export class JobSession extends SqlSession<Table> {
 
   /** Returns the existing jobs by path. With `locking`, it also locks them and reads their cancellation marks. */
   async find(paths: readonly string[], locking?: Locking): Promise<Map<string, JobEntry>> {
-    const columns = locking === undefined ? ENTRY : ENTRY_WITH_CANCEL_MARK;
+    const columns = locking === undefined ? ENTRY_COLUMNS : ENTRY_WITH_CANCEL_MARK;
     const locksByPath = this.dialect !== 'mysql' || locking === undefined;
     const rows = await this.runBatched(paths, (batch) => {
       const found = sql`SELECT ${columns} FROM ${this.table('jobs', 'by_path')} WHERE path IN (${batch})`;
@@ -70,7 +70,7 @@ export class JobSession extends SqlSession<Table> {
   }
 
   /** Reads columns of the given jobs, in the given order. Skips jobs that no longer exist. */
-  async reread(entries: readonly JobEntry[], columns = JOB, locking?: Locking): Promise<Row[]> {
+  async reread(entries: readonly JobEntry[], columns = JOB_COLUMNS, locking?: Locking): Promise<Row[]> {
     const seqs = entries.map(({ seq }) => seq);
     const rows = await this.runBatched(
       seqs,

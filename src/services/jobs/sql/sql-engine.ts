@@ -48,7 +48,7 @@ export class SqlEngine implements Engine.JobEngine {
   readonly access: TableAccess<JobSession>;
   readonly #connections: Connections;
   readonly #isPostgres: boolean;
-  readonly #wakes: WakeNotifier;
+  readonly #notifier: WakeNotifier;
   readonly #exchanger: Exchanger;
   /** The background compactions in flight, by queue. */
   readonly #compactions = new Map<string, Promise<unknown>>();
@@ -77,7 +77,7 @@ export class SqlEngine implements Engine.JobEngine {
     });
     this.#connections = connections;
     this.#isPostgres = dialect === 'postgres';
-    this.#wakes = new WakeNotifier(connections, prefix);
+    this.#notifier = new WakeNotifier(connections, prefix);
     this.#exchanger = new Exchanger(this.access, this.#change);
   }
 
@@ -115,7 +115,7 @@ export class SqlEngine implements Engine.JobEngine {
       queue,
       ...(children?.jobs.flatMap(queuesOf) ?? []),
     ];
-    for (const queue of new Set(jobs.flatMap(queuesOf))) this.#wakes.wake(`ready ${queue}`);
+    for (const queue of new Set(jobs.flatMap(queuesOf))) this.#notifier.wake(`ready ${queue}`);
   }
 
   async upsert(
@@ -128,7 +128,7 @@ export class SqlEngine implements Engine.JobEngine {
       await this.#addOperation(additions)(session);
       return ids;
     });
-    this.#wakes.announce(`ready ${queue}`);
+    this.#notifier.announce(`ready ${queue}`);
     return answers;
   }
 
@@ -155,26 +155,26 @@ export class SqlEngine implements Engine.JobEngine {
     // Wake no other worker if this claim has taken all the jobs that the settlements unblocked.
     const isAllTaken = claim !== null && (!hasLimits(claim.limits) || claimOutcome!.claimed.nextInMs === null);
     const leavesWork = claimOutcome?.leavesWork === true || endings.some(({ type }) => type === 'retry' || !isAllTaken);
-    if (leavesWork) this.#wakes.announce(`ready ${queue}`);
-    if (endings.length > 0) this.#wakes.announce(`finished ${queue}`);
+    if (leavesWork) this.#notifier.announce(`ready ${queue}`);
+    if (endings.length > 0) this.#notifier.announce(`finished ${queue}`);
     return { answers, claimed: claimOutcome?.claimed ?? null };
   }
 
   async retry(queue: string, ids: readonly string[], { signal }: CallOptions = {}): EngineResult<'retry'> {
     const answers = await this.#change(signal, (session) => retry(session, queue, ids));
-    this.#wakes.announce(`ready ${queue}`);
+    this.#notifier.announce(`ready ${queue}`);
     return answers;
   }
 
   async runNow(queue: string, ids: readonly string[], { signal }: CallOptions = {}): EngineResult<'runNow'> {
     const answers = await this.#change(signal, (session) => runNow(session, queue, ids));
-    this.#wakes.announce(`ready ${queue}`);
+    this.#notifier.announce(`ready ${queue}`);
     return answers;
   }
 
   async remove(queue: string, ids: readonly string[], { signal }: CallOptions = {}): EngineResult<'remove'> {
     const answers = await this.#change(signal, (session) => remove(session, queue, ids));
-    this.#wakes.announce(`ready ${queue}`, `finished ${queue}`, `cancelled ${queue}`);
+    this.#notifier.announce(`ready ${queue}`, `finished ${queue}`, `cancelled ${queue}`);
     return answers;
   }
 
@@ -185,15 +185,15 @@ export class SqlEngine implements Engine.JobEngine {
     { signal }: CallOptions = {},
   ): EngineResult<'cancel'> {
     const answers = await this.#change(signal, (session) => cancel(session, queue, ids, mode));
-    this.#wakes.announce(`ready ${queue}`, `finished ${queue}`, `cancelled ${queue}`);
+    this.#notifier.announce(`ready ${queue}`, `finished ${queue}`, `cancelled ${queue}`);
     return answers;
   }
 
-  readonly #change: RunChange = async (signal, work, ifLost) => {
-    const { answers, parentQueues } = await this.access.transaction(signal, work, ifLost);
+  readonly #change: RunChange = async (signal, work, outcomeIfLost) => {
+    const { answers, parentQueues } = await this.access.transaction(signal, work, outcomeIfLost);
     for (const queue of parentQueues) {
       await this.#compact(queue, 'skip', signal).catch(ignore);
-      this.#wakes.announce(`ready ${queue}`);
+      this.#notifier.announce(`ready ${queue}`);
     }
     return answers;
   };
@@ -218,7 +218,7 @@ export class SqlEngine implements Engine.JobEngine {
     const result = await this.access.transaction(signal, (session) => compactQueue(session, queue, locking));
     if (result === undefined) return;
     this.#sizes.set(queue, result.size);
-    if (result.hasFreed) this.#wakes.announce(`ready ${queue}`);
+    if (result.hasFreed) this.#notifier.announce(`ready ${queue}`);
   }
 
   /** Compacts a queue in the background, unless a compaction is already in flight. */
@@ -276,7 +276,7 @@ export class SqlEngine implements Engine.JobEngine {
     await this.access.transaction(signal, (session) =>
       session.upsert('queues', 'queue', 'paused', [{ queue, paused: Number(isPaused) }]),
     );
-    this.#wakes.announce(`ready ${queue}`);
+    this.#notifier.announce(`ready ${queue}`);
   }
 
   schedules(queue: string, name: string | null, { signal }: CallOptions = {}): EngineResult<'schedules'> {
@@ -307,12 +307,12 @@ export class SqlEngine implements Engine.JobEngine {
     });
     if (!isChanged) return false;
     this.#wakeFor(change.jobs);
-    if (change.dueAt !== undefined) this.#wakes.announce(`schedules ${queue}`);
+    if (change.dueAt !== undefined) this.#notifier.announce(`schedules ${queue}`);
     return true;
   }
 
   watch(queue: string, topic: string, wake: () => void): Cancel {
-    return this.#closing === undefined ? this.#wakes.watch(`${topic} ${queue}`, wake) : () => {};
+    return this.#closing === undefined ? this.#notifier.watch(`${topic} ${queue}`, wake) : () => {};
   }
 
   watchControl(queue: string, topic: 'cancelled' | 'schedules', wake: () => void): Cancel {
@@ -328,7 +328,7 @@ export class SqlEngine implements Engine.JobEngine {
     this.access.close();
     await waitAtMost(
       { clock: database.clock, timeoutMs: BACKGROUND_MS },
-      Promise.all([this.#wakes.close(), ...this.#compactions.values()]),
+      Promise.all([this.#notifier.close(), ...this.#compactions.values()]),
     );
     await close?.();
   }

@@ -17,7 +17,7 @@ import type { JobSession } from './session.js';
  * Added to serial numbers, so that new tokens exceed those issued by release 0.2.0, whose token was simply the job's
  * claim count.
  */
-const OFFSET = 1000;
+const SERIAL_OFFSET = 1000;
 
 /** The column `token` has 32 bits. A larger token reaches its worker, but is not stored. */
 const MAX_STORED = 2_000_000_000;
@@ -76,7 +76,7 @@ export async function allocateSerials(
   );
   const [row] = await session.run`SELECT max(seq) AS newest FROM ${session.table('notes')}`;
   const first = Number(row!['newest']) - keyed.length + 1;
-  return new Map(keyed.map(({ seq }, at) => [seq, first + at]));
+  return new Map(keyed.map(({ seq }, index) => [seq, first + index]));
 }
 
 /** Advances the serial numbers of wake-up rows beyond `floor`. They never decrease. */
@@ -117,11 +117,11 @@ export function nextToken(session: JobSession, serial?: Sql | number): Sql {
   const seconds = sql`(${greatest}(${session.now}, coalesce((${overtakenAt}), 0)) - ${raw(String(EPOCH_MS))}) / 1000`;
   const byClock = isSqlite ? sql`CAST(${seconds} AS integer)` : sql`floor(${seconds})`;
   if (serial === undefined) return sql`${greatest}(token + 1, ${byClock})`;
-  return sql`${greatest}(token + 1, CASE WHEN line IS NULL THEN ${byClock} ELSE ${least}(${serial}, ${MAX_STORED - OFFSET}) + ${OFFSET} END)`;
+  return sql`${greatest}(token + 1, CASE WHEN line IS NULL THEN ${byClock} ELSE ${least}(${serial}, ${MAX_STORED - SERIAL_OFFSET}) + ${SERIAL_OFFSET} END)`;
 }
 
 /** Decodes a claimed job, and restores its full token if that was too large for the column. */
 export function claimedJobOf(queue: string, row: Row, serial: number, wasLost: boolean): Claimed['jobs'][number] {
   const job = jobOf(queue, row);
-  return Object.assign(job, { wasLost, token: job.token < MAX_STORED ? job.token : serial + OFFSET });
+  return Object.assign(job, { wasLost, token: job.token < MAX_STORED ? job.token : serial + SERIAL_OFFSET });
 }

@@ -4,10 +4,10 @@
  */
 import { sql, textOf } from '../../../io/sql/template.js';
 import type { NewJob, UpsertedJob } from '../engine.js';
-import { dueAtOf, isDistinct } from '../engine-parts.js';
+import { dueAtOf, isExemptFromDedup } from '../engine-parts.js';
 import { reschedule } from './changes.js';
 import { readKeyHeads, queryPerKey } from './wakeups.js';
-import { ENTRY, entryOf, type JobEntry } from './rows.js';
+import { ENTRY_COLUMNS, entryOf, type JobEntry } from './rows.js';
 import type { JobSession } from './session.js';
 import { LATER, STARTED, qualify } from './tables.js';
 
@@ -54,19 +54,19 @@ export async function upsert(
  * its `queue/key`, `standing` is its position within that key, and `family` is set if it has children.
  */
 async function lockReplaceable(session: JobSession, keys: readonly string[]): Promise<Map<string, Replaceable>> {
-  const queued = await queryPerKey(session, keys, 1, (line) =>
-    session.selectByKey(ENTRY, line, sql`standing <= ${LATER}`, 'DESC'),
+  const queued = await queryPerKey(session, keys, 1, (queueKey) =>
+    session.selectByKey(ENTRY_COLUMNS, queueKey, sql`standing <= ${LATER}`, 'DESC'),
   );
-  const keysWithBacklog = new Set(queued.map(({ line }) => line));
+  const keysWithBacklog = new Set(queued.map(({ line: queueKey }) => queueKey));
   const heads = await readKeyHeads(
     session,
-    keys.filter((line) => !keysWithBacklog.has(line)),
+    keys.filter((queueKey) => !keysWithBacklog.has(queueKey)),
   );
   const lastJobs = [...queued, ...[...heads.values()].flatMap(({ next }) => next ?? [])];
   // Reread them: a claim without limits does not take the queue lock, so it may have started one meanwhile.
-  const rows = await session.reread(lastJobs, sql`${ENTRY}, added_at, token, meta`, 'wait');
+  const rows = await session.reread(lastJobs, sql`${ENTRY_COLUMNS}, added_at, token, meta`, 'wait');
   const locked = rows
-    .filter((row) => !isDistinct(Number(row['token']), textOf(row['meta'])))
+    .filter((row) => !isExemptFromDedup(Number(row['token']), textOf(row['meta'])))
     .map((row) => ({ ...entryOf(row), addedAt: Number(row['added_at']) }));
   const replaceable = locked.filter(
     ({ standing, parent, family }) => standing !== STARTED && (parent ?? family) === null,

@@ -8,7 +8,7 @@
  */
 import { NOTHING } from '../../../io/sql/session.js';
 import { MAX_BATCH } from '../engine.js';
-import { ENTRY, entryOf, type JobEntry } from './rows.js';
+import { ENTRY_COLUMNS, entryOf, type JobEntry } from './rows.js';
 import type { JobSession } from './session.js';
 import { joinSql, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
 import { DELAYED, HELD, LATER, NEXT, PARENT, positionOf, READY, RUNNING, STARTED } from './tables.js';
@@ -30,7 +30,7 @@ export function selectWakeups(session: JobSession, queue: string, limit: number,
  * number of started jobs of its key.
  */
 export function selectHeld(session: JobSession, queue: string, keyConcurrency: number, limit: number): Sql {
-  return session.first(limit, session.selectByStage(ENTRY, queue, HELD, sql`AND tier < ${keyConcurrency}`));
+  return session.first(limit, session.selectByStage(ENTRY_COLUMNS, queue, HELD, sql`AND tier < ${keyConcurrency}`));
 }
 
 /**
@@ -127,7 +127,7 @@ export interface KeyHead {
 
 export async function readKeyHeads(session: JobSession, keys: readonly string[]): Promise<Map<string, KeyHead>> {
   const found = await queryPerKey(session, keys, 2 ** 31 - 1, (key) =>
-    session.selectByKey(ENTRY, key, sql`standing > ${LATER}`),
+    session.selectByKey(ENTRY_COLUMNS, key, sql`standing > ${LATER}`),
   );
   const heads = new Map<string, KeyHead>(keys.map((key) => [key, { started: 0, leases: [] }]));
   for (const entry of found) {
@@ -144,7 +144,7 @@ export async function readQueuedByKey(
   session: JobSession,
   keys: readonly string[],
   limit: number,
-  columns = ENTRY,
+  columns = ENTRY_COLUMNS,
 ): Promise<Map<string, JobEntry[]>> {
   const queued = new Map<string, JobEntry[]>(keys.map((key) => [key, []]));
   const found = await queryPerKey(session, keys, limit, (key) =>

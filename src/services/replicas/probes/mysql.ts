@@ -1,11 +1,11 @@
 /** Reads the role and replication position of a MariaDB or MySQL server from its global transaction ids (GTIDs). */
 import { QuorateError } from '../../../base/core/errors.js';
-import { MICROS } from '../../../io/sql/time.js';
+import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
 import type { Query } from '../../../io/sql/query.js';
 import type { LogMark, Observation, Probe } from '../observation.js';
 import { queryStrings } from './row.js';
 
-const COMMON_COLUMNS = { time: `${MICROS.mysql} DIV 1000`, readonly: '@@global.read_only' } as const;
+const COMMON_COLUMNS = { time: `${NOW_MICROS_SQL.mysql} DIV 1000`, readonly: '@@global.read_only' } as const;
 
 const FILTERS = ['do_db', 'ignore_db', 'do_table', 'ignore_table', 'wild_do_table', 'wild_ignore_table'];
 

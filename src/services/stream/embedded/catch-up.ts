@@ -118,9 +118,9 @@ export class FetchRound {
   /** Copies the intact frames of a range from the other members, and returns the ranges that are still missing. */
   async fetch(disk: Disk, file: RecordFile, range: FrameRange, index: number): Promise<FrameRange[]> {
     const { name } = file;
-    const write = (at: number, bytes: Uint8Array): Promise<void> => {
+    const write = (position: number, bytes: Uint8Array): Promise<void> => {
       this.hasFetched = true;
-      return disk.write(name, at, bytes);
+      return disk.write(name, position, bytes);
     };
     const missing = [range];
     for (const member of this.#members) {

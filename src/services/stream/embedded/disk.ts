@@ -40,8 +40,8 @@ export class Disk {
   readonly #unsynced = new Set<string>();
   #manifest: { readonly name: string; readonly bytes: Uint8Array } | undefined;
   #bufferedBytes = 0;
-  #calls: Promise<unknown> = Promise.resolve();
-  #syncs: Promise<unknown> = Promise.resolve();
+  #operationQueue: Promise<unknown> = Promise.resolve();
+  #syncQueue: Promise<unknown> = Promise.resolve();
   /** The first write error. All later calls fail with it, because the contents of the files are unknown. */
   #failure: Error | null = null;
 
@@ -73,7 +73,7 @@ export class Disk {
   flushIfFull(): Promise<unknown> | undefined {
     if (this.#failure !== null) throw this.#failure;
     if (this.#bufferedBytes < MAX_BUFFERED_BYTES) return undefined;
-    const earlier = this.#calls;
+    const earlier = this.#operationQueue;
     this.#flush();
     return earlier;
   }
@@ -106,7 +106,7 @@ export class Disk {
     this.#flush([name]);
     this.#unsynced.delete(name);
     // A running sync may use the file.
-    return this.#syncs.then(() => this.#enqueueWrite(() => this.#files.remove(name)));
+    return this.#syncQueue.then(() => this.#enqueueWrite(() => this.#files.remove(name)));
   }
 
   /** Includes a file in the next sync, because an earlier process may have left its data in the OS page cache. */
@@ -157,8 +157,8 @@ export class Disk {
   }
 
   #enqueueSync(sync: () => Promise<void>): Promise<void> {
-    const synced = this.#syncs.then(sync);
-    this.#syncs = synced.catch(() => {});
+    const synced = this.#syncQueue.then(sync);
+    this.#syncQueue = synced.catch(() => {});
     return synced;
   }
 
@@ -177,7 +177,7 @@ export class Disk {
    */
   async close(): Promise<void> {
     this.#failure ??= new ClosedError('the member');
-    await Promise.all([this.#calls, this.#syncs]);
+    await Promise.all([this.#operationQueue, this.#syncQueue]);
     await this.#files.close?.();
   }
 
@@ -205,11 +205,11 @@ export class Disk {
   }
 
   #enqueue<Result>(call: () => Promise<Result>): Promise<Result> {
-    const result = this.#calls.then(async () => {
+    const result = this.#operationQueue.then(async () => {
       if (this.#failure !== null) throw this.#failure;
       return call().catch((error: unknown) => Promise.reject(diskError('journal-read', 'read', error)));
     });
-    this.#calls = result.catch(() => {});
+    this.#operationQueue = result.catch(() => {});
     return result;
   }
 }

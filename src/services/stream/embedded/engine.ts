@@ -37,7 +37,7 @@ export interface StreamsAccess extends WithPayloadLimit {
   /** Returns a signal that aborts when the leader changes. */
   readonly retrySignal: () => AbortSignal;
   /** Subscribes to a stream's changes. Only members provide this; clients poll instead. */
-  follow?(stream: StreamRef, notify: (news: StreamUpdate) => void): Cancel;
+  follow?(stream: StreamRef, notify: (update: StreamUpdate) => void): Cancel;
   close(): Promise<void>;
 }
 

@@ -41,14 +41,14 @@ export function encodeRecords(records: readonly NewRecord[]): Uint8Array {
   const bytes = allocateBytes(sizes.reduce((sum, size) => sum + size, 0));
   const view = viewOf(bytes);
   let at = 0;
-  for (const [number, { id, key, data, headers }] of records.entries()) {
+  for (const [index, { id, key, data, headers }] of records.entries()) {
     let text = `${id}\0${key ?? ''}\0${data}`;
     for (const name in headers) text += `\0${name}\0${headers[name]!}`;
     const body = at + SIZES_BYTES;
     const end = body + TEXT + encodeText(text, bytes, body + TEXT);
     bytes[body + KIND] = key === null ? KEYLESS : KEYED;
     view.setUint32(at, end - body, true);
-    view.setUint32(at + 4, sizes[number]!, true);
+    view.setUint32(at + 4, sizes[index]!, true);
     view.setUint32(body, checksum(bytes, body + KIND, end, BODY_SEED), true);
     at = end;
   }
@@ -223,7 +223,7 @@ export class Frame {
 }
 
 function headersOf(texts: readonly string[]): Record<string, string> {
-  return Object.fromEntries(texts.flatMap((name, at) => (at % 2 === 0 ? [[name, texts[at + 1] ?? '']] : [])));
+  return Object.fromEntries(texts.flatMap((name, index) => (index % 2 === 0 ? [[name, texts[index + 1] ?? '']] : [])));
 }
 
 /** Decodes frames that a member has verified, skipping erased records. */

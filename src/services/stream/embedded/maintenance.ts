@@ -87,5 +87,5 @@ function warnOfPlaintext(reporting: StreamMaintenanceDeps['reporting'], streams:
  * records count until their file is dropped.
  */
 function hasPlainRecords({ partitions, plainEnds }: StoredStream): boolean {
-  return partitions.some((partition, number) => plainEnds[number]! > (partition.segments[0]?.from ?? Infinity));
+  return partitions.some((partition, index) => plainEnds[index]! > (partition.segments[0]?.from ?? Infinity));
 }

@@ -77,9 +77,9 @@ export class Partition {
   readonly #marks: Mark[] = [];
   /** The position at which each file begins. */
   readonly #segments: number[];
-  #lastName: string;
+  #lastSegmentName: string;
   /** The time of the first record in the last file. A snapshot does not have it, so no command may depend on it. */
-  #lastBegunAt = -Infinity;
+  #lastSegmentStartedAt = -Infinity;
 
   constructor(disk: Disk, identity: StreamIdentity, number: number, saved?: SavedPartition, keys?: Uint32Array) {
     const [marks, segments, erasedBytes, changedAt] = saved ?? [Array<number>(8).fill(0), [], 0, 0];
@@ -94,7 +94,7 @@ export class Partition {
     this.#prefix = `${identity.index}-${number}-`;
     this.#isVersioned = identity.isVersioned;
     this.#segments = segments;
-    this.#lastName = this.#segment(segments.length - 1).name;
+    this.#lastSegmentName = this.#segment(segments.length - 1).name;
   }
 
   get start(): Mark {
@@ -112,7 +112,7 @@ export class Partition {
 
   /** The size of the last file if it may have been created before `time`; otherwise `Infinity`. */
   lastBytesIfOlder(time: number): number {
-    return this.#lastBegunAt < time ? this.end.position - (this.#segments.at(-1) ?? -Infinity) : Infinity;
+    return this.#lastSegmentStartedAt < time ? this.end.position - (this.#segments.at(-1) ?? -Infinity) : Infinity;
   }
 
   save(): SavedPartition {
@@ -130,13 +130,13 @@ export class Partition {
     const { end } = this;
     end.time = time;
     if (end.position - (this.#segments.at(-1) ?? -Infinity) >= segmentBytes) {
-      this.#lastName = this.#segment(this.#segments.push(end.position) - 1).name;
-      this.#lastBegunAt = time;
+      this.#lastSegmentName = this.#segment(this.#segments.push(end.position) - 1).name;
+      this.#lastSegmentStartedAt = time;
     }
     if (end.position - this.#marks.at(-1)!.position >= STRIDE_BYTES) this.#marks.push({ ...end });
     const bytes = headBytes(this.#isVersioned) + record.end - record.body;
     this.#disk
-      .extend(this.#lastName, end.position - this.#segments.at(-1)!, bytes, this.#isVersioned)
+      .extend(this.#lastSegmentName, end.position - this.#segments.at(-1)!, bytes, this.#isVersioned)
       .write(encoded, record, end.offset, time, links, seedAt(this.seed, end.position));
     end.offset++;
     end.position += bytes;

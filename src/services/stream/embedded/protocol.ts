@@ -68,7 +68,7 @@ export type AppendChange = Extract<Change, { $stream: 'append' }>;
 
 /** How many records an append has. */
 export function recordCountOf({ appends }: AppendChange): number {
-  return appends.reduce((sum, number, at) => (at % 3 === 2 ? sum + number : sum), 0);
+  return appends.reduce((sum, value, index) => (index % 3 === 2 ? sum + value : sum), 0);
 }
 
 /**
@@ -154,9 +154,9 @@ export function parseRequest(body: unknown): StreamsRequest {
 function checkAppend(appends: readonly number[], bytes: Uint8Array): void {
   const records = locateRecords(bytes);
   let count = 0;
-  for (let at = 0; at < appends.length; at += 3) {
-    const size = appends[at + 2];
-    count += isCount(appends[at]) && isNumber(appends[at + 1]) && isCount(size) && size > 0 ? size : NaN;
+  for (let index = 0; index < appends.length; index += 3) {
+    const size = appends[index + 2];
+    count += isCount(appends[index]) && isNumber(appends[index + 1]) && isCount(size) && size > 0 ? size : NaN;
   }
   if (count !== records.length || !records.every((record) => isIntact(bytes, record)))
     throw new MalformedError('the records of an append are damaged, or their count is wrong');

@@ -28,17 +28,17 @@ type Decrypt = (frame: Frame, position: number) => Uint8Array;
  * Creates the `Decrypt` function of a partition. It treats a record as damaged if decryption fails, or if the record is
  * plaintext beyond `plainEnds`, the position from which all records must be encrypted.
  */
-export function createDecrypt(cipher: Cipher, stream: StoredStream, number: number): Decrypt {
-  const partition = partitionOf(stream, number);
+export function createDecrypt(cipher: Cipher, stream: StoredStream, partitionNumber: number): Decrypt {
+  const partition = partitionOf(stream, partitionNumber);
   const { versioned } = stream.info;
   return (frame, position) => {
     const { ciphertext, offset } = frame;
     if (ciphertext === undefined) {
-      if (position >= stream.plainEnds[number]! && !(versioned && frame.isErased))
+      if (position >= stream.plainEnds[partitionNumber]! && !(versioned && frame.isErased))
         throw partition.damageError(position);
       return frame.bytes.subarray(frame.at, frame.end);
     }
-    const group = cipherGroup(stream.info, number, frame.time, versioned ? frame.links : null);
+    const group = cipherGroup(stream.info, partitionNumber, frame.time, versioned ? frame.links : null);
     try {
       return frame.withBody(cipher.open({ group, index: offset, data: ciphertext }).data);
     } catch {
@@ -56,17 +56,17 @@ export function createDecrypt(cipher: Cipher, stream: StoredStream, number: numb
 export async function readPage(
   info: StreamInfo,
   partition: Partition,
-  number: number,
+  partitionNumber: number,
   from: number,
   maxBytes = Infinity,
   decrypt?: Decrypt,
 ): Promise<Page> {
   const { offset: end, position: to } = partition.end;
-  const gaps = info.gaps?.filter((gap) => gap.partition === number) ?? [];
+  const gaps = info.gaps?.filter((gap) => gap.partition === partitionNumber) ?? [];
   const skipGaps = (offset: number): number =>
     gaps.reduce((at, gap) => (at >= gap.from ? Math.max(at, gap.to) : at), offset);
   let [next, count, recordBytesRead] = [skipGaps(from), 0, 0];
-  if (next < partition.start.offset) throw trimmed(info, number, from, partition.start.offset);
+  if (next < partition.start.offset) throw trimmed(info, partitionNumber, from, partition.start.offset);
   if (next >= end) return { frames: new Uint8Array(0), next, end };
   const positions = bookmarks.get(partition) ?? new Map<number, number>();
   bookmarks.set(partition, positions);
@@ -112,11 +112,12 @@ export async function readKey(
   /** The frames of the key, newest first. */
   const found: { readonly position: number; readonly head: Frame }[] = [];
   const frameAt = partition.walkBack();
-  for (let [at, position] = [version, lastPosition]; at > after;) {
-    const head = await frameAt(position, at > highest ? headBytes(true) : TYPICAL_FRAME_BYTES);
-    if (at <= highest) found.push({ position, head });
-    const skipVersion = Math.floor((at - 1) / SKIP_INTERVAL) * SKIP_INTERVAL;
-    [at, position] = skipVersion >= highest ? [skipVersion, head.links.leap] : [at - 1, head.links.previous];
+  for (let [currentVersion, position] = [version, lastPosition]; currentVersion > after;) {
+    const head = await frameAt(position, currentVersion > highest ? headBytes(true) : TYPICAL_FRAME_BYTES);
+    if (currentVersion <= highest) found.push({ position, head });
+    const skipVersion = Math.floor((currentVersion - 1) / SKIP_INTERVAL) * SKIP_INTERVAL;
+    [currentVersion, position] =
+      skipVersion >= highest ? [skipVersion, head.links.leap] : [currentVersion - 1, head.links.previous];
   }
   const frames: Uint8Array[] = [];
   let bytes = 0;
@@ -137,5 +138,5 @@ export async function readKey(
 export function findFirstRetained(info: StreamInfo, partition: Partition, time: number): Promise<Mark> {
   const bytesToDrop = partition.end.counted - maxPartitionBytes(info);
   const oldest = time - (info.maxAgeMs ?? Infinity);
-  return partition.find((mark, recordBytesRead) => mark.counted + recordBytesRead > bytesToDrop && mark.time >= oldest);
+  return partition.find((mark, recordSize) => mark.counted + recordSize > bytesToDrop && mark.time >= oldest);
 }

@@ -151,14 +151,21 @@ export class Repairs {
     const { random, signal } = this.#sources;
     this.#isRunning = true;
     await Promise.resolve(); // so that the caller of `add` can wait for this first round
-    for (let number = 1; this.#nextRound !== undefined || (this.#damage.size > 0 && !signal.aborted); number++) {
+    for (
+      let roundNumber = 1;
+      this.#nextRound !== undefined || (this.#damage.size > 0 && !signal.aborted);
+      roundNumber++
+    ) {
       const waiting = this.#nextRound;
       this.#nextRound = undefined;
       const round = new FetchRound(this.#sources, this.#nextRelay);
       this.#nextRelay = 0;
       await this.#repairAll(round).then(() => waiting?.resolve(round), waiting?.reject ?? this.#reportUnreadable);
       if (this.#damage.size > 0)
-        await this.#pause.wait(backOffMs({ ...BACK_OFF, maxBackoffMs: REPAIR_INTERVAL_MS }, number, random), signal);
+        await this.#pause.wait(
+          backOffMs({ ...BACK_OFF, maxBackoffMs: REPAIR_INTERVAL_MS }, roundNumber, random),
+          signal,
+        );
     }
     this.#isRunning = false;
   }
@@ -197,7 +204,9 @@ export class Repairs {
   async #repair(file: RecordFile, { ranges, index }: Damage, round: FetchRound): Promise<FrameRange[]> {
     const remaining: FrameRange[] = [];
     for (const range of ranges)
-      for (const damaged of await findDamage(file, range, (at, length) => this.#disk.read(file.name, at, length)))
+      for (const damaged of await findDamage(file, range, (position, length) =>
+        this.#disk.read(file.name, position, length),
+      ))
         remaining.push(...(await round.fetch(this.#disk, file, damaged, index)));
     return remaining.filter(({ to }) => to > file.start);
   }
@@ -238,9 +247,9 @@ export class Repairs {
     const first = Math.floor(random() * files.length);
     const truncated = files.filter(({ name, from, to }) => (sizes.get(name) ?? 0) < to - from);
     for (const file of new Set([...truncated, ...files.slice(first), ...files.slice(0, first)])) {
-      const throttledRead: ReadFile = async (at, length) => {
+      const throttledRead: ReadFile = async (position, length) => {
         await sleepInBackground(clock, Math.max(length / SCAN_BYTES_PER_MS, SCAN_CALL_MS), signal);
-        return this.#disk.read(file.name, at, length);
+        return this.#disk.read(file.name, position, length);
       };
       const ranges = await findDamage(file, { from: file.start, to: file.to }, throttledRead).catch(
         this.#reportUnreadable,

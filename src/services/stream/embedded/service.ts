@@ -139,8 +139,11 @@ export class StreamsService {
     if (stream === undefined || stream.info.maxAgeMs === null) return stamp;
     const { appends, records } = request;
     const oldest = stamp.time - Math.max(stream.info.maxAgeMs * SEGMENT_AGE_RATIO, RECLAIM_MS);
-    const touched = new Set(appends.filter((_, at) => at % 3 === 0));
-    const sizes = Array.from(touched, (number) => stream.partitions[number]?.lastBytesIfOlder(oldest) ?? Infinity);
+    const touched = new Set(appends.filter((_, index) => index % 3 === 0));
+    const sizes = Array.from(
+      touched,
+      (partitionNumber) => stream.partitions[partitionNumber]?.lastBytesIfOlder(oldest) ?? Infinity,
+    );
     // The limit applies to the whole batch, so keep it high enough to avoid one file per record.
     const minBytes = recordCountOf(request) > 4 * touched.size ? Math.ceil(records.length / touched.size / 4) : 1;
     return { ...stamp, segmentBytes: Math.min(stamp.segmentBytes, Math.max(Math.min(...sizes), minBytes)) };
@@ -267,15 +270,15 @@ export class StreamsService {
   /** Finds the new start of each partition, and proposes the `cut` command that drops earlier records. */
   async #trim(
     { name, id }: StreamRef,
-    numbers: readonly number[],
+    partitionNumbers: readonly number[],
     find: (ref: Partition) => Promise<Mark>,
   ): Promise<null> {
     const stream = this.#deps.machine.state.find({ name, id });
     const starts: (readonly [number, Mark])[] = [];
-    for (const number of stream.info.versioned ? [] : numbers) {
-      const partition = partitionOf(stream, number);
+    for (const partitionNumber of stream.info.versioned ? [] : partitionNumbers) {
+      const partition = partitionOf(stream, partitionNumber);
       const start = await find(partition);
-      if (start.offset > partition.start.offset) starts.push([number, start]);
+      if (start.offset > partition.start.offset) starts.push([partitionNumber, start]);
     }
     if (starts.length > 0) await this.#propose({ $stream: 'cut', name, id, starts });
     return null;
@@ -309,7 +312,10 @@ export class StreamsService {
       const stream = streams.get(ref.name);
       const exists = stream?.info.id === ref.id;
       const changed: number[] = [];
-      if (exists) stream.partitions.forEach(({ changedAt }, number) => changedAt > seen && changed.push(number));
+      if (exists)
+        stream.partitions.forEach(
+          ({ changedAt }, partitionNumber) => changedAt > seen && changed.push(partitionNumber),
+        );
       if (changed.length > 0 || (existed && !exists && index > seen))
         notify({ index, partitions: exists ? changed : null });
       if (index > seen) [seen, existed] = [index, exists];

@@ -87,11 +87,11 @@ class Table {
   }
 }
 
-const GENERATION_IDS = 2 ** 18;
+const IDS_PER_GENERATION = 2 ** 18;
 const FULL_GENERATIONS = 4;
 
 /** An id is remembered for `DEDUPE_WINDOW_MS`, unless this many newer ids arrive first. */
-export const MAX_RECENT_IDS = FULL_GENERATIONS * GENERATION_IDS;
+export const MAX_RECENT_IDS = FULL_GENERATIONS * IDS_PER_GENERATION;
 
 /** The arrival times of the first and the last record id in a generation: a set of ids that expire together. */
 export type GenerationSpan = readonly [first: number, last: number];
@@ -119,7 +119,7 @@ export class RecentRecordIds {
 
   add(id: Digest, version: number, time: number): void {
     let newest = this.#generations.at(-1);
-    if (newest === undefined || newest.table.size === GENERATION_IDS || time - newest.first > DEDUPE_WINDOW_MS) {
+    if (newest === undefined || newest.table.size === IDS_PER_GENERATION || time - newest.first > DEDUPE_WINDOW_MS) {
       if (this.#generations.length > FULL_GENERATIONS) this.#generations.shift();
       this.#generations.push((newest = { first: time, last: time, table: new Table(1) }));
     }
@@ -195,7 +195,7 @@ export class KeyIndex {
   *erasedAfter(index: number): Generator<KeyIndexEntry> {
     const { rows } = this.#table;
     for (let at = DIGEST_WORDS; at < rows.length; at += DIGEST_WORDS + KEY_FIELDS)
-      if (rows[at] === ERASED && this.#number(at + BYTES) > index) yield this.#keyAt(at);
+      if (rows[at] === ERASED && this.#readNumber(at + BYTES) > index) yield this.#keyAt(at);
   }
 
   save(): Uint32Array {
@@ -203,12 +203,12 @@ export class KeyIndex {
   }
 
   #keyAt(at: number): KeyIndexEntry {
-    const [version, last, bytes] = [this.#table.words[at]!, this.#number(at + LAST), this.#number(at + BYTES)];
+    const [version, last, bytes] = [this.#table.words[at]!, this.#readNumber(at + LAST), this.#readNumber(at + BYTES)];
     if (version === ERASED) return { ...NEW_KEY, last, erasedAt: bytes };
-    return { version, last, leap: this.#number(at + SKIP_TO), bytes, erasedAt: 0 };
+    return { version, last, leap: this.#readNumber(at + SKIP_TO), bytes, erasedAt: 0 };
   }
 
-  #number(at: number): number {
+  #readNumber(at: number): number {
     return this.#table.words[at]! + this.#table.words[at + 1]! * 2 ** 32;
   }
 

@@ -74,7 +74,7 @@ export interface ExecuteOptions extends CallOptions {
 }
 
 /** The current state of one key of an aggregate. */
-export interface AggregateState<State, Known = Position> {
+export interface AggregateState<State, PositionType = Position> {
   /** A copy of the state, which you may change. */
   readonly state: State;
   /** The number of events of the key. */
@@ -83,11 +83,11 @@ export interface AggregateState<State, Known = Position> {
    * The position after the key's last event, for `waitFor` of a projection. It fits in a header or a cookie. `null` if
    * the command ran with the option `query`, or if `load` with `query` found an event that has no offset yet.
    */
-  readonly position: Known;
+  readonly position: PositionType;
 }
 
 /** The result of a command. */
-export interface CommandResult<State, Event, Known = Position> extends AggregateState<State, Known> {
+export interface CommandResult<State, Event, PositionType = Position> extends AggregateState<State, PositionType> {
   /** The events that the command caused, as readers get them. */
   readonly events: readonly Event[];
   /**
@@ -303,14 +303,14 @@ export class Aggregate<State, Command, Written, Event = Written> {
   ): Promise<AppendResult<Position | null> | undefined> {
     const { clock, engine } = this.#log.link;
     const drafts = records.map(({ id, data }) => ({ id, key, headers, data: JSON.parse(data) as Written }));
-    const since = clock.now();
+    const startedAt = clock.now();
     try {
       return await this.#stream.write(drafts, { expected, signal, ...(query && { query }) }, true);
     } catch (error) {
       if (!isQuorateError(error, 'conflict') || error.outcome === 'unknown') throw error;
       // Without deduplication, or after its window, a retried append can conflict with its own first attempt. So the
       // events may have been written after all.
-      if (!engine.caps.deduplicates || clock.now() - since >= DEDUPE_WINDOW_MS) throw withUnknownOutcome(error);
+      if (!engine.caps.deduplicates || clock.now() - startedAt >= DEDUPE_WINDOW_MS) throw withUnknownOutcome(error);
       return undefined;
     }
   }

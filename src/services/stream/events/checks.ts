@@ -11,7 +11,7 @@ import { JSON_FORMAT } from '../record.js';
 import type { Stream, StreamParts } from '../stream.js';
 import { serializeState } from './state-text.js';
 
-const SHARED_STATE =
+const SHARED_STATE_WARNING =
   'the results of initial share an object that was changed, so keys get the state of other keys; return structuredClone(state)';
 
 /**
@@ -26,7 +26,7 @@ export function checkedInitial<State>({ name, link }: Log, initial: () => State)
     const text = trySerialize(state);
     canary ??= { state, text };
     if (text !== canary.text)
-      link.warnOnce(`shared ${name}`, 'invalid-option', () => `in the stream ${name}, ${SHARED_STATE}`);
+      link.warnOnce(`shared ${name}`, 'invalid-option', () => `in the stream ${name}, ${SHARED_STATE_WARNING}`);
     return create();
   };
 }

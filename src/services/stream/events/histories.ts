@@ -128,9 +128,13 @@ export class Histories<State, Event> {
   }
 
   /** Returns the events that an earlier command caused. */
-  async eventsOf(key: string, [id, before]: History['commands'][number], options: InTransaction): Promise<Event[]> {
+  async eventsOf(
+    key: string,
+    [id, versionBefore]: History['commands'][number],
+    options: InTransaction,
+  ): Promise<Event[]> {
     const events: Event[] = [];
-    for await (const batch of this.#batches(key, before, options))
+    for await (const batch of this.#batches(key, versionBefore, options))
       for (const { headers, data } of batch) {
         if (headers[COMMAND_ID] !== id) return events;
         events.push(data);
@@ -192,7 +196,7 @@ function recordRefOf(position: Position, { id }: Pick<StreamRecord, 'id'>): stri
 }
 
 /** Adds an event's command id to the list of recent commands. */
-function recordCommand(commands: History['commands'][number][], id: string | undefined, before: number): void {
+function recordCommand(commands: History['commands'][number][], id: string | undefined, versionBefore: number): void {
   if (id === undefined || commands.at(-1)?.[0] === id) return;
-  if (commands.push([id, before]) > MAX_COMMANDS) commands.shift();
+  if (commands.push([id, versionBefore]) > MAX_COMMANDS) commands.shift();
 }

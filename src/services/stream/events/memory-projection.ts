@@ -160,8 +160,8 @@ export class MemoryProjection<State> implements AsyncDisposable {
   /** Applies all records of a page synchronously, so that no reader sees a partly applied page. */
   async #apply({ partition, records: stored, next }: PartitionPage): Promise<void> {
     const [schema, evolve] = [this.#schema, this.#evolve];
-    const head = positionPrefix(this.#opened.info, partition);
-    const plain = stored.map((record) => toRecord(record, partition, head));
+    const prefix = positionPrefix(this.#opened.info, partition);
+    const plain = stored.map((record) => toRecord(record, partition, prefix));
     for (const record of plain) checkRounding(record, this.#log.name, this.#warnOnce);
     const records =
       schema === undefined ? plain : await Promise.all(plain.map((record) => parseRecord(schema, record)));

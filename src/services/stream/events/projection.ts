@@ -30,7 +30,7 @@ import { usableVersionsOf, ProjectionVersions, type MarkRecord, type VersionMark
  * How long `run` waits at startup for its check of whether the user's database was restored from a backup, in
  * milliseconds.
  */
-const CHECK_MS = 2000;
+const RESTORE_CHECK_MS = 2000;
 
 /** Options of {@link Projection.run}: the options of `consume`, except those that could skip records. */
 export interface ProjectOptions extends Omit<ConsumeOptions, 'from' | 'maxAttempts' | 'whenTrimmed'>, CallOptions {
@@ -184,9 +184,9 @@ export class Projection<Written = unknown, Event = Written> {
     // Check for a restored database now, because a crashed process may hold the partitions until its lease expires. A
     // failure can be ignored: the check is repeated whenever a partition is acquired.
     if (ready.has(version))
-      await withAnySignal([signal, closing.signal], (combined) => link.attempt(combined, check, CHECK_MS)).catch(
-        () => null,
-      );
+      await withAnySignal([signal, closing.signal], (combined) =>
+        link.attempt(combined, check, RESTORE_CHECK_MS),
+      ).catch(() => null);
     return { consumer, close, [Symbol.asyncDispose]: close };
   }
 

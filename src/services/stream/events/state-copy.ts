@@ -63,7 +63,7 @@ function copyTree(value: unknown): unknown {
 /** Turns a shallow copy into a deep copy, in place. */
 function copyChildren(container: object, copy: (part: unknown) => unknown): object {
   if (Array.isArray(container)) {
-    for (let at = 0; at < container.length; at++) container[at] = copy(container[at]);
+    for (let index = 0; index < container.length; index++) container[index] = copy(container[index]);
   } else if (container instanceof Map || container instanceof Set) {
     const entries: [unknown, unknown][] = [...container.entries()];
     container.clear();

@@ -70,7 +70,8 @@ export function parseState(text: string): unknown {
     const container = track<object>(
       type === 'Map' ? new Map() : type === 'bare' ? (Object.create(null) as object) : {},
     );
-    for (let at = 0; at < parts.length; at += 2) put(container, unpack(parts[at]!), unpack(parts[at + 1]!));
+    for (let index = 0; index < parts.length; index += 2)
+      put(container, unpack(parts[index]!), unpack(parts[index + 1]!));
     return container;
   };
   return unpack(JSON.parse(text) as Packed);

@@ -16,7 +16,7 @@ export class BatchLimiter {
   /** The partitions whose open transaction is a batch. */
   readonly #batches = new Set<object>();
   #limit = Infinity;
-  #until = -Infinity;
+  #limitExpiresAt = -Infinity;
 
   constructor(clock: Clock, report: Report) {
     this.#clock = clock;
@@ -24,7 +24,7 @@ export class BatchLimiter {
   }
 
   get limit(): number {
-    return this.#clock.now() < this.#until ? this.#limit : Infinity;
+    return this.#clock.now() < this.#limitExpiresAt ? this.#limit : Infinity;
   }
 
   /**
@@ -48,7 +48,7 @@ export class BatchLimiter {
   lower(limit: number): void {
     if (limit !== this.limit || limit === 0) return;
     this.#limit = limit === Infinity ? 1 : 0;
-    this.#until = this.#clock.now() + LIMIT_MINUTES * 60_000;
+    this.#limitExpiresAt = this.#clock.now() + LIMIT_MINUTES * 60_000;
     const problem = 'a transaction of the handler is repeated after a deadlock or another conflict';
     const effect = `for ${LIMIT_MINUTES} minutes, ${this.#limit === 1 ? 'only one transaction at a time' : 'no transaction'} takes several records`;
     const remedy = 'for full speed, give records that change the same rows the same key';

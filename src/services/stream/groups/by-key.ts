@@ -70,7 +70,7 @@ class KeyScheduler {
   #oldest: WindowEntry | undefined;
   #newest: WindowEntry | undefined;
   #readUntil: number;
-  #highestBegun = -1;
+  #highestStartedOffset = -1;
   /** The number of `#schedule` calls in flight. */
   #scheduledCount = 0;
   #isCheckpointDue = false;
@@ -126,9 +126,9 @@ class KeyScheduler {
     this.#window.length += lengthOf(record);
     if (isDone) return;
     const { key } = record;
-    const before = this.#lastOfKey.get(key);
+    const previousOfKey = this.#lastOfKey.get(key);
     this.#lastOfKey.set(key, entry);
-    if (before !== undefined) return void (before.nextOfKey = entry);
+    if (previousOfKey !== undefined) return void (previousOfKey.nextOfKey = entry);
     void this.#schedule(entry);
   }
 
@@ -148,7 +148,7 @@ class KeyScheduler {
    */
   async #schedule(entry: WindowEntry): Promise<void> {
     const ready = this.#ready;
-    const isEarlier = (at: number): boolean => ready[at]!.record.offset < entry.record.offset;
+    const isEarlier = (index: number): boolean => ready[index]!.record.offset < entry.record.offset;
     if (this.#run.processor.parts.rules.concurrency === 1) ready.splice(countWhile(ready.length, isEarlier), 0, entry);
     else ready.push(entry);
     this.#scheduledCount++;
@@ -196,10 +196,10 @@ class KeyScheduler {
     // While the partition is being handed over, start no record beyond the highest one already started. Earlier records
     // still run at first (`closesGaps`), so that the committed offset covers all finished work and the next owner
     // repeats nothing.
-    if (signal.aborted || (run.releasing.aborted && (record.offset > this.#highestBegun || !run.closesGaps)))
+    if (signal.aborted || (run.releasing.aborted && (record.offset > this.#highestStartedOffset || !run.closesGaps)))
       return false;
     assignment.requireValid();
-    this.#highestBegun = Math.max(this.#highestBegun, record.offset);
+    this.#highestStartedOffset = Math.max(this.#highestStartedOffset, record.offset);
     try {
       await run.attempt(record, { attempt }, onStuck);
     } catch (error) {

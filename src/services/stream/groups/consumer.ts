@@ -301,7 +301,10 @@ async function startsAtEnd(log: Log, info: StreamInfo, group: string, signal: Ab
   const { partitions, copies = [] } = await log.link.engine.groups.get(info, group, { signal });
   const hasCommitted = copies.some((isCopy) => isCopy !== undefined);
   return new Map(
-    partitions.map(({ offset }, at) => [at, bounds[at]![hasCommitted && offset === null ? 'start' : 'end']]),
+    partitions.map(({ offset }, partition) => [
+      partition,
+      bounds[partition]![hasCommitted && offset === null ? 'start' : 'end'],
+    ]),
   );
 }
 

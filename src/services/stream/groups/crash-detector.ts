@@ -78,7 +78,7 @@ export class CrashDetector {
       (offset >= backlog.end || (canSurvive && this.#link.clock.now() >= backlog.survivedAt))
     )
       this.markSurvived();
-    if (this.#metadata.strikes !== undefined) this.#keepStrikes((at) => at >= offset);
+    if (this.#metadata.strikes !== undefined) this.#keepStrikes((suspectOffset) => suspectOffset >= offset);
   }
 
   /** Resets the crash count, since this run has not crashed. */
@@ -119,7 +119,7 @@ export class CrashDetector {
       await this.#save();
       return await attempt();
     } finally {
-      this.#keepStrikes((at) => at !== offset);
+      this.#keepStrikes((suspectOffset) => suspectOffset !== offset);
       await this.#save().finally(ended.resolve);
     }
   }

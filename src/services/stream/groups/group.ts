@@ -204,8 +204,8 @@ export class Group<Data = unknown> {
   }
 
   /** Throws if the group has members. @internal */
-  requireUnused(given: AbortSignal | undefined): Promise<void> {
-    return this.#log.call(given, async (info, signal) => {
+  requireUnused(callerSignal: AbortSignal | undefined): Promise<void> {
+    return this.#log.call(callerSignal, async (info, signal) => {
       if ((await this.#groups.get(info, this.name, { signal })).members.length > 0) throw groupInUse(info, this.name);
     });
   }

@@ -18,7 +18,7 @@ import type { DeadLetterReplayGuard } from './replay-guard.js';
 import { isInRange } from './resume.js';
 
 /** The limits of one transaction's batch, in records and in milliseconds. */
-const [MAX_RECORDS, MAX_MS] = [100, 50];
+const [MAX_BATCH_RECORDS, MAX_BATCH_MS] = [100, 50];
 
 /** Error codes that are not the record's fault. They end the run, and the next run rereads the position. */
 const DATABASE_ERROR_CODES = ['not-held', 'commit-unknown', 'database-unavailable', 'missing-table', 'no-permission'];
@@ -70,9 +70,9 @@ class TransactionRunner {
   async handle({ records, next }: RecordPage): Promise<void> {
     const run = this.#run;
     if (records.length === 0) return this.#commitPosition(next, null);
-    for (let at = 0; at < records.length;) {
-      const record = records[at]!;
-      const offsetAfter = (count: number): number => records[at + count]?.offset ?? next;
+    for (let index = 0; index < records.length;) {
+      const record = records[index]!;
+      const offsetAfter = (count: number): number => records[index + count]?.offset ?? next;
       const crash = run.crashes.takeCrashFailure(record.offset);
       if (crash !== undefined) this.#fail(record, crash.error, crash.attempts);
       const verdict = this.failure?.offset === record.offset ? this.failure.verdict : undefined;
@@ -80,19 +80,19 @@ class TransactionRunner {
         await this.#commitPosition(record.offset, JSON.stringify(verdict.deadLetterCause));
         await run.deadLetter(record, verdict.deadLetterCause);
         await this.#commitPosition(offsetAfter(1), null);
-        at++;
+        index++;
         continue;
       }
       if (verdict !== undefined) await sleepInBackground(run.source.log.link.clock, verdict.backoffMs, run.releasing);
-      at += await run.processor.withSlot(() =>
-        run.watch(record, () => this.#runBatch(this.#batchOf(records, at), offsetAfter)),
+      index += await run.processor.withSlot(() =>
+        run.watch(record, () => this.#runBatch(this.#batchOf(records, index), offsetAfter)),
       );
     }
   }
 
   /** A record that has failed, or may have crashed a process, is alone in its transaction. */
-  #batchOf(records: readonly StoredRecord[], at: number): readonly StoredRecord[] {
-    const batch = records.slice(at, at + MAX_RECORDS);
+  #batchOf(records: readonly StoredRecord[], index: number): readonly StoredRecord[] {
+    const batch = records.slice(index, index + MAX_BATCH_RECORDS);
     const firstIsolated = batch.findIndex(
       ({ offset }) =>
         offset < this.#isolateUntil || offset === this.failure?.offset || this.#run.crashes.isSuspect(offset),
@@ -114,7 +114,7 @@ class TransactionRunner {
     const work = async (query: Query): Promise<void> => {
       const isRetry = tries++ > 0; // the database retries only after a conflict
       if (isRetry) batchLimiter.lower(limit);
-      const until = clock.now() + (isRetry ? 0 : MAX_MS);
+      const until = clock.now() + (isRetry ? 0 : MAX_BATCH_MS);
       // An error that a handler has caught may have ended the transaction, and the next record would get the blame.
       const canContinue = (): boolean =>
         clock.now() < until && !run.releasing.aborted && !statementsOf(query)?.hasFailed;

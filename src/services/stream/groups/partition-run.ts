@@ -111,7 +111,7 @@ export class PartitionRun {
     ];
     const finished = new AbortController();
     void this.#limitDrain(finished.signal);
-    const committing = this.#commit(finished.signal).catch((error: unknown) => this.fail(error));
+    const committing = this.#commitLoop(finished.signal).catch((error: unknown) => this.fail(error));
     try {
       await work(this);
     } catch (error) {
@@ -160,7 +160,7 @@ export class PartitionRun {
   lastBefore(offset: number): Fingerprint | undefined {
     let last: StoredRecord | undefined;
     for (const { records, next } of this.#pendingPages) {
-      last = records[countWhile(records.length, (at) => records[at]!.offset < offset) - 1] ?? last;
+      last = records[countWhile(records.length, (index) => records[index]!.offset < offset) - 1] ?? last;
       if (next >= offset) break;
     }
     if (last !== undefined) return fingerprintOf(last);
@@ -317,7 +317,7 @@ export class PartitionRun {
     this.#abandoned.abort(releasing.aborted ? releasing.reason : timeout);
   }
 
-  async #commit(finished: AbortSignal): Promise<void> {
+  async #commitLoop(finished: AbortSignal): Promise<void> {
     const { assignment } = this;
     const { clock } = this.source.log.link;
     for (let committed = assignment.offset, finishedAhead; !assignment.signal.aborted;) {

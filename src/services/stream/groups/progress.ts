@@ -9,7 +9,7 @@ import type { Offsets } from '../position.js';
 import type { PositionTable } from './position-table.js';
 
 /** How long a status waits for the database of a consumer in this process, in milliseconds. */
-const STATUS_MS = 250;
+const STATUS_TIMEOUT_MS = 250;
 
 /** A consumer in this process, as seen by calls that wait for its group. */
 interface LocalConsumer {
@@ -110,7 +110,7 @@ export async function correctedStatus(
   signal: AbortSignal | undefined,
 ): Promise<StoredGroup> {
   if (ref.table !== undefined) return clampToDatabase(ref, stored, signal, ref.log.link.timeoutMs);
-  const result = await clampToDatabase(ref, stored, signal, STATUS_MS).catch(() => stored);
+  const result = await clampToDatabase(ref, stored, signal, STATUS_TIMEOUT_MS).catch(() => stored);
   signal?.throwIfAborted();
   return result;
 }
@@ -126,9 +126,9 @@ async function clampToDatabase(
   const { copies = [] } = stored;
   const read = readerOf(ref);
   if (read === undefined || !copies.includes(true)) return stored;
-  const ask = (signal: AbortSignal): Promise<Offsets> =>
+  const readPositions = (signal: AbortSignal): Promise<Offsets> =>
     (table ?? log).shared.ask(`applied ${group}`, signal, (signal) => log.use(signal, ({ info }) => read(info)));
-  const applied = await log.link.call(callerSignal, ask, timeoutMs);
+  const applied = await log.link.call(callerSignal, readPositions, timeoutMs);
   const partitions = stored.partitions.map(({ offset, owner }, partition) => ({
     offset: copies[partition] ? Math.min(offset!, applied.get(partition) ?? 0) : offset,
     owner,

@@ -3,10 +3,10 @@ import { deferred, unlessAborted, type Deferred } from '../../../base/waiting/in
 import { MAX_PAGE_BYTES, type StoredRecord } from '../engine.js';
 
 /** A consumer's limits on concurrent page reads, and on the approximate memory of its unfinished pages. */
-const [MAX_READS, MAX_WEIGHT] = [8, 16 * MAX_PAGE_BYTES];
+const [MAX_READS, MAX_PENDING_BYTES] = [8, 16 * MAX_PAGE_BYTES];
 
 /** The memory overhead of an unfinished record, excluding its strings. */
-const RECORD_WEIGHT = 1024;
+const RECORD_OVERHEAD_BYTES = 1024;
 
 /**
  * Applies backpressure to a consumer's reads, which partitions make in FIFO order. Reading continues while a handler is
@@ -16,7 +16,7 @@ export class ReadLimiter {
   readonly #isBusy: () => boolean;
   readonly #queue = new LinkedMap<Deferred, Deferred>();
   #reads = 0;
-  #weight = 0;
+  #pendingBytes = 0;
 
   /** @param isBusy - whether records wait for a handler, or to become dead letters. Call `admit` when that ends. */
   constructor(isBusy: () => boolean) {
@@ -39,14 +39,18 @@ export class ReadLimiter {
 
   /** Counts records as unfinished, until the returned function is called. */
   hold(records: readonly StoredRecord[]): () => void {
-    const weight = records.reduce((sum, record) => sum + lengthOf(record) + RECORD_WEIGHT, 0);
-    this.#weight += weight;
-    return () => ((this.#weight -= weight), this.admit());
+    const bytes = records.reduce((sum, record) => sum + lengthOf(record) + RECORD_OVERHEAD_BYTES, 0);
+    this.#pendingBytes += bytes;
+    return () => ((this.#pendingBytes -= bytes), this.admit());
   }
 
   /** Starts as many queued reads as the limits allow. */
   admit(): void {
-    while (this.#queue.size > 0 && this.#reads < MAX_READS && (this.#weight < MAX_WEIGHT || !this.#isBusy())) {
+    while (
+      this.#queue.size > 0 &&
+      this.#reads < MAX_READS &&
+      (this.#pendingBytes < MAX_PENDING_BYTES || !this.#isBusy())
+    ) {
       const permit = this.#queue.first!;
       this.#queue.delete(permit);
       this.#reads++;

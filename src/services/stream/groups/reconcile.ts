@@ -18,7 +18,7 @@ import { DeadLetterReplayGuard } from './replay-guard.js';
 import { newSeekOf, type ResumePoint } from './resume.js';
 
 /** How long calls such as `waitFor` wait to read the offsets from the consumer's database, in milliseconds. */
-const CONFIRM_MS = 1000;
+const READ_TIMEOUT_MS = 1000;
 
 type Parts = RecordProcessor['parts'];
 
@@ -97,7 +97,7 @@ export class RestoreWatch {
    */
   readonly applied = async (info: StreamInfo): Promise<Offsets> => {
     const reading = this.#read(info);
-    const applied = await waitAtMost({ clock: this.#parts.link.clock, timeoutMs: CONFIRM_MS }, reading);
+    const applied = await waitAtMost({ clock: this.#parts.link.clock, timeoutMs: READ_TIMEOUT_MS }, reading);
     const runs = [...this.#runs];
     if (applied !== undefined || runs.length === 0 || runs.some(({ offset }) => offset === null)) return reading;
     // For the partitions of other processes, the engine's copy decides.

@@ -12,7 +12,7 @@ import type { StreamInfo } from '../engine.js';
 import type { StreamLink } from '../log.js';
 import { positionPrefix } from '../position.js';
 import { checkRounding, parseRecord, toRecord, type Decoding, type StreamRecord } from '../record.js';
-import { handlings } from '../traced.js';
+import { handleChannel } from '../traced.js';
 import type { BatchLimiter } from './batch-limiter.js';
 import { deadLetterCauseOf, encodeDeadLetter, type DeadLetterCause, type OriginalRecord } from './dead-letters.js';
 import { ReadLimiter } from './read-limiter.js';
@@ -102,8 +102,8 @@ export class RecordProcessor {
     // In a transaction, do not wait for a stuck handler: the rollback undoes its work, and keeping the transaction open
     // would block the whole partition.
     const holdMs = delivery.query === undefined ? rules.maxStuckMs : 0;
-    await trace(handlings, { stream, group, record, attempt: delivery.attempt }, () =>
-      runner.run({ what, item, holdMs, signal: delivery.signal, ...stuckOptions }, (attempt) =>
+    await trace(handleChannel, { stream, group, record, attempt: delivery.attempt }, () =>
+      runner.run({ what, item, stuckWaitMs: holdMs, signal: delivery.signal, ...stuckOptions }, (attempt) =>
         handler(record, rules.timeoutMs === Infinity ? delivery : { ...delivery, signal: attempt.signal }),
       ),
     );
@@ -118,9 +118,14 @@ export class RecordProcessor {
   ): FailureVerdict {
     const { link, stream, group, rules, report } = this.parts;
     // A record in a newer format is retried until a newer program handles it.
-    const isNewer = causesOf(error).some((cause) => isQuorateError(cause, 'unknown-format'));
+    const isNewerFormat = causesOf(error).some((cause) => isQuorateError(cause, 'unknown-format'));
     const limit = isCrash ? rules.maxCrashes : rules.maxAttempts;
-    const verdict = decideRetry(error, attempt, { ...rules, maxAttempts: isNewer ? Infinity : limit }, link.random);
+    const verdict = decideRetry(
+      error,
+      attempt,
+      { ...rules, maxAttempts: isNewerFormat ? Infinity : limit },
+      link.random,
+    );
     // `postponeMs` is the delay from a `RetryLaterError`. A projection counts that attempt too: it has no attempt
     // limit, and counts only to let other keys overtake.
     if (rules.mayGiveUp && !rules.countsDelays && verdict.postponeMs !== undefined)

@@ -45,10 +45,10 @@ export function resume(
   const seek = newSeekOf(position, metadata);
   let { offset } = row;
   if (seek !== null && seek.id !== row.seek) {
-    const { at = offset } = metadata;
+    const { at: lastCommitted = offset } = metadata;
     // If a restore has moved the row behind its last committed offset, it first catches up to that offset, and only
     // then skips to the seek's target.
-    skips.push([at < seek.offset ? Math.max(offset, at) : offset, seek.offset]);
+    skips.push([lastCommitted < seek.offset ? Math.max(offset, lastCommitted) : offset, seek.offset]);
     offset = Math.min(offset, seek.offset);
   }
   // An offset that is not a copy was reached by consumers without a database, so the row resumes no earlier than that.

@@ -127,16 +127,20 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
         only === undefined ? ShardView.read(store, keys.shards, options) : new ShardView(keys.shards),
       ]);
       const byKey = new Map(entries.map((position) => [position.key, position]));
-      const stored = Array.from({ length: stream.partitions }, (_, at) =>
-        parse<Progress>(byKey.get(keys.positions + at)),
+      const stored = Array.from({ length: stream.partitions }, (_, partitionIndex) =>
+        parse<Progress>(byKey.get(keys.positions + partitionIndex)),
       );
       const control = parse<GroupControl>(entry);
       // A position may reflect a seek that was made after the control record was read.
-      const mayBeStale = stored.some((progress, at) => progress?.seek && progress.seek !== control?.seeks[at]?.id);
+      const mayBeStale = stored.some(
+        (progress, partitionIndex) => progress?.seek && progress.seek !== control?.seeks[partitionIndex]?.id,
+      );
       const { isPaused, seeks, starts } =
         (mayBeStale ? parse<GroupControl>(await store.get(keys.control, options)) : control) ?? DEFAULT_CONTROL;
-      const copies = stored.map((progress, at) =>
-        progress?.offset === offsetOf(progress, seeks[at]) && progress.offset !== null ? progress.isCopy : undefined,
+      const copies = stored.map((progress, partitionIndex) =>
+        progress?.offset === offsetOf(progress, seeks[partitionIndex]) && progress.offset !== null
+          ? progress.isCopy
+          : undefined,
       );
       const partitions = stored.map((progress, partition) => ({
         offset: offsetOf(progress, seeks[partition]) ?? starts?.[partition] ?? null,

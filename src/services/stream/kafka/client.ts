@@ -107,7 +107,7 @@ export interface KafkaConsumer extends KafkaConnection {
     eachBatch: (payload: { batch: { partition: number; messages: KafkaMessage[] } }) => Promise<void>;
   }) => Promise<void>;
   /** Sets the offset at which the next fetch of a partition begins. */
-  readonly seek: (place: { topic: string; partition: number; offset: string }) => void;
+  readonly seek: (position: { topic: string; partition: number; offset: string }) => void;
   /** Stops fetching some partitions. */
   readonly pause: (topics: { topic: string; partitions: number[] }[]) => void;
   /** Resumes fetching paused partitions. */

@@ -61,7 +61,9 @@ export async function readCommits(
   const starts = commits.find((commit) => commit.starts !== undefined)?.starts ?? [];
   // Flag a start offset as a mere copy, so that an offset in the consumer's own database overrides it. It does not
   // stand for records that were handled.
-  return commits.map((commit, at) =>
-    commit.offset === null && at < starts.length ? { ...commit, offset: starts[at]!, isCopy: true } : commit,
+  return commits.map((commit, partition) =>
+    commit.offset === null && partition < starts.length
+      ? { ...commit, offset: starts[partition]!, isCopy: true }
+      : commit,
   );
 }

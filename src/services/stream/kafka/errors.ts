@@ -55,8 +55,8 @@ export function ignoreKafkaError<Result>(kind: RegExp, request: Promise<Result>)
   });
 }
 
-export function layoutChanged({ name, partitions }: StreamInfo, now: number | 'more'): QuorateError {
-  const problem = `the topic ${name} had ${partitions} partitions and has ${now}, so keys now map to other partitions`;
+export function layoutChanged({ name, partitions }: StreamInfo, currentCount: number | 'more'): QuorateError {
+  const problem = `the topic ${name} had ${partitions} partitions and has ${currentCount}, so keys now map to other partitions`;
   const remedy = 'stop the writers, then restart first the consumers and then the writers with the new partition count';
   return new QuorateError('layout-differs', `${problem}; ${remedy}`);
 }

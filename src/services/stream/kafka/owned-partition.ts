@@ -108,7 +108,7 @@ export class OwnedPartition {
       const running = member.run({
         ...{ partition, offset, isCopy, note, seek, signal, token: BigInt(token), releasing: releasing.signal },
         requireValid: () => this.#requireValid(),
-        commit: async (offset, isCopy = false, _passed, note) =>
+        commit: async (offset, isCopy = false, _finishedAhead, note) =>
           void (await this.#write((state) => (state.seek === seek ? { ...state, offset, isCopy, note } : state))),
         read: (from, readSignal) => this.#withRetries(readSignal, () => reader.read(partition, from, readSignal)),
       });

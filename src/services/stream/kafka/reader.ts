@@ -15,7 +15,7 @@ import type { Topics } from './topics.js';
 const STALL_CHECK_MS = 2000;
 
 /** The prefetched records of a partition, from `from` up to `next`. */
-class Window {
+class PrefetchWindow {
   from: number;
   next: number;
   end = 0;
@@ -85,7 +85,7 @@ export async function checkInRange(
 export class Reader {
   readonly #topics: Topics;
   readonly #stream: StreamInfo;
-  readonly #windows = new Map<number, Window>();
+  readonly #windows = new Map<number, PrefetchWindow>();
   readonly #fetching = new Set<number>();
   readonly #readQueues = new KeyedMutex<number>('reads of one partition');
   readonly #closingSessions = new Set<Promise<unknown>>();
@@ -171,10 +171,10 @@ export class Reader {
     return session;
   }
 
-  #windowAt(partition: number, from: number): Window {
+  #windowAt(partition: number, from: number): PrefetchWindow {
     let window = this.#windows.get(partition);
     if (window === undefined || from < window.from || from > window.next) {
-      this.#windows.set(partition, (window = new Window(from, new WakeablePause(this.#topics.clock))));
+      this.#windows.set(partition, (window = new PrefetchWindow(from, new WakeablePause(this.#topics.clock))));
       this.#seek(partition, window);
     }
     window.dropBelow(from);
@@ -182,7 +182,7 @@ export class Reader {
     return window;
   }
 
-  async #check(partition: number, window: Window, signal: AbortSignal): Promise<void> {
+  async #check(partition: number, window: PrefetchWindow, signal: AbortSignal): Promise<void> {
     const { from } = window;
     window.mayHaveGap = false; // reset before the request, so that a gap that appears meanwhile is checked too
     try {
@@ -217,7 +217,7 @@ export class Reader {
     window.maybeStale = false;
   }
 
-  #seek(partition: number, window: Window): void {
+  #seek(partition: number, window: PrefetchWindow): void {
     if (!this.#hasJoined) return;
     window.maybeStale = true;
     this.#session?.withConsumer((consumer) =>

@@ -144,8 +144,10 @@ export class Topics {
   async boundsOf(stream: StreamInfo, partition: number, signal?: AbortSignal): Promise<Bounds> {
     const { leaders } = this;
     if (leaders === null) return (await this.bounds(stream, signal))[partition]!;
-    const at = (time: number): Promise<number> => leaders.offsetAt(stream.name, partition, time, signal);
-    const [start, end] = await this.withLayoutCheck(stream, signal, () => Promise.all([at(EARLIEST), at(LATEST)]));
+    const offsetAt = (time: number): Promise<number> => leaders.offsetAt(stream.name, partition, time, signal);
+    const [start, end] = await this.withLayoutCheck(stream, signal, () =>
+      Promise.all([offsetAt(EARLIEST), offsetAt(LATEST)]),
+    );
     return { start, end: Math.max(start, end) };
   }
 
@@ -259,12 +261,12 @@ export class Topics {
     request: (admin: KafkaAdmin) => Promise<Result>,
     signal: AbortSignal | undefined,
   ): Promise<Result> {
-    const ask = (admin: KafkaAdmin): Promise<Result> =>
+    const send = (admin: KafkaAdmin): Promise<Result> =>
       request(admin).catch(async (error: unknown) => {
         if (findKafkaError(error, /BrokerNotFound/) !== undefined) await admin.listGroups();
         throw error;
       });
-    return this.admin.use(ask, signal);
+    return this.admin.use(send, signal);
   }
 }
 

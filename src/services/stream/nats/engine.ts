@@ -73,21 +73,21 @@ export class NatsStreamEngine implements StreamEngine {
 
   async append(stream: StreamInfo, appends: readonly Append[], options?: CallOptions): Promise<readonly Appended[]> {
     options?.signal?.throwIfAborted();
-    const numbers = [...new Set(appends.map(({ partition }) => partition))];
+    const partitionNumbers = [...new Set(appends.map(({ partition }) => partition))];
     const answers: Appended[] = [];
     const results = await Promise.allSettled(
-      numbers.map(async (number) => {
-        const indexes = [...appends.keys()].filter((at) => appends[at]!.partition === number);
-        const partitionAppends = indexes.map((at) => appends[at]!);
+      partitionNumbers.map(async (partitionNumber) => {
+        const indexes = [...appends.keys()].filter((index) => appends[index]!.partition === partitionNumber);
+        const partitionAppends = indexes.map((index) => appends[index]!);
         const partitionAnswers = await this.#append(
-          this.#partitionsOf(stream)[number]!,
+          this.#partitionsOf(stream)[partitionNumber]!,
           partitionAppends,
           options?.signal,
         );
-        for (const [n, at] of indexes.entries()) answers[at] = partitionAnswers[n]!;
+        for (const [n, index] of indexes.entries()) answers[index] = partitionAnswers[n]!;
       }),
     );
-    this.#publishHint(stream, numbers);
+    this.#publishHint(stream, partitionNumbers);
     const failure = results.find((result) => result.status === 'rejected');
     if (failure === undefined) return answers;
     const error: unknown = failure.reason;
@@ -114,8 +114,13 @@ export class NatsStreamEngine implements StreamEngine {
     return boundsOf(stream, await this.#partitionsOf(stream)[partition]!.state(options?.signal));
   }
 
-  async offsetAt(stream: StreamInfo, number: number, since: number, { signal }: CallOptions = {}): Promise<number> {
-    const partition = this.#partitionsOf(stream)[number]!;
+  async offsetAt(
+    stream: StreamInfo,
+    partitionNumber: number,
+    since: number,
+    { signal }: CallOptions = {},
+  ): Promise<number> {
+    const partition = this.#partitionsOf(stream)[partitionNumber]!;
     return offsetOf(stream, await partition.search(signal, await partition.state(signal), ({ time }) => time >= since));
   }
 
@@ -132,8 +137,8 @@ export class NatsStreamEngine implements StreamEngine {
     this.#publishHint(stream, [partition]);
   }
 
-  async trim(stream: StreamInfo, number: number, before: number, { signal }: CallOptions = {}): Promise<void> {
-    const partition = this.#partitionsOf(stream)[number]!;
+  async trim(stream: StreamInfo, partitionNumber: number, before: number, { signal }: CallOptions = {}): Promise<void> {
+    const partition = this.#partitionsOf(stream)[partitionNumber]!;
     const state = await partition.state(signal);
     await partition.purge(signal, state, Math.min(before, state.last) + 1);
   }
@@ -208,7 +213,10 @@ export class NatsStreamEngine implements StreamEngine {
     const key = `${stream.name} ${stream.id} ${stream.partitions} ${stream.versioned}`;
     const all =
       this.#partitions.get(key) ??
-      Array.from({ length: stream.partitions }, (_, number) => new Partition(server, prefix, stream, number));
+      Array.from(
+        { length: stream.partitions },
+        (_, partitionNumber) => new Partition(server, prefix, stream, partitionNumber),
+      );
     this.#partitions.set(key, all);
     evictOldest(this.#partitions, MAX_CACHED_STREAMS);
     return all;

@@ -207,8 +207,8 @@ export function versionedRecords(message: Message): StoredRecord[] {
   const key = decodeKey(subject.slice(subject.lastIndexOf('.') + 1));
   const lastVersion = versionOf(message);
   const contents = message.headers.has(COUNT) ? contentsOf(message) : [contentOf(message)];
-  return contents.map(({ id, data, headers }, at) => {
-    const later = contents.length - 1 - at;
+  return contents.map(({ id, data, headers }, index) => {
+    const later = contents.length - 1 - index;
     const offset = sequence * VERSIONED_STRIDE - 1 - later;
     return { id, key, data, headers, offset, time, version: lastVersion === null ? null : lastVersion - later };
   });

@@ -89,7 +89,7 @@ export async function readKey(
     records = firstPage(all);
     if (records.length < all.length) break;
   }
-  if (records.length > 0 && records.every((record, at) => record.version === afterVersion + 1 + at))
+  if (records.length > 0 && records.every((record, index) => record.version === afterVersion + 1 + index))
     return { records, version };
   if ((await readLast(partition, key, signal)) === null) throw keyErased(partition.stream, key);
   throw damagedError(`messages of ${last.subject} were removed from ${partition.name}; restore them, or erase the key`);
@@ -141,8 +141,8 @@ export async function findDeleted(partition: Partition, signal: Signal): Promise
       from = message.sequence + 1;
     }
   }
-  const now = await partition.state(signal);
-  return now.last - now.messages === last - messages ? deleted : undefined; // else an erasure ran meanwhile
+  const currentState = await partition.state(signal);
+  return currentState.last - currentState.messages === last - messages ? deleted : undefined; // else an erasure ran meanwhile
 }
 
 /**

@@ -56,8 +56,9 @@ export async function readPage(partition: Partition, from: number, signal: Signa
   const reached = messages.at(-1)?.sequence ?? last;
   if (reached + 1 - first > messages.length) {
     // JetStream skips missing messages. They were either just trimmed, or deleted individually.
-    const now = await readState();
-    if (now.messages === now.last + 1 - (stream.versioned ? 1 : now.first)) throw staleResponseError();
+    const currentState = await readState();
+    if (currentState.messages === currentState.last + 1 - (stream.versioned ? 1 : currentState.first))
+      throw staleResponseError();
     if (stream.versioned && found.length === 0) throw staleResponseError(); // nothing deletes the last message
   }
   const all = stream.versioned

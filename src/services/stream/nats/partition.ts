@@ -49,9 +49,9 @@ export class Partition {
   /** The replica count from the last call of `info`. */
   replicas: number | undefined;
   readonly #server: Server;
-  readonly #guard: readonly [string, string];
+  readonly #expectedStreamHeader: readonly [string, string];
   /** The highest sequence that this process has seen. */
-  #latest = 0;
+  #highestSequence = 0;
 
   constructor(server: Server, prefix: string, stream: StreamInfo, number: number) {
     const name = stream.name.replaceAll('.', '=');
@@ -61,7 +61,7 @@ export class Partition {
     this.name = `${prefix}~${name}~${stream.id}~${number}`;
     this.subject = `${prefix}.stream.${name}.${number}`;
     this.filter = stream.versioned ? `${this.subject}.*` : this.subject;
-    this.#guard = ['Nats-Expected-Stream', this.name];
+    this.#expectedStreamHeader = ['Nats-Expected-Stream', this.name];
   }
 
   subjectOf(key: string): string {
@@ -78,12 +78,12 @@ export class Partition {
 
   /** Fetches JetStream's stream info for the partition. */
   async info(signal: Signal): Promise<JetStreamInfo> {
-    const latest = this.#latest;
+    const latest = this.#highestSequence;
     const info = await this.run(signal, 'failed', ({ manager }) => manager.streams.info(this.name));
     this.replicas = info.config.num_replicas;
     // Without a leader any replica answers, and a new leader may not have applied its log yet.
     if (this.replicas > 1 && (!info.cluster?.leader || info.state.last_seq < latest)) throw staleResponseError();
-    this.#latest = Math.max(this.#latest, info.state.last_seq);
+    this.#highestSequence = Math.max(this.#highestSequence, info.state.last_seq);
     return info;
   }
 
@@ -95,7 +95,9 @@ export class Partition {
         `${this.name} is versioned, but has a limit that drops messages; remove the limit, and restore them`,
       );
     const overhead =
-      this.subject.length + headerBytes([this.#guard]) + (this.stream.versioned ? VERSIONED_BYTES : PLAIN_BYTES);
+      this.subject.length +
+      headerBytes([this.#expectedStreamHeader]) +
+      (this.stream.versioned ? VERSIONED_BYTES : PLAIN_BYTES);
     const bytes = Math.max(0, state.bytes - messages * overhead);
     return { ...parseLimits(config.description), first: Math.max(state.first_seq, 1), last, messages, bytes };
   }
@@ -108,7 +110,7 @@ export class Partition {
     const { maxPayloadBytes } = this.#server;
     const headerEstimate = headers.reduce((sum, [name, value]) => sum + name.length + 3 * value.length + 4, 1024);
     if (payload.length + headerEstimate <= maxPayloadBytes) return undefined;
-    const bytes = payload.length + headerBytes([...headers, this.#guard]) + spareBytes;
+    const bytes = payload.length + headerBytes([...headers, this.#expectedStreamHeader]) + spareBytes;
     if (bytes <= maxPayloadBytes) return undefined;
     const problem = `a message for the stream ${this.stream.name} has ${bytes} bytes, but NATS accepts at most ${maxPayloadBytes}`;
     return new QuorateError('too-large', `${problem}; store less, or raise max_payload`);
@@ -119,12 +121,12 @@ export class Partition {
     const send = async ({ client }: JetStream, draft: MessageDraft): Promise<Ack> => {
       const headers = this.#server.open.headers();
       for (const [name, value] of draft.headers) headers.append(name, value);
-      headers.append(...this.#guard);
+      headers.append(...this.#expectedStreamHeader);
       try {
         const { seq: sequence, duplicate } = await client.publish(draft.subject, draft.payload, { headers });
         // A newer server's reply to a duplicate whose original is not stored yet.
         if (sequence === 0) throw staleResponseError();
-        this.#latest = Math.max(this.#latest, sequence);
+        this.#highestSequence = Math.max(this.#highestSequence, sequence);
         return { sequence, isNew: !duplicate };
       } catch (error) {
         if (isJetStreamError(error, 'conflict') || isJetStreamError(error, 'other-last-id')) return null;
@@ -160,7 +162,7 @@ export class Partition {
     const pulled = count > MAX_SINGLE_GETS ? await this.#server.pull(signal, this.name, range) : [];
     if (pulled.length > 0) return pulled;
     const length = subject === undefined ? Math.min(count, MAX_SINGLE_GETS) : 1;
-    const found = await Promise.all(Array.from({ length }, (_, at) => this.next(signal, from + at, subject)));
+    const found = await Promise.all(Array.from({ length }, (_, index) => this.next(signal, from + index, subject)));
     const messages: Message[] = [];
     for (const message of found) {
       if (message === null) break;

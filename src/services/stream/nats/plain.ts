@@ -14,8 +14,8 @@ interface PendingMessage {
  * Matches the ids that may be used in the `Nats-Expected-Last-Msg-Id` header, which chains a message to its
  * predecessor. The length limit bounds that header's size.
  */
-const LINKED_ID = /^[!#-~]{1,40}$/;
-const LINK_BYTES = 'Nats-Expected-Last-Msg-Id: \r\n'.length + 40;
+const CHAINABLE_ID = /^[!#-~]{1,40}$/;
+const CHAIN_HEADER_BYTES = 'Nats-Expected-Last-Msg-Id: \r\n'.length + 40;
 
 /** The `recordBytes` of the smallest record. */
 const MIN_RECORD_BYTES = 34;
@@ -34,7 +34,7 @@ export async function appendPlain(
       draft: plainDraft(partition.subject, record),
     }));
     for (const { draft } of all) {
-      const refused = partition.sizeError(draft, LINK_BYTES);
+      const refused = partition.sizeError(draft, CHAIN_HEADER_BYTES);
       if (refused !== undefined) return { refused };
     }
     return { records, firsts: all.filter((message) => !unsent.has(message.id) && unsent.set(message.id, message)) };
@@ -63,14 +63,15 @@ async function publishInOrder(
     if (distinct < unsent.length && partition.replicas === undefined) await partition.info(signal);
     // No chains with replicas: each replica checks a chain independently, and newer servers remember the id of a
     // refused message.
-    const linked = distinct < unsent.length && partition.replicas === 1 ? Math.min(countLinkable(unsent), maxChain) : 0;
-    const drafts = unsent.slice(0, Math.max(distinct, linked)).map(({ draft }, at) => {
-      const isLinked = linked > distinct && at > 0;
-      return isLinked ? { ...draft, headers: [...draft.headers, onlyAfter(unsent[at - 1]!.draft)] } : draft;
+    const linked =
+      distinct < unsent.length && partition.replicas === 1 ? Math.min(countChainable(unsent), maxChain) : 0;
+    const drafts = unsent.slice(0, Math.max(distinct, linked)).map(({ draft }, index) => {
+      const isLinked = linked > distinct && index > 0;
+      return isLinked ? { ...draft, headers: [...draft.headers, onlyAfter(unsent[index - 1]!.draft)] } : draft;
     });
     const before = acks.size;
-    for (const [at, ack] of (await partition.publish(signal, drafts)).entries())
-      if (ack !== null) acks.set(unsent[at]!.id, ack);
+    for (const [index, ack] of (await partition.publish(signal, drafts)).entries())
+      if (ack !== null) acks.set(unsent[index]!.id, ack);
     maxChain = 2 * (acks.size - before) + 8;
   }
   return acks;
@@ -79,12 +80,12 @@ async function publishInOrder(
 /** The length of the longest prefix in which no key repeats. */
 function countDistinct(unsent: readonly PendingMessage[]): number {
   const keys = new Set<string>();
-  const at = unsent.findIndex(({ key }) => key !== null && keys.size === keys.add(key).size);
-  return at < 0 ? unsent.length : at;
+  const index = unsent.findIndex(({ key }) => key !== null && keys.size === keys.add(key).size);
+  return index < 0 ? unsent.length : index;
 }
 
-function countLinkable(unsent: readonly PendingMessage[]): number {
-  return unsent.findIndex(({ draft }) => !LINKED_ID.test(onlyAfter(draft)[1])) + 1 || unsent.length;
+function countChainable(unsent: readonly PendingMessage[]): number {
+  return unsent.findIndex(({ draft }) => !CHAINABLE_ID.test(onlyAfter(draft)[1])) + 1 || unsent.length;
 }
 
 /**
@@ -110,7 +111,7 @@ export async function sweepPlain(partition: Partition, now: number, signal: Sign
  */
 async function firstToKeep(partition: Partition, state: NatsPartitionState, signal: Signal): Promise<number> {
   const { first, last, messages, bytes, maxBytes } = state;
-  const minBytes = Math.max(bytes - messages * LINK_BYTES, messages * MIN_RECORD_BYTES);
+  const minBytes = Math.max(bytes - messages * CHAIN_HEADER_BYTES, messages * MIN_RECORD_BYTES);
   let bytesToDrop = minBytes - (maxBytes ?? Infinity) / partition.stream.partitions;
   if (bytesToDrop < MIN_RECORD_BYTES) return first;
   const count = Math.min(MAX_RECORDS, messages, Math.ceil((bytesToDrop * messages) / minBytes));

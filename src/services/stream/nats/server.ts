@@ -112,8 +112,8 @@ export class Server {
         const tokens = message.reply?.split('.') ?? [];
         // The reply subject carries the message's metadata. Newer servers insert two more tokens, for the domain and
         // account.
-        const [sequence, number, nanos] = tokens.slice(tokens.length === 9 ? 5 : 7);
-        if (Number(number) !== messages.length + 1) return resolve(); // a status message, or a message was lost
+        const [sequence, deliveryNumber, nanos] = tokens.slice(tokens.length === 9 ? 5 : 7);
+        if (Number(deliveryNumber) !== messages.length + 1) return resolve(); // a status message, or a message was lost
         const { subject, headers, data: payload } = message;
         const time = Number(nanos!.slice(0, -6));
         messages.push({ subject, sequence: Number(sequence), time, headers: toMap(headers), payload });

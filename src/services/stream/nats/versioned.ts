@@ -73,7 +73,7 @@ export class VersionedAppends {
       if (attempts.length === 0) break;
       const drafts = attempts.map(({ draft }) => draft);
       const acks = await this.#partition.publish(this.#signal, drafts);
-      await Promise.all(attempts.map((attempt, at) => this.#handleAck(attempt, acks[at]!)));
+      await Promise.all(attempts.map((attempt, index) => this.#handleAck(attempt, acks[index]!)));
     }
     return all.map(({ refused, added, next, version }) => (refused ? { refused } : { added, next, version }));
   }
@@ -141,7 +141,8 @@ export class VersionedAppends {
     const { sequence, isNew } = ack;
     const offset = sequence * VERSIONED_STRIDE - 1;
     if (isNew) {
-      for (const [at, { id }] of fresh.entries()) this.#remember(key, id, { offset, version: head.version + at + 1 });
+      for (const [index, { id }] of fresh.entries())
+        this.#remember(key, id, { offset, version: head.version + index + 1 });
       this.#keys.set(key, { ...head, sequence, version: head.version + fresh.length });
       append.added += fresh.length;
       return;

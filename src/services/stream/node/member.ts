@@ -1,4 +1,4 @@
-import { checkOptions, checkProtectedKeys, pickOptions } from '../../../base/core/options.js';
+import { checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.js';
 import { checkDirectory } from '../../../io/storage/file/options.js';
 import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { BackupCall } from '../../../replication/state/node/backup.js';
@@ -43,7 +43,7 @@ export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, St
 export async function openStreams(
   options: OpenStreamsOptions | InStatefulSet<OpenStreamsOptions>,
 ): Promise<MemberStreams> {
-  checkProtectedKeys('openStreams', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} ${LIMIT_KEYS}`);
+  checkOptionKeysStrict('openStreams', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} ${LIMIT_KEYS}`);
   const files = new DirectoryFiles(checkDirectory('directory', options.directory));
   const memberOptions = { ...pickMemberOptions(options), stopOnSignals: false };
   const streams = await openMemberStreams(options, { files, cryptography: nodeCryptography }, (settings, openNode) =>
@@ -61,7 +61,11 @@ export async function openStreams(
 export async function connectStreams(
   options: ConnectStreamsOptions,
 ): Promise<ClientStreams<ClusterCalls & BackupCall>> {
-  checkProtectedKeys('connectStreams', checkOptions('options', options), `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
+  checkOptionKeysStrict(
+    'connectStreams',
+    checkOptions('options', options),
+    `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`,
+  );
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
   const cluster = { ...clusterCallsOf(client), backUp: client.backUp.bind(client) };
   return closeOnSignals(createClientStreams(client, cluster, options), options);

@@ -3,7 +3,7 @@ import { warn } from '../../../base/core/report.js';
 import type { EngineTlsOptions } from '../../../io/client/tls.js';
 import type { RedisAccess } from '../../../io/redis/address.js';
 import { loadRedis } from '../../../io/redis/connection.js';
-import { checkScriptOptions, SCRIPT_KEYS } from '../../../io/redis/script-client.js';
+import { checkScriptOptions, SCRIPT_OPTION_KEYS } from '../../../io/redis/script-client.js';
 import { createStore, STORE_KEYS } from '../../coordination/create-store.js';
 import { RedisEngine } from '../../coordination/redis/engine.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
@@ -41,7 +41,7 @@ const GROUPS_POLL_MS = 1000;
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
  */
 export async function connectRedisStreams(options: RedisStreamsOptions): Promise<Streams> {
-  checkOptionKeys('connectRedisStreams', checkOptions('options', options), `${SCRIPT_KEYS} ${LINK_KEYS}`);
+  checkOptionKeys('connectRedisStreams', checkOptions('options', options), `${SCRIPT_OPTION_KEYS} ${LINK_KEYS}`);
   const settings = checkScriptOptions(options);
   const Redis = await loadRedis('streams on Redis');
   const storeSettings = {

@@ -34,7 +34,7 @@ type EngineResult<Name extends 'list' | 'append' | 'bounds' | 'readKey'> = Retur
 /** The maximum partitions per script call. The script fetches some records of each partition, and they may be large. */
 const [BOUNDS_BATCH, SWEEP_BATCH] = [32, 8];
 
-const MAXMEMORY = 'Redis has reached maxmemory; lower maxBytes or maxAgeMs, trim streams, or raise maxmemory';
+const MAXMEMORY_MESSAGE = 'Redis has reached maxmemory; lower maxBytes or maxAgeMs, trim streams, or raise maxmemory';
 
 /**
  * The stream engine for Redis. Each call runs an operation of the Lua script in `script.ts`, on the keys that
@@ -111,7 +111,7 @@ export class RedisStreamEngine implements Engine.StreamEngine {
     }));
     const args = ['append', stream.id, JSON.stringify(sent)];
     const decisions = await this.#run<Decision[]>(stream, partitions, args, options);
-    return decisions.map((decision, at) => appendedOf(stream, appends[at]!, decision));
+    return decisions.map((decision, index) => appendedOf(stream, appends[index]!, decision));
   }
 
   async read(
@@ -177,11 +177,11 @@ export class RedisStreamEngine implements Engine.StreamEngine {
   }
 
   watch(stream: Engine.StreamInfo, wake: (partition: number | null) => void): Cancel {
-    const head = `${stream.id} `;
+    const messagePrefix = `${stream.id} `;
     return this.#client.listen((message) => {
       if (message === null || message === stream.id) wake(null);
-      else if (message.startsWith(head))
-        for (const partition of message.slice(head.length).split(' ')) wake(Number(partition));
+      else if (message.startsWith(messagePrefix))
+        for (const partition of message.slice(messagePrefix.length).split(' ')) wake(Number(partition));
     });
   }
 
@@ -222,7 +222,9 @@ function allPartitionsOf({ partitions }: Engine.StreamInfo): number[] {
 
 function slicesOf(stream: Engine.StreamInfo, size: number): number[][] {
   const all = allPartitionsOf(stream);
-  return Array.from({ length: Math.ceil(all.length / size) }, (_, at) => all.slice(at * size, (at + 1) * size));
+  return Array.from({ length: Math.ceil(all.length / size) }, (_, index) =>
+    all.slice(index * size, (index + 1) * size),
+  );
 }
 
 /** Translates a script error into the matching `StreamEngine` error. */
@@ -231,7 +233,7 @@ function toStreamError(stream: Engine.StreamInfo, error: unknown): QuorateError 
   if (code === 'DELETED') return streamDeleted(stream);
   if (code === 'TRIMMED') return trimmed(stream, Number(rest[0]), Number(rest[1]), Number(rest[2]));
   if (code === 'TOOMANY') return tooManyStreams(stream);
-  return code === 'OOM' ? streamFull(stream, MAXMEMORY) : undefined;
+  return code === 'OOM' ? streamFull(stream, MAXMEMORY_MESSAGE) : undefined;
 }
 
 /** Translates errors about Redis keys that were lost or changed outside the script. */
@@ -264,7 +266,7 @@ function appendedOf(stream: Engine.StreamInfo, { expected }: Engine.Append, deci
     case 'maxBytes':
       return { refused: streamFull(stream, `it may have ${decision[1]} bytes; raise maxBytes`) };
     case 'maxmemory':
-      return { refused: streamFull(stream, MAXMEMORY) };
+      return { refused: streamFull(stream, MAXMEMORY_MESSAGE) };
     default:
       return { added: decision[0], next: decision[1], version: decision[2] ?? null };
   }
@@ -286,7 +288,7 @@ function recordsOf(json: string): Engine.StoredRecord[] {
 
 function recordOf([id, fields]: RangeEntry): Engine.StoredRecord {
   const field = (name: string): string | null => {
-    for (let at = 0; at < fields.length; at += 2) if (fields[at] === name) return fields[at + 1]!;
+    for (let index = 0; index < fields.length; index += 2) if (fields[index] === name) return fields[index + 1]!;
     return null;
   };
   const [version, headers] = [field('version'), field('headers')];

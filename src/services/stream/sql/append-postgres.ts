@@ -50,9 +50,9 @@ export async function appendInOneStatement(
       { next: Number(row['end_at']), ids: new Set(JSON.parse(textOf(row['ids'])) as string[]) },
     ]),
   );
-  return appends.map(({ partition, records }, at) => {
+  return appends.map(({ partition, records }, index) => {
     const { next, ids } = byPart.get(partOf(stream, partition))!;
-    return { added: records.filter(({ id }) => ids.delete(id)).length, next, version: versions[at] ?? null };
+    return { added: records.filter(({ id }) => ids.delete(id)).length, next, version: versions[index] ?? null };
   });
 }
 

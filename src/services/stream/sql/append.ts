@@ -52,10 +52,13 @@ export class AppendPlanner {
     const { versioned } = this.#stream;
     const part = partOf(this.#stream, partition);
     const ids = new Set<string>();
-    const fresh = records.filter(({ id }) => this.#versionOf(idPathOf(part, id)) === 0 && !ids.has(id) && ids.add(id));
-    const refused = versioned && fresh.length > 0 ? this.#findRefusal(part, fresh, expected, isBlocked) : undefined;
+    const newRecords = records.filter(
+      ({ id }) => this.#versionOf(idPathOf(part, id)) === 0 && !ids.has(id) && ids.add(id),
+    );
+    const refused =
+      versioned && newRecords.length > 0 ? this.#findRefusal(part, newRecords, expected, isBlocked) : undefined;
     if (refused !== undefined) return { refused };
-    for (const record of fresh) {
+    for (const record of newRecords) {
       const version = versioned ? this.#versionOf(keyPathOf(part, record.key!)) + 1 : null;
       const addition = toRecordRow(part, record, version);
       this.additions.push(addition);
@@ -64,7 +67,7 @@ export class AppendPlanner {
       if (version !== null) this.#set(keyPathOf(part, record.key!), version);
     }
     return {
-      added: fresh.length,
+      added: newRecords.length,
       next: null,
       version: versioned ? this.#versionOf(idPathOf(part, records.at(-1)!.id)) : null,
     };
@@ -80,18 +83,18 @@ export class AppendPlanner {
 
   #findRefusal(
     part: string,
-    fresh: readonly Engine.NewRecord[],
+    newRecords: readonly Engine.NewRecord[],
     expected: number | null,
     isBlocked: boolean,
   ): QuorateError | undefined {
     const stream = this.#stream;
-    const key = fresh[0]!.key!;
+    const key = newRecords[0]!.key!;
     if (isBlocked) return keyLockedError(stream, key);
-    const erased = fresh.find((record) => this.#versionOf(keyPathOf(part, record.key!)) === ERASED);
+    const erased = newRecords.find((record) => this.#versionOf(keyPathOf(part, record.key!)) === ERASED);
     if (erased !== undefined) return keyErased(stream, erased.key!);
     const version = this.#versionOf(keyPathOf(part, key));
     if (expected !== null && expected !== version) return versionConflict(stream, key, expected, version);
-    const bytes = fresh.reduce((sum, record) => sum + Engine.recordBytes(record), this.#bytes.get(part) ?? 0);
+    const bytes = newRecords.reduce((sum, record) => sum + Engine.recordBytes(record), this.#bytes.get(part) ?? 0);
     if (bytes <= (stream.maxBytes ?? Infinity) / stream.partitions) return undefined;
     return streamFull(stream, `it may have ${stream.maxBytes} bytes; raise maxBytes`);
   }
@@ -135,8 +138,8 @@ function withEnds(
   appends: readonly Engine.Append[],
   endOf: (partition: number) => number,
 ): AppendResults {
-  return answers.map((answer, at) =>
-    'refused' in answer ? answer : { ...answer, next: endOf(appends[at]!.partition) },
+  return answers.map((answer, index) =>
+    'refused' in answer ? answer : { ...answer, next: endOf(appends[index]!.partition) },
   );
 }
 

@@ -62,6 +62,6 @@ export async function withOffsets(
   if (records.every(({ offset }) => offset >= 0)) return records;
   const rows = await session.run`SELECT id, end_at FROM ${session.table('pending')}
     JOIN ${session.table('partitions')} USING (part) WHERE part = ${part} ORDER BY seq`;
-  const offsets = new Map(rows.map((row, at) => [textOf(row['id']), Number(row['end_at']) + at]));
+  const offsets = new Map(rows.map((row, index) => [textOf(row['id']), Number(row['end_at']) + index]));
   return records.map((record) => ({ ...record, offset: offsets.get(record.id) ?? record.offset }));
 }

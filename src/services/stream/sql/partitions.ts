@@ -86,9 +86,9 @@ export class LockedPartitions {
     // Deduplicate here, because concurrent transactions do not see each other's ids.
     const ids = rows.map((row) => textOf(row['id']));
     const seen = new Set((await findIds(session, 'records', ids)).map((pair) => pair.join()));
-    const moves = rows.flatMap((row, at) => {
+    const moves = rows.flatMap((row, index) => {
       const part = textOf(row['part']);
-      if (seen.size === seen.add(`${part},${ids[at]}`).size) return [];
+      if (seen.size === seen.add(`${part},${ids[index]}`).size) return [];
       const { place: offset, time } = this.#allocate(part, Number(row['bytes']), Number(row['appended_at']));
       return sql`SELECT ${Number(row['seq'])} AS wanted, ${offset} AS new_place, ${time} AS new_time`;
     });

@@ -164,9 +164,9 @@ export class SqlStreamEngine implements Engine.StreamEngine {
     const answers = await unlessRowLocked(attempt(new Set()));
     if (answers !== undefined) return answers;
     const blocked = await this.#lockedKeys.findBlocked(stream, appends, signal);
-    return (await attempt(blocked)).map((answer, at) =>
-      'refused' in answer && blocked.has(appends[at]!) && appends[at]!.mayBePassed === true
-        ? { ...answer, untilFree: (waitSignal) => this.#lockedKeys.untilFree(stream, appends[at]!, waitSignal) }
+    return (await attempt(blocked)).map((answer, index) =>
+      'refused' in answer && blocked.has(appends[index]!) && appends[index]!.mayBePassed === true
+        ? { ...answer, untilFree: (waitSignal) => this.#lockedKeys.untilFree(stream, appends[index]!, waitSignal) }
         : answer,
     );
   }

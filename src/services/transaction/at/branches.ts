@@ -169,15 +169,15 @@ export class AtBranches {
   async #cancel(context: BranchContext): Promise<void> {
     if ((await this.#undo(context, 'backward')) === null) return;
     const installFailure = await this.#updateTables(context);
-    const refusal = await this.#undo(context, 'backward');
-    if (refusal === null) return;
-    if (refusal.code === 'undo-refused') {
+    const undoError = await this.#undo(context, 'backward');
+    if (undoError === null) return;
+    if (undoError.code === 'undo-refused') {
       for (const strategy of ['forward', 'unguarded', 'in-place'] as const)
         if ((await this.#undo(context, strategy)) === null) return;
     }
-    if (installFailure === null) throw refusal;
-    const message = `${refusal.message}. If a table or its triggers have changed, call install for it first. The automatic install failed: ${installFailure}`;
-    throw new QuorateError(refusal.code, message, { cause: refusal.cause });
+    if (installFailure === null) throw undoError;
+    const message = `${undoError.message}. If a table or its triggers have changed, call install for it first. The automatic install failed: ${installFailure}`;
+    throw new QuorateError(undoError.code, message, { cause: undoError.cause });
   }
 
   /**

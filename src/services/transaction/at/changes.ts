@@ -92,11 +92,11 @@ const setOf = (images: readonly RowImage[], part: 'row' | 'key' | 'now'): Readon
  */
 export function changedByOthers(changes: readonly Change[], mayBeHidden: boolean): string[] {
   const { taken: removed, left: added } = netEffect(changes);
-  const [known, removedKeys] = [setOf([...removed, ...added], 'row'), setOf(removed, 'key')];
+  const [expectedRows, removedKeys] = [setOf([...removed, ...added], 'row'), setOf(removed, 'key')];
   const changed =
     added.find(({ now: currentRow, key }) =>
-      currentRow === null ? mayBeHidden || removedKeys.has(key) : !known.has(currentRow),
-    ) ?? removed.find(({ now: currentRow }) => currentRow !== null && !known.has(currentRow));
+      currentRow === null ? mayBeHidden || removedKeys.has(key) : !expectedRows.has(currentRow),
+    ) ?? removed.find(({ now: currentRow }) => currentRow !== null && !expectedRows.has(currentRow));
   if (changed === undefined) return [];
   return changes.filter((change) => [change.old?.key, change.new?.key].includes(changed.key)).map(({ seq }) => seq);
 }

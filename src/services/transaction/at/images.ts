@@ -52,7 +52,7 @@ export async function alterImages(dialect: Dialect, query: Query, description: T
   if (hasOtherKey && hasOpenBranches) throw tableInUse(table, 'the primary key has changed, and ');
 
   const undoColumns = (await dialect.columns(query, table, 'undo')).map(({ label }) => label);
-  const partsOf = ({ label }: CatalogColumn): string[] =>
+  const prefixesOf = ({ label }: CatalogColumn): string[] =>
     ['old_', 'new_', 'had_'].filter((prefix) => undoColumns.includes(prefix + label));
   const name = (prefix: string, { label }: CatalogColumn): string => quoted(dialect.name, prefix + label);
   const rename = (target: string, prefix: string, from: CatalogColumn, to: Column): string[] =>
@@ -60,7 +60,7 @@ export async function alterImages(dialect: Dialect, query: Query, description: T
 
   const dropped = images.filter((image) => ![...matches.values()].includes(image));
   const statements = dropped.flatMap((image) =>
-    partsOf(image).map((prefix) => `ALTER TABLE ${table.undo} DROP COLUMN ${name(prefix, image)}`),
+    prefixesOf(image).map((prefix) => `ALTER TABLE ${table.undo} DROP COLUMN ${name(prefix, image)}`),
   );
   for (const [index, column] of table.columns.entries()) {
     const image = matches.get(column);
@@ -68,7 +68,7 @@ export async function alterImages(dialect: Dialect, query: Query, description: T
       statements.push(...addImages(dialect, table, index, hasOpenBranches));
       continue;
     }
-    statements.push(...partsOf(image).flatMap((prefix) => rename(table.undo, prefix, image, column)));
+    statements.push(...prefixesOf(image).flatMap((prefix) => rename(table.undo, prefix, image, column)));
     if (!isTypeCompatible(image, column))
       statements.push(
         ...[column.old, column.new].flatMap((side) => dialect.retype(table.undo, side, column.imageType, false)),

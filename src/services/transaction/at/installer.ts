@@ -27,7 +27,7 @@ export interface InstallerOptions extends LogOptions {
  */
 const STAMP_PLACEHOLDER = 'quorate-stamp';
 
-const OTHER_LOG = `its changes are recorded in another ${LOG} than that of this connection, and `;
+const OTHER_LOG_MESSAGE = `its changes are recorded in another ${LOG} than that of this connection, and `;
 
 /** Creates, updates and removes the triggers and helper tables that record changes to a table. */
 export class Installer {
@@ -175,14 +175,14 @@ export class Installer {
   async #deleteOrphans(query: Query, name: TableName): Promise<boolean> {
     const log = await this.#dialect.logOf(query, name);
     if (log === 'own') await deleteOrphans(this.#dialect, query, name);
-    else if ((await orphanedLocks(query, name)).length > 0) throw tableInUse(name, OTHER_LOG);
+    else if ((await orphanedLocks(query, name)).length > 0) throw tableInUse(name, OTHER_LOG_MESSAGE);
     return log === 'other';
   }
 
   /**
    * Drops the triggers of renamed tables, which would keep writing to the undo and lock tables of their former name.
    */
-  async #releasePredecessors(query: Query, name: TableName): Promise<void> {
+  async #detachRenamedTables(query: Query, name: TableName): Promise<void> {
     for (const former of await this.#dialect.predecessors(query, name)) {
       await this.#dropTriggers(query, former);
       const message = `${former.text} was installed as ${name.text}, and is no longer recorded; install it if branches write to it`;
@@ -201,10 +201,10 @@ export class Installer {
       if (description.lockKey.length === 0) await runAll(query, dialect.createLock(description.table));
       const hasOtherLog = await this.#deleteOrphans(query, name);
       if (await this.#isCurrent(query, description)) return;
-      await this.#releasePredecessors(query, name);
+      await this.#detachRenamedTables(query, name);
       await lock();
       if (hasOtherLog) {
-        if (await isInUse(query, name)) throw tableInUse(name, OTHER_LOG);
+        if (await isInUse(query, name)) throw tableInUse(name, OTHER_LOG_MESSAGE);
         this.warn(`${name.text} was installed for another ${LOG}; ${SHARE_LOG_ADVICE}`);
       }
       // Only SQLite validates triggers when a table is altered. Elsewhere drop them last, because MariaDB and MySQL
@@ -234,7 +234,7 @@ export class Installer {
         await this.#deleteOrphans(query, name);
         const logged = statement(dialect.name, `SELECT seq FROM ${LOG} WHERE table_name = $1 LIMIT 1`);
         if ((await logged(query, name.text)).length > 0) throw tableInUse(name);
-        await this.#releasePredecessors(query, name);
+        await this.#detachRenamedTables(query, name);
         await lock();
         if (await isInUse(query, name)) throw tableInUse(name);
       } else if (!(await has('table'))) {

@@ -49,7 +49,7 @@ export interface TableName {
  */
 export const [MAX_SUFFIX_LENGTH, MAX_TEXT_LENGTH] = [47, 128];
 
-const PART = '"(?:[^"\\0]|"")+"|`(?:[^`\\0]|``)+`|[\\p{L}_][\\p{L}\\p{N}_$]*';
+const IDENTIFIER_PATTERN = '"(?:[^"\\0]|"")+"|`(?:[^`\\0]|``)+`|[\\p{L}_][\\p{L}\\p{N}_$]*';
 
 /** Quotes an SQL identifier. */
 export function quoted(dialect: SqlDialect, name: string): string {
@@ -88,7 +88,9 @@ export function tableName(dialect: SqlDialect, schema: string | null, table: str
  */
 export function parseName(dialect: SqlDialect, text: string, keepsCase = dialect !== 'postgres'): TableName {
   const isValidString = typeof text === 'string' && text.length <= MAX_TEXT_LENGTH;
-  const [, first, last] = (isValidString ? new RegExp(`^(?:(${PART})\\.)?(${PART})$`, 'u').exec(text) : null) ?? [];
+  const [, first, last] =
+    (isValidString ? new RegExp(`^(?:(${IDENTIFIER_PATTERN})\\.)?(${IDENTIFIER_PATTERN})$`, 'u').exec(text) : null) ??
+    [];
   if (last === undefined) {
     const allowed = `the name of a table as SQL writes it, such as accounts or shop."Order lines", of at most ${MAX_TEXT_LENGTH} characters`;
     throw new InvalidOptionError('table', text, allowed);

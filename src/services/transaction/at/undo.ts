@@ -118,7 +118,9 @@ export class Undo {
       )[0];
     if (first === undefined) return null;
     const { table, images } = await describeTable(dialect, query, name).catch((error: unknown) => {
-      throw error instanceof InvalidOptionError ? this.#refusal(name, seqs, `it is no longer ${error.allowed}`) : error;
+      throw error instanceof InvalidOptionError
+        ? this.#restoreError(name, seqs, `it is no longer ${error.allowed}`)
+        : error;
     });
     const columns = [];
     for (const column of table.columns) {
@@ -128,11 +130,11 @@ export class Undo {
     }
     const isKeyRecorded = columns.filter(({ isKey }) => isKey).length === table.key.length;
     if (!isKeyRecorded || images.some((image) => !table.columns.some(({ label }) => label === image.label)))
-      throw this.#refusal(name, seqs, 'its columns have changed, and install has not been called since');
+      throw this.#restoreError(name, seqs, 'its columns have changed, and install has not been called since');
     const recorded = { ...table, columns };
     this.#tables.set(name.text, recorded);
     await this.#setUp(await dialect.guard(query, recorded, seqs));
-    if (this.#strategy === 'unguarded') await this.#suspendGuards(recorded);
+    if (this.#strategy === 'unguarded') await this.#suspendObstructingTriggers(recorded);
     return recorded;
   }
 
@@ -141,7 +143,7 @@ export class Undo {
     this.#teardown.push(...end);
   }
 
-  async #suspendGuards(table: TrackedTable): Promise<void> {
+  async #suspendObstructingTriggers(table: TrackedTable): Promise<void> {
     for (const trigger of await this.#dialect.triggers(this.#query, table)) {
       const suspension = this.#dialect.suspend(table, trigger);
       if (suspension !== null && (await onlyObstructsUndo(this.#dialect, this.#query, trigger)))
@@ -152,7 +154,7 @@ export class Undo {
   async #assertUnchanged(changes: readonly Change[]): Promise<void> {
     const { table } = changes[0]!;
     const keyless = changes.filter((change) => change.old === null && change.new === null).map(({ seq }) => seq);
-    if (keyless.length > 0) throw this.#refusal(table, keyless, 'its primary key is null');
+    if (keyless.length > 0) throw this.#restoreError(table, keyless, 'its primary key is null');
     const mayBeHidden = await this.#dialect.hidesRows(this.#query, table);
     const seqs = changedByOthers(changes, mayBeHidden);
     if (seqs.length === 0) return;
@@ -177,7 +179,7 @@ export class Undo {
           image === null ? [] : [change.table.text + image.key],
         );
         const canRevert = !rows.some((row) => waitingRows.has(row)) && (await this.#isReversible(change));
-        if (canRevert && (await this.#try(inverseOf(change)))) continue;
+        if (canRevert && (await this.#tryRestore(inverseOf(change)))) continue;
         waiting.push(change);
         for (const row of rows) waitingRows.add(row);
       }
@@ -207,14 +209,14 @@ export class Undo {
       const repairs = (await this.#readChanges()).flatMap((changes) => repairsOf(changes[0]!.table, changes));
       if (repairs.length === 0) return;
       const refused = round < MAX_REPAIR_ROUNDS ? await this.#tryAll(repairs) : repairs;
-      if (refused.length === repairs.length) throw await this.#refusalOf(refused);
+      if (refused.length === repairs.length) throw await this.#errorForRejected(refused);
     }
   }
 
   /** Runs statements in any order that the constraints allow. @returns the statements that the database rejects */
   async #tryAll(restores: readonly RestoreStep[]): Promise<readonly RestoreStep[]> {
     const refused: RestoreStep[] = [];
-    for (const restore of restores) if (!(await this.#try(restore))) refused.push(restore);
+    for (const restore of restores) if (!(await this.#tryRestore(restore))) refused.push(restore);
     if (refused.length === 0) return refused;
     // Some statements succeeded, so retry the rest in reverse order. A sorted chain of foreign key references then
     // needs at most two passes, whichever way it points.
@@ -223,14 +225,14 @@ export class Undo {
     for (const first of refused) {
       const batch = refused.filter(({ table, kind }) => table === first.table && kind === first.kind);
       if (batch[0] !== first || batch.length === 1) continue;
-      if (await this.#try({ ...first, seqs: batch.flatMap(({ seqs }) => seqs) }))
+      if (await this.#tryRestore({ ...first, seqs: batch.flatMap(({ seqs }) => seqs) }))
         return refused.filter((restore) => !batch.includes(restore));
     }
     return refused;
   }
 
   /** Runs one restore step inside a savepoint, and returns whether the database accepted it. */
-  async #try(restore: RestoreStep): Promise<boolean> {
+  async #tryRestore(restore: RestoreStep): Promise<boolean> {
     await this.#query('SAVEPOINT quorate_restore');
     let isDone = true;
     try {
@@ -251,7 +253,7 @@ export class Undo {
    * Builds the error for rejected statements. It lists only the branch's own changes, because the undo's changes are
    * rolled back.
    */
-  async #refusalOf(refused: readonly RestoreStep[]): Promise<QuorateError> {
+  async #errorForRejected(refused: readonly RestoreStep[]): Promise<QuorateError> {
     const isOwn = (seq: string): boolean => Number(seq) <= this.#lastBranchSeq;
     const restore = refused.find(({ seqs }) => isOwn(seqs[0]!)) ?? refused[0]!;
     const cause = this.#errors.get(restore);
@@ -263,7 +265,7 @@ export class Undo {
       .filter((change) => isOwn(change.seq) && keysOf(change).some((key) => keys.includes(key)))
       .map(({ seq }) => seq);
     return seqs.length > 0
-      ? this.#refusal(restore.table, seqs, reason, cause)
+      ? this.#restoreError(restore.table, seqs, reason, cause)
       : undoRefused(
           this.#names,
           `restoring its rows changes a row of ${restore.table.text} permanently: ${reason}`,
@@ -271,7 +273,7 @@ export class Undo {
         );
   }
 
-  #refusal(table: TableName, seqs: readonly string[], reason: string, cause?: unknown): QuorateError {
+  #restoreError(table: TableName, seqs: readonly string[], reason: string, cause?: unknown): QuorateError {
     const message =
       `${nameOf(this.#names)} is not undone: a row of ${table.text} cannot be restored: ${reason}. See ${rowsOf(table, seqs)}, remove ` +
       `the cause and try again. If a trigger is the cause, it can detect an undo with ${this.#dialect.isUndoing}. Or, to leave the row as it is, ${skipAdvice(table, seqs)}`;

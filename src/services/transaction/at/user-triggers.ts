@@ -6,8 +6,8 @@ import { parseName, type TableName } from './names.js';
 // its changes are recorded for undo. The checks scan a trigger's body, so they miss anything done in functions that it
 // calls. An undo does not depend on them, because it verifies its result.
 
-const NAME = '(?:"[^"]+"|`[^`]+`|[a-z_]\\w*)';
-const WRITE = `\\b(?:INTO|(?<!(?:BEFORE|AFTER|KEY|DO|FOR)\\s+)UPDATE(?:\\s+OR\\s+\\w+)?|DELETE\\s+FROM)\\s+(?:ONLY\\s+)?(${NAME}(?:\\.${NAME})?)`;
+const IDENTIFIER_PATTERN = '(?:"[^"]+"|`[^`]+`|[a-z_]\\w*)';
+const WRITE_TARGET_PATTERN = `\\b(?:INTO|(?<!(?:BEFORE|AFTER|KEY|DO|FOR)\\s+)UPDATE(?:\\s+OR\\s+\\w+)?|DELETE\\s+FROM)\\s+(?:ONLY\\s+)?(${IDENTIFIER_PATTERN}(?:\\.${IDENTIFIER_PATTERN})?)`;
 
 /** Whether a trigger checks for an undo itself, in which case its author has chosen its behaviour. */
 const isUndoAware = ({ text }: Trigger): boolean => /quorate[._]undoing/.test(text);
@@ -27,7 +27,9 @@ async function writesOf(
   { text }: Trigger,
 ): Promise<{ recorded: TableName[]; unrecorded: TableName[] }> {
   const [recorded, unrecorded]: [TableName[], TableName[]] = [[], []];
-  for (const target of new Set(Array.from(text.matchAll(new RegExp(WRITE, 'gi')), ([, name]) => name!))) {
+  for (const target of new Set(
+    Array.from(text.matchAll(new RegExp(WRITE_TARGET_PATTERN, 'gi')), ([, name]) => name!),
+  )) {
     if (target.length > 128) continue;
     const name = parseName(dialect.name, target);
     const has = async (of: 'table' | 'undo'): Promise<boolean> => (await dialect.columns(query, name, of)).length > 0;

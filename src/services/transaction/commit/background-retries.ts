@@ -12,7 +12,7 @@ export type ReportProblem = (transaction: string | null, error: Error) => void;
 const BACK_OFF = { backoffMs: 100, maxBackoffMs: 10_000 };
 
 /** Wraps an error with a description of the failed operation. */
-export function problemOf(description: string, cause: unknown): Error {
+export function wrapError(description: string, cause: unknown): Error {
   return new Error(`${description}: ${reasonOf(cause)}`, { cause });
 }
 
@@ -41,7 +41,7 @@ export class BackgroundRetries {
       try {
         if (!signal.aborted) await call();
       } catch (cause) {
-        throw problemOf(description, cause); // retry `closed` errors too: the user's resource may be reopened
+        throw wrapError(description, cause); // retry `closed` errors too: the user's resource may be reopened
       }
     };
     const report = (error: unknown): void => onFailure(error as Error, ++attempts);

@@ -39,7 +39,7 @@ export interface CommitNodeOptions extends NodeOptions, ReportOptions {
 export type ResolvedCommitNodeOptions = Required<Omit<CommitNodeOptions, 'members' | keyof ReportOptions>> &
   ReportOptions;
 
-const KEYS = 'transport journal clock group participant protocol members callTimeoutMs onError log';
+const OPTION_KEYS = 'transport journal clock group participant protocol members callTimeoutMs onError log';
 
 /** The default participant, for a node that only coordinates. It has no resource to commit, so it always votes no. */
 const NOTHING_TO_COMMIT: Participant = { prepare: () => 'no', commit: () => {}, abort: () => {} };
@@ -50,7 +50,7 @@ const NOTHING_TO_COMMIT: Participant = { prepare: () => 'no', commit: () => {}, 
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function resolveCommitNodeOptions(options: CommitNodeOptions): ResolvedCommitNodeOptions {
-  checkOptionKeys('CommitNode.open', options, KEYS);
+  checkOptionKeys('CommitNode.open', options, OPTION_KEYS);
   const { protocol = twoPhaseCommit(), participant = NOTHING_TO_COMMIT, callTimeoutMs = 10_000 } = options;
   checkMethods('protocol', protocol, ['create'], 'a protocol of quorate/transaction/commit, such as twoPhaseCommit()');
   const { members, ...node } = resolveNodeOptions(options, protocol.name);

@@ -65,7 +65,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   readonly #state: unknown;
   readonly #driver: ChannelDriver<unknown, CommitCommand, CommitOutput, unknown, unknown>;
   readonly #journal: CommitJournal;
-  readonly #operators: Requests | undefined;
+  readonly #operatorRequests: Requests | undefined;
   readonly #retries: BackgroundRetries;
   readonly #resource: ResourceManager;
   readonly #recorder: DecisionRecorder | null;
@@ -93,8 +93,13 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     return new CommitNode(resolved, journal, state, prepared);
   }
 
-  /** @param found - the names of the transactions that the participant has prepared */
-  private constructor(options: ResolvedCommitNodeOptions, journal: CommitJournal, state: unknown, found: string[]) {
+  /** @param preparedTransactions - the names of the transactions that the participant has prepared */
+  private constructor(
+    options: ResolvedCommitNodeOptions,
+    journal: CommitJournal,
+    state: unknown,
+    preparedTransactions: string[],
+  ) {
     super();
     const { transport, clock, group, participant, protocol, callTimeoutMs } = options;
     this.#options = options;
@@ -112,7 +117,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     const { decisions } = protocol;
     this.#recorder = decisions ? new DecisionRecorder(decisions, this.#retries, submit, report) : null;
     const machine = protocol.create(transport.id, state, systemSeed());
-    for (const transaction of found)
+    for (const transaction of preparedTransactions)
       machine.step({ type: 'command', command: { type: 'found', transaction } }, clock.now());
     const members = (protocol.acceptors ?? []).map((id) => ({ id, address: null }));
     this.#driver = new ChannelDriver({
@@ -127,7 +132,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError),
     });
     try {
-      this.#operators = serveOperators(this, options);
+      this.#operatorRequests = serveOperators(this, options);
     } catch (error) {
       this.#driver.close();
       throw error;
@@ -253,7 +258,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   }
 
   #onEnded(reason: Error): void {
-    void this.#operators?.close();
+    void this.#operatorRequests?.close();
     this.#retries.close();
     this.#calls.rejectAll(reason);
     this.#calls.close();

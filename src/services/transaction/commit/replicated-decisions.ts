@@ -32,8 +32,8 @@ export type DecisionAnswer = DecisionRecord | null;
 
 const codec = messagePackCodec();
 
-const RECORD: FieldParsers<DecisionRecord> = { transaction, attempt: count, decision, participants };
-const COMMANDS: ParsersByType<Command> = { record: RECORD, forget: { transaction } };
+const RECORD_PARSERS: FieldParsers<DecisionRecord> = { transaction, attempt: count, decision, participants };
+const COMMAND_PARSERS: ParsersByType<Command> = { record: RECORD_PARSERS, forget: { transaction } };
 
 /** The state machine behind {@link replicatedDecisions}: the first decision on a transaction counts. */
 export class DecisionTable implements StateMachine<DecisionAnswer> {
@@ -52,7 +52,7 @@ export class DecisionTable implements StateMachine<DecisionAnswer> {
   /** Applies commands in order. Unknown commands, such as those from a newer release, change nothing. */
   apply(commands: readonly CommittedCommand[]): readonly DecisionAnswer[] {
     return commands.map(({ data }) => {
-      const command = parseKind(codec.decode(data), COMMANDS);
+      const command = parseKind(codec.decode(data), COMMAND_PARSERS);
       if (command?.type === 'record') return this.#record(command);
       if (command?.type === 'forget') this.#forget(command.transaction);
       return null;
@@ -73,7 +73,7 @@ export class DecisionTable implements StateMachine<DecisionAnswer> {
     this.#older.clear();
     for await (const block of decodeBlocks(chunks, 'a snapshot of decisions')) {
       const { isOver, record } = codec.decode(block) as { readonly isOver: boolean; readonly record: unknown };
-      const parsed = parseFields(record, RECORD);
+      const parsed = parseFields(record, RECORD_PARSERS);
       if (parsed === undefined) continue;
       if (isOver) this.#addFinished(parsed);
       else this.#unfinished.set(parsed.transaction, parsed);

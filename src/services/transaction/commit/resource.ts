@@ -1,7 +1,7 @@
 import { reasonOf } from '../../../base/core/reason.js';
 import type { CommitJournal } from './journal.js';
 import type { CommitDecision, Ending, HeuristicOutcome, Participant, Vote } from './participant.js';
-import { problemOf, type SubmitCommand, type BackgroundRetries, type ReportProblem } from './background-retries.js';
+import { wrapError, type SubmitCommand, type BackgroundRetries, type ReportProblem } from './background-retries.js';
 import type { Settlement } from './settlements.js';
 
 /** A transaction that a participant keeps failing to commit or abort. The node keeps retrying. */
@@ -61,8 +61,8 @@ export class ResourceManager {
   end(transaction: string, decision: CommitDecision): void {
     const end = async (): Promise<void> => {
       const settlement = this.#journal.settlements.get(transaction);
-      const ending = await this.#call(transaction, settlement?.settled ?? decision);
-      const heuristic = heuristicOf(ending ?? settlement?.settled, decision);
+      const actualOutcome = await this.#call(transaction, settlement?.settled ?? decision);
+      const heuristic = heuristicOf(actualOutcome ?? settlement?.settled, decision);
       this.#stuck.delete(transaction);
       if (settlement?.decided === null) await this.#journal.addSettlement({ ...settlement, decided: decision });
       this.#submit({ type: 'ended', transaction, heuristic });
@@ -105,18 +105,18 @@ export class ResourceManager {
       const vote = await this.#participant.prepare(transaction);
       return vote === 'yes' || vote === 'read-only' ? vote : 'no';
     } catch (error) {
-      this.#report(transaction, problemOf(`the participant fails to prepare ${transaction}, which aborts it`, error));
+      this.#report(transaction, wrapError(`the participant fails to prepare ${transaction}, which aborts it`, error));
       return 'no';
     }
   }
 
   async #call(transaction: string, decision: CommitDecision): Promise<Ending> {
-    const ending = await this.#participant[decision === 'committed' ? 'commit' : 'abort'](transaction);
-    return OUTCOMES.includes(ending) ? ending : undefined; // ignore other values, such as a driver's result
+    const actualOutcome = await this.#participant[decision === 'committed' ? 'commit' : 'abort'](transaction);
+    return OUTCOMES.includes(actualOutcome) ? actualOutcome : undefined; // ignore other values, such as a driver's result
   }
 }
 
 /** Returns the participant's actual outcome if it differs from the decision, otherwise `null`. */
-function heuristicOf(ending: Ending, decision: CommitDecision): HeuristicOutcome | null {
-  return ending === undefined || ending === decision ? null : ending;
+function heuristicOf(actualOutcome: Ending, decision: CommitDecision): HeuristicOutcome | null {
+  return actualOutcome === undefined || actualOutcome === decision ? null : actualOutcome;
 }

@@ -28,21 +28,21 @@ const MAX_SETTLEMENTS = 1000;
 /** The longest reason, in characters. */
 const MAX_REASON_LENGTH = 1000;
 
-const text: Parse<string> = (value) => (typeof value === 'string' ? value : undefined);
-const time: Parse<number> = (value) => (typeof value === 'number' ? value : undefined);
-const RECORD: ParsersByType<SettlementRecord> = {
+const parseString: Parse<string> = (value) => (typeof value === 'string' ? value : undefined);
+const parseNumber: Parse<number> = (value) => (typeof value === 'number' ? value : undefined);
+const RECORD_PARSERS: ParsersByType<SettlementRecord> = {
   settlement: {
     transaction,
     settled: decision,
-    reason: text,
-    at: time,
+    reason: parseString,
+    at: parseNumber,
     decided: /* @__PURE__ */ oneOf<CommitDecision | null>('committed', 'aborted', null),
   },
 };
 
 /** Parses a journal record as a settlement. Returns `undefined` for a protocol's record. */
 export function parseSettlement(value: unknown): SettlementRecord | undefined {
-  return parseKind(value, RECORD);
+  return parseKind(value, RECORD_PARSERS);
 }
 
 /** @throws InvalidOptionError */

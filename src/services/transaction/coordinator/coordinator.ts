@@ -19,7 +19,7 @@ import {
 } from '../store/store.js';
 import { DeferredCreation } from './deferred-creation.js';
 import { mayBeStarting, recordSagaStart } from './compat.js';
-import { needsAttention } from './errors.js';
+import { needsAttentionError } from './errors.js';
 import { sendEvent } from './events.js';
 import { Housekeeping } from './housekeeping.js';
 import { TransactionOperator } from './operator.js';
@@ -98,7 +98,7 @@ export class Coordinator implements AsyncDisposable {
   /** The earliest due time of a transaction that this coordinator released. Regular polls find the later ones. */
   #firstDueAt = Infinity;
   /** Whether more transactions may be due than there were free slots. */
-  #hasMore = false;
+  #mayHaveMoreDue = false;
   #storeProblem: string | null = null;
 
   /** @throws InvalidOptionError */
@@ -159,7 +159,7 @@ export class Coordinator implements AsyncDisposable {
   run<Result>(definition: Saga<undefined, Result>, id: string): Promise<Result>;
   run<Input, Result>(definition: Saga<Input, Result>, id: string, input: Input, options?: WaitOptions): Promise<Result>;
   async run(definition: AnySaga, id: string, input?: unknown, options?: WaitOptions): Promise<unknown> {
-    return this.#wait('run', options, (signal) => this.#run(this.#check(definition, id, input), signal));
+    return this.#wait('run', options, (signal) => this.#run(this.#toStartRequest(definition, id, input), signal));
   }
 
   /** Runs `wait`, keeping the process alive. Rejects when the caller's signal aborts, even during a store call. */
@@ -179,7 +179,7 @@ export class Coordinator implements AsyncDisposable {
     const { store } = this.#options;
     const saga = this.#sagas.byName.get(request.name);
     if (saga !== undefined && isLocal(store) && this.#freeSlots > 0 && !this.#runs.has(id))
-      return this.#runJointly(saga, request, store, signal);
+      return this.#runWithDeferredCreation(saga, request, store, signal);
     let result: Promise<unknown> | undefined;
     await this.#begin(request, () => {
       result = this.#waiters.wait(id, signal);
@@ -197,12 +197,12 @@ export class Coordinator implements AsyncDisposable {
   start(definition: Saga<undefined>, id: string): Promise<void>;
   start<Input>(definition: Saga<Input>, id: string, input: Input): Promise<void>;
   async start(definition: AnySaga, id: string, input?: unknown): Promise<void> {
-    const request = this.#check(definition, id, input);
+    const request = this.#toStartRequest(definition, id, input);
     while (this.#creations.has(id)) await this.#creations.get(id);
     await this.#begin(request, () => {});
   }
 
-  #check(definition: AnySaga, id: string, input: unknown): StartRequest {
+  #toStartRequest(definition: AnySaga, id: string, input: unknown): StartRequest {
     this.#requireOpen();
     if (!isSaga(definition)) throw new InvalidOptionError('the transaction', definition, 'created by saga()');
     const name = storedName(definition.name, definition.options.version);
@@ -226,24 +226,29 @@ export class Coordinator implements AsyncDisposable {
       : enqueue(this.#options, transaction);
     this.#trackCreation(request.id, creation);
     const existing = await creation;
-    requireSame(existing, request);
+    requireSameRequest(existing, request);
     onStored();
     if (existing !== null) this.#waiters.settle(existing);
     else if (hasFreeSlot) this.#launch(saga, initialHistory(transaction));
     else if (this.#sagas.byName.has(request.name)) {
-      this.#hasMore = true;
+      this.#mayHaveMoreDue = true;
       this.#pollIfSlotsFree(); // slots may have become free meanwhile
     }
   }
 
   /** Runs a transaction that is stored together with its first step, which saves a write. */
-  #runJointly(saga: Registration, request: StartRequest, store: LocalStore, signal?: AbortSignal): Promise<unknown> {
+  #runWithDeferredCreation(
+    saga: Registration,
+    request: StartRequest,
+    store: LocalStore,
+    signal?: AbortSignal,
+  ): Promise<unknown> {
     this.#requireOpen();
     const { id } = request;
     const transaction = { ...request, owner: this.#coordinatorId, dueInMs: this.#options.leaseMs };
     const creation = new DeferredCreation(transaction, store);
     const stored = creation.stored.then((existing) => {
-      requireSame(existing, request);
+      requireSameRequest(existing, request);
       if (existing !== null) this.#waiters.settle(existing);
     });
     this.#trackCreation(id, stored);
@@ -357,8 +362,8 @@ export class Coordinator implements AsyncDisposable {
         this.#storeProblem = null;
       } catch (error) {
         this.#storeFailed(error);
-        const pauseMs = backOffMs({ backoffMs: pollMs, maxBackoffMs: pollMs }, 1, random);
-        this.#nextPollAt = Math.min(this.#nextPollAt, clock.now() + pauseMs);
+        const backoffMs = backOffMs({ backoffMs: pollMs, maxBackoffMs: pollMs }, 1, random);
+        this.#nextPollAt = Math.min(this.#nextPollAt, clock.now() + backoffMs);
       }
       do {
         await this.#pause.wait(Math.max(this.#nextPollAt - clock.now(), 0));
@@ -384,8 +389,8 @@ export class Coordinator implements AsyncDisposable {
     const claim = () => store.claim({ owner: this.#coordinatorId, names, leaseMs, limit });
     const claimed = limit < 1 ? [] : await this.#reserve(limit, claim);
     for (const history of claimed) this.#launch(byName.get(history.name)!, history);
-    this.#hasMore = claimed.length > 0 || limit < 1;
-    if (this.#hasMore && this.#freeSlots > 0) this.#nextPollAt = now;
+    this.#mayHaveMoreDue = claimed.length > 0 || limit < 1;
+    if (this.#mayHaveMoreDue && this.#freeSlots > 0) this.#nextPollAt = now;
     for (const id of this.#waiters.next(BATCH_SIZE)) {
       if (this.#runs.has(id)) continue;
       const record = await store.get(id);
@@ -452,7 +457,7 @@ export class Coordinator implements AsyncDisposable {
       const { problem } = end;
       if (problem !== null) {
         const message = `transaction ${id} needs attention: ${problem}. Retries continue`;
-        const error = needsAttention(message);
+        const error = needsAttentionError(message);
         this.#waiters.reject(id, error);
         report.attention(id, message, error);
       }
@@ -466,7 +471,7 @@ export class Coordinator implements AsyncDisposable {
 
   #pollIfSlotsFree(): void {
     const { clock, maxRunning } = this.#options;
-    if (this.#hasMore && this.#runs.size <= maxRunning / 2) this.#pollAt(clock.now());
+    if (this.#mayHaveMoreDue && this.#runs.size <= maxRunning / 2) this.#pollAt(clock.now());
   }
 
   /** Reschedules the next poll to `at`, if that is earlier. */
@@ -484,7 +489,7 @@ function initialHistory(transaction: StartRequest & Pick<TransactionRecord, 'own
 }
 
 /** Throws `id-reused` if an existing transaction with this id has a different saga name or input. */
-function requireSame(existing: TransactionRecord | null, { id, name, input }: StartRequest): void {
+function requireSameRequest(existing: TransactionRecord | null, { id, name, input }: StartRequest): void {
   if (existing === null) return;
   const hasSameInput = existing.input === input || existing.inputChecksum === checksumOf(input);
   if (parseStoredName(existing.name).name === parseStoredName(name).name && hasSameInput) return;

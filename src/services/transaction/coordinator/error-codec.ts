@@ -158,7 +158,7 @@ export class StepErrorCodec {
       name,
       message: toPlainData(message, 0),
       ...(depth > 0 && isJson(details) && { details }),
-      ...(declaredClass !== null && !isTooLarge && wholeFieldsOf(error)),
+      ...(declaredClass !== null && !isTooLarge && storableFieldsOf(error)),
     };
     const hasErrors = depth > 0 && Array.isArray(errors) && errors.every(isError);
     return {
@@ -195,7 +195,7 @@ export class StepErrorCodec {
    * that.
    */
   replayProblemOf(thrown: SerializedStepError): string | undefined {
-    const missing = this.#missingIn(thrown);
+    const missing = this.#findUnknownClass(thrown);
     const differs = 'and the function now takes a different path';
     if (missing !== undefined)
       return `a step failed with a ${missing} in another process, ${differs}; add that class to the option errors of the saga`;
@@ -204,10 +204,10 @@ export class StepErrorCodec {
   }
 
   /** A class of the error or its causes that this process does not know. */
-  #missingIn({ classes, listed: declaredClass, cause }: SerializedStepError): string | undefined {
+  #findUnknownClass({ classes, listed: declaredClass, cause }: SerializedStepError): string | undefined {
     if (classes !== undefined && prototypesFrom(this.#prototypeOf(classes, declaredClass)).length < classes.length)
       return classes[0];
-    return cause && this.#missingIn(cause);
+    return cause && this.#findUnknownClass(cause);
   }
 }
 
@@ -229,8 +229,8 @@ function storedData(data: unknown, keepsDates: boolean): SerializedStepError {
 }
 
 /** The fields of an error that can be stored as they are. */
-function wholeFieldsOf(error: Error): Record<string, unknown> {
-  const fields = ['message', ...keysOf(error)].map((key) => [key, read(error, key)] as const);
+function storableFieldsOf(error: Error): Record<string, unknown> {
+  const fields = ['message', ...keysOf(error)].map((key) => [key, readProperty(error, key)] as const);
   return Object.fromEntries(fields.filter(([, value]) => isJson(value) && isData(value)));
 }
 
@@ -268,8 +268,8 @@ function isCompleteCopy(copy: unknown, original: unknown): boolean {
   if (!isError(original) && !Array.isArray(original) && !isPlain(original)) return false;
   const keys = [...Object.getOwnPropertyNames(original), ...(isError(original) ? keysOf(original) : [])];
   return keys.every((key) => {
-    const stored = Object.hasOwn(copy, key) ? read(copy, key) : undefined; // class getters could recurse forever
-    return key === 'stack' || key === '__proto__' || isCompleteCopy(stored, read(original, key));
+    const stored = Object.hasOwn(copy, key) ? readProperty(copy, key) : undefined; // class getters could recurse forever
+    return key === 'stack' || key === '__proto__' || isCompleteCopy(stored, readProperty(original, key));
   });
 }
 
@@ -292,11 +292,11 @@ function toPlainData(value: unknown, depth: number): unknown {
 }
 
 function fieldsOf(value: object, keys: readonly string[], depth: number): Record<string, unknown> {
-  const safeKeys = keys.filter((key) => !mayBeSecret(key, read(value, key))).slice(0, MAX_FIELDS);
-  return Object.fromEntries(safeKeys.map((key) => [key, toPlainData(read(value, key), depth)]));
+  const safeKeys = keys.filter((key) => !mayBeSecret(key, readProperty(value, key))).slice(0, MAX_FIELDS);
+  return Object.fromEntries(safeKeys.map((key) => [key, toPlainData(readProperty(value, key), depth)]));
 }
 
-function read(value: object, key: string): unknown {
+function readProperty(value: object, key: string): unknown {
   try {
     return Reflect.get(value, key);
   } catch {

@@ -35,7 +35,7 @@ export class TransactionAbortedError extends QuorateError {
   }
 }
 
-export function needsAttention(message: string): QuorateError {
+export function needsAttentionError(message: string): QuorateError {
   return new QuorateError('needs-attention', message, { outcome: 'unknown' });
 }
 
@@ -73,7 +73,7 @@ export function isFinal(error: unknown): boolean {
 }
 
 /** The errors created for HTTP 4xx responses. */
-const refusals = new WeakSet<object>();
+const httpRefusals = new WeakSet<object>();
 
 /**
  * Infers from an attempt's error whether the attempt took effect: it did not (`none`), the service rejected it
@@ -84,7 +84,7 @@ const refusals = new WeakSet<object>();
 export function effectOfError(error: unknown, isRefusal: boolean): Effect {
   if (isQuorateError(error) && error.outcome === 'failed') return 'none';
   const { kind, outcome } = meaningOf(error);
-  if (outcome === 'failed' || refusals.has(error as object)) return 'refused';
+  if (outcome === 'failed' || httpRefusals.has(error as object)) return 'refused';
   if (kind === 'no-answer' || kind === 'stopped' || isQuorateError(error, 'commit-unknown')) return 'unanswered';
   return isRefusal && !causesOf(error).some((cause) => isQuorateError(cause)) ? 'refused' : 'possible';
 }
@@ -109,17 +109,17 @@ export function checkResponse(result: unknown, clock: Clock, owner?: WarningOwne
     isRefusal && !TEMPORARY_STATUSES.includes(status)
       ? new FinalError(message, { outcome: 'unknown' })
       : new QuorateError('not-received', message, { outcome: 'unknown' });
-  if (isRefusal) refusals.add(error);
+  if (isRefusal) httpRefusals.add(error);
   const retryAfterMs = parseRetryAfter(headers.get('retry-after') ?? '', clock);
   throw retryAfterMs === undefined ? error : Object.assign(error, { retryAfterMs });
 }
 
 /** Maps an error to the step that threw it. */
-const origins = new WeakMap<object, string>();
+const stepByError = new WeakMap<object, string>();
 
 /** Records which step threw an error. The saga function may rethrow that error, or wrap it as a `cause`. */
 export function setErrorStep(error: unknown, step: string): void {
-  if (error instanceof Error) origins.set(error, step);
+  if (error instanceof Error) stepByError.set(error, step);
 }
 
 /** An error as it is stored. The inherited `bigints` lists where `details` holds bigints. */
@@ -135,7 +135,7 @@ export interface StoredError extends Pick<StoredValue, 'bigints'> {
 }
 
 export function storedError(error: unknown): StoredError {
-  const steps = causesOf(error).map((cause) => origins.get(cause));
+  const steps = causesOf(error).map((cause) => stepByError.get(cause));
   const step = steps.find((found) => found !== undefined);
   const from = step === undefined ? {} : { step };
   if (!isQuorateError(error)) return { ...from, code: 'failed', message: fullReasonOf(error), outcome: 'unknown' };

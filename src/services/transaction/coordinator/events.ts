@@ -69,7 +69,7 @@ export async function sendEvent(
   name: string,
   event: SentEvent,
 ): Promise<boolean> {
-  let answer: boolean | undefined;
+  let isAccepted: boolean | undefined;
   let hasWritten = false;
   // A concurrent writer may take the same slot first, and the write does not report that. So after writing, the loop
   // reads again to check that this event was stored.
@@ -88,30 +88,30 @@ export async function sendEvent(
         const problem = `transaction ${id} waits for another event ${name}, and one with an earlier value was taken as a redelivery`;
         warn(settings, 'unsafe-setting', `${problem}; pass the option id to send`);
       }
-      answer = isStored;
+      isAccepted = isStored;
       return wakeUp;
     }
     if (unread >= MAX_UNREAD) throw new OverloadedError(`the unread events ${name} of transaction ${id}`, MAX_UNREAD);
     const [untilAgeMs, slot] = [wait?.untilAgeMs ?? Infinity, queue.length + 1];
     const stored =
       transaction.ageMs < untilAgeMs ? { ageMs: transaction.ageMs, sequence, ...event } : { ageMs: untilAgeMs };
-    [answer, hasWritten] = [undefined, true];
+    [isAccepted, hasWritten] = [undefined, true];
     return { state, steps: [{ name: slotName(name, slot), value: JSON.stringify(inSlot(slot, stored)) }], ...wakeUp };
   };
-  while (answer === undefined) await changeTransaction(settings.store, id, changeOf);
-  return answer;
+  while (isAccepted === undefined) await changeTransaction(settings.store, id, changeOf);
+  return isAccepted;
 }
 
 /** The state of one event queue: its records, the unread count, and the wait that the next event would end. */
 function queueStatus({ steps }: TransactionHistory, history: History, name: string) {
   const queues = queuesIn(steps);
   const queue = queues.get(name) ?? [];
-  const next = [...queues.values()].flat().reduce((max, { sequence = 0 }) => Math.max(max, sequence + 1), 0);
+  const nextSequence = [...queues.values()].flat().reduce((max, { sequence = 0 }) => Math.max(max, sequence + 1), 0);
   const unread = queue.slice(history.lastSlotOf(name)).filter(({ result }) => result !== undefined).length;
   const waits = history.waits.filter(
     (wait) => wait.type === 'event' && wait.name === name && !queue.some((queued) => timesOut(queued, wait.untilAgeMs)),
   );
-  return { queue, unread, wait: waits[unread], sequence: next || undefined };
+  return { queue, unread, wait: waits[unread], sequence: nextSequence || undefined };
 }
 
 /** Whether a record is the marker of a timeout that also ends a wait with this deadline. */

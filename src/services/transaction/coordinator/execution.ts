@@ -64,9 +64,9 @@ export class Execution {
   readonly #awaited = new Map<ExecutedStep, StepCall>();
   readonly #codeChanges: CodeChangeDetector;
   readonly #uncalled: Set<string>;
-  #running = 0;
+  #runningCount = 0;
   #idleWaiters: (() => void)[] = [];
-  #order: number;
+  #lastOrder: number;
   #lastDelivered: ExecutedStep | undefined;
   #lastCalled: ExecutedStep | undefined;
   /** True if no step was called since the last outcome: the saga function may be awaiting other async work. */
@@ -93,11 +93,11 @@ export class Execution {
     this.#definition = definition;
     this.#ledger = ledger;
     this.#settings = settings;
-    this.#order = ledger.history.lastOrder;
+    this.#lastOrder = ledger.history.lastOrder;
     this.#uncalled = new Set(ledger.history.labels);
     this.#codeChanges = new CodeChangeDetector(ledger);
     this.#outcomeQueue = new OutcomeQueue(settings.nextTurn, () => this.#isParallel, this.#checkEnded);
-    const outcomes = { done: this.#done.bind(this), failed: this.#failed.bind(this) };
+    const outcomes = { done: this.#onStepDone.bind(this), failed: this.#onStepFailed.bind(this) };
     this.waits = new Waits(ledger, settings, { wake: this.#checkEnded, ...outcomes });
     this.#runner = new StepRunner(definition, ledger, settings, {
       signal: this.#controller.signal,
@@ -117,7 +117,7 @@ export class Execution {
     const host = { step: this.#callStep, wait: this.#callWait, continueAsNew: this.#continueAsNew };
     const step = createSagaStep(host, this.#ledger.history.version, this.#settings);
     const result = (async () => this.#definition.run(step, input) as unknown)();
-    result.then((value) => this.#returned(value)).catch((error: unknown) => this.#threw(error));
+    result.then((value) => this.#onReturn(value)).catch((error: unknown) => this.#onThrow(error));
     return this.#ended.promise;
   }
 
@@ -131,9 +131,9 @@ export class Execution {
     const { clock } = this.#settings;
     const deadline = clock.now() + REPLAY_MS;
     void this.run(input);
-    for (let pauseMs = 0; ; pauseMs = 20) {
+    for (let delayMs = 0; ; delayMs = 20) {
       await this.untilIdle();
-      await sleepInBackground(clock, pauseMs); // lets the function reach its next step
+      await sleepInBackground(clock, delayMs); // lets the function reach its next step
       const isComplete = this.#isIdle && this.unseen.length === 0;
       if (isComplete || this.#interruption !== null || clock.now() >= deadline) break;
     }
@@ -200,7 +200,7 @@ export class Execution {
   }
 
   get #isIdle(): boolean {
-    return this.#running === 0 && this.#outcomeQueue.isIdle;
+    return this.#runningCount === 0 && this.#outcomeQueue.isIdle;
   }
 
   /** Ends the execution if the function has returned or was interrupted. */
@@ -241,7 +241,7 @@ export class Execution {
     return this.#ledger.state === 'open' && this.steps.some(isHeld) ? HELD_BRANCH_MS : 0;
   }
 
-  #returned(value: unknown): void {
+  #onReturn(value: unknown): void {
     this.#output = encodeResult('the transaction', value, this.#settings);
     if (!this.#awaitsStep) this.#cancelStoring();
     this.#checkEnded();
@@ -250,10 +250,10 @@ export class Execution {
   readonly #continueAsNew = (input: string): void => {
     this.continuation ??= { input, taken: this.waits.consumedRecords() };
     for (const step of this.#waitSteps.keys()) this.#awaited.delete(step); // their events are for the next run
-    this.#returned(undefined);
+    this.#onReturn(undefined);
   };
 
-  #threw(error: unknown): void {
+  #onThrow(error: unknown): void {
     if (this.#isRewinding) return;
     const mayBeEarly = this.#settings.isStarting === true && storedError(error).step === undefined;
     // Recorded but uncalled steps show that an earlier run got further, so blame any error on incomplete startup.
@@ -392,13 +392,13 @@ export class Execution {
 
   /** Counts `work` as running until it ends. Never rejects. */
   async #track(work: () => Promise<void>): Promise<void> {
-    this.#running++;
+    this.#runningCount++;
     try {
       await work();
     } catch (error) {
       this.#stopFor(error);
     } finally {
-      this.#running--;
+      this.#runningCount--;
       this.#checkEnded();
     }
   }
@@ -429,10 +429,10 @@ export class Execution {
     });
   }
 
-  #done(step: ExecutedStep, value: string): void {
+  #onStepDone(step: ExecutedStep, value: string): void {
     const ledger = this.#ledger;
     const result = JSON.parse(value) as StoredResult; // the same value as on replay
-    const order = ++this.#order;
+    const order = ++this.#lastOrder;
     Object.assign(step, { effect: 'done', hasOutcome: true, result: valueOf(result) });
     if (!this.#isRewinding) {
       ledger.attempts = 0;
@@ -442,12 +442,12 @@ export class Execution {
     this.#outcomeQueue.add(order, () => this.#deliverNew(step, { value: step.result }));
   }
 
-  #failed(step: ExecutedStep, cause: unknown): void {
+  #onStepFailed(step: ExecutedStep, cause: unknown): void {
     const ledger = this.#ledger;
     const { label, effect } = step;
     setErrorStep(cause, label);
     const error = { ...storedError(cause), step: label, thrown: StepErrorCodec.of(this.#definition).store(cause) };
-    const order = ++this.#order;
+    const order = ++this.#lastOrder;
     const text = JSON.stringify({
       error,
       hadEffect: effect !== 'none',

@@ -145,9 +145,9 @@ export class History {
     this.hasGaps = new Set([...claims, ...this.#pauses.keys()]).size < token - this.run.firstToken;
     const lastPause = Math.max(0, ...this.#pauses.keys());
     const olderPauses = Math.max(attempts - (this.#pauses.get(lastPause)?.attempts ?? 0), 0);
-    const lost = token - Math.max(lastPause + 1, ...claims) - olderPauses;
+    const lostClaimCount = token - Math.max(lastPause + 1, ...claims) - olderPauses;
     this.isStalled = token - Math.max(this.run.firstToken, ...claims) >= MAX_PAUSES;
-    this.lostClaims = this.isStalled || claims.size + lastPause === 0 ? 0 : Math.max(lost, 0);
+    this.lostClaims = this.isStalled || claims.size + lastPause === 0 ? 0 : Math.max(lostClaimCount, 0);
   }
 
   /** The label of the `count`th step of a name. It is part of the step's idempotency key, so no two runs share one. */
@@ -230,24 +230,25 @@ export class History {
   progressOf(label: string): StepProgress | undefined {
     const outcome = this.#outcomes.get(label);
     if (outcome !== undefined) return { attempts: 0, effect: effectOf(outcome) };
-    let since = this.#beginRecords.get(label)?.claim;
+    let sinceClaim = this.#beginRecords.get(label)?.claim;
     let progress: StepProgress = { attempts: 0, effect: 'none' };
     for (const [claim, { steps }] of this.#pauses) {
       const found = steps.find(([name]) => name === label);
       const hadBegun =
-        found !== undefined && (since !== undefined || found[1].attempts > 0 || found[1].effect !== 'none');
-      if (hadBegun && claim >= (since ?? 0)) [since, progress] = [claim + 1, found[1]];
+        found !== undefined && (sinceClaim !== undefined || found[1].attempts > 0 || found[1].effect !== 'none');
+      if (hadBegun && claim >= (sinceClaim ?? 0)) [sinceClaim, progress] = [claim + 1, found[1]];
     }
-    if (since === undefined) return undefined;
-    const lost = this.#token - since - [...this.#pauses.keys()].filter((claim) => claim >= since).length;
-    const attempts = Math.min(progress.attempts, this.#attempts) + lost; // an operator's retry counts from 0
+    if (sinceClaim === undefined) return undefined;
+    const lostClaimCount =
+      this.#token - sinceClaim - [...this.#pauses.keys()].filter((claim) => claim >= sinceClaim).length;
+    const attempts = Math.min(progress.attempts, this.#attempts) + lostClaimCount; // an operator's retry counts from 0
     const isRetried = this.#attempts === 0 || this.#marks.has(`${RETRY}${this.#token - 1}`);
     const { untilAgeMs } = progress;
     return {
       ...(!isRetried && progress),
       ...(untilAgeMs !== undefined && { untilAgeMs }),
       attempts,
-      effect: lost > 0 ? 'unanswered' : progress.effect,
+      effect: lostClaimCount > 0 ? 'unanswered' : progress.effect,
     };
   }
 }

@@ -1,10 +1,10 @@
 import { parseStoredName } from '../records.js';
 import { overdueNamesByCount } from '../store/fallbacks.js';
-import { needsAttention } from './errors.js';
+import { needsAttentionError } from './errors.js';
 import type { CoordinatorSettings } from './options.js';
 import type { Registrations } from './workers.js';
 
-const INTERVAL_MS = 60_000;
+const HOUSEKEEPING_INTERVAL_MS = 60_000;
 
 /** How many old transactions are deleted at once. */
 const CLEAN_BATCH_SIZE = 1000;
@@ -25,8 +25,8 @@ export class Housekeeping {
   }
 
   async runIfDue(now: number): Promise<void> {
-    if (now - this.#ranAt < INTERVAL_MS) return;
-    const { store, keepMs, leaseMs, report, hasList: hasTransactionsOption } = this.#settings;
+    if (now - this.#ranAt < HOUSEKEEPING_INTERVAL_MS) return;
+    const { store, keepMs, leaseMs, report, hasTransactionsOption } = this.#settings;
     this.#ranAt = now;
     // Only workers delete old transactions, because a process that only starts sagas may be configured with a different
     // `keepMs`.
@@ -35,14 +35,14 @@ export class Housekeeping {
       this.#ranAt = -Infinity; // there are more: the next poll continues
       return;
     }
-    if (!hasTransactionsOption && now - this.#openedAt < INTERVAL_MS) return; // more calls of `work` may follow
+    if (!hasTransactionsOption && now - this.#openedAt < HOUSEKEEPING_INTERVAL_MS) return; // more calls of `work` may follow
     const overdue = await (store.overdueNames?.(leaseMs) ?? overdueNamesByCount(store, leaseMs));
     const missing = overdue.filter((name) => !this.#sagas.byName.has(name));
     const added = missing.filter((name) => !this.missing.includes(name));
     this.missing = missing;
     for (const name of added) {
       const message = this.#describeMissing(name);
-      report.missing(null, message, needsAttention(message));
+      report.missing(null, message, needsAttentionError(message));
     }
   }
 

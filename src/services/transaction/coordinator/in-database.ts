@@ -67,10 +67,10 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
   branchKinds.set(branch, 'inDatabase');
   jointWorks.set(branch, {
     fence,
-    run: (context, end) =>
+    run: (context, beforeCommit) =>
       fence.database.transaction(async (query) => {
         const answer = await fence.runIn(query, operation(context, 'run'), runAndCheck(context));
-        await end(query, resultOf(answer, context));
+        await beforeCommit(query, resultOf(answer, context));
       }),
   });
   return branch;

@@ -67,14 +67,14 @@ export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, '
   /** Waits for the end of the event loop turn, together with the coordinator's other sagas. */
   readonly nextTurn: () => Promise<void>;
   /** Whether the option `transactions` was given. */
-  readonly hasList: boolean;
+  readonly hasTransactionsOption: boolean;
   /** Set for a run that begins while the program may still be starting. See `compat.ts`. */
   readonly isStarting?: boolean;
   /** Receives warnings about data that JSON drops. */
   readonly log: LogOptions['log'];
 }
 
-const KEYS = 'store transactions maxRunning maxWaiting leaseMs pollMs keepMs onProblem clock random onError log';
+const OPTION_KEYS = 'store transactions maxRunning maxWaiting leaseMs pollMs keepMs onProblem clock random onError log';
 
 /**
  * Validates the options and fills in the defaults.
@@ -82,7 +82,7 @@ const KEYS = 'store transactions maxRunning maxWaiting leaseMs pollMs keepMs onP
  * @throws InvalidOptionError
  */
 export function checkCoordinatorOptions(options: CoordinatorOptions): CoordinatorSettings {
-  const checked = checkOptionKeys('openCoordinator', checkOptions('options', options), KEYS);
+  const checked = checkOptionKeys('openCoordinator', checkOptions('options', options), OPTION_KEYS);
   const { store, transactions = [], random = systemRandom, clock, ...numbers } = checked;
   const { maxRunning = 1000, maxWaiting = 10_000, leaseMs = 10_000, pollMs = 1000, keepMs = 7 * 86_400_000 } = numbers;
   const definitions = checkSagas('transactions', transactions);
@@ -90,7 +90,7 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
   return {
     store: checkStore(store),
     transactions: definitions,
-    hasList: checked.transactions !== undefined,
+    hasTransactionsOption: checked.transactions !== undefined,
     maxRunning: checkNumber('maxRunning', maxRunning, { min: 1 }),
     maxWaiting: checkNumber('maxWaiting', maxWaiting, { min: 1 }),
     leaseMs,

@@ -109,7 +109,7 @@ export class SagaRun {
   async run(): Promise<RunEnd> {
     const ledger = this.#ledger;
     try {
-      return await this.#run().catch((error: unknown) => this.#restart(error));
+      return await this.#run().catch((error: unknown) => this.#rerunIfNotCommitted(error));
     } catch (error) {
       await ledger.commitOpenStep();
       if (!(error instanceof ClaimLostError)) return { type: 'failed', error };
@@ -133,7 +133,7 @@ export class SagaRun {
   }
 
   /** Schedules a rerun from the stored history if the last step's result was delivered but did not commit. */
-  #restart(error: unknown): Promise<RunEnd> {
+  #rerunIfNotCommitted(error: unknown): Promise<RunEnd> {
     if (!(error instanceof NotCommittedError)) throw error;
     return this.#retryLater(this.#ledger.attempts + 1, null);
   }
@@ -212,7 +212,7 @@ export class SagaRun {
         if (ledger.state === 'open' && execution.isAtPivot && execution.steps.some(isHeld))
           await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.untilIdle()); // the held branches need the pivot's result
         await execution.endSteps(GRACE_MS);
-        return this.#leave(
+        return this.#releaseOnShutdown(
           Math.max(ledger.attempts, this.#maxOfPendingSteps('attempts')),
           (await this.#finishEarly()).done,
         );
@@ -263,7 +263,7 @@ export class SagaRun {
   }
 
   get #stepsToFinish(): StepsToFinish {
-    return { steps: this.#execution.steps, unseen: this.#execution.unseen, history: this.#ledger.history };
+    return { steps: this.#execution.steps, uncalledLabels: this.#execution.unseen, history: this.#ledger.history };
   }
 
   async #finish(
@@ -283,14 +283,14 @@ export class SagaRun {
     };
     const settings = { saga: this.#definition.name, options, signal: this.#stopped.signal, ...this.#settings };
     const finished = await finishSteps(plan, ledger, settings);
-    if (this.#stopped.signal.aborted) return this.#leave(ledger.attempts, finished.done);
+    if (this.#stopped.signal.aborted) return this.#releaseOnShutdown(ledger.attempts, finished.done);
     const unrecorded =
       ledger.history.hasGaps && ledger.history.run.number === 1
         ? await this.#findUnrecorded(isCommit, finished.problems)
         : [];
-    const lost = missingHandlerProblems(stepsToFinish, isCommit);
-    if (!isCommit) lost.push(...unrecorded.map((label) => missingHandlerMessage(label, 'cancel', true)));
-    const problems = [...finished.problems, ...lost];
+    const missingHandlers = missingHandlerProblems(stepsToFinish, isCommit);
+    if (!isCommit) missingHandlers.push(...unrecorded.map((label) => missingHandlerMessage(label, 'cancel', true)));
+    const problems = [...finished.problems, ...missingHandlers];
     const { continuation } = this.#execution;
     if (problems.length === 0 && isCommit && continuation !== undefined) return this.#continue(continuation, finished);
     if (problems.length === 0) {
@@ -298,7 +298,11 @@ export class SagaRun {
       if (isCommit) this.#reportOrphaned([...orphanedSteps(stepsToFinish), ...unrecorded]);
       return { type: 'ended', state, output };
     }
-    const change = this.#scheduleFinishRetry({ ...finished, problems, isFinal: finished.isFinal || lost.length > 0 });
+    const change = this.#scheduleFinishRetry({
+      ...finished,
+      problems,
+      isFinal: finished.isFinal || missingHandlers.length > 0,
+    });
     return this.#release({ ...change, steps: finished.done });
   }
 
@@ -368,7 +372,7 @@ export class SagaRun {
   async #suspend(change: RetrySchedule): Promise<RunEnd> {
     const finished = await this.#finishEarly();
     if (this.#stopped.signal.aborted && (this.#ledger.state === 'committing' || this.#execution.steps.some(hasTimeout)))
-      return this.#leave(change.attempts, finished.done);
+      return this.#releaseOnShutdown(change.attempts, finished.done);
     const retry = finished.problems.length > 0 ? this.#scheduleFinishRetry(finished) : change;
     const { waits } = this.#execution;
     const dueInMs = Math.min(change.dueInMs, retry.dueInMs, waits.dueInMs, this.#untilStepIsDue);
@@ -397,9 +401,9 @@ export class SagaRun {
    * Caps a retry delay at the time left until the saga's timeout. There is no cap if the timeout had already passed
    * when this run began, because the saga evidently cannot abort.
    */
-  #capAtTimeout(pauseMs: number): number {
-    if (!this.#canTimeOut) return pauseMs;
-    return Math.min(pauseMs, Math.max(this.#definition.options.timeoutMs - this.#ledger.ageMs, 0));
+  #capAtTimeout(delayMs: number): number {
+    if (!this.#canTimeOut) return delayMs;
+    return Math.min(delayMs, Math.max(this.#definition.options.timeoutMs - this.#ledger.ageMs, 0));
   }
 
   get #canTimeOut(): boolean {
@@ -412,12 +416,14 @@ export class SagaRun {
    */
   #scheduleRetry(attempts: number, problem: string | null, retryAfterMs = 0): RetrySchedule {
     const { options } = this.#definition;
-    const pauses = problem === null ? Math.max(attempts, 1) : Math.max(attempts, options.attentionAfter);
-    const dueInMs = this.#capAtTimeout(Math.max(stepBackoffMs(pauses, options, this.#settings.random), retryAfterMs));
+    const backoffAttempts = problem === null ? Math.max(attempts, 1) : Math.max(attempts, options.attentionAfter);
+    const dueInMs = this.#capAtTimeout(
+      Math.max(stepBackoffMs(backoffAttempts, options, this.#settings.random), retryAfterMs),
+    );
     return { attempts, problem, dueInMs };
   }
 
-  async #leave(attempts: number, done: readonly StepRecord[] = []): Promise<RunEnd> {
+  async #releaseOnShutdown(attempts: number, done: readonly StepRecord[] = []): Promise<RunEnd> {
     await this.#ledger.write({ dueInMs: 0, attempts, steps: [...this.#pauseRecords(attempts), ...done] });
     return { type: 'left' };
   }

@@ -10,7 +10,7 @@ import type { Query } from '../../../io/sql/query.js';
 import { firstCalls, type JointWork } from '../branch.js';
 import { BEGIN } from '../records.js';
 import { isUninitialized } from './compat.js';
-import { checkResponse, effectOfError, isFinal, needsAttention } from './errors.js';
+import { checkResponse, effectOfError, isFinal, needsAttentionError } from './errors.js';
 import { finishSteps, type FinishResult } from './finish.js';
 import type { StepBeginRecord } from './history.js';
 import { ClaimLostError, NotCommittedError, type SagaLedger } from './ledger.js';
@@ -201,7 +201,7 @@ export class StepRunner {
       : (await this.#undo([step], new AbortController().signal)).problems;
     if (problem === undefined) return;
     const message = `a step of transaction ${this.#ledger.id} succeeded after its timeout, and ${problem}; undo it by hand`;
-    this.#settings.report.attention(this.#ledger.id, message, needsAttention(message));
+    this.#settings.report.attention(this.#ledger.id, message, needsAttentionError(message));
   }
 
   /** Compatibility: retries the transaction later, without using up an attempt of a step. See `compat.ts`. */
@@ -232,7 +232,7 @@ export class StepRunner {
   ): Promise<void> {
     if (work !== null) {
       try {
-        return await this.#runJointly(step, beginRecord, work, context);
+        return await this.#runInSharedTransaction(step, beginRecord, work, context);
       } catch (error) {
         if (!isQuorateError(error, 'commit-unknown')) throw error;
         firstCalls.delete(context);
@@ -259,12 +259,17 @@ export class StepRunner {
    * Runs a step in the same database transaction as the coordinator's records before and after it. The saga function
    * may receive the result before COMMIT.
    */
-  #runJointly(step: ExecutedStep, beginRecord: StepBeginRecord, work: JointWork, context: StepContext): Promise<void> {
+  #runInSharedTransaction(
+    step: ExecutedStep,
+    beginRecord: StepBeginRecord,
+    work: JointWork,
+    context: StepContext,
+  ): Promise<void> {
     const [ledger, host] = [this.#ledger, this.#host];
     return new Promise((resolve, reject) => {
       let value: string | null = null;
       let isDelivered = false;
-      const end = async (query: Query, result: unknown): Promise<void> => {
+      const beforeCommit = async (query: Query, result: unknown): Promise<void> => {
         if (isDelivered) throw new NotCommittedError('the database rolled the transaction back because of a conflict');
         value = this.#encode(step, result);
         // Commit before delivering the result if other work may need this step's locks, or after a crash or a failed
@@ -276,7 +281,7 @@ export class StepRunner {
         resolve(host.done(step, value));
         return written;
       };
-      const committed = work.run(context, end).then(() => {
+      const committed = work.run(context, beforeCommit).then(() => {
         ledger.committed();
         if (!isDelivered) resolve(host.done(step, value!));
       });

@@ -10,7 +10,7 @@ import { hasTimeout, isPivot, mayHaveHappened, type ExecutedStep } from './step.
 export interface StepsToFinish {
   readonly steps: readonly ExecutedStep[];
   /** The labels of steps that the history records, but that the saga function has not called. */
-  readonly unseen: readonly string[];
+  readonly uncalledLabels: readonly string[];
   readonly history: History;
 }
 
@@ -57,10 +57,7 @@ export function strandedSteps(
  * function cannot perform. A step's stored duties say whether it had a confirmation or a compensation, or was a pivot,
  * which cannot be undone.
  */
-export function missingHandlerProblems(
-  { steps, unseen: uncalledLabels, history }: StepsToFinish,
-  isCommit: boolean,
-): string[] {
+export function missingHandlerProblems({ steps, uncalledLabels, history }: StepsToFinish, isCommit: boolean): string[] {
   const problemsOf = (label: string, step?: ExecutedStep): string[] => {
     const effect = step?.effect ?? history.progressOf(label)!.effect;
     const operation = isCommit && effect === 'done' ? 'confirm' : 'cancel';
@@ -86,7 +83,7 @@ export function missingHandlerMessage(label: string, operation: 'confirm' | 'can
  * Steps that the function no longer calls, but whose effect remains. Includes only steps with a compensation or with
  * unknown duties.
  */
-export function orphanedSteps({ unseen: uncalledLabels, history }: StepsToFinish): string[] {
+export function orphanedSteps({ uncalledLabels, history }: StepsToFinish): string[] {
   return uncalledLabels.filter((label) => {
     const [{ effect }, duties] = [history.progressOf(label)!, history.dutiesOf(label)];
     return duties === undefined ? mayHaveHappened(effect) : effect === 'done' && duties.includes('cancel');

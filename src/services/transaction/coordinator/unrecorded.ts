@@ -14,7 +14,7 @@ import type { StepsToFinish } from './unfinished-steps.js';
  */
 export async function unrecordedSteps(
   id: string,
-  { steps, unseen: uncalledLabels }: StepsToFinish,
+  { steps, uncalledLabels }: StepsToFinish,
   store: TransactionStore | null,
 ): Promise<string[]> {
   const found: string[] = [];

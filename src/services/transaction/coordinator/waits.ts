@@ -7,7 +7,7 @@ import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
 import { onDeadline } from '../../../base/waiting/index.js';
-import { UNIX_TIME_MS } from '../../../base/waiting/retry-decision.js';
+import { LIKELY_TIMESTAMP_MS } from '../../../base/waiting/retry-decision.js';
 import { BEGIN } from '../records.js';
 import { inSlot, queuesIn, slotName, timesOut } from './events.js';
 import type { StepBeginRecord, StoredEvent, StoredWait } from './history.js';
@@ -28,7 +28,7 @@ export function checkWait(type: Wait['type'], name: string, ms: number): Wait {
   if (Number.isFinite(ms) && ms < 0) return { type, name, ms: 0 }; // the deadline has passed
   const option = type === 'sleep' ? 'ms' : 'timeoutMs';
   const isEndless = type === 'event' && ms === Infinity;
-  if (!isEndless && checkNumber(option, ms, { min: 0, integer: false }) >= UNIX_TIME_MS)
+  if (!isEndless && checkNumber(option, ms, { min: 0, integer: false }) >= LIKELY_TIMESTAMP_MS)
     throw new InvalidOptionError(option, ms, 'a duration; subtract the current time from a Unix time');
   return { type, name, ms };
 }

@@ -64,7 +64,7 @@ export class HeldBranches {
   readonly #fence: BranchFence;
   readonly #options: Required<Omit<HeldOptions, 'table' | keyof ReportOptions>>;
   readonly #report: Report<[BranchNames]>;
-  readonly #open = new Map<string, HeldTransaction<unknown>>();
+  readonly #openTransactions = new Map<string, HeldTransaction<unknown>>();
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: HeldOptions) {
@@ -106,7 +106,7 @@ export class HeldBranches {
 
   /** How many branches are open in this process. */
   get size(): number {
-    return this.#open.size;
+    return this.#openTransactions.size;
   }
 
   /**
@@ -134,7 +134,7 @@ export class HeldBranches {
   readonly #voter: Voter = {
     vote: (transaction, branch) => this.#vote({ transaction, branch }),
     withdraw: (transaction, branch) => {
-      const held = this.#open.get(keyOf({ transaction, branch }));
+      const held = this.#openTransactions.get(keyOf({ transaction, branch }));
       if (held !== undefined) held.hasVoted = false;
     },
   };
@@ -147,9 +147,11 @@ export class HeldBranches {
     const limit = { clock: this.#fence.database.clock, timeoutMs: this.#options.maxHoldMs, what: 'the database' };
     const messageOf = (reason: string): string =>
       `${nameOf(names)} cannot commit: ${reason}; begin another transaction`;
-    const isOpen = await withTimeout(limit, () => this.#open.get(keyOf(names))?.vote()).catch((cause: unknown) => {
-      throw new QuorateError('branch-lost', messageOf(reasonOf(cause)), { cause });
-    });
+    const isOpen = await withTimeout(limit, () => this.#openTransactions.get(keyOf(names))?.vote()).catch(
+      (cause: unknown) => {
+        throw new QuorateError('branch-lost', messageOf(reasonOf(cause)), { cause });
+      },
+    );
     if (isOpen !== true)
       throw new QuorateError('branch-lost', messageOf('it was rolled back, or ran in another process'));
   }
@@ -157,30 +159,30 @@ export class HeldBranches {
   async #run<Result>(context: BranchContext, work: BranchWork<Result>): Promise<Result> {
     const key = keyOf(context);
     const slots = HeldSlots.of(this.#fence.database.clock);
-    const slot = this.#open.has(key) ? null : slots.take(this.#options, context);
-    const free = slot instanceof Promise ? await slot : slot;
-    const open = this.#open.get(key);
+    const slot = this.#openTransactions.has(key) ? null : slots.take(this.#options, context);
+    const releaseSlot = slot instanceof Promise ? await slot : slot;
+    const open = this.#openTransactions.get(key);
     if (open !== undefined) {
-      free?.();
+      releaseSlot?.();
       return (open as HeldTransaction<Result>).result;
     }
     const held = new HeldTransaction(this.#fence.database, this.#options.lockTimeoutMs, (query) =>
       runFenced(this.#fence, query, context, () => work(query, context)),
     );
-    this.#open.set(key, held);
+    this.#openTransactions.set(key, held);
     const cleanUp = (): void => {
-      this.#open.delete(key);
-      free?.();
+      this.#openTransactions.delete(key);
+      releaseSlot?.();
     };
     held.ended.then(cleanUp, cleanUp);
-    const watch = (): void => void this.#watch(held, context);
+    const watch = (): void => void this.#pollForDecision(held, context);
     held.result.then(watch, () => {}); // the wait for a decision starts only after the work
     return held.result;
   }
 
   #end(context: BranchContext, decision: 'commit' | 'abort'): Promise<void> {
     return endBranch(this.#fence, context, decision, async () => {
-      const held = this.#open.get(keyOf(context));
+      const held = this.#openTransactions.get(keyOf(context));
       if (held === undefined) return false;
       try {
         return (await held.end(decision)) === decision;
@@ -195,7 +197,7 @@ export class HeldBranches {
    * Polls the store for the decision if neither `confirm` nor `cancel` arrives. A failure or timeout counts as `abort`,
    * unless the branch has voted.
    */
-  async #watch(held: HeldTransaction<unknown>, names: BranchNames): Promise<void> {
+  async #pollForDecision(held: HeldTransaction<unknown>, names: BranchNames): Promise<void> {
     const { store, askAfterMs, maxHoldMs } = this.#options;
     const { clock } = this.#fence.database;
     const giveUpAt = clock.now() + maxHoldMs;

@@ -46,7 +46,7 @@ export class HeldSlots {
    */
   take(pool: SlotPool, context: BranchContext): (() => void) | Promise<() => void> {
     const request = { pool, transaction: context.transaction, granted: deferred() };
-    const free = (): void => {
+    const releaseSlot = (): void => {
       this.#waiting.delete(request);
       this.#granted.delete(request);
       this.#admit();
@@ -57,18 +57,18 @@ export class HeldSlots {
     else if (mayWait) this.#waiting.add(request);
     else throw new OverloadedError('HeldBranches', pool.maxOpen);
     this.#admit();
-    return this.#granted.has(request) ? free : this.#wait(request, context.signal, free);
+    return this.#granted.has(request) ? releaseSlot : this.#wait(request, context.signal, releaseSlot);
   }
 
-  async #wait(request: SlotRequest, signal: AbortSignal, free: () => void): Promise<() => void> {
+  async #wait(request: SlotRequest, signal: AbortSignal, releaseSlot: () => void): Promise<() => void> {
     const { pool, granted: grant } = request;
     const timeoutMs = this.#hasSlot(request) ? pool.maxHoldMs : pool.lockTimeoutMs;
     try {
       await waitAtMost({ clock: this.#clock, timeoutMs, signal }, grant.promise);
       if (!this.#granted.has(request)) throw new OverloadedError('HeldBranches', pool.maxOpen);
-      return free;
+      return releaseSlot;
     } catch (error) {
-      free();
+      releaseSlot();
       throw error;
     }
   }

@@ -49,8 +49,8 @@ export function createFailureHandler(
   if (onAlarm !== undefined) checkFunction('onAlarm', onAlarm);
   const report = failureReporter(table, options, 'is sent again later');
   return async (message, error) => {
-    const { backoffMs: pauseMs } = decideRetry(error, message.attempts + 1, { ...BACK_OFF, pausesMs });
-    const failed = await table.postpone(message, pauseMs, error);
+    const { backoffMs } = decideRetry(error, message.attempts + 1, { ...BACK_OFF, pausesMs });
+    const failed = await table.postpone(message, backoffMs, error);
     if (onAlarm === undefined) report(error, failed);
     else if (failed.attempts >= alarmAfter) callListeners(() => onAlarm(failed));
   };

@@ -39,7 +39,7 @@ export interface HalfMessagesOptions extends ReportOptions {
   readonly checkAfterMs?: number;
 }
 
-type Names = Pick<StoredMessage, 'id' | 'key'>;
+type MessageRef = Pick<StoredMessage, 'id' | 'key'>;
 
 /** Options of {@link HalfMessages.check}. */
 export type CheckOptions = RelayOptions & FailureOptions;
@@ -102,9 +102,14 @@ export class HalfMessages {
   async send<Result>(message: OutboxMessage, work: (query: Query) => Result | Promise<Result>): Promise<Result> {
     const { key, body, id = randomId() } = checkOptions('message', message, 'an object with key and body');
     const { clock } = this.#outbox.database;
-    const half = { id, key, text: encodeMessageBody(body, this.#reporting), due: clock.wall() + this.#checkAfterMs };
-    const isNew = await this.#table.retain(half);
-    const leaveToCheck = (error: unknown): void => this.#report(error, id);
+    const halfMessage = {
+      id,
+      key,
+      text: encodeMessageBody(body, this.#reporting),
+      due: clock.wall() + this.#checkAfterMs,
+    };
+    const isNew = await this.#table.retain(halfMessage);
+    const reportAndLeaveForCheck = (error: unknown): void => this.#report(error, id);
     let hasFailed = false;
     const attempt = async (query: Query): Promise<Result> => {
       hasFailed = true;
@@ -115,7 +120,7 @@ export class HalfMessages {
     };
     const answer = await this.#fence.run(operationOf(id), attempt).catch(async (error: unknown) => {
       // After an error in COMMIT, the transaction may still have committed.
-      await (hasFailed ? this.#table.release(id) : this.#settle(half)).catch(leaveToCheck);
+      await (hasFailed ? this.#table.release(id) : this.#settle(halfMessage)).catch(reportAndLeaveForCheck);
       throw error;
     });
     if (answer.verdict === 'late') {
@@ -126,14 +131,14 @@ export class HalfMessages {
       );
     }
     const wasSubmitted = answer.verdict === 'repeated' && isNew;
-    await (wasSubmitted ? this.discard(id) : this.#release(half)).catch(leaveToCheck);
+    await (wasSubmitted ? this.discard(id) : this.#release(halfMessage)).catch(reportAndLeaveForCheck);
     return answer.result as Result;
   }
 
   /**
    * Releases a message whose transaction has committed, after the messages with the same key that committed before it.
    */
-  async #release({ id, key }: Names): Promise<void> {
+  async #release({ id, key }: MessageRef): Promise<void> {
     const committed: CommittedHalfMessage[] = [];
     for await (const ids of this.#table.idsOf(key)) {
       const isAlone = committed.length === 0 && ids.every((messageId) => messageId === id);
@@ -150,9 +155,10 @@ export class HalfMessages {
    */
   submit(id: string): Promise<boolean> {
     return this.#outbox.database.transaction(async (query) => {
-      const half = await this.#table.takeOut(query, id);
-      if (half !== null) await this.#outbox.add(query, { id, key: half.key, body: JSON.parse(half.text) });
-      return half !== null;
+      const halfMessage = await this.#table.takeOut(query, id);
+      if (halfMessage !== null)
+        await this.#outbox.add(query, { id, key: halfMessage.key, body: JSON.parse(halfMessage.text) });
+      return halfMessage !== null;
     });
   }
 
@@ -184,21 +190,23 @@ export class HalfMessages {
   }
 
   /** Releases the message if its transaction committed. Otherwise blocks the transaction and discards the message. */
-  async #settle(half: Names): Promise<void> {
-    await ((await this.#fence.settle(operationOf(half.id))) ? this.#release(half) : this.discard(half.id));
+  async #settle(halfMessage: MessageRef): Promise<void> {
+    await ((await this.#fence.settle(operationOf(halfMessage.id)))
+      ? this.#release(halfMessage)
+      : this.discard(halfMessage.id));
   }
 
   /**
    * Settles a message without waiting for an open transaction, which would tie up a connection for as long as the
    * sender hangs.
    */
-  async #check(half: Names): Promise<void> {
+  async #check(halfMessage: MessageRef): Promise<void> {
     const mayBeOpen = this.#fence.database.dialect !== 'sqlite';
-    if (mayBeOpen && (await tryEnterFence(this.#fence, operationOf(half.id), [])) === null) {
+    if (mayBeOpen && (await tryEnterFence(this.#fence, operationOf(halfMessage.id), [])) === null) {
       const remedy = 'it is checked again later; if such transactions take long, raise checkAfterMs';
-      throw new QuorateError('branch-busy', `the transaction of message ${half.id} is still open; ${remedy}`);
+      throw new QuorateError('branch-busy', `the transaction of message ${halfMessage.id} is still open; ${remedy}`);
     }
-    await this.#settle(half);
+    await this.#settle(halfMessage);
   }
 
   /**

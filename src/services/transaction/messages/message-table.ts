@@ -182,14 +182,15 @@ export class MessageTable {
   /** Reads the next messages in `ranges`, skipping `busyGroups`: up to `limit` of each requested kind. */
   async take(
     ranges: readonly number[],
-    busy: readonly string[],
+    busyGroups: readonly string[],
     limit: number,
     wanted: WantedKinds,
   ): Promise<MessageBatch> {
     if (ranges.length === 0) return { fresh: [], retries: [] };
     const now = Math.floor(this.now());
     const group = this.order === 'keys' ? 'message_key' : 'message_id';
-    const isFree = busy.length === 0 ? '' : ` AND ${group} NOT IN (${busy.map((_, i) => `$${i + 1}`).join(', ')})`;
+    const isFree =
+      busyGroups.length === 0 ? '' : ` AND ${group} NOT IN (${busyGroups.map((_, i) => `$${i + 1}`).join(', ')})`;
     const inRanges = `key_range IN (${ranges.join(', ')})`;
     const isDue = `due > 0 AND due <= ${now}`;
     const conditions = {
@@ -202,7 +203,7 @@ export class MessageTable {
     const select = `SELECT ${COLUMNS}${this.#traces ? ', traceparent' : ''} FROM ${this.name} WHERE ${inRanges}${isFree}`;
     const kinds = (['fresh', 'retries'] as const).filter((kind) => wanted[kind]);
     const parts = kinds.map((kind) => `SELECT * FROM (${select} AND ${conditions[kind]} LIMIT ${limit}) AS ${kind}`);
-    const messages = await this.#select(parts.join(' UNION ALL '), ...busy);
+    const messages = await this.#select(parts.join(' UNION ALL '), ...busyGroups);
     const isRetry = ({ attempts, due }: StoredMessage): boolean => (this.order === 'keys' ? due : attempts) > 0;
     return {
       fresh: messages.filter((message) => !isRetry(message)).sort((a, b) => a.due - b.due || a.place - b.place),
@@ -242,10 +243,10 @@ export class MessageTable {
   }
 
   /** How many messages match a condition, how many of them have failed, and for how long the oldest has been there. */
-  async count(which = '1 = 1'): Promise<MessageCount> {
+  async count(condition = '1 = 1'): Promise<MessageCount> {
     await this.#table.checkFormat();
     const failing = 'SUM(CASE WHEN attempts > 0 THEN 1 ELSE 0 END)';
-    const text = `SELECT COUNT(*) AS waiting, ${failing} AS failing, MIN(added) AS oldest FROM ${this.name} WHERE ${which}`;
+    const text = `SELECT COUNT(*) AS waiting, ${failing} AS failing, MIN(added) AS oldest FROM ${this.name} WHERE ${condition}`;
     const [row] = await this.database.connection((query) => this.run(query, text));
     const waiting = Number(row!['waiting']);
     const oldestMs = waiting === 0 ? 0 : this.database.clock.wall() - Number(row!['oldest']);
@@ -281,8 +282,8 @@ export class MessageTable {
   }
 
   /** Delays a message without counting an attempt. */
-  async setAside({ place }: StoredMessage, pauseMs: number): Promise<void> {
-    await this.#write(`UPDATE ${this.name} SET due = $2 WHERE id = $1`, place, Math.ceil(this.now() + pauseMs));
+  async setAside({ place: rowId }: StoredMessage, delayMs: number): Promise<void> {
+    await this.#write(`UPDATE ${this.name} SET due = $2 WHERE id = $1`, rowId, Math.ceil(this.now() + delayMs));
   }
 
   /**
@@ -290,8 +291,8 @@ export class MessageTable {
    *
    * @returns the updated message
    */
-  async postpone(message: StoredMessage, pauseMs: number | null, error: unknown): Promise<FailingMessage> {
-    const due = pauseMs === null ? NEVER : Math.ceil(this.now() + pauseMs);
+  async postpone(message: StoredMessage, delayMs: number | null, error: unknown): Promise<FailingMessage> {
+    const due = delayMs === null ? NEVER : Math.ceil(this.now() + delayMs);
     const reason = storableReason(fullReasonOf(error));
     const failed = { ...message, attempts: message.attempts + 1, due, reason };
     const text = `UPDATE ${this.name} SET attempts = $2, due = $3, reason = $4 WHERE id = $1`;

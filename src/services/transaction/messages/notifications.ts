@@ -96,7 +96,7 @@ export interface NotificationRelayOptions extends RelayOptions {
 export type SendNotice<Body = unknown> = (notice: Notice<Body>, options: { readonly signal: AbortSignal }) => unknown;
 
 /** The default delays between retries, which add up to about three days. */
-const THREE_DAYS: Pauses = [
+const DEFAULT_RETRY_DELAYS: Pauses = [
   ...[10 * SECOND, 30 * SECOND, 2 * MINUTE, 10 * MINUTE, 30 * MINUTE, HOUR, 2 * HOUR, 4 * HOUR],
   ...Array.from({ length: 8 }, () => 8 * HOUR),
 ];
@@ -151,7 +151,7 @@ export class Notifications {
    */
   relay<Body = unknown>(send: SendNotice<Body>, options: NotificationRelayOptions = {}): Relay {
     checkHandler('send', send, 'a function that sends a notice');
-    const { pausesMs = THREE_DAYS, onAlarm, sign } = checkOptions('options', options);
+    const { pausesMs = DEFAULT_RETRY_DELAYS, onAlarm, sign } = checkOptions('options', options);
     checkOptionKeys('relay', options, `${RELAY_KEYS} pausesMs sign onAlarm`);
     checkPauses('pausesMs', pausesMs);
     if (onAlarm !== undefined) checkFunction('onAlarm', onAlarm);
@@ -173,8 +173,8 @@ export class Notifications {
       receiverOf: (message) => originOf(toStatus(message).to),
       finish: (messages) => this.#table.keep(messages),
       fail: async (message, error) => {
-        const { isDead, backoffMs: pauseMs } = decideRetry(error, message.attempts + 1, retries);
-        const failed = await this.#table.postpone(message, isDead ? null : pauseMs, error);
+        const { isDead, backoffMs } = decideRetry(error, message.attempts + 1, retries);
+        const failed = await this.#table.postpone(message, isDead ? null : backoffMs, error);
         if (onAlarm === undefined) (isDead ? reportGivenUp : reportPostponed)(error, failed);
         else if (isDead) callListeners(() => onAlarm(failed));
       },

@@ -153,8 +153,8 @@ export class Outbox {
     checkHandler('send', send, 'a function that sends a message');
     checkOptionKeys('relay', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS} maxStuckMs target`);
     const target = targetOf(send, options.target);
-    const local = { table: this.#table.name, target };
-    const running = checkLocalRelays(this.database, local);
+    const localRelay = { table: this.#table.name, target };
+    const runningRelays = checkLocalRelays(this.database, localRelay);
     const warnOnce = createWarnOnce(options);
     const work: RelayWork = {
       send: ({ id, key, text, attempts, traceparent }, signal) => {
@@ -171,8 +171,8 @@ export class Outbox {
       fail: createFailureHandler(this.#table, options),
       rivals: new TargetGuard(this.#table, target),
       start: (closing) => {
-        running.add(local);
-        onAbort(closing, () => running.delete(local));
+        runningRelays.add(localRelay);
+        onAbort(closing, () => runningRelays.delete(localRelay));
         return target.adapter?.use?.();
       },
     };

@@ -88,7 +88,7 @@ export class Relay implements AsyncDisposable {
   readonly #work: RelayWork;
   readonly #clock: Clock;
   readonly #leases: RangeLeases;
-  readonly #holdMs: number;
+  readonly #maxStuckMs: number;
   readonly #ttlMs: number;
   readonly #pollMs: number;
   readonly #report: Report;
@@ -97,10 +97,10 @@ export class Relay implements AsyncDisposable {
   readonly #scheduler: SendScheduler;
   readonly #runner: Runner;
   /** The keys whose last send has timed out but not returned. */
-  readonly #stuck = new Set<string>();
+  readonly #stuckKeys = new Set<string>();
   readonly #receivers: ReceiverTracker;
   #retriesReadAt = -Infinity;
-  #reads = 0;
+  #readCount = 0;
   /** Whether there may be more messages than were read. */
   #hasMore = true;
   readonly #pause: WakeablePause;
@@ -118,19 +118,19 @@ export class Relay implements AsyncDisposable {
     this.#scheduler = new SendScheduler(checkNumber('concurrency', concurrency, { min: 1, max: 1000 }));
     checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     this.#receivers = new ReceiverTracker(concurrency, timeoutMs);
-    this.#holdMs = work.keepsOrder === true ? checkMaxStuck(options.maxStuckMs, timeoutMs) : 0;
+    this.#maxStuckMs = work.keepsOrder === true ? checkMaxStuck(options.maxStuckMs, timeoutMs) : 0;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 10, max: 1e9 });
     this.#pollMs = Math.min(checkNumber('pollMs', pollMs, { min: 1, max: 1e9 }), ttlMs / 3);
     this.#pause = new WakeablePause(clock);
     this.#report = reporter({ ...options, clock }, `the relay of ${table.name} cannot go on`);
-    const tooLong = (_: string, cause: unknown): Error => new TimeoutError('the call', timeoutMs, { cause });
+    const createTimeoutError = (_: string, cause: unknown): Error => new TimeoutError('the call', timeoutMs, { cause });
     const name = `the relay of ${table.name}`;
     this.#runner = new Runner({
       name,
       warnOnce: createWarnOnce(options),
       clock,
       timeoutMs,
-      tooLong,
+      tooLong: createTimeoutError,
       report: this.#report,
     });
     const owner = `relay ${randomId()}${work.rivals?.suffix ?? ''}`;
@@ -188,14 +188,14 @@ export class Relay implements AsyncDisposable {
     this.#table.listeners.add(this.wake);
     while (!this.#closing.signal.aborted) {
       const idleWaiters = this.#idleWaiters.splice(0);
-      let pauseMs = this.#pollMs;
+      let delayMs = this.#pollMs;
       const isIdle = await this.#awaitDatabase(this.#poll()).catch((error: unknown) => {
-        pauseMs = this.#reportFailure(error);
+        delayMs = this.#reportFailure(error);
         return false;
       });
       if (isIdle) for (const resolve of idleWaiters) resolve();
       else this.#idleWaiters.push(...idleWaiters);
-      await this.#pause.wait(pauseMs, this.#closing.signal);
+      await this.#pause.wait(delayMs, this.#closing.signal);
     }
     this.#table.listeners.delete(this.wake);
     while (this.#groups.size > 0) {
@@ -241,25 +241,25 @@ export class Relay implements AsyncDisposable {
     if (!capacity.fresh && !capacity.retries) return false;
     if (!capacity.fresh && this.#clock.now() < this.#retriesReadAt + this.#pollMs) return false;
     if (capacity.retries) this.#retriesReadAt = this.#clock.now();
-    const read = ++this.#reads;
+    const readNumber = ++this.#readCount;
     const busy = [...this.#groups.keys()];
     const { fresh, retries } = await this.#table.take(
       this.#leases.open,
-      [...busy, ...this.#stuck],
+      [...busy, ...this.#stuckKeys],
       BATCH_SIZE,
       capacity,
     );
     this.#hasMore = !capacity.fresh || fresh.length === BATCH_SIZE;
     if (fresh.length === BATCH_SIZE) this.wake();
-    for (const message of fresh) this.#enqueue(message, read, false);
-    for (const message of retries) this.#enqueue(message, read, true);
+    for (const message of fresh) this.#enqueue(message, readNumber, false);
+    for (const message of retries) this.#enqueue(message, readNumber, true);
     this.#start();
     return fresh.length + retries.length + busy.length === 0;
   }
 
-  #enqueue(message: StoredMessage, read: number, isSuspect: boolean): void {
+  #enqueue(message: StoredMessage, readNumber: number, isSuspect: boolean): void {
     const key = this.#table.groupOf(message);
-    const group = this.#groups.get(key) ?? { key, messages: [], read, isSuspect };
+    const group = this.#groups.get(key) ?? { key, messages: [], read: readNumber, isSuspect };
     if (group.messages.push(message) > 1) return;
     this.#groups.set(key, group);
     this.#scheduler.add(group);
@@ -272,7 +272,7 @@ export class Relay implements AsyncDisposable {
 
   /** Sends a group's messages. After `TIME_SLICE_MS`, the group yields its slot to waiting groups and is requeued. */
   async #sendGroup(group: MessageGroup): Promise<void> {
-    const { key, messages, read } = group;
+    const { key, messages, read: readNumber } = group;
     const finished: Promise<void>[] = [];
     const until = this.#clock.now() + TIME_SLICE_MS;
     do {
@@ -280,13 +280,14 @@ export class Relay implements AsyncDisposable {
       const maySend = !this.#closing.signal.aborted && this.#leases.has(rangeOf(key));
       if (maySend && (await this.#send(message, group))) finished.push(this.#finished.add(message));
       else messages.length = 0;
-    } while (messages.length > 0 && (this.#clock.now() < until || !this.#scheduler.hasFreshBacklog));
+    } while (messages.length > 0 && (this.#clock.now() < until || !this.#scheduler.hasHealthyBacklog));
     await Promise.all(finished);
     this.#scheduler.end(group);
     if (messages.length > 0) this.#scheduler.add({ ...group, isSuspect: false });
     else this.#groups.delete(key);
     this.#start();
-    const mayHaveMissed = this.#hasMore || group.isSuspect || this.#reads > read || this.#idleWaiters.length > 0;
+    const mayHaveMissed =
+      this.#hasMore || group.isSuspect || this.#readCount > readNumber || this.#idleWaiters.length > 0;
     if (mayHaveMissed || this.#closing.signal.aborted) this.wake();
   }
 
@@ -316,16 +317,16 @@ export class Relay implements AsyncDisposable {
     return new Promise((resolve, reject) => {
       const runOptions = {
         what: `the send function for the message ${message.id}`,
-        holdMs: this.#holdMs,
+        stuckWaitMs: this.#maxStuckMs,
         holdUntil: this.#closing.signal,
         onStuck: () => {
-          this.#stuck.add(key);
+          this.#stuckKeys.add(key);
           reject(attempt.reason);
         },
       };
       this.#runner
         .run(runOptions, ({ signal }) => this.#work.send(message, signal), attempt)
-        .finally(() => this.#stuck.delete(key))
+        .finally(() => this.#stuckKeys.delete(key))
         .then(resolve, reject);
     }).finally(() => {
       if (receiver === undefined) return;

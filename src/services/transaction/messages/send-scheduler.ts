@@ -21,10 +21,10 @@ export interface MessageGroup {
 export class SendScheduler {
   readonly #concurrency: number;
   readonly #maxSuspects: number;
-  readonly #fresh: MessageGroup[] = [];
+  readonly #healthy: MessageGroup[] = [];
   readonly #suspects: MessageGroup[] = [];
   readonly #sending = new Set<MessageGroup>();
-  #wasSuspect = false;
+  #lastWasSuspect = false;
 
   constructor(concurrency: number) {
     this.#concurrency = concurrency;
@@ -33,16 +33,16 @@ export class SendScheduler {
 
   /** Whether the queue of healthy groups (`fresh`) and the queue of suspect groups (`retries`) can accept more. */
   get capacity(): { readonly fresh: boolean; readonly retries: boolean } {
-    return { fresh: this.#fresh.length < this.#concurrency, retries: this.#suspects.length < this.#maxSuspects };
+    return { fresh: this.#healthy.length < this.#concurrency, retries: this.#suspects.length < this.#maxSuspects };
   }
 
   /** Whether healthy groups are waiting for a slot. */
-  get hasFreshBacklog(): boolean {
-    return this.#fresh.length > 0;
+  get hasHealthyBacklog(): boolean {
+    return this.#healthy.length > 0;
   }
 
   add(group: MessageGroup): void {
-    (group.isSuspect ? this.#suspects : this.#fresh).push(group);
+    (group.isSuspect ? this.#suspects : this.#healthy).push(group);
   }
 
   /** Removes and returns the queued suspect groups. */
@@ -54,10 +54,10 @@ export class SendScheduler {
   next(): MessageGroup | undefined {
     if (this.#sending.size >= this.#concurrency) return undefined;
     const mayBeSuspect =
-      !(this.#wasSuspect && this.hasFreshBacklog) && this.#suspects.length > 0 && this.#hasSuspectSlot();
-    const group = (mayBeSuspect ? this.#suspects : this.#fresh).shift();
+      !(this.#lastWasSuspect && this.hasHealthyBacklog) && this.#suspects.length > 0 && this.#hasSuspectSlot();
+    const group = (mayBeSuspect ? this.#suspects : this.#healthy).shift();
     if (group === undefined) return undefined;
-    this.#wasSuspect = mayBeSuspect;
+    this.#lastWasSuspect = mayBeSuspect;
     this.#sending.add(group);
     return group;
   }

@@ -34,7 +34,7 @@ interface Target {
 }
 
 /** A valid target name. It must fit within a relay's name, which has at most 128 characters. */
-const NAME = /^[!-~]([ -~]{0,78}[!-~])?$/;
+const TARGET_NAME_PATTERN = /^[!-~]([ -~]{0,78}[!-~])?$/;
 
 /**
  * Identifies where a relay sends messages.
@@ -43,7 +43,7 @@ const NAME = /^[!-~]([ -~]{0,78}[!-~])?$/;
  * @throws InvalidOptionError if `option` is not a valid name
  */
 export function targetOf(send: Send, option: string | undefined): Target {
-  if (option !== undefined && !(typeof option === 'string' && NAME.test(option)))
+  if (option !== undefined && !(typeof option === 'string' && TARGET_NAME_PATTERN.test(option)))
     throw new InvalidOptionError('target', option, '1 to 80 printable ASCII characters, without a space at either end');
   const adapter = adapters.get(send);
   const name = option ?? (adapter && toValidName(adapter.target));
@@ -51,7 +51,7 @@ export function targetOf(send: Send, option: string | undefined): Target {
 }
 
 function toValidName(name: string): string {
-  return NAME.test(name) ? name : `${name.slice(0, 70).replace(/[^ -~]/g, '?')}#${checksumOf(name)}`;
+  return TARGET_NAME_PATTERN.test(name) ? name : `${name.slice(0, 70).replace(/[^ -~]/g, '?')}#${checksumOf(name)}`;
 }
 
 function checksumOf(text: string): string {
@@ -62,7 +62,7 @@ const REMEDY =
   'each message goes to one relay only. For several receivers, relay to a stream with a group for each. ' +
   'If both send to the same place, give both the same option target';
 
-function conflict(table: string, ownTarget: string, other: string): QuorateError {
+function conflictError(table: string, ownTarget: string, other: string): QuorateError {
   return new QuorateError(
     'relay-conflict',
     `${table} has a relay to "${other}", but this relay sends to "${ownTarget}": ${REMEDY}`,
@@ -90,7 +90,7 @@ export function checkLocalRelays(database: Database, relay: LocalRelay): Set<Loc
   const { name } = relay.target;
   for (const { table, target } of relays) {
     if (table !== relay.table || name === undefined || target.name === undefined) continue;
-    if (target.name !== name) throw conflict(table, name, target.name);
+    if (target.name !== name) throw conflictError(table, name, target.name);
   }
   return relays;
 }
@@ -123,6 +123,6 @@ export class TargetGuard {
     if (ownTarget === undefined) return undefined;
     const names = relays.flatMap((relay) => / to (.+)$/.exec(relay)?.[1] ?? []);
     const otherTarget = names.find((name) => (hasJoined ? name < ownTarget : name !== ownTarget));
-    return otherTarget === undefined ? undefined : conflict(this.#table, ownTarget, otherTarget);
+    return otherTarget === undefined ? undefined : conflictError(this.#table, ownTarget, otherTarget);
   }
 }

@@ -5,7 +5,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.js';
 import type { Vote } from '../commit/participant.js';
-import { awaitLeader, openTransaction, sendDurably, write, type PaxosCommit } from './context.js';
+import { resetTakeoverTimer, openTransaction, sendDurably, write, type PaxosCommit } from './context.js';
 import { sendDecision } from './ending.js';
 import type { Begin, Propose, Roles, Voted } from './messages.js';
 import type { Transaction } from './state.js';
@@ -14,7 +14,7 @@ import type { Transaction } from './state.js';
  * Accepts a participant's vote (Paxos phase 2b of ballot 0). Votes are buffered until all participants have voted, and
  * are then persisted in one write and acknowledged in one message.
  */
-export function answerVote(pc: PaxosCommit, from: NodeId, { transaction, roles, vote }: Voted): void {
+export function handleVote(pc: PaxosCommit, from: NodeId, { transaction, roles, vote }: Voted): void {
   const tx = openToAccept(pc, from, transaction, roles);
   const index = roles.participants.indexOf(from);
   if (tx === null || tx.promised !== null || index === -1) return;
@@ -29,15 +29,15 @@ export function answerVote(pc: PaxosCommit, from: NodeId, { transaction, roles, 
 }
 
 /** Answers a leader's new ballot with a promise (Paxos phase 1b), which covers the votes of all participants. */
-export function answerBegin(pc: PaxosCommit, from: NodeId, { transaction, roles, ballot }: Begin): void {
+export function handleBegin(pc: PaxosCommit, from: NodeId, { transaction, roles, ballot }: Begin): void {
   const tx = openToAccept(pc, from, transaction, roles);
   if (tx === null || rejectIfStale(pc, from, tx, ballot)) return;
-  if (compareBallots(ballot, tx.promised) > 0) promise(pc, tx, ballot);
+  if (compareBallots(ballot, tx.promised) > 0) persistPromise(pc, tx, ballot);
   sendDurably(pc, from, { type: 'promise', transaction, ballot, accepted: tx.accepted });
 }
 
 /** Accepts the votes that a leader proposes in a ballot above 0 (Paxos phase 2b). */
-export function answerPropose(pc: PaxosCommit, from: NodeId, { transaction, roles, ballot, votes }: Propose): void {
+export function handlePropose(pc: PaxosCommit, from: NodeId, { transaction, roles, ballot, votes }: Propose): void {
   const tx = openToAccept(pc, from, transaction, roles);
   if (tx === null || votes.length !== tx.roles.participants.length) return;
   if (rejectIfStale(pc, from, tx, ballot)) return;
@@ -46,7 +46,7 @@ export function answerPropose(pc: PaxosCommit, from: NodeId, { transaction, role
 }
 
 /** Persists a promise. A proposer also persists its own ballot this way, so that it never reuses the ballot. */
-export function promise(pc: PaxosCommit, tx: Transaction, ballot: Ballot): void {
+export function persistPromise(pc: PaxosCommit, tx: Transaction, ballot: Ballot): void {
   tx.promised = ballot;
   persist(pc, tx);
 }
@@ -73,7 +73,7 @@ function openToAccept(pc: PaxosCommit, from: NodeId, name: string, roles: Roles)
   const tx = openTransaction(pc, name, roles);
   if (tx === undefined) return null;
   if (tx.decision === null) {
-    awaitLeader(pc, tx);
+    resetTakeoverTimer(pc, tx);
     return tx;
   }
   sendDecision(pc, tx, from);
@@ -92,7 +92,7 @@ function rejectIfStale(pc: PaxosCommit, from: NodeId, tx: Transaction, ballot: B
   }
   if (from !== pc.id) {
     tx.attempt = null;
-    awaitLeader(pc, tx);
+    resetTakeoverTimer(pc, tx);
   }
   return false;
 }

@@ -82,7 +82,7 @@ export function forget(pc: PaxosCommit, { name, recorded, roles, decision }: Tra
  * Sets the retry timer, with exponential backoff. Vote requests do not back off, because participants must see that the
  * leader is alive.
  */
-export function awaitAnswer(pc: PaxosCommit, { name, attempt, attempts }: Transaction): void {
+export function setRetryTimer(pc: PaxosCommit, { name, attempt, attempts }: Transaction): void {
   const doublings = attempt?.ballot === null ? 0 : Math.min(attempts, MAX_DOUBLINGS);
   wakeIn(pc, name, exponentialMs(pc.options.retryMs, doublings));
 }
@@ -91,7 +91,7 @@ export function awaitAnswer(pc: PaxosCommit, { name, attempt, attempts }: Transa
  * Resets the randomized timer after which this node takes over from a silent leader. A node is itself leading while it
  * has an `attempt`, or awaits acknowledgements (`owing`).
  */
-export function awaitLeader(pc: PaxosCommit, { name, attempt, owing: unacknowledged }: Transaction): void {
+export function resetTakeoverTimer(pc: PaxosCommit, { name, attempt, owing: unacknowledged }: Transaction): void {
   if (attempt !== null || unacknowledged !== null) return; // this node is the leader
   wakeIn(pc, name, pc.options.leaderTimeoutMs * (1 + nextRandom(pc.state.random)));
 }

@@ -6,8 +6,8 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { CommitDecision, HeuristicOutcome } from '../commit/participant.js';
 import {
-  awaitAnswer,
-  awaitLeader,
+  setRetryTimer,
+  resetTakeoverTimer,
   forget,
   openTransaction,
   output,
@@ -17,10 +17,10 @@ import {
   type PaxosCommit,
 } from './context.js';
 import type { End, Ended, Forget, Roles } from './messages.js';
-import { abortRecord, remembers, replay, type Transaction } from './state.js';
+import { abortRecord, hasRememberedDecision, replay, type Transaction } from './state.js';
 
 /** Records the decision, answers a waiting caller, and has the local participant carry it out. */
-export function learn(pc: PaxosCommit, tx: Transaction, decision: CommitDecision): void {
+export function learnDecision(pc: PaxosCommit, tx: Transaction, decision: CommitDecision): void {
   if (tx.decision !== null) return;
   const { name: transaction, roles, asked: hasCaller, work } = tx;
   tx.decision = decision;
@@ -42,7 +42,7 @@ export function learn(pc: PaxosCommit, tx: Transaction, decision: CommitDecision
  */
 export function rememberAbort(pc: PaxosCommit, name: string, { leader }: Roles): void {
   const { state } = pc;
-  if (leader !== pc.id || state.transactions[name]?.decision || remembers(state, name)) return;
+  if (leader !== pc.id || state.transactions[name]?.decision || hasRememberedDecision(state, name)) return;
   const record = abortRecord(name);
   write(pc, record);
   replay(state, record);
@@ -75,7 +75,7 @@ export function announce(pc: PaxosCommit, tx: Transaction, done: readonly NodeId
 
 /** Resends the decision to the nodes that have not acknowledged it. */
 export function resendDecision(pc: PaxosCommit, tx: Transaction): void {
-  awaitAnswer(pc, tx);
+  setRetryTimer(pc, tx);
   for (const to of tx.owing!) sendDecision(pc, tx, to);
 }
 
@@ -85,7 +85,7 @@ export function sendDecision(pc: PaxosCommit, { name: transaction, roles, decisi
 }
 
 /** Handles a decision received from another node. */
-export function answerEnd(pc: PaxosCommit, from: NodeId, message: End): void {
+export function handleEnd(pc: PaxosCommit, from: NodeId, message: End): void {
   const { transaction, roles, decision } = message;
   if (decision === 'aborted') rememberAbort(pc, transaction, roles);
   if (pc.state.transactions[transaction] === undefined && !isRelevant(pc, message)) {
@@ -94,7 +94,7 @@ export function answerEnd(pc: PaxosCommit, from: NodeId, message: End): void {
   }
   const tx = openTransaction(pc, transaction, roles);
   if (tx === undefined) return;
-  learn(pc, tx, decision);
+  learnDecision(pc, tx, decision);
   tx.informant = from;
   acknowledge(pc, tx);
 }
@@ -105,11 +105,11 @@ export function answerEnd(pc: PaxosCommit, from: NodeId, message: End): void {
  */
 function isRelevant({ id, state }: PaxosCommit, { transaction, roles, decision }: End): boolean {
   if (decision === 'aborted') return roles.participants.includes(id);
-  return roles.leader === id && !remembers(state, transaction);
+  return roles.leader === id && !hasRememberedDecision(state, transaction);
 }
 
 /** Called when the local participant has carried out the decision. */
-export function end(pc: PaxosCommit, transaction: string, heuristic: HeuristicOutcome | null): void {
+export function onLocalWorkEnded(pc: PaxosCommit, transaction: string, heuristic: HeuristicOutcome | null): void {
   const tx = pc.state.transactions[transaction];
   if (tx?.work !== 'ending') return;
   finish(pc, tx, heuristic);
@@ -121,15 +121,15 @@ export function end(pc: PaxosCommit, transaction: string, heuristic: HeuristicOu
 /** Acknowledges the decision to its sender, once the local work has ended. */
 function acknowledge(pc: PaxosCommit, tx: Transaction): void {
   const { name: transaction, informant, heuristic, recorded, owing: unacknowledged } = tx;
-  if (isBusy(tx)) return;
+  if (hasLocalWork(tx)) return;
   if (informant !== null) sendDurably(pc, informant, { type: 'ended', transaction, heuristic });
   tx.informant = null;
-  if (recorded) awaitLeader(pc, tx);
+  if (recorded) resetTakeoverTimer(pc, tx);
   else if (unacknowledged === null) forget(pc, tx);
 }
 
 /** Handles another node's acknowledgement of the decision. */
-export function countEnded(pc: PaxosCommit, from: NodeId, { transaction, heuristic, asks }: Ended): void {
+export function handleEnded(pc: PaxosCommit, from: NodeId, { transaction, heuristic, asks }: Ended): void {
   if (asks !== undefined) return; // the message only carries a journal identity
   const tx = pc.state.transactions[transaction];
   if (tx?.owing?.includes(from) !== true) return;
@@ -141,7 +141,7 @@ export function countEnded(pc: PaxosCommit, from: NodeId, { transaction, heurist
 /** Once all nodes have acknowledged, none will ask about the transaction again, so tell them all to forget it. */
 function forgetIfAcknowledged(pc: PaxosCommit, tx: Transaction): void {
   const { name: transaction, roles, owing: unacknowledged } = tx;
-  if (unacknowledged === null || unacknowledged.length > 0 || isBusy(tx)) return;
+  if (unacknowledged === null || unacknowledged.length > 0 || hasLocalWork(tx)) return;
   const others = new Set([...roles.participants, ...pc.options.acceptors]);
   others.delete(pc.id);
   for (const to of others) sendDurably(pc, to, { type: 'forget', transaction, decision: tx.decision! });
@@ -149,15 +149,15 @@ function forgetIfAcknowledged(pc: PaxosCommit, tx: Transaction): void {
 }
 
 /** Handles `forget`, which means that all nodes have ended the transaction. */
-export function answerForget(pc: PaxosCommit, { transaction, decision }: Forget): void {
+export function handleForget(pc: PaxosCommit, { transaction, decision }: Forget): void {
   const tx = pc.state.transactions[transaction];
   if (tx === undefined) return;
-  learn(pc, tx, decision);
-  if (!isBusy(tx)) forget(pc, tx);
+  learnDecision(pc, tx, decision);
+  if (!hasLocalWork(tx)) forget(pc, tx);
 }
 
 /** Whether the local participant still has work to finish. */
-function isBusy({ work }: Transaction): boolean {
+function hasLocalWork({ work }: Transaction): boolean {
   return work !== 'idle' && work !== 'ended';
 }
 

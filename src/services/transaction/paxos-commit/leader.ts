@@ -7,17 +7,17 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { majoritySize } from '../../../base/quorum/majority.js';
 import { ballotAbove, compareBallots } from '../../../replication/paxos/ballot.js';
 import type { Vote } from '../commit/participant.js';
-import { promise } from './acceptor.js';
+import { persistPromise } from './acceptor.js';
 import {
-  awaitAnswer,
-  awaitLeader,
+  setRetryTimer,
+  resetTakeoverTimer,
   openTransaction,
   output,
   sendAtOnce,
   sendDurably,
   type PaxosCommit,
 } from './context.js';
-import { announce, learn, rememberAbort } from './ending.js';
+import { announce, learnDecision, rememberAbort } from './ending.js';
 import { hasQuorum, ballotAfterLoss, checkJournal, currentJournals } from './journals.js';
 import type { Accepted, AcceptedReply, PromiseReply, Refused } from './messages.js';
 import { rememberedDecision, type Attempt, type Transaction } from './state.js';
@@ -54,10 +54,10 @@ export function retryAttempt(pc: PaxosCommit, tx: Transaction): void {
  */
 export function beginBallot(pc: PaxosCommit, tx: Transaction): void {
   const ballot = ballotAbove(pc.id, tx.promised, tx.outbid, ballotAfterLoss(pc, tx));
-  if (ballot === null) return awaitLeader(pc, tx);
+  if (ballot === null) return resetTakeoverTimer(pc, tx);
   tx.attempt = { ballot, promises: {}, votes: null, acceptors: [] };
   tx.attempts = 0;
-  promise(pc, tx, ballot);
+  persistPromise(pc, tx, ballot);
   sendRequests(pc, tx);
 }
 
@@ -66,7 +66,7 @@ function sendRequests(pc: PaxosCommit, tx: Transaction): void {
   const { name: transaction, roles, attempts } = tx;
   const { ballot, votes } = tx.attempt!;
   const { acceptors } = pc.options;
-  awaitAnswer(pc, tx);
+  setRetryTimer(pc, tx);
   if (ballot === null) {
     const voteTo = attempts === 0 ? nearestMajority(pc, tx) : acceptors;
     for (const to of roles.participants) sendAtOnce(pc, to, { type: 'prepare', transaction, roles, acceptors: voteTo });
@@ -92,7 +92,7 @@ function nearestMajority({ id, options, state }: PaxosCommit, { roles }: Transac
 }
 
 /** Phase 2a: once a majority has promised this ballot, proposes the votes that may already have been chosen. */
-export function countPromise(
+export function handlePromise(
   pc: PaxosCommit,
   from: NodeId,
   { transaction, ballot, accepted, journal }: PromiseReply,
@@ -119,7 +119,7 @@ export function votesToPropose(promises: readonly Accepted[]): readonly Vote[] {
 }
 
 /** Counts a phase 2b reply. The votes are chosen once a majority has accepted them in one ballot. */
-export function countAccepted(
+export function handleAccepted(
   pc: PaxosCommit,
   from: NodeId,
   { transaction, ballot, votes, journal }: AcceptedReply,
@@ -132,26 +132,26 @@ export function countAccepted(
   checkJournal(pc, tx, from, journal);
   if (!hasQuorum(pc, tx, attempt.acceptors)) return;
   if (votes.includes('no')) rememberAbort(pc, transaction, tx.roles);
-  learn(pc, tx, votes.includes('no') ? 'aborted' : 'committed');
+  learnDecision(pc, tx, votes.includes('no') ? 'aborted' : 'committed');
   const done = tx.roles.participants.filter((_, i) => votes[i] === 'read-only');
   announce(pc, tx, done);
 }
 
 /** A participant has voted no: the transaction is aborted, whatever acceptors say. */
-export function countNo(pc: PaxosCommit, from: NodeId, transaction: string): void {
+export function handleNoVote(pc: PaxosCommit, from: NodeId, transaction: string): void {
   const tx = pc.state.transactions[transaction];
   if (tx === undefined || tx.owing !== null) return;
-  learn(pc, tx, 'aborted');
+  learnDecision(pc, tx, 'aborted');
   announce(pc, tx, [from]);
 }
 
 /** Abandons this attempt because another leader has a higher ballot. */
-export function yieldTo(pc: PaxosCommit, from: NodeId, { transaction, ballot, promised }: Refused): void {
+export function handleRefused(pc: PaxosCommit, from: NodeId, { transaction, ballot, promised }: Refused): void {
   const tx = pc.state.transactions[transaction];
   if (tx === undefined || attemptOf(pc, tx, from, ballot) === null) return;
   if (compareBallots(promised, tx.outbid) > 0) tx.outbid = promised;
   tx.attempt = null;
-  awaitLeader(pc, tx);
+  resetTakeoverTimer(pc, tx);
 }
 
 /** The current attempt, if the reply comes from an acceptor and matches the attempt's ballot. */

@@ -2,14 +2,22 @@ import { NOTHING, type Effects, type Input, type Machine } from '../../../base/c
 import type { NodeId } from '../../../base/core/node-id.js';
 import { takeEffects } from '../../../replication/consensus/turn.js';
 import type { CommitCommand, CommitOutput } from '../commit/protocol.js';
-import { answerBegin, answerPropose, answerVote } from './acceptor.js';
-import { awaitLeader, type PaxosCommit } from './context.js';
-import { announce, answerEnd, answerForget, countEnded, end, resendDecision } from './ending.js';
+import { handleBegin, handlePropose, handleVote } from './acceptor.js';
+import { resetTakeoverTimer, type PaxosCommit } from './context.js';
+import { announce, handleEnd, handleForget, handleEnded, onLocalWorkEnded, resendDecision } from './ending.js';
 import { forgetJournal, recordJournalIdentity, watchJournals } from './journals.js';
-import { retryAttempt, beginBallot, commit, countAccepted, countNo, countPromise, yieldTo } from './leader.js';
+import {
+  retryAttempt,
+  beginBallot,
+  commit,
+  handleAccepted,
+  handleNoVote,
+  handlePromise,
+  handleRefused,
+} from './leader.js';
 import type { PaxosCommitMessage, PaxosCommitRecord } from './messages.js';
 import type { ResolvedPaxosCommitOptions } from './options.js';
-import { answerPrepare, recover, vote } from './participant.js';
+import { handlePrepare, recover, onLocalVote } from './participant.js';
 import type { PaxosCommitState, Transaction } from './state.js';
 
 /**
@@ -74,25 +82,25 @@ function receive(pc: PaxosCommit, from: NodeId, message: PaxosCommitMessage): vo
   recordJournalIdentity(pc, from, message);
   switch (message.type) {
     case 'prepare':
-      return answerPrepare(pc, from, message);
+      return handlePrepare(pc, from, message);
     case 'vote':
-      return message.vote === 'no' ? countNo(pc, from, message.transaction) : answerVote(pc, from, message);
+      return message.vote === 'no' ? handleNoVote(pc, from, message.transaction) : handleVote(pc, from, message);
     case 'begin':
-      return answerBegin(pc, from, message);
+      return handleBegin(pc, from, message);
     case 'promise':
-      return countPromise(pc, from, message);
+      return handlePromise(pc, from, message);
     case 'propose':
-      return answerPropose(pc, from, message);
+      return handlePropose(pc, from, message);
     case 'accepted':
-      return countAccepted(pc, from, message);
+      return handleAccepted(pc, from, message);
     case 'refused':
-      return yieldTo(pc, from, message);
+      return handleRefused(pc, from, message);
     case 'end':
-      return answerEnd(pc, from, message);
+      return handleEnd(pc, from, message);
     case 'ended':
-      return countEnded(pc, from, message);
+      return handleEnded(pc, from, message);
     case 'forget':
-      return answerForget(pc, message);
+      return handleForget(pc, message);
   }
 }
 
@@ -102,9 +110,9 @@ function runCommand(pc: PaxosCommit, command: CommitCommand): void {
     case 'commit':
       return commit(pc, command.transaction, command.participants);
     case 'voted':
-      return vote(pc, command.transaction, command.vote);
+      return onLocalVote(pc, command.transaction, command.vote);
     case 'ended':
-      return end(pc, command.transaction, command.heuristic);
+      return onLocalWorkEnded(pc, command.transaction, command.heuristic);
     case 'found':
       return recover(pc, command.transaction);
     case 'recorded': // the reply to `record`, which this machine never emits
@@ -123,7 +131,7 @@ function wake(pc: PaxosCommit): void {
       continue;
     }
     timers[name] = Infinity;
-    if (at === -Infinity) awaitLeader(pc, transactions[name]!); // this node has just started
+    if (at === -Infinity) resetTakeoverTimer(pc, transactions[name]!); // this node has just started
     else onTimeout(pc, transactions[name]!);
   }
 }

@@ -3,7 +3,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { Vote } from '../commit/participant.js';
 import {
   addTransaction,
-  awaitLeader,
+  resetTakeoverTimer,
   openTransaction,
   output,
   sendAtOnce,
@@ -11,17 +11,17 @@ import {
   write,
   type PaxosCommit,
 } from './context.js';
-import { learn, sendDecision } from './ending.js';
+import { learnDecision, sendDecision } from './ending.js';
 import type { Prepare } from './messages.js';
 import type { Transaction } from './state.js';
 
 /** Handles the leader's request for the local participant's vote. */
-export function answerPrepare(pc: PaxosCommit, from: NodeId, { transaction, roles, acceptors }: Prepare): void {
+export function handlePrepare(pc: PaxosCommit, from: NodeId, { transaction, roles, acceptors }: Prepare): void {
   if (!roles.participants.includes(pc.id)) return;
   const tx = openTransaction(pc, transaction, roles);
   if (tx === undefined) return; // do not vote: an unrecorded "no" could later become a "yes"
   if (tx.decision !== null) return sendDecision(pc, tx, from);
-  awaitLeader(pc, tx);
+  resetTakeoverTimer(pc, tx);
   tx.voteTo = acceptors;
   if (tx.vote !== null) return sendVote(pc, tx, tx.vote);
   if (tx.work !== 'idle') return;
@@ -33,11 +33,11 @@ export function answerPrepare(pc: PaxosCommit, from: NodeId, { transaction, role
  * Handles the local participant's vote. Yes is final once it is durable. No is final at once, because the participant
  * discards its work and can never vote yes, so no acceptor needs to know.
  */
-export function vote(pc: PaxosCommit, transaction: string, localVote: Vote): void {
+export function onLocalVote(pc: PaxosCommit, transaction: string, localVote: Vote): void {
   const tx = pc.state.transactions[transaction];
   if (tx?.work !== 'preparing') return; // it was aborted meanwhile
   if (localVote === 'no') {
-    learn(pc, tx, 'aborted');
+    learnDecision(pc, tx, 'aborted');
     return sendAtOnce(pc, tx.roles.leader, { type: 'vote', transaction, roles: tx.roles, vote: 'no' });
   }
   tx.vote = localVote;
@@ -56,5 +56,5 @@ function sendVote(pc: PaxosCommit, { name, roles, voteTo }: Transaction, localVo
 export function recover(pc: PaxosCommit, transaction: string): void {
   const localRoles = { leader: pc.id, participants: [pc.id] };
   const tx = pc.state.transactions[transaction] ?? addTransaction(pc, transaction, localRoles);
-  if (tx.vote === null) learn(pc, tx, 'aborted');
+  if (tx.vote === null) learnDecision(pc, tx, 'aborted');
 }

@@ -47,7 +47,7 @@ const ACCEPTED: FieldParsers<Accepted> = {
 };
 const accepted: Parse<Accepted> = (value) => parseFields(value, ACCEPTED);
 
-const MESSAGES: ParsersByType<WithoutOptionalFields<PaxosCommitMessage>> = {
+const MESSAGE_PARSERS: ParsersByType<WithoutOptionalFields<PaxosCommitMessage>> = {
   prepare: { transaction, roles, acceptors },
   vote: { transaction, roles, vote },
   begin: { transaction, roles, ballot: parseBallot },
@@ -60,7 +60,7 @@ const MESSAGES: ParsersByType<WithoutOptionalFields<PaxosCommitMessage>> = {
   forget: { transaction, decision },
 };
 
-const RECORDS: ParsersByType<WithoutOptionalFields<PaxosCommitRecord>> = {
+const RECORD_PARSERS: ParsersByType<WithoutOptionalFields<PaxosCommitRecord>> = {
   voted: { transaction, roles, vote },
   accepted: { transaction, roles, promised: ballotOrZero, accepted },
   ended: { transaction, roles, decision, heuristic },
@@ -84,8 +84,9 @@ export function paxosCommit(
     initialState,
     replay,
     create: (id, state, identity) => new PaxosCommitMachine(id, resolved, state, identity),
-    parseMessage: (value) => withOptional(parseKind(value, MESSAGES), value, { journal: count, asks: bool }),
-    parseRecord: (value) => withOptional(parseKind(value, RECORDS), value, { journal: count, aborted: transaction }),
+    parseMessage: (value) => withOptional(parseKind(value, MESSAGE_PARSERS), value, { journal: count, asks: bool }),
+    parseRecord: (value) =>
+      withOptional(parseKind(value, RECORD_PARSERS), value, { journal: count, aborted: transaction }),
     recordsOf,
     status: (state) => statusOf(waitingTransactions(state, resolved.acceptors)),
   };

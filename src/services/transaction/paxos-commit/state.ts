@@ -180,7 +180,7 @@ export function forget(state: PaxosCommitState, name: string, isCommitted: boole
   if (state.transactions[name] !== undefined) state.openCount--;
   delete state.transactions[name];
   delete state.timers[name];
-  if (isCommitted && !remembers(state, name)) addToHistory(state.remembered, name, true);
+  if (isCommitted && !hasRememberedDecision(state, name)) addToHistory(state.remembered, name, true);
 }
 
 /** The decision on a transaction that this node was asked to commit, if it remembers one. */
@@ -192,7 +192,7 @@ export function rememberedDecision(
 }
 
 /** Whether there is a {@link rememberedDecision}. */
-export function remembers(state: PaxosCommitState, name: string): boolean {
+export function hasRememberedDecision(state: PaxosCommitState, name: string): boolean {
   return rememberedDecision(state, name) !== undefined;
 }
 

@@ -112,7 +112,7 @@ export interface RabbitMqConsumer extends AsyncDisposable {
 }
 
 /** How long it may take to connect, and to subscribe, in milliseconds. */
-const CONNECT_MS = 10_000;
+const CONNECT_TIMEOUT_MS = 10_000;
 
 /**
  * Handles each message of a queue once, by its id, and acknowledges it after the commit. In one process, messages with
@@ -182,7 +182,7 @@ async function consume(
     let subscription: Subscription | undefined;
     try {
       subscription = new Subscription(
-        await AmqpSession.open(connect, settings.clock, CONNECT_MS, closing),
+        await AmqpSession.open(connect, settings.clock, CONNECT_TIMEOUT_MS, closing),
         settings,
         closing,
       );
@@ -237,7 +237,7 @@ class Subscription {
     const { clock, queue, prefetch } = this.#settings;
     const { channel } = this.#session;
     const what = `the subscription to the RabbitMQ queue ${queue}`;
-    await withTimeout({ clock, timeoutMs: CONNECT_MS, signal: this.#stopping.signal, what }, async () => {
+    await withTimeout({ clock, timeoutMs: CONNECT_TIMEOUT_MS, signal: this.#stopping.signal, what }, async () => {
       await channel.prefetch(prefetch);
       await channel.consume(queue, (delivery) => this.#receive(delivery));
     });
@@ -289,7 +289,7 @@ class Subscription {
     const { signal } = this.#abandoning;
     const runOptions = {
       what: `the handler of the message ${message.id}`,
-      holdMs: Infinity, // only the end of the subscription aborts a handler, and `drainMs` limits that wait
+      stuckWaitMs: Infinity, // only the end of the subscription aborts a handler, and `drainMs` limits that wait
       signal,
       holdUntil: this.#drained.signal,
     };
@@ -322,9 +322,9 @@ class Subscription {
     if (isDead) this.#settle(() => this.#session.channel.reject(delivery, false));
   }
 
-  #settle(answer: () => void): void {
+  #settle(ackOrReject: () => void): void {
     try {
-      if (!this.#session.lost.aborted) answer();
+      if (!this.#session.lost.aborted) ackOrReject();
     } catch (error) {
       this.#session.fail(error);
     }

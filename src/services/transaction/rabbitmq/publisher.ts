@@ -111,8 +111,8 @@ class Publisher {
   /** The current session, or the attempt to open it. */
   #current: { readonly opened: Promise<ConfirmChannel>; readonly giveUp: AbortController } | undefined;
   /** Connection attempts since the last confirmed message. */
-  #attempts = 0;
-  #relays = 0;
+  #connectAttempts = 0;
+  #relayCount = 0;
   #isClosed = false;
 
   constructor(connect: ConnectAmqp, clock: Clock, timeoutMs: number) {
@@ -132,13 +132,13 @@ class Publisher {
       const channel = await this.#healthyChannel(signal);
       await channel.publish(routed, signal);
     });
-    this.#attempts = 0;
+    this.#connectAttempts = 0;
   }
 
   /** Registers a relay. @returns a function for the relay to call when it stops; the last call disconnects */
   use(): () => Promise<void> {
-    this.#relays++;
-    return async () => (--this.#relays === 0 ? this.#disconnect() : undefined);
+    this.#relayCount++;
+    return async () => (--this.#relayCount === 0 ? this.#disconnect() : undefined);
   }
 
   close(): Promise<void> {
@@ -165,7 +165,7 @@ class Publisher {
   }
 
   #open(): { readonly opened: Promise<ConfirmChannel>; readonly giveUp: AbortController } {
-    const [controller, failures] = [new AbortController(), this.#attempts++];
+    const [controller, failures] = [new AbortController(), this.#connectAttempts++];
     const open = async (): Promise<ConfirmChannel> => {
       const backOff = {
         ...RECONNECT_BACKOFF,

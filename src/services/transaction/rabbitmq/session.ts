@@ -12,7 +12,7 @@ export const KEY_HEADER = 'quorate-key';
 export const RECONNECT_BACKOFF = { backoffMs: 100, maxBackoffMs: 5000 };
 
 /** How long a broker may take to answer a close, in milliseconds. */
-const CLOSE_MS = 2000;
+const CLOSE_TIMEOUT_MS = 2000;
 
 /** Checks the name of a queue or an exchange, or a routing key. @throws InvalidOptionError */
 export function checkAmqpName(option: string, name: unknown, minBytes = 1): string {
@@ -95,7 +95,7 @@ export class AmqpSession {
       await this.#channel?.close().catch(() => null);
       await this.connection.close();
     };
-    await waitAtMost({ clock: this.#clock, timeoutMs: CLOSE_MS }, closeGracefully()).catch(() => null);
+    await waitAtMost({ clock: this.#clock, timeoutMs: CLOSE_TIMEOUT_MS }, closeGracefully()).catch(() => null);
     // amqplib has no call that ends a socket whose other side is blocked or silent, and that socket keeps the process
     // alive.
     const { connection } = this.connection as {

@@ -6,7 +6,7 @@ import type { SqlDialect } from '../../../io/sql/database.js';
 import { classifySqlError } from '../../../io/sql/errors.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
-import { MICROS } from '../../../io/sql/time.js';
+import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
 import { hasEnded, statesBefore, type NewTransaction, type TransactionChange, type TransactionState } from './store.js';
 
 /**
@@ -14,7 +14,7 @@ import { hasEnded, statesBefore, type NewTransaction, type TransactionChange, ty
  */
 export const NOW: Readonly<Record<SqlDialect, string>> = {
   postgres: 'CAST(extract(epoch FROM statement_timestamp()) * 1000 AS bigint)',
-  mysql: `${MICROS.mysql} DIV 1000`,
+  mysql: `${NOW_MICROS_SQL.mysql} DIV 1000`,
   sqlite: "CAST((julianday('now') - 2440587.5) * 86400000 AS integer)",
 };
 

@@ -55,7 +55,7 @@ export class MemoryTransactionStore implements TransactionStore {
   readonly #ended = new Map<string, MemoryTransaction>();
   /** The open transactions, indexed by due time. */
   readonly #due = new SortedPages<readonly [dueAt: number, serial: number], MemoryTransaction>();
-  #created = 0;
+  #nextSerial = 0;
 
   /** @throws InvalidOptionError */
   constructor(options: MemoryTransactionStoreOptions = {}) {
@@ -74,7 +74,7 @@ export class MemoryTransactionStore implements TransactionStore {
       throw new OverloadedError('the store of transactions', this.#maxTransactions);
     const createdAt = this.#clock.now();
     const fields = { id, name: checkName('name', name), state, token: 1, owner, input, output: null, attempts: 0 };
-    const serial = this.#created++;
+    const serial = this.#nextSerial++;
     this.#put({ ...fields, problem: null, serial, createdAt, dueAt: createdAt + dueInMs, steps: new Map() });
     return null;
   }
@@ -88,7 +88,7 @@ export class MemoryTransactionStore implements TransactionStore {
   async claim({ owner, names, leaseMs, limit }: ClaimOptions): Promise<readonly TransactionHistory[]> {
     const now = this.#clock.now();
     const due: MemoryTransaction[] = [];
-    for (const [, entry] of this.#due.entries({ to: [now, this.#created] })) {
+    for (const [, entry] of this.#due.entries({ to: [now, this.#nextSerial] })) {
       if (due.length + 1 > limit) break;
       if (names.includes(entry.name)) due.push(entry);
     }
@@ -131,7 +131,7 @@ export class MemoryTransactionStore implements TransactionStore {
   #update(id: string, token: number, change: TransactionChange): boolean {
     const { steps = [], dueInMs, ...changes } = change;
     const entry = this.#find(id);
-    if (entry?.token !== token || !allows(entry, change)) return false;
+    if (entry?.token !== token || !allowsChange(entry, change)) return false;
     for (const step of steps) if (!entry.steps.has(step.name)) entry.steps.set(checkName('step', step.name), step);
     const released = dueInMs !== undefined && { owner: null, dueAt: this.#clock.now() + dueInMs };
     this.#put({ ...entry, ...changes, ...released });
@@ -200,6 +200,6 @@ export class MemoryTransactionStore implements TransactionStore {
   }
 }
 
-function allows(entry: MemoryTransaction, { state }: TransactionChange): boolean {
+function allowsChange(entry: MemoryTransaction, { state }: TransactionChange): boolean {
   return state === undefined ? !hasEnded(entry.state) : statesBefore[state].includes(entry.state);
 }

@@ -38,7 +38,7 @@ type StateCalls = Omit<AllCalls, NewerCall> &
 export function replicatedTransactions(calls: StateCalls): TransactionStore {
   const get = async (rawId: string) => {
     const id = idToFind(rawId);
-    return id === null ? null : ((await histories(calls, [id]))[0] ?? null);
+    return id === null ? null : ((await readHistories(calls, [id]))[0] ?? null);
   };
   const store: TransactionStore = {
     async create(transaction) {
@@ -53,7 +53,7 @@ export function replicatedTransactions(calls: StateCalls): TransactionStore {
       const count = await withFallback(calls.claimable?.(names, maxCount), () => maxCount);
       if (count === 0) return [];
       const ids = await calls.claim(owner, names, leaseMs, count);
-      return (await histories(calls, ids)).filter((found) => found.owner === owner);
+      return (await readHistories(calls, ids)).filter((found) => found.owner === owner);
     },
     async renew(owner, ids, leaseMs) {
       if (ids.length > 0) await calls.renew(owner, ids, leaseMs);
@@ -113,7 +113,7 @@ function hasPages(calls: StateCalls): calls is StateCalls & PageCalls {
   return calls.page !== undefined && calls.listIds !== undefined;
 }
 
-function histories(calls: StateCalls, ids: readonly string[]): Promise<TransactionHistory[]> {
+function readHistories(calls: StateCalls, ids: readonly string[]): Promise<TransactionHistory[]> {
   return withFallback(hasPages(calls) ? readPages(calls, ids, true) : undefined, async () => {
     const found: TransactionHistory[] = [];
     for (const id of ids) found.push(...(await calls.get([id]))); // several histories may not fit in one message

@@ -68,7 +68,7 @@ const untypedCommands = {
   restart(state: Writable, id: string, token: number, { name, steps, stepCount }: FreshHistory): boolean {
     const row = state.rows.get(id);
     if (row?.token !== token || !statesBefore.committing.includes(row.state)) return false;
-    if ([...state.steps.keys(stepsOf(id))].length !== stepCount) return false;
+    if ([...state.steps.keys(stepKeyRange(id))].length !== stepCount) return false;
     removeSteps(state, id);
     put(state, id, { ...row, ...RESTARTED, name, token: token + 1 });
     return update(state, id, token + 1, { steps, dueInMs: 0 });
@@ -238,7 +238,7 @@ export function timeKey(at: number, id: string): string {
   return `${String(Math.max(Math.ceil(at), 0)).padStart(16, '0')} ${id}`;
 }
 
-export function stepsOf(id: string, fromStep = ''): { readonly from: string; readonly to: string } {
+export function stepKeyRange(id: string, fromStep = ''): { readonly from: string; readonly to: string } {
   return { from: `${id}\0${fromStep}`, to: `${id}\x01` };
 }
 
@@ -262,7 +262,7 @@ function remove(state: Writable, id: string): void {
 
 function removeSteps(state: Writable, id: string): void {
   let freed = 0;
-  for (const [key, value] of state.steps.entries(stepsOf(id))) {
+  for (const [key, value] of state.steps.entries(stepKeyRange(id))) {
     freed += stepBytes(key, value);
     state.steps.delete(key);
   }
@@ -297,7 +297,7 @@ function historyOf(state: Readable, id: string): TransactionHistory {
 }
 
 function* stepRecordsOf({ steps }: Readable, id: string, fromStep: string): Iterable<StepRecord> {
-  for (const [key, value] of steps.entries(stepsOf(id, fromStep))) yield { name: key.slice(id.length + 1), value };
+  for (const [key, value] of steps.entries(stepKeyRange(id, fromStep))) yield { name: key.slice(id.length + 1), value };
 }
 
 function* itemsOf(

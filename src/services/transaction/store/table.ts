@@ -139,17 +139,17 @@ export class TransactionTable implements TransactionStore {
   async create(transaction: NewTransaction): Promise<TransactionRecord | null> {
     checkName('id', transaction.id);
     checkName('name', transaction.name);
-    const kind = transaction.input.length <= MAX_BULK_LENGTH ? this.#creations : this.#creation;
+    const kind = transaction.input.length <= MAX_BULK_LENGTH ? this.#bulkCreate : this.#unbatchedCreate;
     await this.#table.checkFormat(this.#calls);
     return this.#writes.add(kind, transaction);
   }
 
-  readonly #creation: WriteKind<NewTransaction, TransactionRecord | null> = {
+  readonly #unbatchedCreate: WriteKind<NewTransaction, TransactionRecord | null> = {
     one: (query, transaction) => this.createIn(query, transaction),
   };
 
-  readonly #creations: WriteKind<NewTransaction, TransactionRecord | null> = {
-    ...this.#creation,
+  readonly #bulkCreate: WriteKind<NewTransaction, TransactionRecord | null> = {
+    ...this.#unbatchedCreate,
     many: async (query, transactions) => {
       const added = await this.#bulk.create(query, transactions);
       const existing: (TransactionRecord | null)[] = [];
@@ -237,11 +237,12 @@ export class TransactionTable implements TransactionStore {
   async #write(update: Update): Promise<boolean> {
     const { steps = [] } = update.change;
     for (const { name } of steps) checkName('step', name); // validate before joining a shared transaction
-    if (steps.length > MAX_BULK_STEPS) return this.#writes.transaction((query) => this.#update.one(query, update));
-    return this.#writes.add(isSmall(update.change) ? this.#updates : this.#update, update);
+    if (steps.length > MAX_BULK_STEPS)
+      return this.#writes.transaction((query) => this.#unbatchedUpdate.one(query, update));
+    return this.#writes.add(isSmall(update.change) ? this.#bulkUpdate : this.#unbatchedUpdate, update);
   }
 
-  readonly #update: WriteKind<Update, boolean> = {
+  readonly #unbatchedUpdate: WriteKind<Update, boolean> = {
     one: async (query, update) => {
       const isAllowed = await this.updateIn(query, update.id, update.token, update.change);
       if (isAllowed) await this.#bulk.wake(query, [update]);
@@ -251,8 +252,8 @@ export class TransactionTable implements TransactionStore {
       !wakeOn?.length && (this.database.dialect === 'postgres' || hasOnlySteps(change) || !change.steps?.length),
   };
 
-  readonly #updates: WriteKind<Update, boolean> = {
-    ...this.#update,
+  readonly #bulkUpdate: WriteKind<Update, boolean> = {
+    ...this.#unbatchedUpdate,
     many: (query, updates) => this.#bulk.update(query, updates),
   };
 

@@ -58,7 +58,7 @@ export class Admission {
   /** How many admitted branches are known to hold a connection. */
   #holding = 0;
   /** The most connections that the pool was seen to hand out at once. */
-  #size = 0;
+  #observedPoolSize = 0;
   #probe: 'due' | 'running' | 'resting' = 'due';
   #failedProbes = 0;
 
@@ -88,25 +88,25 @@ export class Admission {
   ): Promise<Result> {
     const { clock } = this.#database;
     for (let failures = 1, waitedMs = 0; ; failures++) {
-      const ticket = { rank: this.#ranks.get(transaction) ?? 0, admitted: deferred<boolean>() };
-      let [mayWait, began] = [true, 0];
+      const request = { rank: this.#ranks.get(transaction) ?? 0, admitted: deferred<boolean>() };
+      let [mayWait, startedAt] = [true, 0];
       try {
-        mayWait = await this.#enter(ticket, signal);
-        began = clock.now();
+        mayWait = await this.#enter(request, signal);
+        startedAt = clock.now();
         const result = await prepare(
           this.#trackConnection(boundsFor(Math.min(mayWait ? Infinity : BRIEF_LOCK_TIMEOUT_MS, lockTimeoutMs))),
         );
         this.#raiseRank(transaction);
         return result;
       } catch (error) {
-        waitedMs += clock.now() - began;
+        waitedMs += clock.now() - startedAt;
         if (mayWait || waitedMs >= lockTimeoutMs || !isQuorateError(error, 'lock-timeout')) throw error;
       } finally {
-        this.#leave(ticket);
+        this.#leave(request);
       }
-      const pauseMs = backOffMs(RETRY_BACKOFF, failures);
-      waitedMs += pauseMs;
-      await sleep(clock, pauseMs, signal);
+      const backoffMs = backOffMs(RETRY_BACKOFF, failures);
+      waitedMs += backoffMs;
+      await sleep(clock, backoffMs, signal);
     }
   }
 
@@ -120,17 +120,17 @@ export class Admission {
     if (this.#ranks.size > MAX_RANKED) this.forget(this.#ranks.keys().next().value!);
   }
 
-  async #enter(ticket: AdmissionRequest, signal: AbortSignal): Promise<boolean> {
-    const position = ticket.rank === 0 ? -1 : this.#queue.findIndex(({ rank }) => rank < ticket.rank);
-    this.#queue.splice(position < 0 ? this.#queue.length : position, 0, ticket);
+  async #enter(request: AdmissionRequest, signal: AbortSignal): Promise<boolean> {
+    const position = request.rank === 0 ? -1 : this.#queue.findIndex(({ rank }) => rank < request.rank);
+    this.#queue.splice(position < 0 ? this.#queue.length : position, 0, request);
     this.#admit();
-    if (this.#active.has(ticket)) return ticket.admitted.promise;
-    return (await waitAtMost({ clock: this.#database.clock, signal }, ticket.admitted.promise))!;
+    if (this.#active.has(request)) return request.admitted.promise;
+    return (await waitAtMost({ clock: this.#database.clock, signal }, request.admitted.promise))!;
   }
 
-  #leave(ticket: AdmissionRequest): void {
-    if (!this.#active.delete(ticket) && this.#queue.includes(ticket))
-      this.#queue.splice(this.#queue.indexOf(ticket), 1);
+  #leave(request: AdmissionRequest): void {
+    if (!this.#active.delete(request) && this.#queue.includes(request))
+      this.#queue.splice(this.#queue.indexOf(request), 1);
     this.#admit();
   }
 
@@ -142,8 +142,8 @@ export class Admission {
   #admit(): void {
     for (let [first] = this.#queue; first !== undefined; [first] = this.#queue) {
       const { rank, admitted } = first;
-      const leavesSpare = this.#active.size + 2 <= this.#size;
-      const mayGrow = this.#size < (knownPoolOf(this.#database)?.size ?? Infinity);
+      const leavesSpare = this.#active.size + 2 <= this.#observedPoolSize;
+      const mayGrow = this.#observedPoolSize < (knownPoolOf(this.#database)?.size ?? Infinity);
       if (!leavesSpare && mayGrow && this.#probe === 'due') void this.#probeWithBackoff();
       if (!leavesSpare && (this.#probe === 'running' || [...this.#active].some((other) => other.rank >= rank))) return;
       this.#active.add(this.#queue.shift()!);
@@ -152,13 +152,13 @@ export class Admission {
   }
 
   async #probeWithBackoff(): Promise<void> {
-    const before = this.#size;
+    const before = this.#observedPoolSize;
     this.#probe = 'running';
     await this.#probePool().catch((error: unknown) => {
       // Every queued branch would fail the same way.
       for (const { admitted } of this.#queue.splice(0)) admitted.reject(error);
     });
-    this.#failedProbes = this.#size > before ? 0 : this.#failedProbes + 1;
+    this.#failedProbes = this.#observedPoolSize > before ? 0 : this.#failedProbes + 1;
     if (this.#failedProbes > 0 && this.#queue.length > 0) {
       this.#probe = 'resting';
       this.#admit();
@@ -174,7 +174,7 @@ export class Admission {
     return database.connection(async () => {
       let held = 1;
       const second = database.connection(async () => {
-        this.#size = Math.max(this.#size, this.#holding + held + 1);
+        this.#observedPoolSize = Math.max(this.#observedPoolSize, this.#holding + held + 1);
       });
       // An error only means that the server is at its connection limit, so it is ignored.
       await waitAtMost({ clock: database.clock, timeoutMs: PROBE_MS }, second).catch(() => {});

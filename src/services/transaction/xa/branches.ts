@@ -87,7 +87,7 @@ export interface SettledBranch {
 }
 
 /** The operation name of a manual settlement in the fence table. */
-const BY_HAND = 'by hand';
+const MANUAL_SETTLEMENT = 'by hand';
 
 /**
  * Branches that use a database's two-phase commit (XA). Each branch ends its work in the prepared state: the database
@@ -217,7 +217,7 @@ export class XaBranches {
     if (!(await this.prepared()).some(isSameBranch)) throw new QuorateError('not-prepared', absent);
     const { clock } = this.#fence.database;
     const record = { decision, reason: storableReason(reason), at: clock.wall() };
-    const operation = { transaction, branch: branch.branch, operation: BY_HAND };
+    const operation = { transaction, branch: branch.branch, operation: MANUAL_SETTLEMENT };
     const { result } = await this.#fence.run(operation, () => record);
     if (result!.decision !== decision)
       throw new QuorateError(
@@ -234,7 +234,7 @@ export class XaBranches {
   async settled(options: { readonly limit?: number } = {}): Promise<readonly SettledBranch[]> {
     const limit = limitOf('settled', options);
     const { dialect } = this.#fence.database;
-    const select = `SELECT transaction_id, branch, result FROM ${this.#table} WHERE operation = '${BY_HAND}' ORDER BY created DESC LIMIT ${limit}`;
+    const select = `SELECT transaction_id, branch, result FROM ${this.#table} WHERE operation = '${MANUAL_SETTLEMENT}' ORDER BY created DESC LIMIT ${limit}`;
     const rows = await this.#fence.database.connection((query) => statement(dialect, select)(query));
     return rows.map(({ transaction_id: transaction, branch, result }) => ({
       ...{ transaction: String(transaction), branch: String(branch) },

@@ -22,7 +22,7 @@ const DEFAULT_FORMAT = 1;
 /** The maximum size of each of the two parts of an XA id. */
 const MAX_BYTES = 64;
 
-function nameOf({ coordinator, transaction, branch }: BranchId, format: number): string {
+function xaIdOf({ coordinator, transaction, branch }: BranchId, format: number): string {
   const global = encode('the id of the transaction', transaction);
   const local = encode('the name of the branch', branch);
   const maxBranchBytes = MAX_BYTES - coordinator.length - 1;
@@ -45,7 +45,7 @@ export function mysqlXa(fenceTable: string, format = OWN_FORMAT): XaEngine {
   const otherFormat = format === OWN_FORMAT ? DEFAULT_FORMAT : OWN_FORMAT;
   return {
     bounds(id, lockTimeoutMs): BranchBounds {
-      const name = nameOf(id, format);
+      const name = xaIdOf(id, format);
       return {
         async begin(query) {
           await lockTimeoutSql.mysql.begin(query, lockTimeoutMs);
@@ -78,7 +78,7 @@ export function mysqlXa(fenceTable: string, format = OWN_FORMAT): XaEngine {
           throw error;
         }
       };
-      const end = async (): Promise<boolean> => (await endAs(nameOf(id, format))) || endAs(nameOf(id, otherFormat));
+      const end = async (): Promise<boolean> => (await endAs(xaIdOf(id, format))) || endAs(xaIdOf(id, otherFormat));
       return isOwn ? end() : withAutocommit(query, end);
     },
     async list(query) {
@@ -98,11 +98,11 @@ async function warnOfCrashRollback(query: Query): Promise<void> {
 
 async function list(query: Query, fenceTable: string): Promise<PreparedBranch[]> {
   const found: PreparedBranch[] = [];
-  for (const row of await query('XA RECOVER').catch(explainRecover)) {
-    const id = parse(row);
+  for (const row of await query('XA RECOVER').catch(rethrowRecoverError)) {
+    const id = parseRecoverRow(row);
     if (id === null) continue;
     const ageMs = await ageOf(query, fenceTable, id);
-    if (ageMs !== null) found.push({ ...id, name: nameOf(id, Number(row['formatID'])), ageMs, tables: null });
+    if (ageMs !== null) found.push({ ...id, name: xaIdOf(id, Number(row['formatID'])), ageMs, tables: null });
   }
   return found;
 }
@@ -110,7 +110,7 @@ async function list(query: Query, fenceTable: string): Promise<PreparedBranch[]>
 /** MySQL's error for XA RECOVER without the privilege. Its message misleadingly suggests data corruption. */
 const XAER_RMERR = 1401;
 
-function explainRecover(cause: unknown): never {
+function rethrowRecoverError(cause: unknown): never {
   if (!causesOf(cause).some((error) => (error as { readonly errno?: unknown }).errno === XAER_RMERR)) throw cause;
   const remedy = 'run GRANT XA_RECOVER_ADMIN ON *.* for the user of this database';
   throw new QuorateError(
@@ -120,23 +120,23 @@ function explainRecover(cause: unknown): never {
   );
 }
 
-const OF_BRANCH = "transaction_id = ? AND branch = ? AND operation = 'run'";
+const FENCE_ROW_CONDITION = "transaction_id = ? AND branch = ? AND operation = 'run'";
 
 /** Whether the branch's fence row is committed, even if the pool defaults to READ UNCOMMITTED. */
 async function isCommitted(query: Query, table: string, { transaction, branch }: BranchId): Promise<boolean> {
   await query('SET TRANSACTION ISOLATION LEVEL READ COMMITTED'); // for the next statement
-  return (await query(`SELECT 1 FROM ${table} WHERE ${OF_BRANCH}`, [transaction, branch])).length > 0;
+  return (await query(`SELECT 1 FROM ${table} WHERE ${FENCE_ROW_CONDITION}`, [transaction, branch])).length > 0;
 }
 
 /** MySQL does not report a branch's age, so read it from the branch's uncommitted fence row. */
 async function ageOf(query: Query, table: string, { transaction, branch }: BranchId): Promise<number | null> {
   await query('SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED'); // for the next statement
   const age = '(UNIX_TIMESTAMP(NOW(6)) - UNIX_TIMESTAMP(created)) * 1000';
-  const [row] = await query(`SELECT ${age} AS age FROM ${table} WHERE ${OF_BRANCH}`, [transaction, branch]);
+  const [row] = await query(`SELECT ${age} AS age FROM ${table} WHERE ${FENCE_ROW_CONDITION}`, [transaction, branch]);
   return row === undefined ? null : Math.max(Number(row['age']), 0);
 }
 
-function parse({ formatID, gtrid_length, data }: Row): BranchId | null {
+function parseRecoverRow({ formatID, gtrid_length, data }: Row): BranchId | null {
   if (![OWN_FORMAT, DEFAULT_FORMAT].includes(Number(formatID))) return null;
   const text = data instanceof Uint8Array ? decoder.decode(data) : String(data);
   const [, coordinator, branch] = /^([\w-]{16,36}):([^:]+)$/.exec(text.slice(Number(gtrid_length))) ?? [];

@@ -10,14 +10,14 @@ import { statement } from '../../../io/sql/statement.js';
 import { alreadyPrepared, decode, encode, IN_XA, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
 
 /** The longest name that PostgreSQL allows for a prepared transaction. */
-const MAX_BYTES = 199;
+const MAX_NAME_BYTES = 199;
 
 const NAME_PATTERN = /^quorate:([\w-]+):([^:]+):([^:]+)$/;
 
 function nameOf({ coordinator, transaction, branch }: BranchId): string {
   const name = `quorate:${coordinator}:${encode('the id of the transaction', transaction)}:${encode('the name of the branch', branch)}`;
-  if (name.length <= MAX_BYTES) return name;
-  const maxBytes = MAX_BYTES - `quorate:${coordinator}::`.length;
+  if (name.length <= MAX_NAME_BYTES) return name;
+  const maxBytes = MAX_NAME_BYTES - `quorate:${coordinator}::`.length;
   throw new InvalidOptionError(
     'the transaction id plus the branch name',
     `${transaction} ${branch}`,
@@ -44,7 +44,7 @@ export const postgresXa: XaEngine = {
       },
       async end(query) {
         const answer = await query(`PREPARE TRANSACTION '${name}'`).catch((error: unknown) => {
-          throw explain(error);
+          throw toPrepareError(error);
         });
         if (commandOf(answer).startsWith('PREPARE')) return;
         // Verify that the branch is prepared: for a failed or ended transaction, PREPARE silently answers ROLLBACK.
@@ -77,11 +77,11 @@ export const postgresXa: XaEngine = {
         WHERE own.transactionid = transaction AND own.pid IS NULL ORDER BY 1
       ) AS tables
       FROM pg_prepared_xacts WHERE database = current_database() AND gid LIKE 'quorate:%' ORDER BY prepared`;
-    return (await statement('postgres', list)(query)).flatMap(parse);
+    return (await statement('postgres', list)(query)).flatMap(parsePreparedRow);
   },
 };
 
-function explain(error: unknown): unknown {
+function toPrepareError(error: unknown): unknown {
   const remedy = 'set max_prepared_transactions in postgresql.conf to at least max_connections, and restart PostgreSQL';
   const options = { cause: error };
   switch (preparedFaultOf(error)) {
@@ -94,7 +94,7 @@ function explain(error: unknown): unknown {
   }
 }
 
-function parse({ gid, age, tables }: Row): PreparedBranch[] {
+function parsePreparedRow({ gid, age, tables }: Row): PreparedBranch[] {
   const [name, coordinator, transaction, branch] = NAME_PATTERN.exec(String(gid)) ?? [];
   if (name === undefined) return [];
   const names = { transaction: decode(transaction!), branch: decode(branch!) };

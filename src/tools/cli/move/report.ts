@@ -44,8 +44,8 @@ export function printMoveReport(
   return ok ? 0 : 1;
 }
 
-function linesOf(label: string, remarks: ItemsByReason): string {
-  const lines = remarks.list().map(({ reason, count, names }) => {
+function linesOf(label: string, items: ItemsByReason): string {
+  const lines = items.list().map(({ reason, count, names }) => {
     const more = count > names.length ? ` and ${count - names.length} more` : '';
     return `${label} ${escapeControls(names.join(', '))}${more}: ${reason}\n`;
   });

@@ -168,29 +168,29 @@ function identityOf(values: Values, environment: NodeJS.ProcessEnv): MemberIdent
 
 function startCommand(values: Values, environment: NodeJS.ProcessEnv): StartCommand {
   const keys = journalKeysOf(values);
-  const part = hostedPartOf(values);
+  const groupService = hostedServiceOf(values);
   const identity: MemberIdentity = podOf(values, environment) ?? identityOf(values, environment);
   const { id, store } = identity;
-  const hostedPart = store.app !== undefined && values.group === undefined ? APP : part;
+  const service = store.app !== undefined && values.group === undefined ? APP : groupService;
   const { directory, listen = null, join = false, rejoin = false, moved = false, json = false } = values;
   if (directory === undefined) throw usageError('--directory must say where this member keeps its journal');
   if (store.url !== null) throw usageError('a cluster is started with --member for each member, not with --store');
   if ((identity.statefulSet ?? store.app) === undefined && !Object.hasOwn(store.members, id))
     throw usageError(`--member must name this member too, such as --member ${id}=10.0.0.1:4100`);
   if (rejoin && Object.keys(store.members).length === 1) throw usageError('--rejoin needs --member for the others too');
-  const number = (option: 'max-bytes' | 'max-keys' | 'etcd-port', max: number, min = 0): number | null =>
+  const numberOption = (option: 'max-bytes' | 'max-keys' | 'etcd-port', max: number, min = 0): number | null =>
     values[option] === undefined ? null : parseNumberOption(`--${option}`, values[option], max, min);
   const limits = {
-    maxBytes: number('max-bytes', Number.MAX_SAFE_INTEGER, 1),
-    maxKeys: number('max-keys', MAX_KEYS_LIMIT, 1),
-    etcdPort: number('etcd-port', 65_535),
+    maxBytes: numberOption('max-bytes', Number.MAX_SAFE_INTEGER, 1),
+    maxKeys: numberOption('max-keys', MAX_KEYS_LIMIT, 1),
+    etcdPort: numberOption('etcd-port', 65_535),
   };
   const accessOptions = { hosts: values['allow-host'] ?? [], tokenFile: values['token-file'] ?? null };
   const http = httpOf(values);
   if (http === null && limits.etcdPort === null && (accessOptions.hosts.length > 0 || accessOptions.tokenFile !== null))
     throw usageError('--token-file and --allow-host need --http-port or --etcd-port');
   const member = {
-    service: hostedPart,
+    service,
     directory,
     keys,
     listen,
@@ -202,7 +202,7 @@ function startCommand(values: Values, environment: NodeJS.ProcessEnv): StartComm
   return { type: 'start', json, ...identity, ...member, http, etcd: etcdAccessOf(values), ...limits, ...accessOptions };
 }
 
-function hostedPartOf(values: Values): StartCommand['service'] {
+function hostedServiceOf(values: Values): StartCommand['service'] {
   if (values.group !== STREAMS && values['max-keys'] !== undefined)
     throw usageError(`--max-keys needs --group ${STREAMS}`);
   if (values.group === undefined) return 'store';

@@ -66,11 +66,11 @@ async function operateOn(
     progress: (text) => streams.error(`quorate: ${escapeControls(text)}\n`),
   };
   if (operation.type === 'status') {
-    const status = withShortages(
+    const status = withCapacityProblems(
       isStore ? await statusOfStore(cluster) : withProblemMessages(await cluster.clusterStatus()),
     );
     const usage = connection.group === APP ? capacityText(status) : '';
-    context.print(status, statusText(status) + usage + differences(connection.members, status.members));
+    context.print(status, statusText(status) + usage + memberDifferencesText(connection.members, status.members));
     return status.problems.length === 0 ? 0 : 1;
   }
   if (operation.type === 'transfer') {
@@ -104,7 +104,7 @@ function peakUsage({ capacity = [] }: Status): Capacity[] {
   return sorted.filter((entry) => entry === sorted.find(({ resource }) => resource === entry.resource));
 }
 
-function withShortages(status: Status): Status {
+function withCapacityProblems(status: Status): Status {
   const shortages = peakUsage(status).filter(({ isNearlyFull }) => isNearlyFull);
   return { ...status, problems: [...status.problems, ...shortages.map(describeCapacity)] };
 }
@@ -134,7 +134,7 @@ function capacityText(status: Status): string {
  * Lists the differences between the configured and the actual members. They are only notes, since the list may be
  * outdated or use a tunnel.
  */
-function differences(configured: Readonly<Record<string, string>>, members: readonly MemberStatus[]): string {
+function memberDifferencesText(configured: Readonly<Record<string, string>>, members: readonly MemberStatus[]): string {
   const notes = Object.entries(configured).flatMap(([id, address]) => {
     const storedAddress = members.find((member) => member.id === id)?.address;
     if (storedAddress === undefined)
@@ -151,10 +151,10 @@ async function add(
 ): Promise<void> {
   const { id, address, force } = operation;
   const role = operation.learner ? 'learner' : 'voter';
-  const end = new AbortController();
+  const progressAbort = new AbortController();
   const stopProgress = every(systemClock, PROGRESS_MS, async () => {
     // Ignore errors of this progress check, because `changeMembers` below reports any real failure.
-    const status = await cluster.clusterStatus({ signal: end.signal }).catch(() => null);
+    const status = await cluster.clusterStatus({ signal: progressAbort.signal }).catch(() => null);
     const lag = status?.members.find((member) => member.id === id)?.lag;
     const problem = status?.problems.find(({ member }) => member === id)?.message;
     if (lag !== undefined) progress(problem ?? `${id} is ${lag} entries behind`);
@@ -163,7 +163,7 @@ async function add(
     await cluster.changeMembers({ type: 'add', member: { id, address }, role }, { force });
   } finally {
     stopProgress();
-    end.abort();
+    progressAbort.abort();
   }
   print({ ok: true, id, address, role }, `${escapeControls(id)} is a ${role} at ${escapeControls(address)}\n`);
 }

@@ -55,18 +55,18 @@ export async function findGroup(
 
 /** The groups that the members run. Empty if they run the expected group, or do not answer. */
 async function groupsInsteadOf(expected: string, transport: Transport, members: string[]): Promise<PartGroup[]> {
-  await using lists = new ChannelRequests(transport.channel(GROUPS_CHANNEL), {});
-  await using calls = openStateRequests(transport, expected, {});
+  await using listRequests = new ChannelRequests(transport.channel(GROUPS_CHANNEL), {});
+  await using groupRequests = openStateRequests(transport, expected, {});
   const parts = new Map<string, string>();
   const answered = new Set<string>();
   const askForList = async (id: string): Promise<void> => {
-    const list = [await lists.request(id, null)].flat();
+    const list = [await listRequests.request(id, null)].flat();
     for (const { group, part } of list.filter(isPartGroup)) parts.set(group, part);
     answered.add(id);
   };
   // Version 0.2 members cannot list their groups, so also probe the expected group directly.
-  const tryExpected = (id: string) => calls.request(id, 'members').then(() => parts.set(expected, ''));
-  lists.onPeerUp.add((id) => void Promise.allSettled([tryExpected(id), askForList(id)]));
+  const tryExpected = (id: string) => groupRequests.request(id, 'members').then(() => parts.set(expected, ''));
+  listRequests.onPeerUp.add((id) => void Promise.allSettled([tryExpected(id), askForList(id)]));
   const isSettled = (id: string): boolean =>
     answered.has(id) || transport.status().peers.some((peer) => peer.id === id && peer.problem !== undefined);
   const deadline = systemClock.now() + DISCOVERY_TIMEOUT_MS;

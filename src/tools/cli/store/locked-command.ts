@@ -66,9 +66,9 @@ export async function runLocked(
 
 /** Returns a message that explains why the lock was not acquired. */
 async function describeBusy(mutex: Mutex, name: string, stopped: AbortSignal): Promise<string> {
-  const limit = { clock: systemClock, timeoutMs: HOLDER_TIMEOUT_MS, signal: stopped, what: 'holder' };
+  const timeoutOptions = { clock: systemClock, timeoutMs: HOLDER_TIMEOUT_MS, signal: stopped, what: 'holder' };
   try {
-    const holder = await withTimeout(limit, (signal) => mutex.holder({ signal }));
+    const holder = await withTimeout(timeoutOptions, (signal) => mutex.holder({ signal }));
     return `another process holds ${name}${holder?.owner ? `: ${holder.owner}` : ''}`;
   } catch (error) {
     if (!stopped.aborted && !isQuorateError(error, 'timeout')) throw error;
@@ -96,10 +96,10 @@ async function runChild(
     const child = spawn(file!, args, { stdio: 'inherit', env, detached: ownGroup });
     if (child.pid !== undefined) watchdog.watch(ownGroup ? -child.pid : child.pid);
     const ended = exitOf(child, log);
-    const end = (): void => void killChild(child, ownGroup, ended, graceMs);
+    const stopChild = (): void => void killChild(child, ownGroup, ended, graceMs);
     const code = await withAnySignal([grant.signal, stopped], (stop) => {
-      if (stop.aborted) end();
-      return ended.finally(onAbort(stop, end));
+      if (stop.aborted) stopChild();
+      return ended.finally(onAbort(stop, stopChild));
     });
     return grant.signal.aborted ? null : code;
   } finally {

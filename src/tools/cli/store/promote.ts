@@ -32,8 +32,8 @@ export async function promote(
   connection: GroupConnection,
   { id, force }: { readonly id: string; readonly force: boolean },
 ): Promise<void> {
-  const limit = { clock: systemClock, timeoutMs: PRIMARY_TIMEOUT_MS, what: 'the leader' };
-  const status = await withTimeout(limit, (signal) => cluster.clusterStatus({ signal })).catch(() => null);
+  const timeoutOptions = { clock: systemClock, timeoutMs: PRIMARY_TIMEOUT_MS, what: 'the leader' };
+  const status = await withTimeout(timeoutOptions, (signal) => cluster.clusterStatus({ signal })).catch(() => null);
   // Request a takeover if no leader answers, or if `--force` targets the current primary, which lets it continue
   // without enough backups.
   const needsTakeOver = status === null || (force && status.leader === id);

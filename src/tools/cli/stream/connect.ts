@@ -17,12 +17,16 @@ export const STREAM_ENGINES: EngineOpeners<Streams> = {
   app: (choice) => openServerPart('streams', choice),
   members: (options, choice) => openMemberPart('streams', choice, options, connectStreams),
   redis: connectRedisStreams,
-  async other(address, limit) {
+  async other(address, timeout) {
     if (!address.startsWith('nats:'))
       throw usageError(
         '--store and QUORATE_STORE must be redis://HOST or nats://HOST for streams; for SQL use --database URL',
       );
     const url = await urlOf('nats', address);
-    return connectNatsStreams({ ...natsOptions(url), ...definedOnly({ prefix: url.parameters['prefix'] }), ...limit });
+    return connectNatsStreams({
+      ...natsOptions(url),
+      ...definedOnly({ prefix: url.parameters['prefix'] }),
+      ...timeout,
+    });
   },
 };

@@ -42,18 +42,22 @@ export async function runStreamCommand(command: StreamCommand | null, shell: She
 async function printOverview(
   streams: Streams,
   type: 'list' | 'groups',
-  only: string | undefined,
+  streamName: string | undefined,
   output: PrintResult,
 ): Promise<void> {
   // Make a cheap call first, so that an unavailable engine fails fast instead of after `COUNT_TIMEOUT_MS`.
-  await (only === undefined ? streams.streams() : requireStream(streams, only));
+  await (streamName === undefined ? streams.streams() : requireStream(streams, streamName));
   const { engine } = streams;
   const all = await withTimeout({ clock: systemClock, what: engine.name, timeoutMs: COUNT_TIMEOUT_MS }, (signal) =>
-    retryTemporary({ ...BACK_OFF, clock: systemClock, signal }, () => countStreams(engine, signal, only), isTemporary),
+    retryTemporary(
+      { ...BACK_OFF, clock: systemClock, signal },
+      () => countStreams(engine, signal, streamName),
+      isTemporary,
+    ),
   );
   const groups = all.flatMap((stream) => stream.groups);
   if (type === 'groups') return output(groups, groupsText(groups));
-  const details = only === undefined ? [] : all.map(boundsText);
+  const details = streamName === undefined ? [] : all.map(boundsText);
   output(
     all.map((stream) => ({ ...stream, groups: stream.groups.map(({ group }) => group) })),
     [streamsText(all), ...details].join('\n'),
@@ -121,9 +125,9 @@ async function runGroupAction(
     case 'dead': {
       const [letters, { dead }] = [await group.deadLetters({ limit: action.limit }), await group.status()];
       output(letters, deadText(letters));
-      const all = `quorate stream tail ${stream.name}.${group.name}.dead --from start`;
+      const tailCommand = `quorate stream tail ${stream.name}.${group.name}.dead --from start`;
       if (dead > letters.length)
-        error(`quorate: these are the oldest ${letters.length} of ${dead}; for all, run ${all}\n`);
+        error(`quorate: these are the oldest ${letters.length} of ${dead}; for all, run ${tailCommand}\n`);
     }
   }
 }

@@ -34,10 +34,10 @@ export async function requireTable(
   findQualifier = async (query: Query): Promise<string> =>
     (await locate(database, query, table, false, { log() {} })).qualifier,
 ): Promise<void> {
-  const limit = { clock: database.clock, what: 'the database', ...COMMAND_TIMEOUT };
+  const timeoutOptions = { clock: database.clock, what: 'the database', ...COMMAND_TIMEOUT };
   const exists = async (query: Query): Promise<boolean> =>
     hasTable(database.dialect, query, (await findQualifier(query)) + table);
-  if (await withTimeout(limit, () => database.connection(exists))) return;
+  if (await withTimeout(timeoutOptions, () => database.connection(exists))) return;
   throw new QuorateError('missing-table', `the database has no table ${table}; ${remedy}`);
 }
 
@@ -47,7 +47,7 @@ export async function requireTable(
  */
 export async function schemaWith({ database, schema }: OpenedDatabase, table: string): Promise<string | undefined> {
   if (schema === undefined || table.includes('.')) return undefined;
-  const limit = { clock: database.clock, what: 'the database', ...COMMAND_TIMEOUT };
+  const timeoutOptions = { clock: database.clock, what: 'the database', ...COMMAND_TIMEOUT };
   const exists = (query: Query): Promise<boolean> => hasTable(database.dialect, query, `"${schema}".${table}`);
-  return (await withTimeout(limit, () => database.connection(exists))) ? schema : undefined;
+  return (await withTimeout(timeoutOptions, () => database.connection(exists))) ? schema : undefined;
 }

@@ -29,7 +29,7 @@ export async function runNodeCommand(command: NodeCommand, print: (text: string)
     await using operator = new CommitOperator(transport, { group });
     const reports = await collectReports(operator, Object.keys(addresses));
     if (command.type === 'end') await settle(operator, command, reports, print);
-    else if (command.json) for (const line of linesOf(reports)) print(`${JSON.stringify(line)}\n`);
+    else if (command.json) for (const line of jsonLinesOf(reports)) print(`${JSON.stringify(line)}\n`);
     else print(textOf(reports));
     return reports.silent.size === 0 ? 0 : 1;
   } finally {
@@ -40,12 +40,12 @@ export async function runNodeCommand(command: NodeCommand, print: (text: string)
 async function collectReports(operator: CommitOperator, nodes: readonly string[]): Promise<Reports> {
   const reportsByNode = new Map<string, CommitNodeReport>();
   const errorsByNode = new Map<string, string>();
-  const askOne = (node: string): Promise<unknown> =>
+  const queryNode = (node: string): Promise<unknown> =>
     operator.report(node).then(
       (report) => reportsByNode.set(node, report),
       (error: unknown) => errorsByNode.set(node, reasonOf(error)),
     );
-  await Promise.all(nodes.map(askOne));
+  await Promise.all(nodes.map(queryNode));
   return { found: reportsByNode, silent: errorsByNode };
 }
 
@@ -80,7 +80,7 @@ async function settle(
   for (const entry of errorsByNode) print(json ? `${JSON.stringify(noAnswerJson(entry))}\n` : noAnswerText(entry));
 }
 
-function linesOf({ found: reportsByNode, silent: errorsByNode }: Reports): object[] {
+function jsonLinesOf({ found: reportsByNode, silent: errorsByNode }: Reports): object[] {
   const all = [...reportsByNode];
   return [
     ...all.flatMap(([node, { waiting }]) => waiting.map((item) => ({ type: 'waiting', node, ...item }))),

@@ -33,9 +33,9 @@ export async function runTransactionCommand(command: TransactionCommand, { out }
     const operator = new TransactionOperator(store);
     if (command.type === 'list') await list(operator, command, out);
     else if (command.type === 'show') {
-      const history = await find(operator, command.id);
+      const history = await requireTransaction(operator, command.id);
       out(command.json ? `${JSON.stringify(history)}\n` : historyText(history));
-    } else await change(operator, command, out);
+    } else await changeTransaction(operator, command, out);
     return 0;
   } catch (error) {
     if (!isQuorateError(error, 'missing-table')) throw error;
@@ -70,12 +70,12 @@ async function list(
 }
 
 /** Retries, aborts or settles a transaction. Prints the consequences first, and the outcome afterwards. */
-async function change(
+async function changeTransaction(
   operator: TransactionOperator,
   { type, id, reason, json }: ChangeCommand,
   print: (text: string) => void,
 ): Promise<void> {
-  const before = await find(operator, id);
+  const before = await requireTransaction(operator, id);
   if (type === 'retry' && before.dueInMs === null)
     throw new QuorateError('ended', `transaction ${id} is ${before.state}: there is nothing to retry`);
   if (!json) print(consequencesText(type, before));
@@ -85,7 +85,7 @@ async function change(
   print(json ? `${JSON.stringify({ id, name, state, changed })}\n` : outcomeText(type, state, changed));
 }
 
-async function find(operator: TransactionOperator, id: string): Promise<TransactionHistory> {
+async function requireTransaction(operator: TransactionOperator, id: string): Promise<TransactionHistory> {
   const history = await operator.get(id);
   if (history !== null) return history;
   throw new QuorateError('unknown-transaction', `there is no transaction ${id}; it may have finished and been deleted`);

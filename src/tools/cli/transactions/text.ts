@@ -13,20 +13,20 @@ export function listText(
   counts: readonly TransactionCount[],
   stuck: boolean,
 ): string {
-  const all = counts.reduce((sum, count) => sum + (stuck ? count.stuck : count.open), 0);
-  const which = stuck ? 'stuck' : 'open';
-  if (all === 0) return `no transaction is ${which}\n`;
+  const total = counts.reduce((sum, count) => sum + (stuck ? count.stuck : count.open), 0);
+  const stateLabel = stuck ? 'stuck' : 'open';
+  if (total === 0) return `no transaction is ${stateLabel}\n`;
   const rows = records.map(({ name, id, state, ageMs, attempts, problem }) =>
-    [name, id, state, duration(ageMs), String(attempts), problem ?? ''].map(oneLine),
+    [name, id, state, durationText(ageMs), String(attempts), problem ?? ''].map(oneLine),
   );
   const totals = counts.map(({ name, open, stuck, oldestMs, overdueMs }) =>
-    [name, String(open), String(stuck), duration(oldestMs), duration(overdueMs)].map(oneLine),
+    [name, String(open), String(stuck), durationText(oldestMs), durationText(overdueMs)].map(oneLine),
   );
   const waits = records.flatMap(({ id, waits = [] }) => waits.map((wait) => [id, waitText(wait)].map(oneLine)));
   const waiting = counts.reduce((sum, count) => sum + (count.waiting ?? 0), 0);
   const more =
-    all > records.length
-      ? `showing ${records.length} of ${all} ${which} transactions; raise --limit to see more\n`
+    total > records.length
+      ? `showing ${records.length} of ${total} ${stateLabel} transactions; raise --limit to see more\n`
       : '';
   return [
     table([['name', 'id', 'state', 'age', 'attempts', 'problem'], ...rows]),
@@ -46,7 +46,7 @@ export function historyText(history: TransactionHistory): string {
     ['id', id],
     ['name', name],
     ['state', state],
-    ['age', duration(ageMs)],
+    ['age', durationText(ageMs)],
     ['attempts', String(attempts)],
     ...(problem === null ? [] : [['problem', problem]]),
     ...waits.map((wait) => ['waits for', waitText(wait)]),
@@ -60,12 +60,12 @@ export function historyText(history: TransactionHistory): string {
 }
 
 function waitText({ type, name, endsInMs }: NonNullable<TransactionRecord['waits']>[number]): string {
-  return `${type} ${name}, ${endsInMs === null ? 'no time limit' : `${duration(endsInMs)} left`}`;
+  return `${type} ${name}, ${endsInMs === null ? 'no time limit' : `${durationText(endsInMs)} left`}`;
 }
 
 function nextText(owner: string | null, dueInMs: number): string {
-  if (dueInMs <= 0) return `has waited ${duration(-dueInMs)} for a coordinator`;
-  return owner === null ? `next attempt in ${duration(dueInMs)}` : `coordinator ${owner} is running it`;
+  if (dueInMs <= 0) return `has waited ${durationText(-dueInMs)} for a coordinator`;
+  return owner === null ? `next attempt in ${durationText(dueInMs)}` : `coordinator ${owner} is running it`;
 }
 
 /** Describes the consequences of a change that is about to be made. */
@@ -75,7 +75,7 @@ export function consequencesText(type: ChangeCommand['type'], { id, name, state,
     abort: 'its steps are undone',
     settle: 'it is marked as finished, with no further attempts; you must do its remaining steps by hand',
   }[type];
-  return `${type} ${oneLine(name)} ${oneLine(id)}, ${state}, ${duration(ageMs)} old: ${meaning}\n`;
+  return `${type} ${oneLine(name)} ${oneLine(id)}, ${state}, ${durationText(ageMs)} old: ${meaning}\n`;
 }
 
 /** Describes the outcome of a change. */
@@ -97,7 +97,7 @@ const UNITS = [
 ] as const;
 
 /** A duration in the largest unit of which it has at least two, or in seconds. */
-function duration(ms: number): string {
+function durationText(ms: number): string {
   const [unit, size] = UNITS.find(([, size]) => ms >= 2 * size) ?? UNITS[3];
   return `${Math.floor(ms / size)} ${unit}`;
 }

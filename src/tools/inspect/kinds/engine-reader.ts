@@ -23,7 +23,7 @@ const COOLDOWN_FACTOR = 4;
  */
 const MAX_AGE_MS = (COOLDOWN_FACTOR + 2) * READ_TIMEOUT_MS;
 
-const NOT_YET = 'it has not answered yet';
+const NO_ANSWER_YET = 'it has not answered yet';
 
 /** The maximum number of characters shown of a user-supplied string. */
 const MAX_TEXT_LENGTH = 2000;
@@ -77,7 +77,8 @@ export class EngineReader<Data> {
   verdict(): Verdict {
     const { label, engine, warnings, healthyVerdict } = this.#options;
     const view = this.#view();
-    if (view.problem === NOT_YET) return { level: 'warning', verdict: `The ${label} on ${engine} are being counted.` };
+    if (view.problem === NO_ANSWER_YET)
+      return { level: 'warning', verdict: `The ${label} on ${engine} are being counted.` };
     if (view.problem !== null) return { level: 'down', verdict: `The ${label} on ${engine} cannot be read.` };
     const verdict = warnings(view).join(' ');
     return verdict === '' ? { level: 'well', verdict: healthyVerdict } : { level: 'warning', verdict };
@@ -89,17 +90,19 @@ export class EngineReader<Data> {
 
   #view(): EngineView & Data {
     const { engine, empty } = this.#options;
-    const { problem, found: data, at } = this.#lastRead ?? { problem: NOT_YET, found: empty, at: -Infinity };
+    const { problem, found: data, at } = this.#lastRead ?? { problem: NO_ANSWER_YET, found: empty, at: -Infinity };
     const ageMs = Math.round(this.#clock.now() - at);
-    return ageMs > MAX_AGE_MS ? { engine, ageMs: 0, problem: NOT_YET, ...empty } : { engine, ageMs, problem, ...data };
+    return ageMs > MAX_AGE_MS
+      ? { engine, ageMs: 0, problem: NO_ANSWER_YET, ...empty }
+      : { engine, ageMs, problem, ...data };
   }
 
   async #read(): Promise<void> {
     const [{ engine, read, empty }, clock] = [this.#options, this.#clock];
     const at = clock.now();
-    const limit = { clock, what: engine, timeoutMs: READ_TIMEOUT_MS, letsProcessExit: true };
+    const timeoutOptions = { clock, what: engine, timeoutMs: READ_TIMEOUT_MS, letsProcessExit: true };
     try {
-      this.#lastRead = { problem: null, found: await withTimeout(limit, read), at };
+      this.#lastRead = { problem: null, found: await withTimeout(timeoutOptions, read), at };
       const tookMs = clock.now() - at;
       if (tookMs > WAIT_MS) this.#cooldownUntil = clock.now() + COOLDOWN_FACTOR * tookMs;
     } catch (error) {

@@ -3,7 +3,7 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { formatAddress, isLoopback } from '../../../base/core/address.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptions, checkProtectedKeys, pickOptions } from '../../../base/core/options.js';
+import { checkNumber, checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { fetchListener } from '../../../traffic/http/node/fetch-listener.js';
 import { expandApps, type Inspected } from '../app.js';
@@ -61,7 +61,11 @@ export async function openInspection(
   parts: Parts | PartsOrEngines | Inspected,
   options: OpenInspectionOptions = {},
 ): Promise<OpenInspection> {
-  checkProtectedKeys('openInspection', checkOptions<OpenInspectionOptions & InspectOptions>('options', options), KEYS);
+  checkOptionKeysStrict(
+    'openInspection',
+    checkOptions<OpenInspectionOptions & InspectOptions>('options', options),
+    KEYS,
+  );
   const { host = '127.0.0.1', token } = options;
   const port = checkNumber('port', options.port ?? 0, { min: 0, max: 65_535 });
   if (token === undefined && !isLoopback(host)) {

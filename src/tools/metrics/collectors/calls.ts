@@ -6,7 +6,7 @@ import { collector, type Collector } from '../metrics.js';
 import { counter, gauge, histogram, type MetricRow } from '../metric.js';
 
 /** The upper bounds of the call duration histogram. A method's `within` holds the cumulative count for each bound. */
-const LIMITS_SECONDS = DURATIONS_MS.map((ms) => ms / 1000);
+const BUCKET_BOUNDS_SECONDS = DURATIONS_MS.map((ms) => ms / 1000);
 
 /**
  * Collects calls of `quorate/rpc` by method, as counted by the `callMetrics` middleware. Pass the label
@@ -15,8 +15,8 @@ const LIMITS_SECONDS = DURATIONS_MS.map((ms) => ms / 1000);
 export function rpcMetrics(calls: {
   status(): Readonly<Record<string, MethodMetrics>>;
 }): Collector<Readonly<Record<string, MethodMetrics>>> {
-  const seconds = ({ within, calls: count, totalMs }: MethodMetrics): HistogramStatus => {
-    return { limits: LIMITS_SECONDS, within, count, sum: totalMs / 1000 };
+  const durationHistogram = ({ within, calls: count, totalMs }: MethodMetrics): HistogramStatus => {
+    return { limits: BUCKET_BOUNDS_SECONDS, within, count, sum: totalMs / 1000 };
   };
   const rowsOf =
     (read: (method: MethodMetrics) => number | HistogramStatus) => (methods: Readonly<Record<string, MethodMetrics>>) =>
@@ -30,7 +30,7 @@ export function rpcMetrics(calls: {
         ['method'],
         rowsOf(({ running }) => running),
       ),
-      histogram('quorate_rpc_call_duration_seconds', 'How long calls took.', ['method'], rowsOf(seconds)),
+      histogram('quorate_rpc_call_duration_seconds', 'How long calls took.', ['method'], rowsOf(durationHistogram)),
       counter(
         'quorate_rpc_call_errors_total',
         'Calls that were rejected, by the code of the error.',
@@ -47,11 +47,11 @@ export function rpcMetrics(calls: {
 const STATES = ['up', 'down', 'ejected', 'draining'] as const satisfies readonly ServerStatus['state'][];
 
 /** Collects metrics of the servers behind a `balancedFetch`, a `reverseProxy` or a `tcpProxy`. */
-export function serverMetrics(balanced: { status(): readonly ServerStatus[] }): Collector<readonly ServerStatus[]> {
+export function serverMetrics(balancer: { status(): readonly ServerStatus[] }): Collector<readonly ServerStatus[]> {
   const rowsOf = (field: 'weight' | 'inFlight' | 'requests' | 'failures') => (servers: readonly ServerStatus[]) =>
     servers.map((server): MetricRow => [server.url, server[field]]);
   return collector(
-    () => balanced.status(),
+    () => balancer.status(),
     [
       gauge(
         'quorate_server_state',

@@ -22,7 +22,7 @@ export const COUNTING_KEYS = 'everyMs signal clock onError log';
 /** A periodic background query that counts items, such as jobs, for a collector. */
 interface CountingTask<Counts> {
   /** The name of the public function, for errors about its options. */
-  readonly call: string;
+  readonly functionName: string;
   /** The name of the counted items in messages, such as `jobs`. */
   readonly label: string;
   readonly engine: string;
@@ -41,20 +41,20 @@ const COUNT_TIMEOUT_MS = 20_000;
  * @throws InvalidOptionError
  */
 export function countInBackground<Counts>(
-  { call, label, engine, count, minPauseMs }: CountingTask<Counts>,
+  { functionName: call, label, engine, count, minPauseMs }: CountingTask<Counts>,
   options: CountingOptions,
 ): () => (Counts & { readonly ageMs: number }) | null {
   checkOptionKeys(call, checkOptions('options', options), COUNTING_KEYS);
   const everyMs = checkNumber('everyMs', options.everyMs ?? 10_000, { min: 1, integer: false });
   const [clock, signal] = [checkClock(options.clock), checkSignal(options.signal)];
   const report = reporter(options, `the ${label} on ${engine} cannot be counted, and their metrics are missing`);
-  const limit = { clock, signal, what: engine, timeoutMs: COUNT_TIMEOUT_MS, letsProcessExit: true };
+  const timeoutOptions = { clock, signal, what: engine, timeoutMs: COUNT_TIMEOUT_MS, letsProcessExit: true };
   let lastCount: { readonly counts: Counts; readonly at: number } | null = null;
   let intervalMs = everyMs;
   const run = async (): Promise<void> => {
     for (;;) {
       try {
-        lastCount = { at: clock.now(), counts: await withTimeout(limit, count) };
+        lastCount = { at: clock.now(), counts: await withTimeout(timeoutOptions, count) };
         intervalMs = Math.max(everyMs, minPauseMs?.(lastCount.counts) ?? 0);
       } catch (error) {
         if (signal?.aborted === true || isQuorateError(error, 'closed')) throw error;

@@ -36,7 +36,7 @@ export function jobMetrics(jobs: Pick<Jobs, 'engine'>, options: CountingOptions 
     };
     return { queues: await countInBatches(queues, signal, withFailed) };
   };
-  const read = countInBackground({ call: 'jobMetrics', label: 'jobs', engine: engine.name, count }, options);
+  const read = countInBackground({ functionName: 'jobMetrics', label: 'jobs', engine: engine.name, count }, options);
   return collector<JobsReading>(read, queueMetrics());
 }
 

@@ -28,7 +28,7 @@ export function streamMetrics(
   const { name } = checkOptions('streams.engine', engine, 'the engine of a Streams');
   const count = async (signal: AbortSignal) => ({ streams: await countStreams(engine, signal) });
   return collector<StreamsReading>(
-    countInBackground({ call: 'streamMetrics', label: 'streams', engine: name, count }, options),
+    countInBackground({ functionName: 'streamMetrics', label: 'streams', engine: name, count }, options),
     [
       ...countingMetrics('streams'),
       streamGauge('bytes', 'The size of the records in the stream, if the engine knows it.', ({ bytes }) => bytes),

@@ -72,7 +72,7 @@ function byName(name: string, help: string, read: (count: TransactionCount) => n
 function countStore(coordinator: Coordinator): () => Reading['store'] {
   const read = countInBackground<StoreCounts>(
     {
-      call: 'transactionMetrics',
+      functionName: 'transactionMetrics',
       label: 'transactions',
       engine: 'the store',
       async count() {

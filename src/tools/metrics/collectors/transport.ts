@@ -2,15 +2,21 @@ import type { PeerStatus, TransportStatus } from '../../../base/core/transport.j
 import { collector, type Collector } from '../metrics.js';
 import { counter, gauge, type Metric, type MetricRow } from '../metric.js';
 
-type PeerNumber = 'connected' | 'sent' | 'sentBytes' | 'dropped' | 'received' | 'receivedBytes' | 'queuedBytes';
+type PeerField = 'connected' | 'sent' | 'sentBytes' | 'dropped' | 'received' | 'receivedBytes' | 'queuedBytes';
 
 /** The per-peer traffic metrics. @param prefix - the prefix of each metric name */
 export function peerMetrics<Source>(
   prefix: string,
   peersOf: (source: Source) => readonly PeerStatus[],
 ): readonly Metric<Source>[] {
-  const byPeer = (make: typeof gauge, name: string, label: string, field: PeerNumber, help: string): Metric<Source> =>
-    make(`${prefix}_peer_${name}`, help, [label], (source: Source) =>
+  const byPeer = (
+    defineMetric: typeof gauge,
+    name: string,
+    label: string,
+    field: PeerField,
+    help: string,
+  ): Metric<Source> =>
+    defineMetric(`${prefix}_peer_${name}`, help, [label], (source: Source) =>
       peersOf(source).map((peer): MetricRow => [peer.id, peer[field]]),
     );
   return [

@@ -70,9 +70,9 @@ export class AgentClient {
     const { call, source } = checkDeploy(options);
     if (source !== null) {
       const request = { type: 'fetch', id: randomUUID(), version, source } as const;
-      while ((await this.#ask(request, call)).pending) await sleep(systemClock, FETCH_POLL_MS, call.signal);
+      while ((await this.#request(request, call)).pending) await sleep(systemClock, FETCH_POLL_MS, call.signal);
     }
-    await this.#ask({ type: 'deploy', version }, call);
+    await this.#request({ type: 'deploy', version }, call);
   }
 
   /**
@@ -82,10 +82,13 @@ export class AgentClient {
    * does not answer within 10 seconds
    */
   async abort(options?: CallOptions): Promise<void> {
-    await this.#ask({ type: 'abort' }, options);
+    await this.#request({ type: 'abort' }, options);
   }
 
-  async #ask(request: AgentRequest, options: CallOptions | undefined): Promise<AgentAnswer & { readonly ok: true }> {
+  async #request(
+    request: AgentRequest,
+    options: CallOptions | undefined,
+  ): Promise<AgentAnswer & { readonly ok: true }> {
     const signal = checkSignal(checkOptionKeys('AgentClient', options, 'signal')?.signal);
     if (!this.status().running)
       throw new QuorateError('no-agent', `no agent uses ${this.#directory} now; start one, then try again`);

@@ -48,19 +48,19 @@ const TICK_MS = 100;
  */
 export async function openAgent(options: AgentOptions): Promise<Agent> {
   const { directory } = checkOptions('options', options, 'an object with directory and programs');
-  const state = checkDirectory(directory);
+  const folder = checkDirectory(directory);
   if (process.platform !== 'linux')
     throw new QuorateError(
       'unsupported-platform',
       `the agent needs Linux, because it reads /proc; this platform is ${process.platform}`,
     );
-  const assignedPrograms = readJson(join(state, ASSIGNED_FILE)) as Readonly<Record<string, ProgramOptions>> | null;
+  const assignedPrograms = readJson(join(folder, ASSIGNED_FILE)) as Readonly<Record<string, ProgramOptions>> | null;
   const settings = checkAgent(options, assignedPrograms ?? {});
-  mkdirSync(join(state, 'programs'), { recursive: true, mode: 0o750 });
-  const unlock = await lock(state);
+  mkdirSync(join(folder, 'programs'), { recursive: true, mode: 0o750 });
+  const unlock = await lock(folder);
   let agent: Agent | null = null;
   try {
-    agent = new Agent(state, settings, unlock);
+    agent = new Agent(folder, settings, unlock);
     await agent.adopt();
     return agent;
   } catch (error) {
@@ -92,17 +92,17 @@ export class Agent implements AsyncDisposable {
   readonly #warn = reporter({}, AGENT_PROBLEM);
   readonly #clock: Clock = systemClock;
   readonly #unlock: () => Promise<void>;
-  readonly #release: Cancel;
+  readonly #releaseProcessHold: Cancel;
   readonly #id = processIdOf(process.pid)!;
   readonly #supervision: Supervision;
-  readonly #isResumed: boolean;
+  readonly #continuesPreviousAgent: boolean;
   readonly #assignments: Assignments;
   readonly #mailbox: Mailbox;
   readonly #requests = new AgentRequests(this, () => this.#publish());
   readonly #programs = new Map<string, SupervisedProgram>();
   readonly #listeners = new Set<(event: AgentEvent) => void>();
   #cancelTick: Cancel = () => {};
-  #isLeaving = false;
+  #isDetaching = false;
   /** Whether `close` was called. `#closing` is assigned too late for the first tick that `close` runs. */
   #isClosing = false;
   #problem: string | null = null;
@@ -118,12 +118,12 @@ export class Agent implements AsyncDisposable {
     this.#settings = settings;
     this.#unlock = unlock;
     this.#supervision = new Supervision(settings.rules);
-    this.#isResumed = readJson(join(this.#directory, SESSION_FILE)) === this.#id.boot;
+    this.#continuesPreviousAgent = readJson(join(this.#directory, SESSION_FILE)) === this.#id.boot;
     const report = (error: unknown): void => this.#fail('problem', error);
-    this.#assignments = new Assignments(directory, settings, this.#isResumed, this.#clock, report);
+    this.#assignments = new Assignments(directory, settings, this.#continuesPreviousAgent, this.#clock, report);
     this.#mailbox = new Mailbox(directory);
     this.downloads = new Downloads(directory, settings.versions);
-    this.#release = holdProcess(this.#clock);
+    this.#releaseProcessHold = holdProcess(this.#clock);
     this.commands = agentCommands(this, settings.versions);
   }
 
@@ -148,7 +148,7 @@ export class Agent implements AsyncDisposable {
       if (found === 'outdated' && listed.has(name) && this.#assignments.recordOutdated(program, supervised.version))
         outdated.push(name);
       supervised.assign(this.#assignments.of(program));
-      const hasEnded = found === 'ended' && this.#isResumed && supervised.version === assigned.version;
+      const hasEnded = found === 'ended' && this.#continuesPreviousAgent && supervised.version === assigned.version;
       if (hasEnded && lastEnd?.stopped === false) this.#supervision.endedBefore(name, lastEnd);
     }
     for (const name of outdated) this.#supervision.restart(name, now); // last, so that all dependents are known
@@ -174,7 +174,7 @@ export class Agent implements AsyncDisposable {
   /** Runs one iteration of the supervision loop, and schedules the next. */
   #tick(): void {
     this.#cancelTick();
-    if (this.#isLeaving) return;
+    if (this.#isDetaching) return;
     const [problem] = [
       ...catchErrors(() => this.#mailbox.answer((request) => this.#requests.answer(request))),
       ...catchErrors(() => this.#checkPrograms()),
@@ -202,7 +202,7 @@ export class Agent implements AsyncDisposable {
 
   #advanceUpgrade(): void {
     if (this.#isClosing) return;
-    this.#assignments.upgrade(this.#members());
+    this.#assignments.advanceUpgrade(this.#rolloutMembers());
     this.#assign();
   }
 
@@ -210,7 +210,7 @@ export class Agent implements AsyncDisposable {
     // Wait for the first readiness checks. A program that wrongly appears unready would be restarted without regard to
     // quorum.
     if (this.#isClosing || [...this.#programs.values()].some(({ awaitsFirstProbe }) => awaitsFirstProbe)) return;
-    this.#assignments.change(this.#members());
+    this.#assignments.advanceChange(this.#rolloutMembers());
     this.#assign();
   }
 
@@ -224,7 +224,7 @@ export class Agent implements AsyncDisposable {
   }
 
   /** Describes the programs for a rollout. `ends` counts consecutive exits; `isAway` marks an offline host. */
-  #members(): readonly ChangeMember[] {
+  #rolloutMembers(): readonly ChangeMember[] {
     return this.#assignments.wanted.map(({ name, stateless }) => {
       const program = this.#programs.get(name);
       const state = this.#supervision.stateOf(name);
@@ -269,7 +269,7 @@ export class Agent implements AsyncDisposable {
 
   async #watchExit(name: string): Promise<void> {
     const exit = await this.#programs.get(name)!.ended();
-    if (this.#isLeaving) return;
+    if (this.#isDetaching) return;
     this.#onExit(name, exit);
     this.#tick();
   }
@@ -284,7 +284,7 @@ export class Agent implements AsyncDisposable {
   #publish(): void {
     const published: PublishedStatus = { agent: this.#id, status: this.status() };
     const text = JSON.stringify(published);
-    if (text === this.#lastPublishedJson || this.#isLeaving) return;
+    if (text === this.#lastPublishedJson || this.#isDetaching) return;
     writeJson(join(this.#directory, STATUS_FILE), published);
     this.#lastPublishedJson = text;
     this.#emitChanges(published.status);
@@ -359,7 +359,7 @@ export class Agent implements AsyncDisposable {
   async ready(options?: CallOptions): Promise<void> {
     const signal = checkSignal(checkOptionKeys('ready', options, 'signal')?.signal);
     for (;;) {
-      if (this.#closing !== null || this.#isLeaving) throw new ClosedError('the agent');
+      if (this.#closing !== null || this.#isDetaching) throw new ClosedError('the agent');
       const { programs } = this.status();
       const failed = programs.find(({ state }) => state === 'failed');
       if (failed !== undefined)
@@ -401,7 +401,7 @@ export class Agent implements AsyncDisposable {
    * has no folder, or `rollout-running` if another upgrade has not yet reached its `watchMs` period
    */
   deploy(version: string): void {
-    this.#assignments.deploy(version, this.#members());
+    this.#assignments.deploy(version, this.#rolloutMembers());
   }
 
   /**
@@ -432,7 +432,7 @@ export class Agent implements AsyncDisposable {
    */
   setPrograms(programs: Readonly<Record<string, ProgramOptions>>, versions?: Readonly<Record<string, string>>): void {
     const wanted = checkPrograms(programs);
-    if (this.#isClosing || this.#isLeaving) return;
+    if (this.#isClosing || this.#isDetaching) return;
     if (versions === undefined) this.#assignments.set(wanted);
     else {
       writeJson(join(this.#directory, ASSIGNED_FILE), programs, PRIVATE_MODE);
@@ -449,13 +449,13 @@ export class Agent implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    if (this.#isLeaving) return;
+    if (this.#isDetaching) return;
     this.#isClosing = true;
     this.#setWanted([]);
     this.#tick();
     while (this.#supervision.names.length > 0) {
       await sleep(this.#clock, TICK_MS / 4);
-      if (this.#isLeaving) return; // the programs are no longer tracked, and the folder belongs to the next agent
+      if (this.#isDetaching) return; // the programs are no longer tracked, and the folder belongs to the next agent
     }
     rmSync(join(this.#directory, SESSION_FILE), { force: true });
     this.#assignments.clear();
@@ -464,14 +464,14 @@ export class Agent implements AsyncDisposable {
 
   /** Stops the agent but leaves its programs running. The next agent on the same folder takes them over. */
   async leave(): Promise<void> {
-    if (this.#isLeaving) return;
-    this.#isLeaving = true;
+    if (this.#isDetaching) return;
+    this.#isDetaching = true;
     this.#cancelTick();
     this.#assignments.close();
     catchErrors(() => this.#publishEnd()); // a full disk must not keep the folder locked
     await this.downloads.close();
     await this.#unlock();
-    this.#release();
+    this.#releaseProcessHold();
   }
 
   #publishEnd(): void {

@@ -122,12 +122,12 @@ export class Assignments {
   }
 
   /** Advances the upgrade, based on the programs' states. */
-  upgrade(members: readonly ChangeMember[]): void {
+  advanceUpgrade(members: readonly ChangeMember[]): void {
     this.#versions.next(members);
   }
 
   /** Advances the options change, based on the programs' states. */
-  change(members: readonly ChangeMember[]): void {
+  advanceChange(members: readonly ChangeMember[]): void {
     if (this.#isDirty) {
       const { rollout } = this.#record;
       this.#save(

@@ -45,20 +45,20 @@ export class Downloads {
   }
 
   /** Downloads and unpacks a version, unless it is installed already. Implements `Agent.fetch`. */
-  async fetch(version: string, given: VersionSource, signal?: AbortSignal): Promise<void> {
-    const source = checkSource(given);
+  async fetch(version: string, uncheckedSource: VersionSource, signal?: AbortSignal): Promise<void> {
+    const source = checkSource(uncheckedSource);
     const versions = requireVersions(this.#versions);
     const folder = join(versions, checkVersion(version));
-    const end = new AbortController();
-    const unlink = linkAbort(end, [signal, this.#closed.signal]);
+    const controller = new AbortController();
+    const unlink = linkAbort(controller, [signal, this.#closed.signal]);
     const fetched = this.#queueTail.then(async () => {
-      end.signal.throwIfAborted();
-      if (!existsSync(folder)) await install(source, folder, join(versions, this.#scratch), end.signal);
+      controller.signal.throwIfAborted();
+      if (!existsSync(folder)) await install(source, folder, join(versions, this.#scratch), controller.signal);
       checkDigest(folder, source);
       await nodeFileLayer.syncDirectory(versions, 'metadata-file');
     });
     this.#queueTail = fetched.then(unlink, unlink);
-    await unlessAborted(fetched, end.signal);
+    await unlessAborted(fetched, controller.signal);
   }
 
   /** Ends all downloads, and removes their files. */
@@ -76,10 +76,10 @@ async function install(source: VersionSource, folder: string, scratch: string, s
   try {
     await remove(scratch);
     await mkdir(files, { recursive: true });
-    const limit = { clock: systemClock, timeoutMs: FETCH_TIMEOUT_MS, signal, what: 'the download' };
+    const timeoutOptions = { clock: systemClock, timeoutMs: FETCH_TIMEOUT_MS, signal, what: 'the download' };
     const mayRetry = (error: unknown, failures: number): boolean => failures < ATTEMPTS && isWorthRetrying(error);
-    await withTimeout(limit, (end) =>
-      retryTemporary({ ...BACK_OFF, signal: end }, () => download(source, archive, end), mayRetry),
+    await withTimeout(timeoutOptions, (timeoutSignal) =>
+      retryTemporary({ ...BACK_OFF, signal: timeoutSignal }, () => download(source, archive, timeoutSignal), mayRetry),
     );
     await unpack(archive, files, signal);
     await remove(join(files, DIGEST_FILE));

@@ -214,7 +214,7 @@ function checkProgram(name: string, option: string, program: ProgramOptions): Pr
   const { command, cwd, env = {}, restart = 'permanent', ready = 'started', stopMs = 10_000 } = program;
   checkOptionKeys(option, program, PROGRAM_KEYS);
   const words = checkRedacted(command, () => checkList(`${option}.command`, command, 'words'));
-  if (words.length === 0 || !words.every(isPassable) || words[0] === '')
+  if (words.length === 0 || !words.every(isValidProcessString) || words[0] === '')
     throw new InvalidOptionError(
       `${option}.command`,
       command,
@@ -229,7 +229,7 @@ function checkProgram(name: string, option: string, program: ProgramOptions): Pr
   const variables = checkRedacted(env, () =>
     checkRecord(`${option}.env`, env, 'an object with a text for each variable'),
   );
-  const invalid = variables.find(([key, value]) => !isPassable(key) || !isPassable(value));
+  const invalid = variables.find(([key, value]) => !isValidProcessString(key) || !isValidProcessString(value));
   if (invalid !== undefined)
     throw invalidSecret(`${option}.env.${invalid[0].split('=')[0]}`, invalid[1], 'a text, without the character NUL');
   return {
@@ -247,7 +247,7 @@ function checkProgram(name: string, option: string, program: ProgramOptions): Pr
 /**
  * Whether a value can be passed to a child process. Node.js would reject other values, and reveal them in its error.
  */
-function isPassable(text: unknown): boolean {
+function isValidProcessString(text: unknown): boolean {
   return typeof text === 'string' && !text.includes('\0');
 }
 

@@ -70,8 +70,8 @@ export function readJson(path: string): unknown {
 export class Mailbox {
   readonly #directory: string;
 
-  constructor(state: string) {
-    this.#directory = join(state, 'requests');
+  constructor(stateDirectory: string) {
+    this.#directory = join(stateDirectory, 'requests');
     mkdirSync(this.#directory, { recursive: true, mode: 0o750 });
   }
 

@@ -135,8 +135,8 @@ export class SupervisedProgram {
     this.#notice = UNREADY;
     this.#version = version;
     writeFileSync(join(directory, FILES.spec), `${this.#fingerprintOf(version)}\n${version ?? ''}`);
-    const home = version === null || versions === null ? process.cwd() : join(versions, version);
-    const cwd = this.#cwdIn(home);
+    const baseFolder = version === null || versions === null ? process.cwd() : join(versions, version);
+    const cwd = this.#cwdIn(baseFolder);
     const agentEnv = {
       QUORATE_PROGRAM: name,
       [NOTIFY_VARIABLE]: join(directory, FILES.notice),
@@ -154,11 +154,11 @@ export class SupervisedProgram {
     }
   }
 
-  #cwdIn(home: string): string {
+  #cwdIn(baseFolder: string): string {
     const { cwd } = this.#program;
     // Compatibility: a relative `cwd` is resolved against the agent's working directory if it exists there, and
     // otherwise against the version's folder.
-    return cwd !== null && existsSync(cwd) ? cwd : resolve(home, cwd ?? '');
+    return cwd !== null && existsSync(cwd) ? cwd : resolve(baseFolder, cwd ?? '');
   }
 
   /**
@@ -167,10 +167,10 @@ export class SupervisedProgram {
    */
   stalePath(version: string | null, versions: string | null): QuorateError | null {
     if (versions === null || version === null || this.#version === null || version === this.#version) return null;
-    const former = join(versions, this.#version);
+    const oldVersionFolder = join(versions, this.#version);
     const paths = [resolve(this.#cwdIn(join(versions, version))), ...this.#program.command];
-    if (!paths.some((path) => `${path}/`.startsWith(`${former}/`))) return null;
-    const problem = `${this.name} should run version ${version}, but its cwd or command is in ${former}`;
+    if (!paths.some((path) => `${path}/`.startsWith(`${oldVersionFolder}/`))) return null;
+    const problem = `${this.name} should run version ${version}, but its cwd or command is in ${oldVersionFolder}`;
     return new QuorateError('invalid-option', `${problem}; use a path relative to the version's folder`);
   }
 
@@ -224,9 +224,9 @@ export class SupervisedProgram {
  * password.
  */
 async function probeUrl(url: string, clock: Clock): Promise<string | null> {
-  const limit = { clock, timeoutMs: PROBE_TIMEOUT_MS, what: 'the program', letsProcessExit: true };
+  const timeoutOptions = { clock, timeoutMs: PROBE_TIMEOUT_MS, what: 'the program', letsProcessExit: true };
   try {
-    const response = await withTimeout(limit, (signal) => fetch(url, { signal, redirect: 'manual' }));
+    const response = await withTimeout(timeoutOptions, (signal) => fetch(url, { signal, redirect: 'manual' }));
     await response.body?.cancel();
     return response.ok ? null : `answers with ${response.status}, not with 200 to 299`;
   } catch (error) {

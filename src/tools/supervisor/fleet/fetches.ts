@@ -33,9 +33,11 @@ export function isFetched(view: FleetView, id: string): boolean {
 
 /** Adds the source of the version being rolled out to a record. Keeps the sources that a rollback needs. */
 export function withSource(record: FleetRecord, download: Download): FleetRecord {
-  const former = Object.values(record.rollout!.from);
+  const rollbackVersions = Object.values(record.rollout!.from);
   const others = (record.sources ?? []).filter(({ version }) => version !== download.version);
-  const kept = others.filter(({ version }, index) => former.includes(version) || index >= others.length - KEPT_SOURCES);
+  const kept = others.filter(
+    ({ version }, index) => rollbackVersions.includes(version) || index >= others.length - KEPT_SOURCES,
+  );
   return { ...record, sources: [...kept, download] };
 }
 

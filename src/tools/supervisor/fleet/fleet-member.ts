@@ -62,7 +62,7 @@ export class FleetMember implements AsyncDisposable {
   readonly #options: Required<FleetMemberOptions>;
   readonly #entries = new Map<string, Entry>();
   readonly #closed = new AbortController();
-  readonly #work: Promise<unknown>;
+  readonly #loops: Promise<unknown>;
   readonly #fetches: HostFetches;
   /**
    * A version that this host needs but has not downloaded yet. The plan is not applied to the agent until the download
@@ -79,8 +79,8 @@ export class FleetMember implements AsyncDisposable {
   #problem: string | null = null;
 
   /** @internal */
-  constructor(fleet: Fleet, joined: FleetMemberOptions) {
-    this.#options = { ...joined, report: joined.report ?? reporter({}, 'a member of the fleet has a problem') };
+  constructor(fleet: Fleet, options: FleetMemberOptions) {
+    this.#options = { ...options, report: options.report ?? reporter({}, 'a member of the fleet has a problem') };
     const version = { type: 'text', description: 'the new version' } as const;
     this.commands = {
       deploy: {
@@ -93,13 +93,13 @@ export class FleetMember implements AsyncDisposable {
         run: (_, signal) => fleet.abort({ signal }),
       },
     };
-    this.#fetches = new HostFetches(joined.agent, joined.host);
-    this.#work = Promise.all([
-      this.#follow(),
+    this.#fetches = new HostFetches(options.agent, options.host);
+    this.#loops = Promise.all([
+      this.#watchStore(),
       this.#publishStatus(),
       this.#lead(),
       this.#runFallbackController(),
-      this.#catchUp(),
+      this.#downloadMissing(),
     ]);
   }
 
@@ -127,7 +127,7 @@ export class FleetMember implements AsyncDisposable {
   }
 
   /** Watches the fleet's keys in the store, and applies each change. */
-  #follow(): Promise<void> {
+  #watchStore(): Promise<void> {
     const { store, prefix } = this.#options;
     return this.#repeat(async () => {
       for await (const event of store.watch(prefix, { signal: this.#closed.signal })) {
@@ -144,7 +144,7 @@ export class FleetMember implements AsyncDisposable {
   }
 
   /** Downloads a version that was deployed while this host was offline. */
-  #catchUp(): Promise<void> {
+  #downloadMissing(): Promise<void> {
     const { agent } = this.#options;
     const { signal } = this.#closed;
     return this.#repeat(async () => {
@@ -241,20 +241,20 @@ export class FleetMember implements AsyncDisposable {
     });
   }
 
-  async #control(upgrades: boolean, shouldControl: () => boolean): Promise<void> {
+  async #control(doesUpgrades: boolean, shouldControl: () => boolean): Promise<void> {
     const { signal } = this.#closed;
-    const controller = new Controller(this.#options, upgrades);
+    const controller = new Controller(this.#options, doesUpgrades);
     try {
       for (; shouldControl() && !signal.aborted; await sleepInBackground(this.#options.store.clock, POLL_MS, signal)) {
         if (this.#view === null) continue;
         const progress = await controller.next(this.#view, signal);
         this.#changeProgress = progress.change;
-        if (upgrades) this.#upgradeProgress = progress.upgrade;
+        if (doesUpgrades) this.#upgradeProgress = progress.upgrade;
       }
     } finally {
       controller.close();
       this.#changeProgress = null;
-      if (upgrades) this.#upgradeProgress = null;
+      if (doesUpgrades) this.#upgradeProgress = null;
     }
   }
 
@@ -265,7 +265,7 @@ export class FleetMember implements AsyncDisposable {
   async close(): Promise<void> {
     this.#closed.abort(new ClosedError('the membership in the fleet'));
     this.#fetches.close();
-    await waitAtMost({ clock: this.#options.store.clock, timeoutMs: CLOSE_MS }, this.#work);
+    await waitAtMost({ clock: this.#options.store.clock, timeoutMs: CLOSE_MS }, this.#loops);
   }
 
   /** The same as `close`, for `await using`. */

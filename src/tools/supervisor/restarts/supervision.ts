@@ -163,9 +163,9 @@ export class Supervision {
 
   #restartAfter(program: ProgramRecord, now: number): void {
     const { strategy, resetMs, waits } = this.#rules;
-    const isAlone = strategy === 'one';
-    if ((isAlone ? program.intensity : this.#intensity).isExceededAt(now)) {
-      for (const other of isAlone ? [program] : this.#programs) {
+    const isIndependent = strategy === 'one';
+    if ((isIndependent ? program.intensity : this.#intensity).isExceededAt(now)) {
+      for (const other of isIndependent ? [program] : this.#programs) {
         other.isGivenUp ||= other.isWanted;
         other.isWanted = false;
       }
@@ -175,7 +175,7 @@ export class Supervision {
     if (now - program.startedAt >= resetMs) program.ends = 0;
     program.startAt = now + waits(++program.ends);
     const from = strategy === 'all' ? 0 : this.#programs.indexOf(program);
-    if (!isAlone) this.#restartDependents(this.#programs.slice(from));
+    if (!isIndependent) this.#restartDependents(this.#programs.slice(from));
   }
 
   /** Stops dependent programs, and restarts them unless they are `temporary`. */

@@ -165,10 +165,10 @@ export class Rollout {
    *
    * @param failure - the reason of an `error`
    */
-  recordVerdict(measure: Measure, failure?: string): void {
+  recordVerdict(verdict: Measure, failure?: string): void {
     this.#gateFailure = failure;
-    this.#verdicts = [...this.#verdicts, measure].slice(-TOO_MANY_ERRORS);
-    if (measure !== 'good') this.#healthySince = null;
+    this.#verdicts = [...this.#verdicts, verdict].slice(-TOO_MANY_ERRORS);
+    if (verdict !== 'good') this.#healthySince = null;
   }
 
   /** Starts rolling back, unless the rollout is over or already rolling back. */
@@ -189,8 +189,8 @@ export class Rollout {
     const actions = this.isFinished
       ? []
       : this.#record.phase === 'back'
-        ? this.#back(members, now)
-        : this.#forward(members, upgraded, now);
+        ? this.#stepBack(members, now)
+        : this.#stepForward(members, upgraded, now);
     if (this.isFinished) this.#waitsFor = null;
     this.#isBlocked = this.#record.phase === 'back' && actions.length === 0 && this.#isLate(now);
     if (actions.length === 0) return actions;
@@ -219,7 +219,7 @@ export class Rollout {
       : `the gate failed ${TOO_MANY_ERRORS} times in a row${this.#gateFailure === undefined ? '' : `: ${this.#gateFailure}`}`;
   }
 
-  #forward(
+  #stepForward(
     members: readonly RolloutMember[],
     upgraded: readonly RolloutMember[],
     now: number,
@@ -259,7 +259,7 @@ export class Rollout {
     return this.#waitFor(`${upgraded.map(({ name }) => name).join(', ')} to run well for ${this.#observeMs} ms`);
   }
 
-  #back(members: readonly RolloutMember[], now: number): readonly RolloutAction[] {
+  #stepBack(members: readonly RolloutMember[], now: number): readonly RolloutAction[] {
     const { from } = this.#record;
     const remaining = members.filter(({ name, version }) => Object.hasOwn(from, name) && version !== from[name]);
     if (remaining.length > 0)
@@ -285,10 +285,10 @@ export class Rollout {
       const unavailable = members.filter((member) => !member.isReady || chosen.includes(member));
       const isFull = (next.isReady ? unavailable : chosen).length >= limit;
       if (first !== undefined && (isFull || (rank(next) === 2 && rank(first) !== 2))) break;
-      const other = this.#blockerOf(next, members, chosen, now);
-      if (other === undefined) chosen.push(next);
+      const blocker = this.#blockerOf(next, members, chosen, now);
+      if (blocker === undefined) chosen.push(next);
       else if (first === undefined) {
-        this.#waitFor(`${other.name} to be ready, before ${next.name} can be stopped`);
+        this.#waitFor(`${blocker.name} to be ready, before ${next.name} can be stopped`);
         break;
       }
     }
@@ -375,8 +375,8 @@ const TOO_MANY_ERRORS = 5;
  * Decides from the gate's verdicts, oldest first, whether to continue (`on`), roll `back`, or `wait` for the next
  * verdict.
  */
-export function judge(measures: readonly Measure[]): 'on' | 'back' | 'wait' {
-  const lastErrors = measures.length - 1 - measures.findLastIndex((measure) => measure !== 'error');
-  if (measures.includes('bad') || lastErrors >= TOO_MANY_ERRORS) return 'back';
-  return measures.at(-1) === 'good' ? 'on' : 'wait';
+export function judge(verdicts: readonly Measure[]): 'on' | 'back' | 'wait' {
+  const lastErrors = verdicts.length - 1 - verdicts.findLastIndex((verdict) => verdict !== 'error');
+  if (verdicts.includes('bad') || lastErrors >= TOO_MANY_ERRORS) return 'back';
+  return verdicts.at(-1) === 'good' ? 'on' : 'wait';
 }

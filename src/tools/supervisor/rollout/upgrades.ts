@@ -195,9 +195,15 @@ export class Upgrades {
   async #callGate(gate: Gate, version: string): Promise<[Measure, failure?: string]> {
     const { signal } = this.#closed;
     const controller = new AbortController();
-    const limit = { clock: this.#clock, timeoutMs: GATE_DEADLINE_MS, signal, what: 'it', letsProcessExit: true };
+    const timeoutOptions = {
+      clock: this.#clock,
+      timeoutMs: GATE_DEADLINE_MS,
+      signal,
+      what: 'it',
+      letsProcessExit: true,
+    };
     try {
-      const verdict = await withTimeout(limit, () => gate(version, controller.signal));
+      const verdict = await withTimeout(timeoutOptions, () => gate(version, controller.signal));
       if (['good', 'bad', 'unknown'].includes(verdict)) return [verdict];
       throw new Error(`it answered ${describeValue(verdict)}`);
     } catch (cause) {

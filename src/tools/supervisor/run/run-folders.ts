@@ -51,8 +51,8 @@ function numberOf(name: string): number {
  *
  * @param suspend - runs an action while the program cannot write
  */
-export function limitOutput(run: string, maxBytes: number, suspend: (action: () => void) => void): void {
-  const output = join(run, OUTPUT);
+export function limitOutput(runFolder: string, maxBytes: number, suspend: (action: () => void) => void): void {
+  const output = join(runFolder, OUTPUT);
   const old = `${output}.old`;
   const { size = 0 } = statSync(output, { throwIfNoEntry: false }) ?? {};
   if (size <= maxBytes) return;

@@ -42,7 +42,7 @@ export class FaultPoints {
   inject: ((point: FaultPoint) => boolean) | undefined;
   readonly #context = new AsyncLocalStorage<RunningActivity>();
   readonly #running = new Set<RunningActivity>();
-  readonly #ranOn = new Map<string, NodeId[]>();
+  readonly #processesByWork = new Map<string, NodeId[]>();
 
   /**
    * Whether a handler or saga step is running. Code that runs under a lock does not count, because it may hold the lock
@@ -55,7 +55,7 @@ export class FaultPoints {
 
   /** Describes the work that ran more than once. */
   get repeats(): string[] {
-    return [...this.#ranOn]
+    return [...this.#processesByWork]
       .filter(([, ids]) => ids.length > 1)
       .map(
         ([name, ids]) =>
@@ -71,9 +71,9 @@ export class FaultPoints {
     const running = { ...activity, owner: simProcess, waits: 0 };
     const { code, item } = activity;
     const name = nameOf(activity);
-    const at = (phase: FaultPhase, when: string): Promise<void> | undefined =>
+    const reachPhase = (phase: FaultPhase, when: string): Promise<void> | undefined =>
       this.#reach({ owner: simProcess, phase, label: `${code}: ${phase}`, description: `in ${name}, ${when}` });
-    const recovery = at('start', 'just before it began');
+    const recovery = reachPhase('start', 'just before it began');
     if (recovery) await recovery;
     if (item !== undefined) this.#recordRun(name, simProcess.id);
     this.#running.add(running);
@@ -81,7 +81,7 @@ export class FaultPoints {
       return await this.#context.run(running, work);
     } finally {
       this.#running.delete(running);
-      await at('end', `after it ended but before its result was ${item === undefined ? 'returned' : 'stored'}`);
+      await reachPhase('end', `after it ended but before its result was ${item === undefined ? 'returned' : 'stored'}`);
     }
   }
 
@@ -138,8 +138,8 @@ export class FaultPoints {
 
   #recordRun(name: string, id: NodeId): void {
     if (this.inject === undefined) return;
-    this.#ranOn.set(name, [...(this.#ranOn.get(name) ?? []), id]);
-    evictOldest(this.#ranOn, MAX_REMEMBERED);
+    this.#processesByWork.set(name, [...(this.#processesByWork.get(name) ?? []), id]);
+    evictOldest(this.#processesByWork, MAX_REMEMBERED);
   }
 }
 

@@ -88,7 +88,7 @@ export class SimulatedProcess {
     this.#freezes++;
     return () => {
       this.#freezes--;
-      this.#catchUp();
+      this.#drainQueue();
     };
   }
 
@@ -147,10 +147,10 @@ export class SimulatedProcess {
   }
 
   /** Runs the queued callbacks, one per tick, so that promises settle between them. */
-  #catchUp(): void {
+  #drainQueue(): void {
     if (this.isFrozen || this.#queuedCallbacks.length === 0) return;
     this.#callNow(this.#queuedCallbacks.shift()!);
-    this.world.timeline.clock.after(0, () => this.#catchUp());
+    this.world.timeline.clock.after(0, () => this.#drainQueue());
   }
 
   #callNow(callback: () => void): void {

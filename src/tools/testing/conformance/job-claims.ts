@@ -153,11 +153,11 @@ function limitCases(test: JobTest): ConformanceCase[] {
     ...(['rate', 'keyRate'] as const).map((name) =>
       test(`does not let jobs wait for a former ${name}, and counts on when it comes back`, async (f) => {
         const rateOf = (limit: number, windowMs: number) => ({ [name]: { limit, windowMs } });
-        const former = rateOf(1, 9 * HOUR);
+        const oldLimits = rateOf(1, 9 * HOUR);
         await f.add(...keyed('k0', 'k1', 'k2', 'k3', 'k4'));
-        for (const [index, limits] of [former, {}, rateOf(1, HOUR), rateOf(1_000_000, 9 * HOUR)].entries()) {
+        for (const [index, limits] of [oldLimits, {}, rateOf(1, HOUR), rateOf(1_000_000, 9 * HOUR)].entries()) {
           await f.finish([await f.claimNext(`k${index}`, { limits, maxJobs: 1 })]);
-          await f.assertNone(former, 9 * HOUR);
+          await f.assertNone(oldLimits, 9 * HOUR);
         }
       }),
     ),
@@ -177,13 +177,13 @@ function leaseCases(test: JobTest): ConformanceCase[] {
   return [
     test('gives a job whose lease ran out to the next claim first, and refuses its former worker', async (f) => {
       await f.add(...keyed('k0', 'k1'));
-      const former = await f.claimNext('k0', { ttlMs: SHORT_MS });
-      await f.settle(former, { type: 'renew', ttlMs: SHORT_MS, checkpoint: 'half' });
+      const expiredClaim = await f.claimNext('k0', { ttlMs: SHORT_MS });
+      await f.settle(expiredClaim, { type: 'renew', ttlMs: SHORT_MS, checkpoint: 'half' });
       await f.add({ id: 'urgent', priority: 9 });
       await f.pass(SHORT_MS);
       const job = await f.claimNext('k0', { limits: { concurrency: 1 } });
       assertFields('the job', job, { wasLost: true, attempts: 2, checkpoint: 'half' });
-      assert(job.token > former.token, `a token above ${former.token}`, job.token);
+      assert(job.token > expiredClaim.token, `a token above ${expiredClaim.token}`, job.token);
       for (const settlement of [
         { type: 'renew', ttlMs: 1 },
         { type: 'retry', delayMs: 0 },
@@ -192,14 +192,14 @@ function leaseCases(test: JobTest): ConformanceCase[] {
       ] as const)
         assertEqual(
           `${settlement.type} of the former worker`,
-          await f.settle(former, { ...settlement, progress: 'old' }),
+          await f.settle(expiredClaim, { ...settlement, progress: 'old' }),
           false,
         );
       await f.assertJob('k0', { state: 'running', progress: null });
       await f.claimOnly(['urgent']);
       await f.assertNone({}, HOUR);
       await f.finish([job]);
-      assertEqual('done of the former worker, at last', await f.settle(former, { type: 'done' }), false);
+      assertEqual('done of the former worker, at last', await f.settle(expiredClaim, { type: 'done' }), false);
       await f.claimOnly(['k1']);
     }),
     test('applies settlements after the lease ran out, while nobody else has the job', async (f) => {

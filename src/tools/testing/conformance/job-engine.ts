@@ -35,7 +35,7 @@ export interface JobEngineSetup {
  */
 export function jobEngineCases(setup: JobEngineSetup): readonly ConformanceCase[] {
   const timeoutMs = checkNumber('timeoutMs', setup.timeoutMs ?? 60_000, { min: 1, integer: false });
-  const waiting = { clock: checkClock(setup.clock), timeoutMs: timeoutMs / 2 };
+  const waitLimit = { clock: checkClock(setup.clock), timeoutMs: timeoutMs / 2 };
   const test: JobTest = (name, run) =>
     skippableCase(name, timeoutMs, async () => {
       const storage = await setup.place();
@@ -43,7 +43,7 @@ export function jobEngineCases(setup: JobEngineSetup): readonly ConformanceCase[
       try {
         while (engines.length < 2) engines.push(await storage.open());
         const queue = `kit${systemRandomId().slice(0, 16)}`;
-        await run(new JobFixture(engines[0]!, engines[1]!, queue, waiting));
+        await run(new JobFixture(engines[0]!, engines[1]!, queue, waitLimit));
       } finally {
         await Promise.allSettled(engines.map((engine) => engine.close()));
         await storage.remove?.();
@@ -59,5 +59,5 @@ export function jobEngineCases(setup: JobEngineSetup): readonly ConformanceCase[
     roundTripCases,
     modelCases,
     handlerCases,
-  ].flatMap((cases) => cases(test, waiting.clock));
+  ].flatMap((cases) => cases(test, waitLimit.clock));
 }

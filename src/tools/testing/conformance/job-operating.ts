@@ -109,14 +109,14 @@ function actionCases(test: JobTest): ConformanceCase[] {
     }),
     test('forgets a removed job, and refuses its worker when the id is used again', async (f) => {
       await f.add('a');
-      const former = await f.claimNext('a');
-      await f.settle(former, { type: 'renew', ttlMs: 1, checkpoint: 'old' });
+      const oldClaim = await f.claimNext('a');
+      await f.settle(oldClaim, { type: 'renew', ttlMs: 1, checkpoint: 'old' });
       assertEqual('answers', await f.engine.remove(f.queue, ['nobody', 'a']), [false, true]);
       assertEqual('again', await f.engine.remove(f.queue, ['a']), [false]);
       assertEqual('its id', await f.add('a'), [true]);
       const [job] = await f.claimOnly(['a']);
       assertFields('the new job', job!, { attempts: 1, checkpoint: null, wasLost: false });
-      assertEqual('the former worker', await f.settle(former, { type: 'done' }), false);
+      assertEqual('the former worker', await f.settle(oldClaim, { type: 'done' }), false);
     }),
     test('sweeps the oldest finished jobs of a state, by count and by age', async (f) => {
       const sweep = (state: 'done' | 'dead', maxAgeMs: number, maxCount: number) =>
@@ -202,26 +202,32 @@ function watchCases(test: JobTest): ConformanceCase[] {
     test('wakes workers after each change that lets a job start', async (f) => {
       const { queue } = f;
       const otherQueue = f.withQueue('x');
-      const starts = async (id: string, cause: string, change: (engine: JobEngine) => Promise<unknown>) => {
+      const assertWakesAndStarts = async (
+        id: string,
+        cause: string,
+        change: (engine: JobEngine) => Promise<unknown>,
+      ) => {
         await assertWakes(f, 'ready', cause, change);
         return f.claimNext(id);
       };
       await assertWakes(f, 'ready', 'add with a delay', () => f.add({ id: 'later', delayMs: HOUR }));
-      let job = await starts('0', 'add', () => f.add(...numbers(3).map((id) => ({ id, key: 'k' }))));
-      job = await starts('0', 'a failure', (e) =>
+      let job = await assertWakesAndStarts('0', 'add', () => f.add(...numbers(3).map((id) => ({ id, key: 'k' }))));
+      job = await assertWakesAndStarts('0', 'a failure', (e) =>
         e.settle(queue, [{ id: '0', claim: job.claim, type: 'retry', delayMs: 0 }]),
       );
-      await starts('1', 'the end of the job before', () => f.finish([job]));
-      await f.finish([await starts('2', 'remove', (e) => e.remove(queue, ['1']))], 'dead');
-      await starts('2', 'retry', (e) => e.retry(queue, ['2']));
-      await starts('s', 'a schedule', (e) =>
+      await assertWakesAndStarts('1', 'the end of the job before', () => f.finish([job]));
+      await f.finish([await assertWakesAndStarts('2', 'remove', (e) => e.remove(queue, ['1']))], 'dead');
+      await assertWakesAndStarts('2', 'retry', (e) => e.retry(queue, ['2']));
+      await assertWakesAndStarts('s', 'a schedule', (e) =>
         e.changeSchedule(queue, { name: 's', expected: null, text: 't', jobs: f.jobs('s') }),
       );
       await f.add(parent(f, 'p', ...otherQueue.jobs('child')));
-      await starts('p', 'the end of a child', async () => otherQueue.finish([await otherQueue.claimNext('child')]));
+      await assertWakesAndStarts('p', 'the end of a child', async () =>
+        otherQueue.finish([await otherQueue.claimNext('child')]),
+      );
       await f.engine.setPaused(queue, true);
       await f.add('held');
-      await starts('held', 'a pause', (e) => e.setPaused(queue, false));
+      await assertWakesAndStarts('held', 'a pause', (e) => e.setPaused(queue, false));
     }),
     test('wakes callers after a job has finished or was removed, until they cancel', async (f) => {
       await f.add('a', 'b', 'c');

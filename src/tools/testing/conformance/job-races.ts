@@ -106,10 +106,10 @@ function handoverCases(test: JobTest): ConformanceCase[] {
     test('lets either the former worker or the next claim win a job whose lease ran out', async (f) => {
       for (const id of numbers(4)) {
         await f.add(id);
-        const former = await f.claimNext(id, { ttlMs: 1 });
+        const expiredClaim = await f.claimNext(id, { ttlMs: 1 });
         await f.pass(2);
         const [isDone, claims] = await Promise.all([
-          f.settle(former, { type: 'done' }),
+          f.settle(expiredClaim, { type: 'done' }),
           inParallel(f, (engine) => f.claim({}, engine)),
         ]);
         assertEqual('how many won', Number(isDone) + claims.flatMap(({ jobs }) => jobs).length, 1);

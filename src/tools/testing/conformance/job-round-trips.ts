@@ -7,13 +7,13 @@ import { assertEqual, skipUnless, type ConformanceCase } from './case.js';
 import { HOUR, numbers, type JobFixture, type JobTest } from './job-fixture.js';
 import { parent } from './job-data.js';
 
-type TripTest = (
+type RoundTripTest = (
   name: string,
   run: (fixture: JobFixture, engine: Required<JobEngine>) => Promise<void>,
 ) => ConformanceCase;
 
 export function roundTripCases(test: JobTest): ConformanceCase[] {
-  const ifCapable: TripTest = (name, run) =>
+  const ifCapable: RoundTripTest = (name, run) =>
     test(`${name}, if it has roundTrips`, async (f) => {
       skipUnless(f.engine.caps.roundTrips === true, 'roundTrips');
       for (const method of ['cancel', 'upsert'] as const) skipUnless(f.engine[method] !== undefined, method);
@@ -22,7 +22,7 @@ export function roundTripCases(test: JobTest): ConformanceCase[] {
   return [singleJobCases, jobTreeCases].flatMap((cases) => cases(ifCapable));
 }
 
-function singleJobCases(test: TripTest): ConformanceCase[] {
+function singleJobCases(test: RoundTripTest): ConformanceCase[] {
   return [
     test('keeps due times and key order through pause, cancel, retry and resume', async (f, engine) => {
       await f.add('postponed', 'failed');
@@ -70,7 +70,7 @@ function singleJobCases(test: TripTest): ConformanceCase[] {
   ];
 }
 
-function jobTreeCases(test: TripTest): ConformanceCase[] {
+function jobTreeCases(test: RoundTripTest): ConformanceCase[] {
   const keys = { 'no key': [null, null], 'one key': ['k', 'k'], 'a key at both ends': ['k', null] } as const;
   return [
     ...Object.entries(keys).map(([name, [key, middleKey]]) =>

@@ -1,7 +1,7 @@
 import type { JournalRecord } from '../../../base/core/journal.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
-import { entries, entry, unindexed, replayed, format, source, text, type JournalTest } from './journal-fixture.js';
+import { entries, entry, unindexed, replayed, format, chunksOf, text, type JournalTest } from './journal-fixture.js';
 
 /**
  * Conformance cases for appending, overwriting and rejecting journal records. Expected records are written as group,
@@ -81,8 +81,8 @@ function contentCases(test: JournalTest): ConformanceCase[] {
     test('takes any group name of 64 printable characters', async (journal, fixture) => {
       const group = `A/b .%_${'~'.repeat(57)}`;
       await journal.append([entry(group, 1, 'one')]);
-      await journal.checkpoint(group, source('state'), { keepFrom: 1, carry: [] });
-      await journal.checkpoint(group.toLowerCase(), source('other'), { keepFrom: 1, carry: [] });
+      await journal.checkpoint(group, chunksOf('state'), { keepFrom: 1, carry: [] });
+      await journal.checkpoint(group.toLowerCase(), chunksOf('other'), { keepFrom: 1, carry: [] });
       const reopened = await fixture.reopen();
       assertEqual(
         'the entries read',

@@ -3,12 +3,12 @@ import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
 import {
   entries,
   entry,
-  failing,
-  gated,
+  failingChunks,
+  gatedChunks,
   unindexed,
   replayed,
   format,
-  source,
+  chunksOf,
   text,
   type JournalFixture,
   type JournalTest,
@@ -38,25 +38,25 @@ function compactionCases(test: JournalTest): ConformanceCase[] {
     test('puts a checkpoint and what it carries in the place of what is below keepFrom', replacesBelow),
     test('keeps all entries with keepFrom 1, but no records with index 0', async (journal, fixture) => {
       await journal.append([unindexed('g', 'vote'), ...entries('g', 1, 3), unindexed('g', 'later vote')]);
-      await journal.checkpoint('g', source('state'), KEEP_ALL);
+      await journal.checkpoint('g', chunksOf('state'), KEEP_ALL);
       const expected = ['g=state', 'g1:g1', 'g2:g2', 'g3:g3'];
       assertEqual('the replayed records', await replayed(await fixture.reopen()), expected);
     }),
     test('puts a newer checkpoint in the place of the older one and of what that carried', async (journal, fixture) => {
       await journal.append(entries('g', 1, 4));
-      await journal.checkpoint('g', source('first'), {
+      await journal.checkpoint('g', chunksOf('first'), {
         keepFrom: 2,
         carry: [unindexed('g', 'one'), unindexed('g', 'two')],
       });
-      await journal.checkpoint('g', source('second'), { keepFrom: 4, carry: [unindexed('g', 'three')] });
+      await journal.checkpoint('g', chunksOf('second'), { keepFrom: 4, carry: [unindexed('g', 'three')] });
       const reopened = await fixture.reopen();
       assertEqual('the replayed records', await replayed(reopened), ['g=second', 'g0:three', 'g4:g4']);
       assertEqual('the entries read', format(await reopened.read('g', 1, 9)), ['g4:g4']);
     }),
     test('leaves other groups alone', async (journal, fixture) => {
       await journal.append([entry('g', 1), entry('h', 1), unindexed('h', 'vote')]);
-      await journal.checkpoint('h', source('state of h'), { keepFrom: 1, carry: [unindexed('h', 'carried')] });
-      await journal.checkpoint('g', source('state of g'), { keepFrom: Infinity, carry: [] });
+      await journal.checkpoint('h', chunksOf('state of h'), { keepFrom: 1, carry: [unindexed('h', 'carried')] });
+      await journal.checkpoint('g', chunksOf('state of g'), { keepFrom: Infinity, carry: [] });
       const items = await replayed(await fixture.reopen());
       assertEqual('the replayed records', items.sort(), ['g=state of g', 'h0:carried', 'h1:h1', 'h=state of h']);
     }),
@@ -66,7 +66,7 @@ function compactionCases(test: JournalTest): ConformanceCase[] {
 function appendAfterCheckpointCases(test: JournalTest): ConformanceCase[] {
   return [
     test('takes a checkpoint of a group that has no records', async (journal, fixture) => {
-      await journal.checkpoint('g', source('state'), { keepFrom: 8, carry: [] });
+      await journal.checkpoint('g', chunksOf('state'), { keepFrom: 8, carry: [] });
       const reopened = await fixture.reopen();
       assertEqual('the replayed records', await replayed(reopened), ['g=state']);
       await rejects('an entry beyond keepFrom', 'invalid-option', () => reopened.append([entry('g', 9)]));
@@ -75,7 +75,7 @@ function appendAfterCheckpointCases(test: JournalTest): ConformanceCase[] {
     }),
     test('takes any next entry after keepFrom Infinity', async (journal, fixture) => {
       await journal.append(entries('g', 1, 2));
-      await journal.checkpoint('g', source('state'), { keepFrom: Infinity, carry: [] });
+      await journal.checkpoint('g', chunksOf('state'), { keepFrom: Infinity, carry: [] });
       assertEqual('the entries read', await journal.read('g', 1, 9), []);
       const reopened = await fixture.reopen();
       await reopened.append([entry('g', 500)]);
@@ -84,7 +84,7 @@ function appendAfterCheckpointCases(test: JournalTest): ConformanceCase[] {
     }),
     test('takes an entry with the index keepFrom when that is above the last one', async (journal, fixture) => {
       await journal.append(entries('g', 1, 2));
-      await journal.checkpoint('g', source('state'), { keepFrom: 10, carry: [] });
+      await journal.checkpoint('g', chunksOf('state'), { keepFrom: 10, carry: [] });
       const reopened = await fixture.reopen();
       await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 11)]));
       await reopened.append([entry('g', 10)]);
@@ -92,7 +92,7 @@ function appendAfterCheckpointCases(test: JournalTest): ConformanceCase[] {
     }),
     test('still knows the last entry when a checkpoint has dropped it', async (journal, fixture) => {
       await journal.append(entries('g', 1, 2));
-      await journal.checkpoint('g', source('state'), { keepFrom: 3, carry: [] });
+      await journal.checkpoint('g', chunksOf('state'), { keepFrom: 3, carry: [] });
       const reopened = await fixture.reopen();
       await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 4)]));
       await reopened.append([entry('g', 3)]);
@@ -101,7 +101,7 @@ function appendAfterCheckpointCases(test: JournalTest): ConformanceCase[] {
     }),
     test('truncates among the entries that a checkpoint kept', async (journal, fixture) => {
       await journal.append(entries('g', 1, 6));
-      await journal.checkpoint('g', source('state'), { keepFrom: 3, carry: [] });
+      await journal.checkpoint('g', chunksOf('state'), { keepFrom: 3, carry: [] });
       await journal.append([entry('g', 4, 'new')]);
       const reopened = await fixture.reopen();
       assertEqual('the entries read', format(await reopened.read('g', 1, 9)), ['g3:g3', 'g4:new']);
@@ -112,7 +112,7 @@ function appendAfterCheckpointCases(test: JournalTest): ConformanceCase[] {
 
 async function replacesBelow(journal: Journal, fixture: JournalFixture): Promise<void> {
   await journal.append([...entries('g', 1, 3), unindexed('g', 'vote'), entry('other', 1)]);
-  await journal.checkpoint('g', source('one ', 'state'), { keepFrom: 3, carry: [unindexed('g', 'carried')] });
+  await journal.checkpoint('g', chunksOf('one ', 'state'), { keepFrom: 3, carry: [unindexed('g', 'carried')] });
   await journal.append([unindexed('g', 'new vote'), entry('g', 4)]);
   const expected = ['g=one state', 'g0:carried', 'g3:g3', 'other1:other1', 'g0:new vote', 'g4:g4'];
   assertEqual('the replayed records', await replayed(journal), expected);
@@ -126,8 +126,8 @@ function inProgressCases(test: JournalTest): ConformanceCase[] {
   return [
     test('shows the old state until a checkpoint has ended', async (journal) => {
       await journal.append([entry('g', 1), unindexed('g', 'vote')]);
-      await journal.checkpoint('g', source('old'), { keepFrom: 1, carry: [unindexed('g', 'carried')] });
-      const gate = gated('new');
+      await journal.checkpoint('g', chunksOf('old'), { keepFrom: 1, carry: [unindexed('g', 'carried')] });
+      const gate = gatedChunks('new');
       const done = journal.checkpoint('g', gate.chunks, { keepFrom: Infinity, carry: [] });
       assertEqual('the records replayed meanwhile', await replayed(journal), ['g=old', 'g0:carried', 'g1:g1']);
       assertEqual('the checkpoint meanwhile', text((await journal.readCheckpoint('g', 0, 9))?.data), 'old');
@@ -137,7 +137,7 @@ function inProgressCases(test: JournalTest): ConformanceCase[] {
     }),
     test('keeps what is appended while a checkpoint is written', async (journal, fixture) => {
       await journal.append([...entries('g', 1, 2), unindexed('g', 'vote')]);
-      const gate = gated('state');
+      const gate = gatedChunks('state');
       const done = journal.checkpoint('g', gate.chunks, { keepFrom: Infinity, carry: [] });
       await journal.append([entry('g', 3), unindexed('g', 'vote meanwhile')]);
       assertEqual('the number of records meanwhile', (await replayed(journal)).length, 5);
@@ -150,7 +150,7 @@ function inProgressCases(test: JournalTest): ConformanceCase[] {
     }),
     test('keeps a truncation below keepFrom that comes while a checkpoint is written', async (journal, fixture) => {
       await journal.append(entries('g', 1, 5));
-      const gate = gated('state');
+      const gate = gatedChunks('state');
       const done = journal.checkpoint('g', gate.chunks, { keepFrom: 4, carry: [] });
       await journal.append([entry('g', 6)]);
       await journal.append([entry('g', 2, 'new')]);
@@ -160,14 +160,14 @@ function inProgressCases(test: JournalTest): ConformanceCase[] {
       assertEqual('the replayed records', await replayed(await fixture.reopen()), ['g=state', 'g2:new', 'g3:new']);
     }),
     test('has one checkpoint of a group at a time, whatever other groups do', async (journal) => {
-      const gate = gated('state');
+      const gate = gatedChunks('state');
       const done = journal.checkpoint('g', gate.chunks, KEEP_ALL);
-      const second = (): Promise<void> => journal.checkpoint('g', source('x'), KEEP_ALL);
+      const second = (): Promise<void> => journal.checkpoint('g', chunksOf('x'), KEEP_ALL);
       await rejects('a second checkpoint meanwhile', 'checkpoint-under-way', second);
-      await journal.checkpoint('other', source('x'), KEEP_ALL);
+      await journal.checkpoint('other', chunksOf('x'), KEEP_ALL);
       gate.open();
       await done;
-      await journal.checkpoint('g', source('y'), KEEP_ALL);
+      await journal.checkpoint('g', chunksOf('y'), KEEP_ALL);
       assertEqual('the checkpoint', text((await journal.readCheckpoint('g', 0, 9))?.data), 'y');
     }),
   ];
@@ -177,9 +177,9 @@ function chunkCases(test: JournalTest): ConformanceCase[] {
   return [
     test('reads a checkpoint in pieces with a growing sequence', async (journal, fixture) => {
       const state = Array.from({ length: 50_000 }, (_, i) => `${i},`).join('');
-      await journal.checkpoint('g', source('old'), KEEP_ALL);
+      await journal.checkpoint('g', chunksOf('old'), KEEP_ALL);
       const old = await journal.readCheckpoint('g', 0, 100);
-      const chunks = source(state.slice(0, 7), state.slice(7, 200_000), state.slice(200_000));
+      const chunks = chunksOf(state.slice(0, 7), state.slice(7, 200_000), state.slice(200_000));
       await journal.checkpoint('g', chunks, KEEP_ALL);
       const reopened = await fixture.reopen();
       let read = '';
@@ -194,7 +194,7 @@ function chunkCases(test: JournalTest): ConformanceCase[] {
       assert((await replayed(reopened))[0] === `g=${state}`, 'the replayed chunks to be the state');
     }),
     test('gives an empty piece behind the end of a checkpoint', async (journal) => {
-      await journal.checkpoint('g', source('state'), KEEP_ALL);
+      await journal.checkpoint('g', chunksOf('state'), KEEP_ALL);
       for (const offset of [5, 99]) {
         const chunk = await journal.readCheckpoint('g', offset, 9);
         assertEqual('the size and the bytes', [chunk?.size, chunk?.data.length], [5, 0]);
@@ -205,14 +205,14 @@ function chunkCases(test: JournalTest): ConformanceCase[] {
     test('gives sequences that grow across openings', async (journal, fixture) => {
       let last = -1;
       for (let current = journal, turn = 0; turn < 3; turn++, current = await fixture.reopen()) {
-        await current.checkpoint('g', source(`state ${turn}`), KEEP_ALL);
+        await current.checkpoint('g', chunksOf(`state ${turn}`), KEEP_ALL);
         const chunk = await current.readCheckpoint('g', 0, 99);
         assert(chunk !== null && chunk.sequence > last, `a sequence above ${last}`, chunk);
         last = chunk.sequence;
       }
     }),
     test('takes an empty checkpoint', async (journal, fixture) => {
-      await journal.checkpoint('g', source(), KEEP_ALL);
+      await journal.checkpoint('g', chunksOf(), KEEP_ALL);
       const reopened = await fixture.reopen();
       const chunk = await reopened.readCheckpoint('g', 5, 5);
       assertEqual('the piece', [chunk?.size, chunk?.offset, chunk?.data.length], [0, 0, 0]);
@@ -220,7 +220,7 @@ function chunkCases(test: JournalTest): ConformanceCase[] {
     }),
     test('takes a checkpoint in many small chunks, empty ones among them', async (journal, fixture) => {
       const chunks = Array.from({ length: 500 }, (_, i) => (i % 3 === 0 ? '' : `${i};`));
-      await journal.checkpoint('g', source(...chunks), KEEP_ALL);
+      await journal.checkpoint('g', chunksOf(...chunks), KEEP_ALL);
       assertEqual('the replayed records', await replayed(await fixture.reopen()), [`g=${chunks.join('')}`]);
     }),
   ];
@@ -231,8 +231,8 @@ function failureCases(test: JournalTest): ConformanceCase[] {
     test('changes nothing when the chunks of a checkpoint throw', async (journal, fixture) => {
       const error = new Error('no state');
       await journal.append([entry('g', 1), unindexed('g', 'vote')]);
-      await journal.checkpoint('g', source('first'), { keepFrom: 1, carry: [unindexed('g', 'vote')] });
-      for (const chunks of [failing(error), failing(error, 'x'.repeat(100_000))]) {
+      await journal.checkpoint('g', chunksOf('first'), { keepFrom: 1, carry: [unindexed('g', 'vote')] });
+      for (const chunks of [failingChunks(error), failingChunks(error, 'x'.repeat(100_000))]) {
         const checkpoint = (): Promise<void> => journal.checkpoint('g', chunks, { keepFrom: Infinity, carry: [] });
         await rejects('the checkpoint', error, checkpoint);
       }
@@ -241,12 +241,12 @@ function failureCases(test: JournalTest): ConformanceCase[] {
       assertEqual('the replayed records', await replayed(journal), expected);
       const reopened = await fixture.reopen();
       assertEqual('the records replayed after reopening', await replayed(reopened), expected);
-      await reopened.checkpoint('g', source('second'), { keepFrom: 2, carry: [] });
+      await reopened.checkpoint('g', chunksOf('second'), { keepFrom: 2, carry: [] });
       assertEqual('the records replayed in the end', await replayed(reopened), ['g=second', 'g2:g2']);
     }),
     test('has no checkpoint when the first one fails', async (journal, fixture) => {
       const error = new Error('no state');
-      const checkpoint = (): Promise<void> => journal.checkpoint('g', failing(error, 'x'), KEEP_ALL);
+      const checkpoint = (): Promise<void> => journal.checkpoint('g', failingChunks(error, 'x'), KEEP_ALL);
       await rejects('the checkpoint', error, checkpoint);
       assertEqual('the checkpoint', await (await fixture.reopen()).readCheckpoint('g', 0, 1), null);
     }),
@@ -259,9 +259,9 @@ function failureCases(test: JournalTest): ConformanceCase[] {
         { keepFrom: 1, carry: [unindexed('other', 'vote')] },
       ];
       for (const options of wrong) {
-        await rejects('wrong options', 'invalid-option', () => journal.checkpoint('g', source('x'), options));
+        await rejects('wrong options', 'invalid-option', () => journal.checkpoint('g', chunksOf('x'), options));
       }
-      await rejects('no group', 'invalid-option', () => journal.checkpoint('', source('x'), KEEP_ALL));
+      await rejects('no group', 'invalid-option', () => journal.checkpoint('', chunksOf('x'), KEEP_ALL));
       assertEqual('the checkpoint', await journal.readCheckpoint('g', 0, 1), null);
     }),
   ];

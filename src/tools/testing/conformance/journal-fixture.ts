@@ -99,22 +99,22 @@ export function unindexed(group: string, data: string): JournalRecord {
 }
 
 /** Yields the strings as UTF-8 chunks, to be used as the content of a checkpoint. */
-export async function* source(...chunks: readonly string[]): AsyncIterable<Uint8Array> {
+export async function* chunksOf(...chunks: readonly string[]): AsyncIterable<Uint8Array> {
   for (const chunk of chunks) yield encoder.encode(chunk);
 }
 
 /** Yields the strings as UTF-8 chunks and then throws, to make a checkpoint fail. */
-export async function* failing(error: Error, ...chunks: readonly string[]): AsyncIterable<Uint8Array> {
-  yield* source(...chunks);
+export async function* failingChunks(error: Error, ...chunks: readonly string[]): AsyncIterable<Uint8Array> {
+  yield* chunksOf(...chunks);
   throw error;
 }
 
 /** Returns a stream of chunks that does not end until `open` is called, to keep a checkpoint in progress. */
-export function gated(...chunks: readonly string[]): { chunks: AsyncIterable<Uint8Array>; open: () => void } {
+export function gatedChunks(...chunks: readonly string[]): { chunks: AsyncIterable<Uint8Array>; open: () => void } {
   let open = (): void => undefined;
   const opened = new Promise<void>((resolve) => (open = resolve));
   async function* generate(): AsyncIterable<Uint8Array> {
-    yield* source(...chunks);
+    yield* chunksOf(...chunks);
     await opened;
   }
   return { chunks: generate(), open: () => open() };

@@ -4,11 +4,11 @@ import { ConformanceError, assert, rejects, assertEqual, type ConformanceCase } 
 import {
   entries,
   entry,
-  gated,
+  gatedChunks,
   unindexed,
   replayed,
   format,
-  source,
+  chunksOf,
   type JournalFixture,
   type JournalSupports,
   type JournalTest,
@@ -46,13 +46,13 @@ function closeCases(test: JournalTest, supports: JournalSupports): ConformanceCa
       await rejects('append', 'closed', () => journal.append([entry('g', 2)]));
       await rejects('read', 'closed', () => journal.read('g', 1, 1));
       await rejects('readCheckpoint', 'closed', () => journal.readCheckpoint('g', 0, 1));
-      await rejects('checkpoint', 'closed', () => journal.checkpoint('g', source('x'), { keepFrom: 1, carry: [] }));
+      await rejects('checkpoint', 'closed', () => journal.checkpoint('g', chunksOf('x'), { keepFrom: 1, carry: [] }));
       await rejects('replay', 'closed', () => replayed(journal));
       await rejects('a replay from before', 'closed', () => replay[Symbol.asyncIterator]().next());
     }),
     test('changes nothing by a checkpoint that is cut off by closing', async (journal, fixture) => {
       await journal.append([entry('g', 1)]);
-      const gate = gated('state');
+      const gate = gatedChunks('state');
       const checkpoint = journal.checkpoint('g', gate.chunks, { keepFrom: Infinity, carry: [] });
       const refused = rejects('the checkpoint', 'closed', () => checkpoint);
       await Promise.all([refused, journal.close().then(() => gate.open())]);
@@ -82,9 +82,9 @@ function reopenCases(test: JournalTest): ConformanceCase[] {
     }),
     test('replaces by a checkpoint what was stored before an opening', async (journal, fixture) => {
       await journal.append([...entries('g', 1, 3), unindexed('g', 'vote')]);
-      await journal.checkpoint('g', source('old'), { keepFrom: 2, carry: [unindexed('g', 'carried')] });
+      await journal.checkpoint('g', chunksOf('old'), { keepFrom: 2, carry: [unindexed('g', 'carried')] });
       const reopened = await fixture.reopen();
-      await reopened.checkpoint('g', source('new'), { keepFrom: 3, carry: [] });
+      await reopened.checkpoint('g', chunksOf('new'), { keepFrom: 3, carry: [] });
       assertEqual('the replayed records', await replayed(await fixture.reopen()), ['g=new', 'g3:g3']);
     }),
     test('finds nothing of what it refused', async (journal, fixture) => {
@@ -112,7 +112,7 @@ function crashCases(test: JournalTest): ConformanceCase[] {
     test('keeps all that it acknowledged when the power goes', async (journal, fixture) => {
       await journal.append([...entries('g', 1, 5), unindexed('g', 'vote')]);
       await journal.append([entry('g', 4, 'new')]);
-      await journal.checkpoint('g', source('state'), { keepFrom: 3, carry: [unindexed('g', 'carried')] });
+      await journal.checkpoint('g', chunksOf('state'), { keepFrom: 3, carry: [unindexed('g', 'carried')] });
       await journal.append([entry('h', 1)]);
       const expected = ['g=state', 'g0:carried', 'g3:g3', 'g4:new', 'h1:h1'];
       assertEqual('what has survived', await replayed(await fixture.crash()), expected);
@@ -141,7 +141,7 @@ function crashCases(test: JournalTest): ConformanceCase[] {
       for (let round = 1; round <= 8; round++) {
         const state = `state ${round} `.repeat(3000);
         const keep = { keepFrom: 3 * round, carry: [unindexed('g', `carried ${round}`)] };
-        const done = Promise.allSettled([current.checkpoint('g', source(state, state), keep)]);
+        const done = Promise.allSettled([current.checkpoint('g', chunksOf(state, state), keep)]);
         for (let turn = 0; turn < round * 7; turn++) await Promise.resolve();
         current = await fixture.crash();
         await done;

@@ -7,7 +7,7 @@ import {
   replayed,
   format,
   formatItem,
-  source,
+  chunksOf,
   type JournalFixture,
   type JournalTest,
 } from './journal-fixture.js';
@@ -79,7 +79,7 @@ function edgeCases(test: JournalTest): ConformanceCase[] {
       await journal.append(entries('g', 1, 3));
       const read = await journal.read('g', 1, 3);
       await journal.append([entry('g', 1, 'new')]);
-      await journal.checkpoint('g', source('state'), { keepFrom: Infinity, carry: [] });
+      await journal.checkpoint('g', chunksOf('state'), { keepFrom: Infinity, carry: [] });
       assertEqual('what was read before', format(read), format(entries('g', 1, 3)));
     }),
     test('refuses to read what is no range', async (journal) => {
@@ -95,7 +95,7 @@ function edgeCases(test: JournalTest): ConformanceCase[] {
       const reason = new Error('enough');
       const signal = AbortSignal.abort(reason);
       await rejects('read', reason, () => journal.read('g', 1, 2, { signal }));
-      await journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] });
+      await journal.checkpoint('g', chunksOf('state'), { keepFrom: 1, carry: [] });
       const controller = new AbortController();
       await rejects('replay', reason, async () => {
         for await (const _ of journal.replay({ signal: controller.signal })) controller.abort(reason);
@@ -121,7 +121,7 @@ function replayCases(test: JournalTest): ConformanceCase[] {
     }),
     test('replays on when the chunks of a checkpoint are not taken', async (journal, fixture) => {
       await journal.append([entry('g', 1), entry('h', 1)]);
-      await journal.checkpoint('g', source('x'.repeat(300_000)), { keepFrom: 1, carry: [unindexed('g', 'carried')] });
+      await journal.checkpoint('g', chunksOf('x'.repeat(300_000)), { keepFrom: 1, carry: [unindexed('g', 'carried')] });
       const items: string[] = [];
       for await (const item of (await fixture.reopen()).replay()) {
         items.push(item.type === 'checkpoint' ? `${item.group}=?` : (format([item.record])[0] ?? ''));
@@ -135,11 +135,11 @@ function replayCases(test: JournalTest): ConformanceCase[] {
 
 async function replaysGroups(journal: Journal, fixture: JournalFixture): Promise<void> {
   await journal.append([entry('a', 1), entry('b', 1), unindexed('a', 'vote'), unindexed('c', 'only')]);
-  await journal.checkpoint('b', source('state of b'), {
+  await journal.checkpoint('b', chunksOf('state of b'), {
     keepFrom: 1,
     carry: [unindexed('b', 'one'), unindexed('b', 'two')],
   });
-  await journal.checkpoint('a', source('state of a'), { keepFrom: 2, carry: [] });
+  await journal.checkpoint('a', chunksOf('state of a'), { keepFrom: 2, carry: [] });
   await journal.append([entry('b', 2), entry('a', 2)]);
   const expected = {
     a: ['a=state of a', 'a2:a2'],
@@ -156,11 +156,11 @@ async function replaysGroups(journal: Journal, fixture: JournalFixture): Promise
 
 async function replaysSnapshot(journal: Journal, options: ReplayOptions): Promise<void> {
   await journal.append([...entries('g', 1, 3), unindexed('g', 'vote')]);
-  await journal.checkpoint('g', source('old'), { keepFrom: 2, carry: [unindexed('g', 'carried')] });
+  await journal.checkpoint('g', chunksOf('old'), { keepFrom: 2, carry: [unindexed('g', 'carried')] });
   const replay = journal.replay(options)[Symbol.asyncIterator]();
   const first = await replay.next();
   await journal.append([entry('g', 2, 'new'), unindexed('g', 'later')]);
-  await journal.checkpoint('g', source('new'), { keepFrom: Infinity, carry: [] });
+  await journal.checkpoint('g', chunksOf('new'), { keepFrom: Infinity, carry: [] });
   const items = [await formatItem(first.value as ReplayItem), ...(await drain(replay))];
   assertEqual('the replayed records', items, ['g=old', 'g0:carried', 'g2:g2', 'g3:g3']);
 }
@@ -177,7 +177,7 @@ async function replaysOneGroup(journal: Journal, fixture: JournalFixture): Promi
     unindexed('b', 'old vote'),
     entry('a', 3, 'new'),
   ]);
-  await journal.checkpoint('b', source('state of b'), { keepFrom: 2, carry: [unindexed('b', 'carried')] });
+  await journal.checkpoint('b', chunksOf('state of b'), { keepFrom: 2, carry: [unindexed('b', 'carried')] });
   await journal.append([unindexed('b', 'vote'), entry('a', 4), entry('b', 3)]);
   const expected = {
     a: ['a1:a1', 'a2:a2', 'a0:vote', 'a0:second vote', 'a3:new', 'a4:a4'],

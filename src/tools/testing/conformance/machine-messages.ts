@@ -5,7 +5,7 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import { findDifference } from '../compare.js';
 import { assert, assertEqual, type ConformanceCase } from './case.js';
-import { record, type MachineSetup } from './machine-run.js';
+import { recordRun, type MachineSetup } from './machine-run.js';
 import { UNENCODABLE_VALUES, messageValues } from './values.js';
 
 /** The maximum messages checked per run, because each yields dozens of corrupted variants. */
@@ -39,7 +39,7 @@ export function parsingCases<Message, Command, Output, Write, State>(
     name,
     async run() {
       for (let seed = 1; seed <= runs; seed++) {
-        const { steps } = record(setup, seed);
+        const { steps } = recordRun(setup, seed);
         const messages = steps.flatMap(({ effects }) => effects.flatMap((batch) => batch.messages));
         for (const { message } of messages.slice(0, MAX_MESSAGES)) check(message);
       }

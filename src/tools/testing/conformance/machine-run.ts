@@ -76,7 +76,7 @@ export function takeAll<Message, Output, Write>(
  * Runs a machine on random inputs, and records every step. The inputs include the `wake` (timer) inputs that the
  * machine requests through `wakeAt`.
  */
-export function record<Message, Command, Output, Write, State>(
+export function recordRun<Message, Command, Output, Write, State>(
   setup: MachineSetup<Message, Command, Output, Write, State>,
   seed: number,
 ): RecordedRun<Message, Command, Output, Write, State> {

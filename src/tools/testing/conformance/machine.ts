@@ -6,7 +6,7 @@ import { checkNumber } from '../../../base/core/options.js';
 import { findDifference } from '../compare.js';
 import { ConformanceError, assert, assertEqual, type ConformanceCase } from './case.js';
 import { parsingCases } from './machine-messages.js';
-import { record, takeAll, type MachineSetup, type RecordedRun, type RecordedStep } from './machine-run.js';
+import { recordRun, takeAll, type MachineSetup, type RecordedRun, type RecordedStep } from './machine-run.js';
 import { checkPlain, freezeDeep } from './plain.js';
 
 /** What a machine guarantees. Selects the cases that {@link machineCases} returns. */
@@ -45,7 +45,7 @@ export function machineCases<Message, Command, Output, Write, State>(
   ): ConformanceCase => ({
     name,
     async run() {
-      for (let seed = 1; seed <= runs; seed++) check(record(setup, seed), setup);
+      for (let seed = 1; seed <= runs; seed++) check(recordRun(setup, seed), setup);
     },
   });
   return [
@@ -91,22 +91,22 @@ function takesUntilNothing<M, C, O, W, S>(
 
 function isDeterministic<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
   const machine = setup.start(seed);
-  for (const [number, step] of steps.entries()) {
+  for (const [stepIndex, step] of steps.entries()) {
     machine.step(structuredClone(step.input), step.now);
-    expectStep(`seed ${seed}, step ${number}`, step, takeAll(machine), machine);
+    expectStep(`seed ${seed}, step ${stepIndex}`, step, takeAll(machine), machine);
   }
 }
 
 function frozenInputs<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
   const machine = setup.start(seed);
-  for (const [number, step] of steps.entries()) {
+  for (const [stepIndex, step] of steps.entries()) {
     const input = freezeDeep(structuredClone(step.input));
     const effects = catchMutation(() => {
       machine.step(input, step.now);
       return takeAll(machine);
     });
-    assertEqual(`seed ${seed}: the input of step ${number} afterwards`, input, step.input);
-    expectStep(`seed ${seed}, step ${number} with a frozen input`, step, effects, machine);
+    assertEqual(`seed ${seed}: the input of step ${stepIndex} afterwards`, input, step.input);
+    expectStep(`seed ${seed}, step ${stepIndex} with a frozen input`, step, effects, machine);
   }
 }
 
@@ -127,8 +127,8 @@ function catchMutation<T>(call: () => T): T {
  * Checks that the machine never mutates effects that it has returned, by comparing the originals (`live`) with copies.
  */
 function keepsEffectsIntact<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>): void {
-  for (const [number, { live, effects }] of steps.entries()) {
-    assertEqual(`seed ${seed}: the effects of step ${number}, at the end of the run`, live, effects);
+  for (const [stepIndex, { live, effects }] of steps.entries()) {
+    assertEqual(`seed ${seed}: the effects of step ${stepIndex}, at the end of the run`, live, effects);
   }
 }
 
@@ -136,16 +136,16 @@ function resumesFromCopies<M, C, O, W, S>(
   { seed, steps }: AnyRun<M, C, O, W, S>,
   setup: AnySetup<M, C, O, W, S>,
 ): void {
-  for (const [number, step] of steps.entries()) {
-    const before = number === 0 ? setup.start(seed).state() : steps[number - 1]!.state;
+  for (const [stepIndex, step] of steps.entries()) {
+    const before = stepIndex === 0 ? setup.start(seed).state() : steps[stepIndex - 1]!.state;
     const machine = setup.resume(structuredClone(before), seed);
     machine.step(structuredClone(step.input), step.now);
-    expectStep(`seed ${seed}, step ${number} of a copy`, step, takeAll(machine), machine);
+    expectStep(`seed ${seed}, step ${stepIndex} of a copy`, step, takeAll(machine), machine);
   }
 }
 
 function plainState<M, C, O, W, S>({ seed }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
-  const run = record(setup, seed);
+  const run = recordRun(setup, seed);
   const machine = setup.start(seed);
   checkPlain('the state', machine.state(), 'state');
   for (const { input, now } of run.steps) {
@@ -157,11 +157,11 @@ function plainState<M, C, O, W, S>({ seed }: AnyRun<M, C, O, W, S>, setup: AnySe
 
 function hasPureGetters<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
   const machine = setup.start(seed);
-  for (const [number, step] of steps.entries()) {
+  for (const [stepIndex, step] of steps.entries()) {
     for (let i = 0; i < 3; i++) void [machine.wakeAt, machine.state()];
     machine.step(structuredClone(step.input), step.now);
     void machine.wakeAt;
-    expectStep(`seed ${seed}, step ${number} of a machine whose state is read`, step, takeAll(machine), machine);
+    expectStep(`seed ${seed}, step ${stepIndex} of a machine whose state is read`, step, takeAll(machine), machine);
   }
 }
 
@@ -192,11 +192,11 @@ function advancesWakeAt<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, s
 }
 
 function earlyWakes<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
-  for (const [number, { state, wakeAt, now }] of steps.entries()) {
+  for (const [stepIndex, { state, wakeAt, now }] of steps.entries()) {
     if (wakeAt <= now) continue;
     const machine = setup.resume(structuredClone(state), seed);
     machine.step({ type: 'wake' }, now);
-    const label = `seed ${seed}: an early wake after step ${number}`;
+    const label = `seed ${seed}: an early wake after step ${stepIndex}`;
     assertEqual(`${label}: effects`, takeAll(machine), []);
     assertEqual(`${label}: the state`, machine.state(), state);
     assertEqual(`${label}: wakeAt`, machine.wakeAt, wakeAt);

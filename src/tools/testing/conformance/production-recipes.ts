@@ -26,12 +26,12 @@ export function tasksOf(store: CoordinationStore, ttlMs: number): Tasks {
 /** Adds tasks, and runs a worker until it has handled all of them. */
 export async function runTasks(tasks: Tasks, ids: readonly string[]): Promise<void> {
   for (const id of ids) await tasks.add(id, null);
-  const [remaining, all, stop] = [new Set(ids), deferred(), new AbortController()];
+  const [remaining, allHandled, stop] = [new Set(ids), deferred(), new AbortController()];
   const handler = ({ id }: { readonly id: string }): void =>
-    void (remaining.delete(id) && remaining.size === 0 && all.resolve());
+    void (remaining.delete(id) && remaining.size === 0 && allHandled.resolve());
   const working = tasks.work(handler, { signal: stop.signal });
-  working.catch(all.reject);
-  await all.promise;
+  working.catch(allHandled.reject);
+  await allHandled.promise;
   stop.abort();
   await working;
 }
@@ -53,7 +53,7 @@ export async function runsRecipes(fixture: StoreFixture): Promise<void> {
   assertEqual('the blocks of two processes', [(await first!.take()).first, (await second!.take()).first], [1, 1001]);
   await runTasks(tasksOf(store, ttlMs), ['a', 'b']);
 
-  const silent = await fixture.openSilent();
-  await silent.put('mine', '1', { session: await silent.openSession({ ttlMs }) });
+  const nonRenewingClient = await fixture.openNonRenewing();
+  await nonRenewingClient.put('mine', '1', { session: await nonRenewingClient.openSession({ ttlMs }) });
   await store.untilGone('mine');
 }

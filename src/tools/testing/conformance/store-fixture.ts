@@ -35,7 +35,7 @@ export interface StorePlace {
 }
 
 /** A stopped clock. Sessions that use it are never renewed. */
-const stopped: Clock = { now: () => 0, wall: () => 0, after: () => () => {} };
+const stoppedClock: Clock = { now: () => 0, wall: () => 0, after: () => () => {} };
 
 /** The stores of one case. */
 export class StoreFixture {
@@ -63,8 +63,8 @@ export class StoreFixture {
   }
 
   /** Connects a client whose sessions are never renewed. */
-  openSilent(): Promise<CoordinationStore> {
-    return this.open(stopped);
+  openNonRenewing(): Promise<CoordinationStore> {
+    return this.open(stoppedClock);
   }
 
   /** Starts watching a prefix, and resolves after the initial listing. */

@@ -32,7 +32,7 @@ function closeCases(test: StoreTest): ConformanceCase[] {
       await watcher.until(() => watcher.state.size === 0, 'the key to be deleted');
     }),
     test('refuses a write with a session that the engine has ended', async (store, fixture) => {
-      const silent = await fixture.openSilent();
+      const silent = await fixture.openNonRenewing();
       const session = await silent.openSession({ ttlMs: fixture.ttlMs });
       await silent.put('mine', '1', { session });
       const watcher = await fixture.watch(store, 'mine');
@@ -46,7 +46,7 @@ function expiryCases(test: StoreTest): ConformanceCase[] {
   return [
     test('ends the session of an owner that is silent, and not before its time', async (store, fixture) => {
       const { ttlMs, maxExpiryDelayMs } = fixture;
-      const silent = await fixture.openSilent();
+      const silent = await fixture.openNonRenewing();
       const openedAt = systemClock.now();
       const session = await silent.openSession({ ttlMs });
       await silent.put('mine', '1', { session });
@@ -58,7 +58,7 @@ function expiryCases(test: StoreTest): ConformanceCase[] {
     }),
     test('keeps the session of an owner that is alive', async (store, fixture) => {
       const { ttlMs, maxExpiryDelayMs } = fixture;
-      const silent = await fixture.openSilent();
+      const silent = await fixture.openNonRenewing();
       const session = await store.openSession({ ttlMs });
       await store.put('alive', '1', { session });
       const watcher = await fixture.watch(store, 'clock/');

@@ -46,7 +46,7 @@ async function bothWays(fixture: TransportFixture): Promise<void> {
   );
   assertEqual('the message at the receiver', atB.messages[0], { from: 'a', message: 'question' });
   assertEqual('the reply at the sender', atA.messages[0], { from: 'b', message: 'answer' });
-  if (fixture.exact) assert(a.channel('c').send('b', 1), 'send to a connected peer to return true');
+  if (fixture.isExactlyOnce) assert(a.channel('c').send('b', 1), 'send to a connected peer to return true');
 }
 
 async function amongThree(fixture: TransportFixture): Promise<void> {
@@ -143,7 +143,7 @@ async function keepsOrder(fixture: TransportFixture): Promise<void> {
     for (let i = 0; i < BURST_SIZE; i++, sent++) if (a.channel('c').send('b', sent)) lastAccepted = sent;
     const arrived = (): boolean => lastAccepted >= 0 && (atB.contents.at(-1) as number) >= lastAccepted;
     await fixture.until(atB, `message ${lastAccepted}`, arrived, () => {
-      if (lastAccepted >= 0 && fixture.exact) return true;
+      if (lastAccepted >= 0 && fixture.isExactlyOnce) return true;
       const isAccepted = a.channel('c').send('b', sent);
       // If the whole burst was dropped, wait for the first extra message that `send` accepts. Do not raise the target
       // after that: with constant resending, the newest message might always be in flight.

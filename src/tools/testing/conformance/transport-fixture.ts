@@ -64,7 +64,7 @@ export interface TransportSupports {
 }
 
 /** The channel that the fixture uses to detect when two transports are connected. */
-const OWN_CHANNEL = 'conformance';
+const PROBE_CHANNEL = 'conformance';
 
 /** The interval between resends of a message for which `send` returned false, or which may have been lost. */
 const REPEAT_MS = 5;
@@ -89,7 +89,7 @@ export class TransportFixture {
   }
 
   /** Whether each message arrives exactly once. */
-  get exact(): boolean {
+  get isExactlyOnce(): boolean {
     return !this.supports.loss && !this.supports.duplicates;
   }
 
@@ -108,7 +108,7 @@ export class TransportFixture {
   async openAlone(id: NodeId): Promise<Transport> {
     const transport = await this.#network.open(id);
     this.#all.push(transport);
-    this.#opened.set(id, { transport, watch: this.watch(transport, OWN_CHANNEL) });
+    this.#opened.set(id, { transport, watch: this.watch(transport, PROBE_CHANNEL) });
     return transport;
   }
 
@@ -178,7 +178,7 @@ export class TransportFixture {
       unmatched.splice(index, 1);
     }
     const unexpected = unmatched.filter(
-      (content) => this.exact || !sent.some((message) => findDifference(message, content) === null),
+      (content) => this.isExactlyOnce || !sent.some((message) => findDifference(message, content) === null),
     );
     if (unexpected.length === 0) return;
     throw new ConformanceError(`${label}: expected only what was sent, ${show(sent)}; saw ${show(unexpected)} besides`);
@@ -209,7 +209,7 @@ export class TransportFixture {
     const peerWatch = this.#opened.get(id)!.watch;
     const hasArrived = (): boolean => peerWatch.messages.some(({ from }) => from === transport.id);
     const ping = (): boolean => {
-      transport.channel(OWN_CHANNEL).send(id, 'are you there?');
+      transport.channel(PROBE_CHANNEL).send(id, 'are you there?');
       return false; // keep resending until the peer has received it
     };
     return this.until(peerWatch, `a message of ${transport.id} at ${id}`, hasArrived, ping);

@@ -39,7 +39,7 @@ async function oneListener(fixture: TransportFixture): Promise<void> {
   first.stop(); // must not stop the second listener
   await fixture.deliver(a, 'c', second, 'b', 2);
   fixture.assertMessages('what the first listener got', first, [1]);
-  const isLate = !fixture.exact && second.contents.includes(1); // a duplicate may have been in flight
+  const isLate = !fixture.isExactlyOnce && second.contents.includes(1); // a duplicate may have been in flight
   fixture.assertMessages('what the second listener got', second, isLate ? [1, 2] : [2]);
 }
 
@@ -52,7 +52,7 @@ async function nobodyListens(fixture: TransportFixture): Promise<void> {
   const atB = fixture.watch(b, 'c');
   for (const channel of ['silent', 'unknown', 'stopped']) a.channel(channel).send('b', 1);
   await fixture.deliver(a, 'c', atB, 'b', 'last');
-  if (fixture.supports.ordered && fixture.exact)
+  if (fixture.supports.ordered && fixture.isExactlyOnce)
     assertEqual('the number of refused messages', refusedBy(b) - before, 3);
   assertEqual('the messages of a stopped listener', stopped.messages, []);
   const late = fixture.watch(b, 'silent');
@@ -119,8 +119,9 @@ async function countsByPeer(fixture: TransportFixture): Promise<void> {
   const [sent, received] = [peerOf(a, 'b'), peerOf(b, 'a')];
   assert(sent.sent - sending.sent >= 3, 'three more messages sent', sent);
   assert(received.received - receiving.received >= 3, 'three more messages received', received);
-  if (fixture.exact) assertEqual('the growth of the counter `sent`', sent.sent - sending.sent, 3);
-  if (fixture.exact) assertEqual('the growth of the counter `received`', received.received - receiving.received, 3);
+  if (fixture.isExactlyOnce) assertEqual('the growth of the counter `sent`', sent.sent - sending.sent, 3);
+  if (fixture.isExactlyOnce)
+    assertEqual('the growth of the counter `received`', received.received - receiving.received, 3);
   assertEqual('the growth of the counter `dropped`', sent.dropped - sending.dropped, 0);
   assertEqual('whether the peers are connected', [sent.connected, received.connected], [true, true]);
   const ids = a.status().peers.map(({ id }) => id);
@@ -151,7 +152,7 @@ async function boundsQueue(fixture: TransportFixture): Promise<void> {
   assert(reason === 'queue-full' || reason === 'dropped', 'trySend into a full queue to say queue-full', reason);
   const { queuedBytes } = peerOf(a, 'b');
   assert(queuedBytes >= 0 && Number.isFinite(queuedBytes), 'queuedBytes to be a number of bytes', queuedBytes);
-  if (fixture.exact) await atB.count(accepted.length);
+  if (fixture.isExactlyOnce) await atB.count(accepted.length);
   await fixture.deliver(a, 'c', atB, 'b', 'again');
   const numbers = atB.contents
     .filter((content) => content !== 'again')

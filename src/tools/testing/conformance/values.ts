@@ -1,12 +1,12 @@
 /** A length above 65,535, where compact encodings switch to a wider length field. */
-const LARGE = 70_000;
+const LARGE_LENGTH = 70_000;
 
 /**
  * Samples of every kind of value that a message may hold, including common edge cases. The large samples shrink to fit
  * `maxBytes`; all fit if it is at least 512.
  */
 export function messageValues(maxBytes: number): readonly unknown[] {
-  const large = Math.min(LARGE, maxBytes - 64);
+  const large = Math.min(LARGE_LENGTH, maxBytes - 64);
   return [...SMALL_VALUES, 'x'.repeat(large), new Uint8Array(large).fill(7), numbers(Math.min(1000, large >> 2))];
 }
 

@@ -103,9 +103,9 @@ class Measurement {
   #maxDetection = 0;
   /** This array and the next three hold one total per time period ("batch"), for estimating standard errors. */
   readonly #mistakes = new Float64Array(BATCHES);
-  readonly #suspected = new Float64Array(BATCHES);
+  readonly #suspectedMs = new Float64Array(BATCHES);
   readonly #crashes = new Float64Array(BATCHES);
-  readonly #detection = new Float64Array(BATCHES);
+  readonly #detectionMs = new Float64Array(BATCHES);
 
   constructor(detector: FailureDetector, { sentAt, arrivedAt }: HeartbeatTrace, warmUp: number) {
     this.#detector = detector;
@@ -178,7 +178,7 @@ class Measurement {
     const detectionMs = Math.max(0, from - sentAt);
     const batch = this.#batch(sentAt);
     this.#crashes[batch]!++;
-    this.#detection[batch]! += detectionMs;
+    this.#detectionMs[batch]! += detectionMs;
     if (detectionMs > this.#maxDetection) this.#maxDetection = detectionMs;
   }
 
@@ -186,7 +186,7 @@ class Measurement {
     if (!(from >= this.#start && from < this.#end)) return;
     const batch = this.#batch(from);
     this.#mistakes[batch]!++;
-    this.#suspected[batch]! += Math.min(to, this.#end) - from;
+    this.#suspectedMs[batch]! += Math.min(to, this.#end) - from;
   }
 
   #batch(at: number): number {
@@ -197,7 +197,7 @@ class Measurement {
     const observedMs = this.#end - this.#start;
     const mistakes = sum(this.#mistakes);
     const mistakesPerSecond = ratioOf(this.#mistakes, observedMs / 1000);
-    const suspected = ratioOf(this.#suspected, observedMs);
+    const suspected = ratioOf(this.#suspectedMs, observedMs);
     const recurrence = observedMs / mistakes;
     return {
       heartbeats: this.#sentAt.length - this.#warmUp,
@@ -207,10 +207,10 @@ class Measurement {
         value: recurrence,
         standardError: (mistakesPerSecond.standardError / 1000) * recurrence ** 2,
       },
-      mistakeDurationMs: mistakes === 0 ? { value: 0, standardError: NaN } : ratioOf(this.#suspected, this.#mistakes),
+      mistakeDurationMs: mistakes === 0 ? { value: 0, standardError: NaN } : ratioOf(this.#suspectedMs, this.#mistakes),
       mistakesPerSecond,
       queryAccuracy: { ...suspected, value: 1 - suspected.value },
-      detectionTimeMs: ratioOf(this.#detection, this.#crashes),
+      detectionTimeMs: ratioOf(this.#detectionMs, this.#crashes),
       maxDetectionTimeMs: this.#maxDetection,
     };
   }

@@ -16,8 +16,8 @@ export interface WideAreaTraceOptions {
   readonly bursts: boolean;
 }
 
-const INTERVAL = 103.5;
-const MIN_DELAY = 135;
+const INTERVAL_MS = 103.5;
+const MIN_DELAY_MS = 135;
 const LOSS_RATE = 0.004;
 const LONGEST_BURST = 1093;
 /**
@@ -55,7 +55,7 @@ export function wideAreaTrace(options: WideAreaTraceOptions): HeartbeatTrace {
     max: 2 ** 28,
   });
   const random = seedRandom(options.seed, options.bursts ? 1 : 0);
-  return regularTrace(heartbeats, INTERVAL, options.bursts ? burstyDelays(random) : independentDelays(random));
+  return regularTrace(heartbeats, INTERVAL_MS, options.bursts ? burstyDelays(random) : independentDelays(random));
 }
 
 function independentDelays(random: RandomState): () => number {
@@ -82,5 +82,5 @@ function burstyDelays(random: RandomState): () => number {
 function delay(random: RandomState, slow: boolean): number {
   const scale = slow ? (nextRandom(random) < VERY_SLOW_SHARE ? VERY_SLOW : SLOW) : NORMAL;
   const sum = nextRandom(random) + nextRandom(random) + nextRandom(random) + nextRandom(random);
-  return MIN_DELAY + scale * sum;
+  return MIN_DELAY_MS + scale * sum;
 }

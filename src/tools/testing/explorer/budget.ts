@@ -28,11 +28,11 @@ export class Budget {
   readonly #onProgress: ((progress: ExploreProgress) => void) | undefined;
   readonly #memory: (() => number) | undefined;
   readonly #memoryBefore: number;
-  readonly #longestPeriod: number;
-  #period = 1;
+  readonly #maxTicksPerCheck: number;
+  #ticksPerCheck = 1;
   #ticksLeft = 1;
   #ticksSinceReport = 0;
-  #readAt = 0;
+  #checkedAt = 0;
   #reportedAt = 0;
 
   /** @throws InvalidOptionError naming the option, the value and what is allowed */
@@ -47,7 +47,7 @@ export class Budget {
     if (this.#maxMs < Infinity && options.now === undefined) {
       throw new InvalidOptionError('now', undefined, 'a clock when maxMs is set');
     }
-    this.#longestPeriod = this.#maxMs < Infinity ? MAX_TICKS_PER_CHECK : TICKS_PER_REPORT;
+    this.#maxTicksPerCheck = this.#maxMs < Infinity ? MAX_TICKS_PER_CHECK : TICKS_PER_REPORT;
     this.#now = options.now ?? ((): number => 0);
     this.#onProgress = options.onProgress;
     this.#memory = options.memory;
@@ -83,16 +83,18 @@ export class Budget {
   #checkClock(): void {
     const { elapsedMs } = this;
     if (elapsedMs >= this.#maxMs) this.stop('maxMs');
-    this.#ticksSinceReport += this.#period;
+    this.#ticksSinceReport += this.#ticksPerCheck;
     if (this.#ticksSinceReport >= TICKS_PER_REPORT || elapsedMs - this.#reportedAt >= 1) {
       this.#ticksSinceReport = 0;
       this.#reportedAt = elapsedMs;
       this.#onProgress?.({ ...this.progress(), elapsedMs });
     }
-    const isSlow = elapsedMs - this.#readAt >= 1;
-    this.#readAt = elapsedMs;
-    this.#period = isSlow ? Math.ceil(this.#period / 2) : Math.min(2 * this.#period, this.#longestPeriod);
-    this.#ticksLeft = this.#period;
+    const isSlow = elapsedMs - this.#checkedAt >= 1;
+    this.#checkedAt = elapsedMs;
+    this.#ticksPerCheck = isSlow
+      ? Math.ceil(this.#ticksPerCheck / 2)
+      : Math.min(2 * this.#ticksPerCheck, this.#maxTicksPerCheck);
+    this.#ticksLeft = this.#ticksPerCheck;
   }
 }
 

@@ -47,8 +47,8 @@ function checkModel<State, Action>(model: Model<State, Action>): void {
 /** Wraps a property to require a boolean result, so that a predicate without `return` cannot appear to hold. */
 function withResultCheck<State>({ kind, name, holds }: Property<State>): Property<State> {
   checkSynchronous(`the property ${name}`, holds);
-  const answer = (state: State): boolean => checkBoolean(`the result of the property ${name}`, holds(state));
-  return { kind, name, holds: answer };
+  const checkedHolds = (state: State): boolean => checkBoolean(`the result of the property ${name}`, holds(state));
+  return { kind, name, holds: checkedHolds };
 }
 
 /** Searches a state space, and checks the properties. */
@@ -92,7 +92,7 @@ class PropertyChecker<State> {
   readonly #properties: readonly Property<State>[];
   readonly #budget: Budget;
   /** The path to the state that decided a property, once there is one. */
-  readonly #chains: (readonly Uint32Array[] | undefined)[];
+  readonly #decidingPaths: (readonly Uint32Array[] | undefined)[];
   /** The indexes of the properties that are still undecided. */
   #undecided: number[];
 
@@ -100,7 +100,7 @@ class PropertyChecker<State> {
     this.#space = space;
     this.#properties = properties;
     this.#budget = budget;
-    this.#chains = properties.map(() => undefined);
+    this.#decidingPaths = properties.map(() => undefined);
     this.#undecided = properties.flatMap(({ kind }, i) => (kind === 'eventually' ? [] : [i]));
   }
 
@@ -110,7 +110,7 @@ class PropertyChecker<State> {
     for (const i of this.#undecided) {
       const { kind, holds } = this.#properties[i]!;
       if (holds(state) !== (kind === 'sometimes')) continue;
-      this.#chains[i] = chain();
+      this.#decidingPaths[i] = chain();
       this.#undecided = this.#undecided.filter((other) => other !== i);
       if (kind === 'always') this.#budget.stop('violation');
     }
@@ -120,7 +120,7 @@ class PropertyChecker<State> {
     return this.#properties.map((property, i) => {
       const { kind, name } = property;
       if (kind === 'eventually') return this.#eventually(property, complete);
-      const chain = this.#chains[i];
+      const chain = this.#decidingPaths[i];
       const path = chain === undefined ? null : this.#space.replayPath(chain);
       const found = kind === 'sometimes' ? 'holds' : 'violated';
       const missing = kind === 'always' ? 'holds' : complete ? 'violated' : 'undecided';

@@ -63,7 +63,7 @@ export interface MachineModel<Message, Command, Output, Write, State, History = 
    * Returns the commands that a node may get in this state. `commandCount` is the number of commands so far in the run.
    * @defaultValue none
    */
-  commands?(id: NodeId, state: State, given: number): readonly Command[];
+  commands?(id: NodeId, state: State, commandCount: number): readonly Command[];
   /** How many commands a run may have in total. @defaultValue 1 */
   readonly maxCommands?: number;
   /** The commands with which the host answers an output at once, within the same step. @defaultValue none */

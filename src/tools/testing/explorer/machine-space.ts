@@ -75,12 +75,12 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
 
   initial(emit: () => void): void {
     const renamings = this.#renamings;
-    if (renamings === null) return this.#starts(emit);
-    this.#check?.checkInitial((visit) => this.#starts(visit));
-    this.#starts(() => this.#canonicalize(emit));
+    if (renamings === null) return this.#initialStates(emit);
+    this.#check?.checkInitial((visit) => this.#initialStates(visit));
+    this.#initialStates(() => this.#canonicalize(emit));
   }
 
-  #starts(emit: () => void): void {
+  #initialStates(emit: () => void): void {
     const words = new Uint32Array(this.width);
     this.#model.nodes.forEach((id, nodeIndex) => (words[nodeIndex] = this.#nodes.initialNode(id)));
     words[this.#networkIndex] = this.#networks.empty();
@@ -125,9 +125,9 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
   #expand(words: Uint32Array, emit: () => void): void {
     this.#deliver(words, emit);
     for (let nodeIndex = 0; nodeIndex < this.#model.nodes.length; nodeIndex++) {
-      this.#fire(words, nodeIndex, emit);
-      this.#notice(words, nodeIndex, emit);
-      this.#store(words, nodeIndex, emit);
+      this.#fireTimers(words, nodeIndex, emit);
+      this.#notifyOfPeers(words, nodeIndex, emit);
+      this.#completeWrite(words, nodeIndex, emit);
       this.#command(words, nodeIndex, emit);
       this.#crash(words, nodeIndex, emit);
     }
@@ -171,14 +171,14 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     else this.#counting('losses', emit)();
   }
 
-  #fire(words: Uint32Array, nodeIndex: number, emit: () => void): void {
+  #fireTimers(words: Uint32Array, nodeIndex: number, emit: () => void): void {
     for (const timer of this.#nodes.timers(nodeIndex, words[nodeIndex]!)) {
       const label = (): string => `${this.#model.nodes[nodeIndex]!}: timer ${this.#nodes.timerName(timer)}`;
       this.#step(words, nodeIndex, { type: 'timer', timer }, label, emit);
     }
   }
 
-  #notice(words: Uint32Array, nodeIndex: number, emit: () => void): void {
+  #notifyOfPeers(words: Uint32Array, nodeIndex: number, emit: () => void): void {
     if (countOf(words[this.#countersIndex]!, 'notices') >= (this.#model.peerNotices ?? 0)) return;
     for (const notice of this.#nodes.notices(nodeIndex, words[nodeIndex]!)) {
       const label = (): string => {
@@ -197,7 +197,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     };
   }
 
-  #store(words: Uint32Array, nodeIndex: number, emit: () => void): void {
+  #completeWrite(words: Uint32Array, nodeIndex: number, emit: () => void): void {
     const writes = this.#nodes.node(words[nodeIndex]!).pending[0];
     if (writes === undefined) return;
     const label = (): string => `${this.#model.nodes[nodeIndex]!}: stored ${describePlain(writes)}`;
@@ -352,7 +352,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
         actual = this.#renamings === null ? words : this.#actual.slice();
       };
       const visit = (): void => this.#canonicalize(compare);
-      if (from === undefined) this.#starts(visit);
+      if (from === undefined) this.#initialStates(visit);
       else this.#expand(from, visit);
       if (action === undefined)
         throw new QuorateError(

@@ -66,8 +66,8 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
     this.#model = model;
     this.#id = id;
     const state = clonePlain(node.state);
-    const conventions = state as StandardFields | null;
-    if (conventions?.random !== undefined) conventions.random = random;
+    const standardFields = state as StandardFields | null;
+    if (standardFields?.random !== undefined) standardFields.random = random;
     this.#machine = model.create(id, state);
     this.#durable = clonePlain(node.durable);
     this.#pending = [...node.pending] as (readonly Write[])[];
@@ -110,18 +110,18 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
   /** Returns the node's state after the step, normalized so that equivalent states compare equal. */
   finish(): ExploredNode<State> {
     const state = this.#machine.state();
-    const by = this.#renumber(state);
+    const offset = this.#renumber(state);
     normalizeIdle(state as StandardFields);
     this.#model.normalize?.(state);
     const deferred =
-      by === 0 ? this.#deferred : this.#deferred.map(({ after, event }) => ({ after: after - by, event }));
+      offset === 0 ? this.#deferred : this.#deferred.map(({ after, event }) => ({ after: after - offset, event }));
     return {
       state,
       durable: this.#durable,
       pending: this.#pending,
       held: normalizeEffects(this.#model, deferred),
-      written: this.#written - by,
-      stored: this.#stored - by,
+      written: this.#written - offset,
+      stored: this.#stored - offset,
     };
   }
 
@@ -225,8 +225,8 @@ function normalizeIdle(state: StandardFields | null): void {
  * random numbers of each step.
  */
 export function resetRandom<State>(state: State): State {
-  const conventions = state as StandardFields | null;
-  if (conventions?.random !== undefined) conventions.random = { ...IDLE_RANDOM };
+  const standardFields = state as StandardFields | null;
+  if (standardFields?.random !== undefined) standardFields.random = { ...IDLE_RANDOM };
   return state;
 }
 

@@ -157,7 +157,7 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
     this.#tuple[0] = nodeIndex;
     this.#tuple[1] = node;
     this.#tuple[2] = KINDS.indexOf(input.type);
-    this.#tuple[3] = argument(input);
+    this.#tuple[3] = inputArgumentOf(input);
     const key = this.#steps.add(this.#tuple, 4);
     return (this.#outcomes[key] ??= this.#explore(nodeIndex, node, input));
   }
@@ -237,7 +237,7 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
   }
 }
 
-function argument(input: NodeInput): number {
+function inputArgumentOf(input: NodeInput): number {
   switch (input.type) {
     case 'message':
       return input.envelope;

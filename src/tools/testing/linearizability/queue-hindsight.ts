@@ -33,11 +33,11 @@ export function queueHindsight(
   const firstBlindCall = blind.reduce((first, { calledAt }) => Math.min(first, calledAt), Infinity);
   const lifetimes = new Map<string, ValueLifetime>();
   const byValue = groupByValue(operations);
-  for (const [text, { puts, dequeues: takes }] of byValue) {
-    const required = takes.filter((take) => operations[take]!.returnedAt !== Infinity);
+  for (const [text, { puts, dequeues }] of byValue) {
+    const required = dequeues.filter((take) => operations[take]!.returnedAt !== Infinity);
     if (required.length > puts.length) return null;
-    if (puts.length === 1 && takes.length <= 1)
-      lifetimes.set(text, lifetimeOf({ puts, dequeues: takes }, operations, firstBlindCall));
+    if (puts.length === 1 && dequeues.length <= 1)
+      lifetimes.set(text, lifetimeOf({ puts, dequeues }, operations, firstBlindCall));
   }
   const values = [...lifetimes.values()];
   const empty = emptyDequeuesOf(operations);
@@ -70,8 +70,8 @@ function emptyDequeuesOf(operations: readonly QueueOperation[]): ValueLifetime[]
 
 function windowsOf(lifetimes: readonly ValueLifetime[], operations: readonly QueueOperation[]) {
   const windows = operations.map(({ calledAt, returnedAt }) => ({ calledAt, returnedAt }));
-  for (const { put, enqueueIndex: putBy, taken, takenBy } of lifetimes) {
-    windows[putBy] = { calledAt: put.from, returnedAt: put.until };
+  for (const { put, enqueueIndex, taken, takenBy } of lifetimes) {
+    windows[enqueueIndex] = { calledAt: put.from, returnedAt: put.until };
     if (takenBy !== NONE) windows[takenBy] = { calledAt: taken.from, returnedAt: taken.until };
   }
   return windows;

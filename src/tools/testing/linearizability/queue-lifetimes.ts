@@ -67,15 +67,21 @@ export function groupByValue(operations: readonly QueueOperation[]): Map<string,
  *   value, unless another one certainly did
  */
 export function lifetimeOf(
-  { puts, dequeues: takes }: ValueOperations,
+  { puts, dequeues }: ValueOperations,
   operations: readonly QueueOperation[],
   firstBlindCall: number,
 ): ValueLifetime {
   const put = spanOf(operations[puts[0]!]!);
-  const taken = takes.length === 0 ? { from: Infinity, until: Infinity } : spanOf(operations[takes[0]!]!);
+  const taken = dequeues.length === 0 ? { from: Infinity, until: Infinity } : spanOf(operations[dequeues[0]!]!);
   const isBlind = taken.until === Infinity && firstBlindCall !== Infinity;
   if (isBlind) taken.from = Math.min(taken.from, firstBlindCall);
-  return { put, taken, enqueueIndex: puts[0]!, takenBy: isBlind ? NONE : (takes[0] ?? NONE), isSeen: takes.length > 0 };
+  return {
+    put,
+    taken,
+    enqueueIndex: puts[0]!,
+    takenBy: isBlind ? NONE : (dequeues[0] ?? NONE),
+    isSeen: dequeues.length > 0,
+  };
 }
 
 /** Models a dequeue that found the queue empty as a value that is enqueued and dequeued at the same instant. */

@@ -37,18 +37,18 @@ export function zabReplayRules(group = 'zab'): ReplayRules {
  * Builds the rules for replaying a follower's recording while ignoring differences that are due to timing.
  *
  * @param name - the channel's name
- * @param campaigns - the types of election messages, which are not compared because the server's own timers trigger
+ * @param electionTypes - the types of election messages, which are not compared because the server's own timers trigger
  *   them
- * @param unplayed - the peers' message types that are not replayed, in addition to replies
+ * @param skippedTypes - the peers' message types that are not replayed, in addition to replies
  */
-function followerRules(name: string, campaigns: readonly string[], unplayed: readonly string[]): ReplayRules {
+function followerRules(name: string, electionTypes: readonly string[], skippedTypes: readonly string[]): ReplayRules {
   const codec = raftCodec();
   return {
     codec: (channel) => (channel === name ? codec : undefined),
-    normalise: (message, channel) => (channel === name ? toComparable(message as RaftMessage, campaigns) : message),
+    normalise: (message, channel) => (channel === name ? toComparable(message as RaftMessage, electionTypes) : message),
     stream: (message, channel) => (channel === name ? kindOf(message as RaftMessage) : ''),
     covers: (later, earlier) => isAcknowledgement(later) && isAcknowledgement(earlier) && isBeyond(later, earlier),
-    plays: (message, channel) => channel !== name || !isAnswer(message as RaftMessage, unplayed),
+    plays: (message, channel) => channel !== name || !isReplyOrSkipped(message as RaftMessage, skippedTypes),
   };
 }
 
@@ -57,14 +57,14 @@ function followerRules(name: string, campaigns: readonly string[], unplayed: rea
  * `introduction` messages, which identify the sender's journal, since a fresh server has a different journal. All other
  * messages are compared, so a server that becomes leader is detected.
  */
-function toComparable(message: RaftMessage, campaigns: readonly string[]): unknown {
-  if (campaigns.includes(message.type) || message.type === 'introduction') return undefined;
+function toComparable(message: RaftMessage, electionTypes: readonly string[]): unknown {
+  if (electionTypes.includes(message.type) || message.type === 'introduction') return undefined;
   if (message.type !== 'appendEntriesReply' || message.round === 0) return message;
   const { type, term, round } = message; // its other fields depend on disk timing
   return { type, term, round };
 }
 
-function isAnswer({ type }: RaftMessage, others: readonly string[]): boolean {
+function isReplyOrSkipped({ type }: RaftMessage, others: readonly string[]): boolean {
   return type.endsWith('Reply') || others.includes(type);
 }
 

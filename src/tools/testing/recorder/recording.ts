@@ -44,7 +44,7 @@ export type RecordedEvent =
 const VERSION = 1;
 
 /** The last line of a recording that reached a limit. */
-const CUT = { type: 'cut' };
+const TRUNCATION_MARKER = { type: 'cut' };
 
 /** The first line of a recording. */
 export function formatHeader(node: NodeId): string {
@@ -58,7 +58,7 @@ export function formatEvent(event: RecordedEvent): string {
 
 /** Formats a recording as JSON lines: a header, then one event per line. {@link parseRecording} reads them. */
 export function formatRecording({ node, events, cut }: Recording): string {
-  const lines = [formatHeader(node), ...events.map(formatEvent), ...(cut ? [JSON.stringify(CUT)] : [])];
+  const lines = [formatHeader(node), ...events.map(formatEvent), ...(cut ? [JSON.stringify(TRUNCATION_MARKER)] : [])];
   return `${lines.join('\n')}\n`;
 }
 
@@ -78,7 +78,7 @@ export function parseRecording(text: string | Uint8Array): Recording {
     const where = `line ${index + 1}`;
     const fields = parseLine(line, where);
     if (node === undefined) node = parseHeader(fields, where);
-    else if (fields.type === CUT.type) cut = true;
+    else if (fields.type === TRUNCATION_MARKER.type) cut = true;
     else events.push(parseEvent(fields, events.at(-1)?.at ?? 0, where));
   }
   if (node === undefined) throw new MalformedError('the recording is empty: it must begin with a header line');

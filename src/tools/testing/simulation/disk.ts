@@ -37,9 +37,9 @@ export class SimulatedDisk<Write, Checkpoint> {
   #queue: Operation<Write, Checkpoint>[] = [];
   #damage: Damage | null = null;
 
-  /** @param changed - called when an operation is queued */
-  constructor(changed: () => void) {
-    this.#onQueued = changed;
+  /** @param onQueued - called when an operation is queued */
+  constructor(onQueued: () => void) {
+    this.#onQueued = onQueued;
   }
 
   /** Whether no operation is pending. */

@@ -70,7 +70,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   up = false;
   lost = false;
   application!: Application;
-  readonly #world: SimulationEnvironment<Message>;
+  readonly #environment: SimulationEnvironment<Message>;
   readonly #protocol: SimulatedProtocol<Message, Command, Output, Write, State, Application, Checkpoint>;
   readonly #clockRate: number;
   #clockOffset = 0;
@@ -98,12 +98,12 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
 
   constructor(
     id: NodeId,
-    world: SimulationEnvironment<Message>,
+    environment: SimulationEnvironment<Message>,
     protocol: SimulatedProtocol<Message, Command, Output, Write, State, Application, Checkpoint>,
     clockRate: number,
   ) {
     this.id = id;
-    this.#world = world;
+    this.#environment = environment;
     this.#protocol = protocol;
     this.#clockRate = clockRate;
   }
@@ -120,9 +120,9 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   start(): void {
     if (!this.disk.open()) {
       this.lost = true;
-      return this.#world.record(this.id, NO_START);
+      return this.#environment.record(this.id, NO_START);
     }
-    this.#world.record(this.id, START);
+    this.#environment.record(this.id, START);
     const { machine, application } = this.#protocol.start(this.id, this.disk);
     this.#machine = machine;
     this.application = application;
@@ -132,7 +132,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     this.#durableCount = 0;
     this.#wakeEventAt = Infinity;
     this.#armWake();
-    this.#world.statusChanged(this.id, true);
+    this.#environment.statusChanged(this.id, true);
   }
 
   /** Delivers a message to the machine, or defers it during a pause. */
@@ -150,14 +150,14 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
 
   /** Applies a fault to this node. */
   applyFault(fault: NodeFault): void {
-    this.#world.record(this.id, fault);
+    this.#environment.record(this.id, fault);
     switch (fault.type) {
       case 'crash':
         return this.#crash(fault.downMs);
       case 'pause':
         return this.#pause(fault.ms);
       case 'stall':
-        this.#stalledUntil = this.#world.now() + fault.ms;
+        this.#stalledUntil = this.#environment.now() + fault.ms;
         return;
       case 'diskFailure':
         this.#failureDownMs = fault.downMs;
@@ -191,13 +191,13 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     this.#pauses += this.#pauses % 2;
     this.#diskWorking = false;
     this.#failureDownMs = null;
-    const reached = { type: 'reachedTheDisk', ...this.disk.crash(() => this.#world.random()) };
-    if (reached.operations + reached.records > 0) this.#world.record(this.id, reached);
-    this.#world.statusChanged(this.id, false);
+    const reached = { type: 'reachedTheDisk', ...this.disk.crash(() => this.#environment.random()) };
+    if (reached.operations + reached.records > 0) this.#environment.record(this.id, reached);
+    this.#environment.statusChanged(this.id, false);
     const stoppedIncarnation = this.#incarnation;
     if (downMs === Infinity) this.lost = true;
     else
-      this.#world.after(downMs, () =>
+      this.#environment.after(downMs, () =>
         this.#incarnation === stoppedIncarnation && !this.lost ? this.start() : undefined,
       );
   }
@@ -205,7 +205,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   #pause(ms: number): void {
     if (this.#pauses % 2 === 1) return;
     const pause = ++this.#pauses;
-    this.#world.after(ms, () => {
+    this.#environment.after(ms, () => {
       if (this.#pauses === pause) this.#resume();
     });
   }
@@ -225,7 +225,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   /** Schedules an action for the current incarnation. */
   #schedule(ms: number, action: () => void): void {
     const incarnation = this.#incarnation;
-    this.#world.after(ms, () => this.#perform(incarnation, action));
+    this.#environment.after(ms, () => this.#perform(incarnation, action));
   }
 
   /** Runs an action now, defers it during a pause, or drops it if its incarnation has ended. */
@@ -236,19 +236,19 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   }
 
   #step(input: Input<Message, Command>): void {
-    this.#world.beforeStep(this.id, input);
+    this.#environment.beforeStep(this.id, input);
     this.#machine.step(input, this.#localTime());
     if (!this.#isBatching) this.#endTurn();
   }
 
   #endTurn(): void {
-    this.#drive();
+    this.#processEffects();
     this.#armWake();
     this.#protocol.check(this);
-    this.#world.afterStep(this.id);
+    this.#environment.afterStep(this.id);
   }
 
-  #drive(): void {
+  #processEffects(): void {
     const machine = this.#machine;
     let takes = 0;
     for (let effects = machine.take(); effects !== NOTHING; effects = machine.take()) {
@@ -257,7 +257,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
       if (effects.writes.length > 0) this.#store(effects.writes);
       for (let i = 0; i < effects.messages.length; i++) {
         const { to, message, after } = effects.messages[i]!;
-        if (after <= this.#durableCount) this.#world.send(this.id, to, message);
+        if (after <= this.#durableCount) this.#environment.send(this.id, to, message);
         else this.#deferred.push({ after, to, effect: message });
       }
       for (let i = 0; i < effects.outputs.length; i++) {
@@ -287,7 +287,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     for (let i = 0; i < deferred.length; i++) {
       const { after, to, effect } = deferred[i]!;
       if (after > upTo) this.#deferred.push(deferred[i]!);
-      else if (to !== null) this.#world.send(this.id, to, effect as Message);
+      else if (to !== null) this.#environment.send(this.id, to, effect as Message);
       else this.#protocol.deliver(this, effect as Output);
     }
   }
@@ -296,8 +296,8 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   #processDiskQueue(): void {
     if (this.#diskWorking || this.disk.idle) return;
     this.#diskWorking = true;
-    const stall = Math.max(0, this.#stalledUntil - this.#world.now());
-    this.#schedule(stall + this.#world.diskMs(), () => {
+    const stall = Math.max(0, this.#stalledUntil - this.#environment.now());
+    this.#schedule(stall + this.#environment.diskMs(), () => {
       this.#diskWorking = false;
       if (this.#failureDownMs !== null) return this.#crash(this.#failureDownMs); // a failed write ends the incarnation
       this.disk.completeNext();
@@ -309,10 +309,10 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     // Convert the deadline from the node's drifting clock to virtual time. Add a nanosecond: otherwise rounding could
     // wake the node just before its deadline, again and again.
     const due = (this.#machine.wakeAt - this.#clockOffset) / this.#clockRate + 1e-6;
-    const at = Math.max(this.#world.now(), due);
+    const at = Math.max(this.#environment.now(), due);
     if (!this.up || at >= this.#wakeEventAt) return;
     this.#wakeEventAt = at;
-    this.#schedule(at - this.#world.now(), () => {
+    this.#schedule(at - this.#environment.now(), () => {
       if (this.#wakeEventAt !== at) return; // superseded by an earlier wake-up
       this.#wakeEventAt = Infinity;
       if (this.#machine.wakeAt <= this.#localTime()) this.#step(WAKE);
@@ -321,6 +321,6 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   }
 
   #localTime(): number {
-    return this.#world.now() * this.#clockRate + this.#clockOffset;
+    return this.#environment.now() * this.#clockRate + this.#clockOffset;
   }
 }

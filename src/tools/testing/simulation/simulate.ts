@@ -186,15 +186,15 @@ function settingsOf(options: SimulateOptions): Settings {
     if ((name === 'eventually' || name === 'properties') && rules !== undefined)
       warn({}, 'invalid-option', `simulate does not check ${name}; use always or healed, or run exploreMachines`);
   }
-  const positive = { min: 0, integer: false };
+  const nonNegative = { min: 0, integer: false };
   const nodes = checkList('nodes', options.nodes, 'node ids');
   if (nodes.length === 0) throw new InvalidOptionError('nodes', nodes, 'a list of at least one node id');
   return {
     nodes,
     seed: checkNumber('seed', options.seed ?? 1, { min: 0 }),
     seeds: checkNumber('seeds', options.seeds ?? 100, { min: 1 }),
-    durationMs: checkNumber('durationMs', options.durationMs ?? 10_000, positive),
-    settleMs: checkNumber('settleMs', options.settleMs ?? 5000, positive),
+    durationMs: checkNumber('durationMs', options.durationMs ?? 10_000, nonNegative),
+    settleMs: checkNumber('settleMs', options.settleMs ?? 5000, nonNegative),
     commandEveryMs: checkNumber('commandEveryMs', options.commandEveryMs ?? 50, { min: 0.001, integer: false }),
     conditions: options.conditions ?? {},
     weights: options.weights ?? {},

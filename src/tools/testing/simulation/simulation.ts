@@ -96,8 +96,8 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
   readonly #onEvent: ((event: TraceEvent) => void) | undefined;
   readonly #onSend: ((sent: SentMessage) => void) | undefined;
   /** The time-triggered and the step-triggered faults, each sorted. */
-  readonly #timed: readonly { readonly at: number; readonly fault: Fault }[];
-  readonly #afterSteps: readonly { readonly afterStep: number; readonly fault: Fault }[];
+  readonly #timedFaults: readonly { readonly at: number; readonly fault: Fault }[];
+  readonly #stepFaults: readonly { readonly afterStep: number; readonly fault: Fault }[];
   #conditions: Conditions;
   #nextAfterStep = 0;
   #healed = false;
@@ -116,16 +116,16 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     this.#peerNotices = checkBoolean('peerNotices', options.peerNotices ?? true);
     this.#onEvent = onEvent;
     this.#onSend = onSend;
-    const world = this.#createEnvironment();
+    const environment = this.#createEnvironment();
     const { clockDrift } = this.#conditions;
     const rate = (): number => (clockDrift > 0 ? 1 + (this.random() * 2 - 1) * clockDrift : 1);
     this.#nodes = new Map(
-      checkList('nodes', nodes, 'node ids').map((id) => [id, new SimulatedNode(id, world, protocol, rate())]),
+      checkList('nodes', nodes, 'node ids').map((id) => [id, new SimulatedNode(id, environment, protocol, rate())]),
     );
     this.nodes = this.#nodes;
     for (const node of this.#nodes.values()) node.start();
-    this.#afterSteps = faults.filter((timed) => 'afterStep' in timed).sort((a, b) => a.afterStep - b.afterStep);
-    this.#timed = faults.filter((timed) => 'at' in timed).sort((a, b) => a.at - b.at);
+    this.#stepFaults = faults.filter((timed) => 'afterStep' in timed).sort((a, b) => a.afterStep - b.afterStep);
+    this.#timedFaults = faults.filter((timed) => 'at' in timed).sort((a, b) => a.at - b.at);
     this.#nextFault(0);
   }
 
@@ -180,11 +180,11 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
   }
 
   /** Injects a fault now. Does nothing after `heal`. */
-  fault(fault: Fault, stepped: NodeId | null = null): void {
+  fault(fault: Fault, lastSteppedNode: NodeId | null = null): void {
     if (this.#healed) return;
     if (fault.type === 'cut') return this.#endFaultAfter(fault.ms, this.#network.cut(fault.links));
     if (fault.type === 'clog') return this.#endFaultAfter(fault.ms, this.#network.clog(fault.links));
-    const node = this.#nodes.get(fault.node ?? stepped ?? '');
+    const node = this.#nodes.get(fault.node ?? lastSteppedNode ?? '');
     if (node?.up === true) node.applyFault(fault);
   }
 
@@ -241,7 +241,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
 
   /** Schedules one fault at a time, so that the event queue stays short. */
   #nextFault(index: number): void {
-    const timed = this.#timed[index];
+    const timed = this.#timedFaults[index];
     if (timed === undefined) return;
     const happen = (): void => {
       this.fault(timed.fault);
@@ -251,8 +251,8 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
   }
 
   #faultAfterStep(node: NodeId): void {
-    while ((this.#afterSteps[this.#nextAfterStep]?.afterStep ?? Infinity) <= this.#steps) {
-      this.fault(this.#afterSteps[this.#nextAfterStep++]!.fault, node);
+    while ((this.#stepFaults[this.#nextAfterStep]?.afterStep ?? Infinity) <= this.#steps) {
+      this.fault(this.#stepFaults[this.#nextAfterStep++]!.fault, node);
     }
   }
 

@@ -32,7 +32,7 @@ export class Trace {
   readonly #nodes: NodeId[] = [];
   readonly #details: TraceEvent['what'][] = [];
   readonly #capacity: number;
-  readonly #codes = new Map<string, number>();
+  readonly #stringHashes = new Map<string, number>();
   #added = 0;
   #hash = 0x811c_9dc5;
 
@@ -65,22 +65,22 @@ export class Trace {
     bits.setFloat64(0, at);
     this.#mix(bits.getInt32(0));
     this.#mix(bits.getInt32(4));
-    this.#mix(this.#code(node));
-    this.#mix(this.#code(what.type));
+    this.#mix(this.#hashString(node));
+    this.#mix(this.#hashString(what.type));
     const { message } = what as { message?: { readonly type?: string } };
-    if (message?.type !== undefined) this.#mix(this.#code(message.type));
+    if (message?.type !== undefined) this.#mix(this.#hashString(message.type));
   }
 
   #mix(value: number): void {
     this.#hash = Math.imul(this.#hash ^ value, 0x0100_0193);
   }
 
-  #code(text: string): number {
-    let code = this.#codes.get(text);
+  #hashString(text: string): number {
+    let code = this.#stringHashes.get(text);
     if (code === undefined) {
       code = 0x811c_9dc5;
       for (let i = 0; i < text.length; i++) code = Math.imul(code ^ text.charCodeAt(i), 0x0100_0193);
-      this.#codes.set(text, code);
+      this.#stringHashes.set(text, code);
     }
     return code;
   }

@@ -43,14 +43,14 @@ export async function openTestCluster<State extends AnyState>(
   };
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => (closing ??= driver.call(closeAll()).finally(() => driver.close()));
-  const first = client<State>();
+  const defaultClient = client<State>();
   return {
     ...timeOf(world),
     ...faultControls(world, members),
     ids: world.settings.ids,
-    state: first.state,
-    with: (settings) => first.with(settings),
-    watch: first.watch,
+    state: defaultClient.state,
+    with: (settings) => defaultClient.with(settings),
+    watch: defaultClient.watch,
     client,
     member: (id) => memberHandle(world, members.get(id)),
     leader: () => driver.call(members.awaitLeader()),
@@ -74,7 +74,7 @@ export function faultControls(
   members: Members,
 ): Pick<TestCluster, 'partition' | 'isolate' | 'disturb' | 'heal' | 'setClockOffset'> {
   const { network, settings } = world;
-  const begin = (...event: unknown[]): void => {
+  const recordControl = (...event: unknown[]): void => {
     members.checkOpen();
     world.record(event.join(' '));
   };
@@ -84,7 +84,7 @@ export function faultControls(
   };
   return {
     partition(...sides) {
-      begin('partition', ...sides);
+      recordControl('partition', ...sides);
       const groups = sides.map((group) => checkList('a group', group, 'ids').map(checkId));
       const named = groups.flat();
       if (named.length === 0) throw new InvalidOptionError('groups', sides, "lists of ids, such as ['a'], ['b', 'c']");
@@ -93,19 +93,19 @@ export function faultControls(
       network.partition([...groups, settings.ids.filter((id) => !named.includes(id))]);
     },
     isolate(id) {
-      begin('isolate', id);
+      recordControl('isolate', id);
       network.isolate(checkId(id));
     },
     disturb(disturbances) {
-      begin('disturb');
+      recordControl('disturb');
       network.disturbances = checkDisturbances(disturbances);
     },
     setClockOffset(id, ms) {
-      begin('setClockOffset', id, ms);
+      recordControl('setClockOffset', id, ms);
       members.get(id).clockOffsetMs = checkNumber('ms', ms, { min: -settings.wallMs, max: 2 ** 46 });
     },
     heal() {
-      begin('heal');
+      recordControl('heal');
       network.reconnect();
       network.disturbances = checkDisturbances({});
     },

@@ -62,11 +62,11 @@ const LETTERS = 'abcdefghijklmnopqrstuvwxyz';
 /**
  * Validates the options of a test cluster, and applies the defaults.
  *
- * @param call - the name of the public function, for error messages
+ * @param functionName - the name of the public function, for error messages
  * @throws InvalidOptionError
  */
-export function checkSettings(call: string, options: TestClusterOptions): Settings {
-  checkOptionKeys(call, checkOptions('options', options), KEYS);
+export function checkSettings(functionName: string, options: TestClusterOptions): Settings {
+  checkOptionKeys(functionName, checkOptions('options', options), KEYS);
   const { members = 3, seed = 1, wallMs = 1_735_689_600_000, electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
   return {
     ids: checkIds(members),

@@ -35,8 +35,9 @@ export async function openTestState<State extends AnyState>(
   definition: State,
   options: TestStateOptions = {},
 ): Promise<TestState<State>> {
-  const { members: given } = checkOptions<TestClusterOptions>('options', options);
-  if (given !== undefined) throw new InvalidOptionError('members', given, 'left out; use openTestCluster instead');
+  const { members: membersOption } = checkOptions<TestClusterOptions>('options', options);
+  if (membersOption !== undefined)
+    throw new InvalidOptionError('members', membersOption, 'left out; use openTestCluster instead');
   const world = new World(checkSettings('openTestState', { ...options, members: 1 }));
   const { driver } = world;
   checkDefinition(definition);

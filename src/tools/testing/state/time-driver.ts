@@ -171,8 +171,8 @@ export class TimeDriver {
     const waits = this.#waits.size > 0 ? [...this.#waits] : [this.#delivery!];
     const { clock } = this.#timeline;
     const isAdvancing = waits.some(({ kind }) => kind === 'advance');
-    const counting = isAdvancing ? waits.filter(({ kind }) => kind !== 'run') : waits;
-    const first = counting.reduce((a, b) => (b.until < a.until ? b : a));
+    const expirableWaits = isAdvancing ? waits.filter(({ kind }) => kind !== 'run') : waits;
+    const first = expirableWaits.reduce((a, b) => (b.until < a.until ? b : a));
     const [before, maySkipIdleTime] = [clock.now(), waits.every(({ kind }) => kind !== 'call')];
     if (!this.#timeline.step(first.until, maySkipIdleTime)) first.expire();
     if (isAdvancing) for (const wait of waits) if (wait.kind === 'run') wait.until += clock.now() - before;

@@ -46,7 +46,7 @@ export const APP_LEAP_SHARE = 1;
 export class Timeline {
   #now = 0;
   /** The total idle time that has been skipped. */
-  #leaptMs = 0;
+  #skippedMs = 0;
   #activeAt = 0;
   #lastLeapEnd = 0;
   /** No idle time may be skipped before this time. */
@@ -81,8 +81,8 @@ export class Timeline {
   /** The clock for consensus nodes, the network and the disks. */
   readonly protocolClock: Clock = {
     ...this.clock,
-    now: () => this.#now - this.#leaptMs,
-    after: (ms, callback) => arm(this.#protocol, this.#now - this.#leaptMs, ms, callback),
+    now: () => this.#now - this.#skippedMs,
+    after: (ms, callback) => arm(this.#protocol, this.#now - this.#skippedMs, ms, callback),
   };
 
   /**
@@ -142,7 +142,7 @@ export class Timeline {
   /** Fires the next timer that is due by `limit`. If there is none, moves to `limit` and returns `false`. */
   step(limit: number, mayLeap: boolean): boolean {
     if (mayLeap) this.#leap(limit);
-    const protocolAt = nextAt(this.#protocol) + this.#leaptMs;
+    const protocolAt = nextAt(this.#protocol) + this.#skippedMs;
     const at = Math.min(protocolAt, nextAt(this.#exact), nextAt(this.#maintenance));
     if (at === Infinity && limit === Infinity) return false;
     this.#now = Math.max(this.#now, Math.min(at, limit));
@@ -167,7 +167,7 @@ export class Timeline {
     const end = Math.min(this.#now + longestMs, nextAt(this.#exact) - gapMs, limit - gapMs);
     const ms = Math.floor(end - this.#now); // an integer, to add no rounding errors to the protocol's time
     if (ms < gapMs) return;
-    this.#leaptMs += ms;
+    this.#skippedMs += ms;
     this.#lastLeapEnd = this.#now += ms;
   }
 }

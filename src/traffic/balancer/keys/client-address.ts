@@ -75,7 +75,7 @@ export function clientAddress(connection: ClientConnection, options: ClientAddre
  * Matches an IPv4 address or a bracketed IPv6 address, with an optional port. RFC 7239 allows an obfuscated port, such
  * as `_abc`.
  */
-const NODE = /^(?:([\d.]+)|\[([\da-f.]*:[\da-f.:]*)\])(?::(?:\d{1,5}|_[\w.-]+))?$/i;
+const ADDRESS_AND_PORT = /^(?:([\d.]+)|\[([\da-f.]*:[\da-f.:]*)\])(?::(?:\d{1,5}|_[\w.-]+))?$/i;
 
 /**
  * Matches one optional parameter of a `Forwarded` element, up to a semicolon or the end. RFC 7239 requires quotes
@@ -91,7 +91,7 @@ const MAX_LENGTH = 4096;
 
 /** The canonical address in an `X-Forwarded-For` element, which may have a port; `null` if the element is invalid. */
 function forwardedForAddress(element: string): string | null {
-  return element.length > MAX_LENGTH ? null : nodeAddress(element.trim());
+  return element.length > MAX_LENGTH ? null : parseAddress(element.trim());
 }
 
 /**
@@ -110,11 +110,11 @@ function forwardedAddress(element: string): string | null {
     if (node !== undefined) return null;
     node = token ?? quoted!.replace(/\\([^])/g, '$1');
   }
-  return node === undefined ? null : nodeAddress(node);
+  return node === undefined ? null : parseAddress(node);
 }
 
-function nodeAddress(text: string): string | null {
-  const [, ipv4, ipv6] = NODE.exec(text) ?? [];
+function parseAddress(text: string): string | null {
+  const [, ipv4, ipv6] = ADDRESS_AND_PORT.exec(text) ?? [];
   return canonicalIp(ipv4 ?? ipv6 ?? text);
 }
 

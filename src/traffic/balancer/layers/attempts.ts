@@ -217,12 +217,12 @@ export class AttemptTracker<Context> {
 
   /** Backs off if needed, and picks the server for a retry. @throws `error` if no retry is allowed */
   async acquireRetry(error: unknown, plan: RetryPlan<unknown>): Promise<Lease> {
-    const { signal, budget, wasNeverStarted: wasNotTaken } = this.rules;
+    const { signal, budget, wasNeverStarted } = this.rules;
     const { mayRetry, onRetry, onNoneLeft } = plan;
     signal?.throwIfAborted();
-    const isFree = wasNotTaken?.(error) === true;
-    if (!(isFree ? this.remainingMs > 0 : this.#mayTryAgain()) || !mayRetry(error)) throw error;
-    if (!isFree && this.#needsBudget()) budget.withdraw();
+    const isExemptFromLimits = wasNeverStarted?.(error) === true;
+    if (!(isExemptFromLimits ? this.remainingMs > 0 : this.#mayTryAgain()) || !mayRetry(error)) throw error;
+    if (!isExemptFromLimits && this.#needsBudget()) budget.withdraw();
     onRetry?.(this.#lastNode, error, this.#attemptCount);
     recordLastError(signal, error);
     for (;;) {
@@ -270,8 +270,8 @@ export class AttemptTracker<Context> {
 
   /** Tells the balancer that an attempt ended with an error. */
   recordFailure(lease: Lease, error: unknown, isFirst = this.#attemptCount === 1): void {
-    const { signal, isAnswer, wasNeverStarted: wasNotTaken } = this.rules;
-    if (wasNotTaken?.(error) === true) this.#counted--;
+    const { signal, isAnswer, wasNeverStarted } = this.rules;
+    if (wasNeverStarted?.(error) === true) this.#counted--;
     if (wasNotSent(error)) {
       this.unreachable.add(lease.node);
       this.#mayBeOtherHost ||= !wasNotSentTo(error, lease.node);

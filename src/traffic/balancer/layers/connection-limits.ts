@@ -73,7 +73,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     forbidInside(ConnectionLimits, inner, ConnectionLimits, 'only the lower limit would apply; remove one of them');
     this.#slowStart = findSlowStart(inner);
     this.#mayPanic = mayPanic(inner);
-    for (const inside of walkLayers(inner)) if (inside instanceof Layer) inside.onTold = () => this.#queue.serveSoon();
+    for (const layer of walkLayers(inner)) if (layer instanceof Layer) layer.onTold = () => this.#queue.serveSoon();
     this.#maxPerNode = checkNumber('maxPerNode', maxPerNode, { min: 1 });
     checkNumber('maxQueued', maxQueued, { min: 0 });
     checkNumber('queueTimeoutMs', queueTimeoutMs, { min: 0 });
@@ -159,7 +159,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
 
   protected override given(lease: Lease): Lease {
     const { node } = lease;
-    const requests = this.#inFlight.get(node) ?? refuseUnknown(lease);
+    const requests = this.#inFlight.get(node) ?? throwUnknownServer(lease);
     if (++requests.count === this.#maxPerNode) this.#setFull(node, true);
     return observeLease(lease, () => {
       if (requests.count-- === this.#maxPerNode) this.#setFull(node, false);
@@ -183,7 +183,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
 }
 
 /** Throws for a server that was added directly to an inner balancer, since this layer cannot limit it. */
-function refuseUnknown({ node }: Lease): never {
+function throwUnknownServer({ node }: Lease): never {
   throw new InvalidOptionError('the picked server', node, 'added to the outermost layer, not to an inner balancer');
 }
 

@@ -28,7 +28,7 @@ export interface GroupedOptions<Context> {
  * and state, and how many servers of each group can be picked. From outside it is an ordinary balancer.
  */
 export abstract class Grouped<Key, Context> implements Balancer<Context> {
-  readonly #make: () => Balancer<Context>;
+  readonly #balancerFactory: () => Balancer<Context>;
   /** A sample balancer from `make`, used to validate the layer order before any group exists. */
   readonly #sample: Balancer<Context>;
   readonly #groups = new Map<Key, Group<Key, Context>>();
@@ -45,12 +45,12 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   revision = 0;
 
   constructor(make: () => Balancer<Context>) {
-    this.#make = make;
+    this.#balancerFactory = make;
     this.#sample = this.#createBalancer();
-    for (const inside of walkLayers(this.#sample)) {
-      const { judgesHealth, remembersNodes } = inside as Partial<Layer>;
+    for (const layer of walkLayers(this.#sample)) {
+      const { judgesHealth, remembersNodes } = layer as Partial<Layer>;
       if (!judgesHealth && !remembersNodes) continue;
-      const [outer, inner] = [new.target.name, inside.constructor.name];
+      const [outer, inner] = [new.target.name, layer.constructor.name];
       const problem = judgesHealth
         ? `${outer} would not know which servers are down`
         : 'each group would have its own sessions';
@@ -108,13 +108,13 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
    * @internal
    */
   protected firstOf(groups: Iterable<Group<Key, Context> | undefined>, context: Context): Lease {
-    let full: QuorateError | undefined;
+    let overloadError: QuorateError | undefined;
     for (const group of groups) {
       const found = this.attempt(group, context);
       if (isLease(found)) return found;
-      full ??= found;
+      overloadError ??= found;
     }
-    throw full ?? new NoNodeError(this.#groupOf.size);
+    throw overloadError ?? new NoNodeError(this.#groupOf.size);
   }
 
   get nodes(): readonly string[] {
@@ -177,9 +177,9 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   }
 
   #createBalancer(): Balancer<Context> {
-    const balancer = checkFunction('make', this.#make)();
+    const balancer = checkFunction('make', this.#balancerFactory)();
     const allowed = 'a function that returns a new balancer without servers';
-    if (!isEmpty(balancer)) throw new InvalidOptionError('make', this.#make, allowed);
+    if (!isEmpty(balancer)) throw new InvalidOptionError('make', this.#balancerFactory, allowed);
     shareQueue(this, balancer);
     return balancer;
   }
@@ -241,7 +241,7 @@ export class Group<Key, Context> {
   }
 
   /** Whether the group is draining: its only available servers have weight 0. O(servers). */
-  get drains(): boolean {
+  get isDraining(): boolean {
     return this.available === 0 && [...this.#servers.values()].some(({ available }) => available);
   }
 
@@ -262,11 +262,11 @@ export class Group<Key, Context> {
   }
 
   /** Adds a server, or changes its weight. If this throws, nothing has changed. @throws InvalidOptionError */
-  add(node: string, weight: number, available: boolean, part = 1): void {
+  add(node: string, weight: number, available: boolean, slowStartFraction = 1): void {
     this.balancer.add(node, weight);
     const before = this.#servers.get(node);
     if (before !== undefined) this.#adjustCounts(before, -1);
-    const state = { weight, available, part: Math.ceil(128 * part) / 128 };
+    const state = { weight, available, part: Math.ceil(128 * slowStartFraction) / 128 };
     this.#servers.set(node, state);
     this.#adjustCounts(state, 1);
     this.balancer.setAvailable(node, available || this.#panics);
@@ -291,11 +291,11 @@ export class Group<Key, Context> {
     return true;
   }
 
-  #adjustCounts({ weight, available, part }: ServerState, delta: 1 | -1): void {
+  #adjustCounts({ weight, available, part: slowStartFraction }: ServerState, delta: 1 | -1): void {
     if (weight === 0) return;
     this.hosts += delta;
     if (!available) return;
     this.available += delta;
-    this.ready += delta * part;
+    this.ready += delta * slowStartFraction;
   }
 }

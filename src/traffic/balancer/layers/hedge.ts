@@ -5,7 +5,7 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { readFlag } from '../../../base/core/callback-results.js';
-import { deferred, keepLinked, watchTimeout } from '../../../base/waiting/index.js';
+import { deferred, linkAbortToBody, watchTimeout } from '../../../base/waiting/index.js';
 import type { RetryBudget } from '../../resilience/retry-budget.js';
 import { isSameEverywhere } from '../../resilience/verdict.js';
 import type { Balancer, Lease } from '../balancer.js';
@@ -76,9 +76,9 @@ export function hedged<Context, T>(
 ): Promise<T>;
 export async function hedged<Context, T>(
   balancer: Balancer<Context> | CookieSessions<Context>,
-  ...call: readonly unknown[]
+  ...args: readonly unknown[]
 ): Promise<T> {
-  const [context, send, options] = withContext(call) as [Context, Send<T>, HedgeOptions];
+  const [context, send, options] = withContext(args) as [Context, Send<T>, HedgeOptions];
   checkOptions('options', options, 'an object with a delayMs');
   checkOptionKeys('hedged', options, 'idempotent budget delayMs maxAttempts signal clock');
   const delayMs = checkNumber('delayMs', options.delayMs, { min: 0, integer: false });
@@ -104,7 +104,7 @@ export class Hedge<Context, T> {
   readonly #tracker: AttemptTracker<Context>;
   readonly #plan: HedgePlan<T>;
   readonly #inFlight = new Set<AbortController>();
-  readonly #answer = deferred<T>();
+  readonly #result = deferred<T>();
   #attempts = 0;
   #ended = false;
   #stopTimer: Cancel = () => {};
@@ -128,22 +128,22 @@ export class Hedge<Context, T> {
       () => {},
       (reason) => this.#fail(reason),
     );
-    this.#begin(first);
-    return this.#answer.promise.finally(unwatch);
+    this.#startAttempt(first);
+    return this.#result.promise.finally(unwatch);
   }
 
   /** Starts an attempt and the timer of the next hedge. Time in the queue does not count towards the delay. */
-  #begin(lease: Lease): void {
+  #startAttempt(lease: Lease): void {
     this.#stopTimer();
-    const hedge = (): void => void this.#beginAnother(() => this.#tracker.tryUntried());
+    const hedge = (): void => void this.#tryStartAnother(() => this.#tracker.tryUntried());
     this.#stopTimer = this.#tracker.rules.clock.after(this.#plan.delayMs, hedge);
     // `#attempt` handles the errors of `send` itself, so this only catches errors thrown by the balancer.
     this.#attempt(lease, ++this.#attempts).catch((error: unknown) => this.#fail(error));
   }
 
-  #beginAnother(pick: () => Lease | undefined): boolean {
+  #tryStartAnother(pick: () => Lease | undefined): boolean {
     const lease = this.#attempts < this.#plan.maxAttempts ? this.#tracker.tryExtraAttempt(pick) : undefined;
-    if (lease !== undefined) this.#begin(lease);
+    if (lease !== undefined) this.#startAttempt(lease);
     return lease !== undefined;
   }
 
@@ -159,8 +159,8 @@ export class Hedge<Context, T> {
     }
     this.#inFlight.delete(controller);
     lease.done(this.#ended ? ABORTED : ANSWERED);
-    keepLinked(value, controller, this.#tracker.rules.signal);
-    this.#answer.resolve(value);
+    linkAbortToBody(value, controller, this.#tracker.rules.signal);
+    this.#result.resolve(value);
     this.#end();
   }
 
@@ -173,7 +173,7 @@ export class Hedge<Context, T> {
     const needsOther = this.#plan.mayRetrySameServer?.(error) === false;
     if (mayRetry && !needsOther && this.#retryFromQueue(error)) return;
     const pick = (): Lease | undefined => (needsOther ? this.#tracker.tryUntried() : this.#tracker.tryAny());
-    if (mayRetry && this.#beginAnother(pick)) return;
+    if (mayRetry && this.#tryStartAnother(pick)) return;
     if (this.#inFlight.size === 0 || (!mayRetry && isAnswer?.(error) === true)) this.#fail(error);
   }
 
@@ -187,13 +187,13 @@ export class Hedge<Context, T> {
     this.#stopTimer();
     this.#tracker
       .acquireNext()
-      .then((lease) => (this.#ended ? lease.done(ABORTED) : this.#begin(lease)))
+      .then((lease) => (this.#ended ? lease.done(ABORTED) : this.#startAttempt(lease)))
       .catch(() => this.#fail(error));
     return true;
   }
 
   #fail(error: unknown): void {
-    this.#answer.reject(error);
+    this.#result.reject(error);
     this.#end();
   }
 

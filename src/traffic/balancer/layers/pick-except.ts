@@ -14,9 +14,9 @@ export function pickExcept<Context>(balancer: Balancer<Context>, context: Contex
 export function pickExcept(balancer: Balancer, except: Iterable<string>): Lease;
 export function pickExcept<Context>(
   balancer: Balancer<Context>,
-  ...call: [Iterable<string>] | [Context, Iterable<string>]
+  ...args: [Iterable<string>] | [Context, Iterable<string>]
 ): Lease {
-  const [context, except] = (call.length === 1 ? [undefined, call[0]] : call) as [Context, Iterable<string>];
+  const [context, except] = (args.length === 1 ? [undefined, args[0]] : args) as [Context, Iterable<string>];
   const excluded = checkList('except', except, 'names');
   const layers = [...walkLayers(checkBalancer('balancer', balancer, 'pick'))];
   // Servers are excluded by marking them unavailable for one pick. Apply time-based changes first: an ejection that

@@ -64,7 +64,7 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
   readonly #random: () => number;
   /** The levels that have hosts, in order of priority. */
   #levels: readonly Group<number, Context>[] = [];
-  #division: LoadDivision = { loads: [], panics: [] };
+  #loadDivision: LoadDivision = { loads: [], panics: [] };
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: PriorityLevelsOptions<Context>) {
@@ -83,7 +83,7 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
   /** All levels that have servers, the most preferred first. O(levels). */
   get levels(): readonly PriorityLevel[] {
     return this.#levels.map(({ key, hosts, available, panics }, i) => {
-      return { priority: key, hosts, available, load: this.#division.loads[i]!, panics };
+      return { priority: key, hosts, available, load: this.#loadDivision.loads[i]!, panics };
     });
   }
 
@@ -109,14 +109,14 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
     this.#levels = Array.from(this.groups)
       .filter(({ hosts }) => hosts > 0)
       .sort((a, b) => a.key - b.key);
-    this.#division = divideLoad(this.#levels, this.#overprovisioning, this.#panicThreshold);
-    this.#levels.forEach((level, i) => (level.panics = this.#division.panics[i]!));
+    this.#loadDivision = divideLoad(this.#levels, this.#overprovisioning, this.#panicThreshold);
+    this.#levels.forEach((level, i) => (level.panics = this.#loadDivision.panics[i]!));
   }
 
   #drawLevel(): Group<number, Context> | undefined {
     let at = 100 * drawRandom(this.#random);
     for (let i = 0; i < this.#levels.length; i++) {
-      at -= this.#division.loads[i]!;
+      at -= this.#loadDivision.loads[i]!;
       if (at < 0) return this.#levels[i];
     }
     return undefined;

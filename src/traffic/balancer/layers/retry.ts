@@ -53,7 +53,8 @@ export interface RetryOptions extends RepeatRules {
   readonly clock?: Clock;
 }
 
-const KEYS = 'idempotent wasNotDone budget maxAttempts isRetryable backoffMs maxBackoffMs onRetry signal random clock';
+const OPTION_KEYS =
+  'idempotent wasNotDone budget maxAttempts isRetryable backoffMs maxBackoffMs onRetry signal random clock';
 
 const NOT_RETRIED_WARNING =
   'retrying did not retry a failed connection, since it cannot tell whether that is safe. If send makes one ' +
@@ -91,10 +92,10 @@ export function retrying<Context, T>(
 ): Promise<T>;
 export async function retrying<Context, T>(
   balancer: Balancer<Context> | CookieSessions<Context>,
-  ...call: readonly unknown[]
+  ...args: readonly unknown[]
 ): Promise<T> {
-  const [context, send, options = {}] = withContext(call) as [Context, Send<T>, RetryOptions?];
-  checkOptionKeys('retrying', checkOptions('options', options), KEYS);
+  const [context, send, options = {}] = withContext(args) as [Context, Send<T>, RetryOptions?];
+  checkOptionKeys('retrying', checkOptions('options', options), OPTION_KEYS);
   const { onRetry } = options;
   const random = numberSource('random', options.random, systemRandom);
   const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 0, { min: 0, integer: false });
@@ -102,7 +103,7 @@ export async function retrying<Context, T>(
   checkNumber('maxBackoffMs', maxBackoffMs, { min: 0, integer: false });
   const tracker = beginAttempts(balancer, context, send, options, 3);
   const { clock, signal } = tracker.rules;
-  const answer = tracker.run({
+  const result = tracker.run({
     send: (lease, attempt) => send(lease.node, attemptOf(lease, attempt, signal ?? new AbortController().signal)),
     mayRetry: (error) => mayRetry(error, options),
     backoffMs,
@@ -110,7 +111,7 @@ export async function retrying<Context, T>(
     random,
     onRetry,
   });
-  return holdProcessUntil(clock, answer);
+  return holdProcessUntil(clock, result);
 }
 
 function mayRetry(error: unknown, rules: RetryOptions): boolean {

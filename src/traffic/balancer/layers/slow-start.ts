@@ -10,7 +10,7 @@ import type { Grouped } from './grouped.js';
 import { Layer, LayerOrderError, forbidInside, walkLayers } from './layer.js';
 
 /** How many times the weights are raised during the slow-start window (`windowMs`). Each update costs O(servers). */
-const STEPS = 100;
+const RAMP_STEPS = 100;
 
 /** Options of {@link SlowStart}. */
 export interface SlowStartOptions {
@@ -94,8 +94,8 @@ export class SlowStart<Context = void> extends Layer<Context> {
     this.#exponent = 1 / checkNumber('aggression', aggression, { min: 0.1, integer: false });
     this.#minWeight = checkNumber('minWeight', minWeight, { min: 0.01, max: 1, integer: false });
     this.#now = numberSource('now', now, systemNow);
-    for (const inside of walkLayers(inner))
-      if ('partOf' in inside) (inside as Grouped<unknown, Context>).partOf = (node) => this.factor(node);
+    for (const layer of walkLayers(inner))
+      if ('partOf' in layer) (layer as Grouped<unknown, Context>).partOf = (node) => this.factor(node);
   }
 
   /** The servers that do not have their full weight yet, as of the last pick. */
@@ -125,7 +125,7 @@ export class SlowStart<Context = void> extends Layer<Context> {
   }
 
   protected override added(node: string): void {
-    this.#begin(node);
+    this.#startRamp(node);
   }
 
   protected override removed(node: string): void {
@@ -134,7 +134,7 @@ export class SlowStart<Context = void> extends Layer<Context> {
 
   protected override availabilityChanged(node: string, available: boolean): void {
     this.#starting.delete(node);
-    if (available) this.#begin(node);
+    if (available) this.#startRamp(node);
   }
 
   protected override factor(node: string): number {
@@ -144,13 +144,13 @@ export class SlowStart<Context = void> extends Layer<Context> {
     return Math.min(1, Math.max(this.#minWeight, progress));
   }
 
-  #begin(node: string): void {
+  #startRamp(node: string): void {
     if (this.#inUse) this.#starting.set(node, this.#now());
   }
 
   #updateWeights(): void {
     const now = this.#now();
-    if (now - this.#updatedAt < this.#windowMs / STEPS) return;
+    if (now - this.#updatedAt < this.#windowMs / RAMP_STEPS) return;
     this.#updatedAt = now;
     for (const [node, since] of this.#starting) {
       if (now - since >= this.#windowMs) this.#starting.delete(node);
@@ -162,10 +162,10 @@ export class SlowStart<Context = void> extends Layer<Context> {
 /** Checks that no inner layer or strategy is incompatible with slow start. @throws LayerOrderError */
 function checkSupportsSlowStart(inner: Balancer<never>): void {
   forbidInside(SlowStart, inner, SlowStart, 'servers would start twice as slowly; use one of them');
-  for (const inside of walkLayers(inner)) {
-    const reason = (inside as Partial<Layer>).judgesHealth
-      ? `servers that recover would get their full weight at once; use ${inside.constructor.name} around SlowStart`
-      : inside.weighting && unsupportedReasons()[inside.weighting];
-    if (reason !== undefined) throw new LayerOrderError(SlowStart.name, inside.constructor.name, reason);
+  for (const layer of walkLayers(inner)) {
+    const reason = (layer as Partial<Layer>).judgesHealth
+      ? `servers that recover would get their full weight at once; use ${layer.constructor.name} around SlowStart`
+      : layer.weighting && unsupportedReasons()[layer.weighting];
+    if (reason !== undefined) throw new LayerOrderError(SlowStart.name, layer.constructor.name, reason);
   }
 }

@@ -38,7 +38,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
 
   // The balancer that picks the group. It is hidden from `walkLayers`, whose callers expect server names: its nodes are
   // group names, which could collide with them.
-  readonly #groups: Balancer<Context>;
+  readonly #groupBalancer: Balancer<Context>;
   readonly #groupOf: (node: string) => string;
   readonly #weightOf: ((group: string) => number) | undefined;
   /** Groups whose weight or availability must be updated in `#groupBalancer`. */
@@ -55,7 +55,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     const reason =
       'in panic mode it would pick groups that have no available server; use PriorityLevels around TwoLevels';
     forbidInside(TwoLevels, groups, PriorityLevels, reason);
-    this.#groups = groups;
+    this.#groupBalancer = groups;
     shareQueue(this, groups);
     this.#groupOf = groupOf;
     this.#weightOf = weightOf;
@@ -72,7 +72,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     try {
       return this.#pickFromGroups(context, disabled);
     } finally {
-      for (const group of disabled) this.#groups.setAvailable(group, true);
+      for (const group of disabled) this.#groupBalancer.setAvailable(group, true);
     }
   }
 
@@ -81,7 +81,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     this.#refresh();
     const lease = super.pickNode(node);
     if (lease === undefined) return undefined;
-    const group = this.#groups.pickNode(this.groupOfNode(node)!.key);
+    const group = this.#groupBalancer.pickNode(this.groupOfNode(node)!.key);
     if (group !== undefined) return observeLease(lease, group.done);
     lease.done({ aborted: true });
     return undefined;
@@ -106,39 +106,40 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
 
   /** Picks groups until one has a free server. The others are made unavailable, and listed in `disabled`. */
   #pickFromGroups(context: Context, disabled: string[]): Lease {
-    let full: QuorateError | undefined;
+    let overloadError: QuorateError | undefined;
     for (let group = this.#pickGroup(context); group !== undefined; group = this.#pickGroup(context)) {
       const found = this.attempt(this.group(group.node), context);
       if (isLease(found)) return observeLease(found, group.done);
-      full ??= found;
+      overloadError ??= found;
       group.done(NOT_SENT);
       // Getting a disabled group again means that the group balancer ignores `setAvailable`. Stop, or this would loop
       // forever.
       if (disabled.includes(group.node)) break;
       disabled.push(group.node);
-      this.#groups.setAvailable(group.node, false);
-      if (disabled.length === MAX_CHOICES) return this.#scanGroupsAfter(group.node, context, full);
+      this.#groupBalancer.setAvailable(group.node, false);
+      if (disabled.length === MAX_CHOICES) return this.#scanGroupsAfter(group.node, context, overloadError);
     }
-    throw full ?? new NoNodeError(this.nodes.length);
+    throw overloadError ?? new NoNodeError(this.nodes.length);
   }
 
   /** Tries all groups in order, starting after `last`. */
-  #scanGroupsAfter(last: string, context: Context, full: QuorateError | undefined): Lease {
+  #scanGroupsAfter(last: string, context: Context, overloadError: QuorateError | undefined): Lease {
     const groups = Array.from(this.groups);
     const next = groups.findIndex(({ key }) => key === last) + 1;
     for (const group of [...groups.slice(next), ...groups.slice(0, next)]) {
-      const lease = this.#groups.stateOf?.(group.key)?.weight === 0 ? undefined : this.#groups.pickNode(group.key);
+      const lease =
+        this.#groupBalancer.stateOf?.(group.key)?.weight === 0 ? undefined : this.#groupBalancer.pickNode(group.key);
       const found = lease && this.attempt(group, context);
       if (isLease(found)) return observeLease(found, lease!.done);
-      full ??= found;
+      overloadError ??= found;
       lease?.done(NOT_SENT);
     }
-    throw full ?? new NoNodeError(this.nodes.length);
+    throw overloadError ?? new NoNodeError(this.nodes.length);
   }
 
   #pickGroup(context: Context): Lease | undefined {
     try {
-      return this.#groups.pick(context);
+      return this.#groupBalancer.pick(context);
     } catch (error) {
       if (isQuorateError(error, 'no-node')) return undefined;
       throw error;
@@ -149,11 +150,11 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     if (this.#stale.size === 0) return; // `Set.clear` allocates, even for an empty set
     for (const key of this.#stale) {
       const group = this.group(key);
-      if (group === undefined) this.#groups.remove(key);
+      if (group === undefined) this.#groupBalancer.remove(key);
       else {
-        const { available, drains } = group;
-        this.#groups.add(key, drains ? 0 : (this.#customWeight(key) ?? group.availableWeight));
-        this.#groups.setAvailable(key, available > 0 || drains);
+        const { available, isDraining } = group;
+        this.#groupBalancer.add(key, isDraining ? 0 : (this.#customWeight(key) ?? group.availableWeight));
+        this.#groupBalancer.setAvailable(key, available > 0 || isDraining);
       }
     }
     this.#stale.clear();

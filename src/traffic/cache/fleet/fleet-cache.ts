@@ -119,7 +119,7 @@ export class FleetCache<Value> implements AsyncDisposable {
   /** How often a slow owner is pinged; `null` if `ownerTimeoutMs` limits the whole wait. */
   readonly #pingMs: number | null;
   /** Whether a message can be lost while its peer stays connected. */
-  readonly #isLossy: boolean;
+  readonly #mayLoseMessages: boolean;
   readonly #invalidator: Invalidator;
   readonly #shutdown = new AbortController();
   readonly #clock: Clock;
@@ -162,7 +162,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     for (const { id } of listed) this.#ring.add(id);
     const channel = transport.channel(channelName);
     this.#pingMs = options.ownerTimeoutMs === undefined ? timeoutMs / 2 : null;
-    this.#isLossy = !channel.supports.ordered;
+    this.#mayLoseMessages = !channel.supports.ordered;
     this.#requests = new ChannelRequests(channel, {
       clock,
       timeoutMs,
@@ -256,9 +256,9 @@ export class FleetCache<Value> implements AsyncDisposable {
     if (typeof key !== 'string') return this.#fetchLocal(key, signal);
     const owner = this.#ownerOf(key);
     try {
-      const answer = await this.#request(owner, key, signal);
+      const response = await this.#request(owner, key, signal);
       this.#unreachableSince.delete(owner);
-      return parseAnswer(answer) as OwnerResponse<Value>;
+      return parseResponse(response) as OwnerResponse<Value>;
     } catch (error) {
       if (signal.aborted || isQuorateError(error, 'load-failed')) throw error;
       this.#ownerFailures++;
@@ -280,7 +280,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     const unwatch = onAbort(signal, () => abandon.abort(signal.reason));
     const ping = (): void => {
       const options = { timeoutMs, signal: abandon.signal };
-      if (this.#isLossy) requests.request(owner, body, options).then(resolve, () => {});
+      if (this.#mayLoseMessages) requests.request(owner, body, options).then(resolve, () => {});
       requests.request(owner, PING, options).then(() => {
         if (!abandon.signal.aborted) cancel = this.#clock.after(timeoutMs, ping);
       }, reject);
@@ -319,8 +319,8 @@ export class FleetCache<Value> implements AsyncDisposable {
     if (request.type === 'forget') return this.#deleteLocal(request.keys);
     const { signal } = context;
     try {
-      const answer = await this.#fetchLocal(request.key, signal);
-      return request.readsDates ? this.#reply(context, answer) : answer;
+      const response = await this.#fetchLocal(request.key, signal);
+      return request.readsDates ? this.#reply(context, response) : response;
     } catch (error) {
       if (!signal.aborted) this.#onError(error);
       throw new QuorateError('load-failed', `the key's owner, ${this.#id}, could not load it; see that member's log`);
@@ -331,12 +331,12 @@ export class FleetCache<Value> implements AsyncDisposable {
    * Tries to send the response as is. If the codec rejects it, returns a copy with each `Date` encoded as a string.
    * Trying first avoids scanning every value for dates.
    */
-  #reply(context: RequestContext, answer: OwnerResponse<Value>): object {
+  #reply(context: RequestContext, response: OwnerResponse<Value>): object {
     try {
-      this.#requests.tryReply(context, answer);
-      return answer;
+      this.#requests.tryReply(context, response);
+      return response;
     } catch {
-      return packDates(answer);
+      return packDates(response);
     }
   }
 
@@ -349,11 +349,11 @@ export class FleetCache<Value> implements AsyncDisposable {
     if (value === undefined) return {};
     if (typeof ttlMs !== 'function') return { value };
     const entry = [this.#main.entryOf(key), before].find((item) => item?.value === value);
-    const leftMs = (entry?.freshUntil ?? Infinity) + staleWhileRevalidateMs - this.#clock.now();
+    const remainingMs = (entry?.freshUntil ?? Infinity) + staleWhileRevalidateMs - this.#clock.now();
     // If a stale value is served because its load failed, omit its lifetime so that the requester caches it. Otherwise
     // each fetch would reach the failing source.
-    const replacesError = leftMs <= 0 && staleIfErrorMs > 0;
-    return Number.isFinite(leftMs) && !replacesError ? { value, leftMs } : { value };
+    const isStaleAfterError = remainingMs <= 0 && staleIfErrorMs > 0;
+    return Number.isFinite(remainingMs) && !isStaleAfterError ? { value, leftMs: remainingMs } : { value };
   }
 
   #deleteLocal(keys: readonly string[] | null): void {
@@ -415,10 +415,11 @@ function parseRequest(body: unknown): FleetRequest {
 }
 
 /** Validates the response of a key's owner, and restores its dates. @throws MalformedError */
-function parseAnswer(body: unknown): OwnerResponse<unknown> {
+function parseResponse(body: unknown): OwnerResponse<unknown> {
   unpackDates(Object(body) as object);
-  const { value, leftMs } = Object(body) as OwnerResponse<unknown>;
-  if (typeof body === 'object' && body !== null) return Number.isFinite(leftMs) ? { value, leftMs } : { value };
+  const { value, leftMs: remainingMs } = Object(body) as OwnerResponse<unknown>;
+  if (typeof body === 'object' && body !== null)
+    return Number.isFinite(remainingMs) ? { value, leftMs: remainingMs } : { value };
   throw new MalformedError("the key's owner sent an invalid answer; give the cache its own channelName");
 }
 

@@ -36,20 +36,20 @@ interface InvalidatorOptions {
 export class Invalidator {
   readonly #options: InvalidatorOptions;
   /** For each member, the keys whose deletion it has not confirmed; `null` means all keys. */
-  readonly #missed = new Map<NodeId, Set<string> | null>();
+  readonly #unconfirmedKeys = new Map<NodeId, Set<string> | null>();
   /** Members that have timed out, and sent nothing since. */
   readonly #unresponsive = new Set<NodeId>();
   #members: ReadonlySet<NodeId> = new Set();
   /** Peers that sent a request but are not in this member's list. They may own keys according to their own lists. */
   readonly #unlistedPeers = new Set<NodeId>();
   /** The keys that this member deleted most recently. */
-  readonly #recent: string[] = [];
+  readonly #recentDeletes: string[] = [];
   #deleteCount = 0;
   /**
    * The value of `#deleteCount` when each former member left, if it had confirmed every delete. If it rejoins, it needs
    * only the later deletes.
    */
-  readonly #countAtLeave = new Map<NodeId, number>();
+  readonly #deleteCountAtLeave = new Map<NodeId, number>();
   #cancelRetry: Cancel | null = null;
   #closed = false;
 
@@ -59,7 +59,7 @@ export class Invalidator {
 
   /** The members with unconfirmed deletes. */
   get behind(): readonly NodeId[] {
-    return [...new Set([...this.#missed.keys(), ...this.#unresponsive])];
+    return [...new Set([...this.#unconfirmedKeys.keys(), ...this.#unresponsive])];
   }
 
   /** Sets the list of other members. New and returning members are sent the deletes that they missed. */
@@ -67,15 +67,16 @@ export class Invalidator {
     const before = this.#members;
     this.#members = new Set(members);
     for (const id of before)
-      if (!this.#members.has(id) && !this.#missed.delete(id)) this.#countAtLeave.set(id, this.#deleteCount);
+      if (!this.#members.has(id) && !this.#unconfirmedKeys.delete(id))
+        this.#deleteCountAtLeave.set(id, this.#deleteCount);
     for (const id of this.#unresponsive) if (!this.#members.has(id)) this.#unresponsive.delete(id);
     for (const id of members) {
-      const count = before.has(id) ? 0 : this.#deleteCount - (this.#countAtLeave.get(id) ?? 0);
-      if (count > 0) void this.#send(id, count > MAX_KEYS ? null : new Set(this.#recent.slice(-count)));
-      this.#countAtLeave.delete(id);
+      const count = before.has(id) ? 0 : this.#deleteCount - (this.#deleteCountAtLeave.get(id) ?? 0);
+      if (count > 0) void this.#send(id, count > MAX_KEYS ? null : new Set(this.#recentDeletes.slice(-count)));
+      this.#deleteCountAtLeave.delete(id);
       this.#unlistedPeers.delete(id);
     }
-    evictOldest(this.#countAtLeave, MAX_UNLISTED);
+    evictOldest(this.#deleteCountAtLeave, MAX_UNLISTED);
   }
 
   /** Records that a peer has sent a request, and so is alive. */
@@ -87,7 +88,7 @@ export class Invalidator {
   /** Records a delete for future members, and sends it once to each unlisted peer. `null` means all keys. */
   record(key: string | null): void {
     this.#deleteCount += key === null ? MAX_KEYS + 1 : 1;
-    if (key !== null && this.#recent.push(key) > MAX_KEYS) this.#recent.shift();
+    if (key !== null && this.#recentDeletes.push(key) > MAX_KEYS) this.#recentDeletes.shift();
     const keys = key === null ? null : [key];
     for (const id of this.#unlistedPeers)
       this.#options.sendDelete(id, keys).catch(() => this.#unlistedPeers.delete(id));
@@ -107,7 +108,7 @@ export class Invalidator {
       if (this.#closed) return;
       if (this.#members.has(member) && isQuorateError(error, 'timeout')) this.#unresponsive.add(member);
       if (this.#members.has(member)) this.#queueRetry(member, keys);
-      else this.#countAtLeave.delete(member);
+      else this.#deleteCountAtLeave.delete(member);
       this.#options.onError(error);
     }
   }
@@ -118,17 +119,17 @@ export class Invalidator {
   }
 
   #queueRetry(member: NodeId, keys: ReadonlySet<string> | null): void {
-    const missed = this.#missed.get(member);
+    const missed = this.#unconfirmedKeys.get(member);
     const all = missed === null || keys === null ? null : new Set([...(missed ?? []), ...keys]);
-    this.#missed.set(member, all !== null && all.size > MAX_KEYS ? null : all);
+    this.#unconfirmedKeys.set(member, all !== null && all.size > MAX_KEYS ? null : all);
     const { clock, random } = this.#options;
     this.#cancelRetry ??= clock.after(backOffMs(BACK_OFF, 1, random), () => void this.#retry());
   }
 
   async #retry(): Promise<void> {
     this.#cancelRetry = null;
-    const missed = [...this.#missed];
-    this.#missed.clear();
+    const missed = [...this.#unconfirmedKeys];
+    this.#unconfirmedKeys.clear();
     await Promise.all(missed.map(([member, keys]) => this.#send(member, keys)));
   }
 }

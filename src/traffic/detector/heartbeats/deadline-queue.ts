@@ -6,7 +6,7 @@ import { checkNumber } from '../../../base/core/options.js';
  * rotation covers 16 intervals.
  */
 const BUCKETS = 1024;
-const WORDS = BUCKETS / 32;
+const BITMAP_WORDS = BUCKETS / 32;
 const NONE = -1;
 
 /**
@@ -28,12 +28,12 @@ export class DeadlineQueue {
   readonly #first = new Int32Array(BUCKETS).fill(NONE);
   readonly #last = new Int32Array(BUCKETS).fill(NONE);
   /** A bit for each bucket that is not empty. */
-  readonly #occupied = new Int32Array(WORDS);
+  readonly #occupied = new Int32Array(BITMAP_WORDS);
   #count = 0;
   /** A lower bound on the ticks of all deadlines. */
-  #lowest = 0;
+  #minTick = 0;
   /** Whether some deadline is known to fall exactly on the tick `#minTick`. */
-  #isLowestExact = false;
+  #isMinTickExact = false;
 
   /** @throws InvalidOptionError */
   constructor(tickMs: number) {
@@ -62,15 +62,15 @@ export class DeadlineQueue {
   take(now: number): number[] {
     const due: number[] = [];
     const tick = Math.floor(now / this.#tickMs);
-    while (this.#count > 0 && this.#nextTick() <= tick) this.#takeLowest(due);
+    while (this.#count > 0 && this.#nextTick() <= tick) this.#takeMinTick(due);
     return due;
   }
 
-  #takeLowest(due: number[]): void {
-    for (let index = this.#first[bucketOf(this.#lowest)]!; index !== NONE;) {
+  #takeMinTick(due: number[]): void {
+    for (let index = this.#first[bucketOf(this.#minTick)]!; index !== NONE;) {
       const next = this.#next[index]!;
       this.reads++;
-      if (this.#tickOf(this.#deadlines[index]!) === this.#lowest) {
+      if (this.#tickOf(this.#deadlines[index]!) === this.#minTick) {
         this.#unlink(index);
         due.push(index);
       }
@@ -95,9 +95,9 @@ export class DeadlineQueue {
     if (last === NONE) this.#first[bucket] = index;
     else this.#next[last] = index;
     this.#occupied[bucket >>> 5]! |= 1 << (bucket & 31);
-    if (this.#count++ === 0 || tick <= this.#lowest) {
-      this.#lowest = tick;
-      this.#isLowestExact = true;
+    if (this.#count++ === 0 || tick <= this.#minTick) {
+      this.#minTick = tick;
+      this.#isMinTickExact = true;
     }
   }
 
@@ -113,23 +113,23 @@ export class DeadlineQueue {
     if (next === NONE && previous === NONE) this.#occupied[bucket >>> 5]! &= ~(1 << (bucket & 31));
     this.#deadlines[index] = Infinity;
     this.#count--;
-    if (tick === this.#lowest) this.#isLowestExact = false;
+    if (tick === this.#minTick) this.#isMinTickExact = false;
   }
 
   #nextTick(): number {
-    if (!this.#isLowestExact) {
-      this.#lowest = this.#withinRotation() ?? this.#lowestOfAll();
-      this.#isLowestExact = true;
+    if (!this.#isMinTickExact) {
+      this.#minTick = this.#findTickInRotation() ?? this.#scanAllForMinTick();
+      this.#isMinTickExact = true;
     }
-    return this.#lowest;
+    return this.#minTick;
   }
 
   /**
    * Finds the earliest tick that has a deadline, by scanning the bitmap of occupied buckets from `#minTick`. Returns
    * null if there is none within one rotation of the wheel.
    */
-  #withinRotation(): number | null {
-    const start = bucketOf(this.#lowest);
+  #findTickInRotation(): number | null {
+    const start = bucketOf(this.#minTick);
     for (let distance = 0; distance < BUCKETS;) {
       const bucket = (start + distance) & (BUCKETS - 1);
       const bits = this.#occupied[bucket >>> 5]! >>> (bucket & 31);
@@ -140,8 +140,8 @@ export class DeadlineQueue {
       }
       const skipped = 31 - Math.clz32(bits & -bits); // count trailing zeros
       distance += skipped;
-      if (distance < BUCKETS && this.#hasTick(bucket + skipped, this.#lowest + distance))
-        return this.#lowest + distance;
+      if (distance < BUCKETS && this.#hasTick(bucket + skipped, this.#minTick + distance))
+        return this.#minTick + distance;
       distance++;
     }
     return null;
@@ -156,7 +156,7 @@ export class DeadlineQueue {
     return false;
   }
 
-  #lowestOfAll(): number {
+  #scanAllForMinTick(): number {
     this.reads += this.#deadlines.length;
     return this.#tickOf(this.#deadlines.reduce((a, b) => Math.min(a, b)));
   }

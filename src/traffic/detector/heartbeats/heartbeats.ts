@@ -66,7 +66,7 @@ export interface HeartbeatsLogger {
   warn(line: string): void;
 }
 
-const KEYS = `gpid intervalMs progressTimeoutMs detector firstHeartbeatMs watchAll maxPeers suspectOnDisconnect
+const OPTION_KEYS = `gpid intervalMs progressTimeoutMs detector firstHeartbeatMs watchAll maxPeers suspectOnDisconnect
   pauseToleranceMs transport channelName clock logger log onError`;
 
 /** The events of {@link Heartbeats}, with the arguments of their listeners. */
@@ -146,7 +146,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     super();
     checkOptions('options', options, 'an object with a gpid and a transport');
     const { transport, channelName = 'heartbeats', logger, progressTimeoutMs } = options;
-    checkOptionKeys('Heartbeats', options, KEYS);
+    checkOptionKeys('Heartbeats', options, OPTION_KEYS);
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     this.#clock = checkClock(options.clock);

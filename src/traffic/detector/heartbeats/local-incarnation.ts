@@ -6,7 +6,7 @@ import { evictOldest } from '../../../base/collections/evict.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { formatGpid, parseGpidFields, type Gpid } from '../../../base/id/gpid.js';
 
-const MAX_REMEMBERED = 10_000;
+const MAX_TRACKED_SENDERS = 10_000;
 
 /**
  * How many `Heartbeats` instances have sent messages so far, for each combination of gpid, node and channel. Kept per
@@ -46,6 +46,6 @@ export class LocalIncarnation {
     if (this.#isUsed) return;
     this.#isUsed = true;
     this.#counts.set(this.#key, this.#predecessors + 1);
-    evictOldest(this.#counts, MAX_REMEMBERED);
+    evictOldest(this.#counts, MAX_TRACKED_SENDERS);
   }
 }

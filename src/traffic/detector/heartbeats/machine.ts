@@ -62,8 +62,9 @@ export class HeartbeatMachine implements Machine<
     else if (input.type === 'command') this.#command(input.command, now);
     else if (input.type === 'peer' && input.up) this.#monitor.connected(input.id);
     else if (input.type === 'peer') this.#monitor.disconnected(input.id, now);
-    const busy = this.#sender.size > 0 || this.#monitor.size > 0;
-    if (busy === (this.#tickAt === Infinity)) this.#tickAt = busy ? this.#dueAt(this.#sequenceAt(now) + 1) : Infinity;
+    const hasPeers = this.#sender.size > 0 || this.#monitor.size > 0;
+    if (hasPeers === (this.#tickAt === Infinity))
+      this.#tickAt = hasPeers ? this.#dueAt(this.#sequenceAt(now) + 1) : Infinity;
   }
 
   take(): Effects<HeartbeatMessage, HeartbeatOutput, never> {

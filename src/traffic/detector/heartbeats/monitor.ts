@@ -36,7 +36,7 @@ export class Monitor {
    */
   readonly #peers = new Map<NodeId, Peer>();
   /** Guests that are suspected or stopped, in eviction order: oldest first. */
-  readonly #gone = new LinkedMap<NodeId, Peer>();
+  readonly #departedGuests = new LinkedMap<NodeId, Peer>();
   readonly #queue: DeadlineQueue;
   /** The peers by their index in the deadline queue. */
   readonly #byIndex: (Peer | undefined)[] = [];
@@ -84,7 +84,7 @@ export class Monitor {
     const peer = this.#peers.get(id);
     if (peer !== undefined) {
       peer.guest = false;
-      this.#gone.delete(id);
+      this.#departedGuests.delete(id);
     } else if (this.#ensureCapacity()) {
       this.#add(id, false, now);
     } else {
@@ -99,7 +99,7 @@ export class Monitor {
     this.#byIndex[peer.index] = undefined;
     this.#freeIndexes.push(peer.index);
     this.#peers.delete(id);
-    this.#gone.delete(id);
+    this.#departedGuests.delete(id);
     this.full = false;
   }
 
@@ -142,7 +142,8 @@ export class Monitor {
 
   /** Suspects the late peers. Call it after all received messages are processed. O(1) for each peer that is due. */
   expire(now: number): void {
-    while (now - (this.#gone.first?.goneAt ?? Infinity) >= GUEST_RETENTION_MS) this.unwatch(this.#gone.first!.id);
+    while (now - (this.#departedGuests.first?.goneAt ?? Infinity) >= GUEST_RETENTION_MS)
+      this.unwatch(this.#departedGuests.first!.id);
     if (this.#queue.nextAt > now) return;
     const late: { readonly peer: Peer; readonly deadline: number }[] = [];
     for (const index of this.#queue.take(now)) {
@@ -168,7 +169,7 @@ export class Monitor {
   /** Returns whether another peer fits. At `maxPeers`, it first tries to evict the oldest departed guest. */
   #ensureCapacity(): boolean {
     if (this.#peers.size < this.#options.maxPeers) return true;
-    const { first } = this.#gone;
+    const { first } = this.#departedGuests;
     if (first !== undefined) this.unwatch(first.id);
     return first !== undefined;
   }
@@ -189,16 +190,16 @@ export class Monitor {
   }
 
   #restore(state: PeerState): void {
-    const { id, intervalMs, lookAt, detector } = state;
+    const { id, intervalMs, lookAt: nextCheckAt, detector } = state;
     const peer = Peer.from(state, this.#byIndex.length, detector && this.#options.detector(id, intervalMs));
     this.#register(peer);
-    this.#queue.set(peer.index, lookAt);
+    this.#queue.set(peer.index, nextCheckAt);
   }
 
   #register(peer: Peer): void {
     this.#byIndex[peer.index] = peer;
     this.#peers.set(peer.id, peer);
-    if (peer.guest && peer.goneAt < Infinity) this.#gone.set(peer.id, peer);
+    if (peer.guest && peer.goneAt < Infinity) this.#departedGuests.set(peer.id, peer);
   }
 
   #setCondition(peer: Peer, condition: PeerCondition, reason: SuspicionReason | null, now: number): void {
@@ -207,7 +208,7 @@ export class Monitor {
     const isGone = condition === 'suspected' || condition === 'stopped';
     if (isGone === peer.goneAt < Infinity) return;
     peer.goneAt = isGone ? now : Infinity;
-    this.#gone.delete(peer.id);
+    this.#departedGuests.delete(peer.id);
     if (!isGone || !peer.guest) return;
     this.#peers.delete(peer.id);
     this.#register(peer);

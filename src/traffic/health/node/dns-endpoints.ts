@@ -85,7 +85,7 @@ export interface DnsEndpointsOptions extends LogOptions {
   readonly clock?: Clock;
 }
 
-const KEYS = `name type port minIntervalMs maxIntervalMs retryMs timeoutMs maxNodes onError log signal servers resolver
+const OPTION_KEYS = `name type port minIntervalMs maxIntervalMs retryMs timeoutMs maxNodes onError log signal servers resolver
   random clock`;
 
 /** A DNS query has failed: no answer in time, no records, or invalid ones. Code `dns-failed`. */
@@ -104,8 +104,8 @@ export class DnsError extends QuorateError {
 export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDisposable {
   readonly #name: string;
   readonly #questions: readonly DnsQuestion[];
-  readonly #round: DnsRoundOptions;
-  readonly #waits: DnsWaits;
+  readonly #queryOptions: DnsRoundOptions;
+  readonly #intervals: QueryIntervals;
   readonly #clock: Clock;
   readonly #random: () => number;
   readonly #report: Report;
@@ -122,24 +122,24 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
   /** The last good answer to each question. */
   readonly #answers = new Map<DnsQuestion, readonly Endpoint[]>();
   #next: Promise<IteratorResult<readonly Endpoint[], undefined>> | undefined;
-  #newest: readonly Endpoint[] | undefined;
+  #latestEndpoints: readonly Endpoint[] | undefined;
 
   /** @throws InvalidOptionError */
   constructor(options: DnsEndpointsOptions) {
     const { servers, resolver, timeoutMs = 5000, signal } = checkOptions('options', options, 'an object with a name');
-    checkOptionKeys('dnsEndpoints', options, KEYS);
+    checkOptionKeys('dnsEndpoints', options, OPTION_KEYS);
     this.#clock = checkClock(options.clock);
     this.#name = checkHostName('name', options.name);
     this.#questions = questionsOf(options, this.#name);
-    this.#waits = checkWaits(options);
-    checkNumber('timeoutMs', timeoutMs, { min: 1, max: MAX_MS });
-    this.#round = { servers, resolver, timeoutMs, clock: this.#clock };
-    checkServers(this.#round);
+    this.#intervals = checkIntervals(options);
+    checkNumber('timeoutMs', timeoutMs, { min: 1, max: MAX_TIMER_MS });
+    this.#queryOptions = { servers, resolver, timeoutMs, clock: this.#clock };
+    checkServers(this.#queryOptions);
     this.#random = checkRandom(options.random);
     this.#report = dnsReporter(options);
     const isAborted = signal?.aborted === true; // if so, `next` rejects instead of the constructor throwing
     this.#feed = new Feed({
-      newest: () => this.#newest,
+      newest: () => this.#latestEndpoints,
       stop: () => {
         this.#state = 'over';
         this.#cancel();
@@ -202,7 +202,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     this.#state = 'asking';
     this.#cancel = runQueryRound(
       this.#questions,
-      this.#round,
+      this.#queryOptions,
       (outcomes) => this.#publish(outcomes),
       (outcomes) => this.#onRoundDone(outcomes),
     );
@@ -219,14 +219,14 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     );
     if (answers.length > 0) {
       this.#failures = 0;
-      this.#notBefore = now + this.#waits.minIntervalMs;
+      this.#notBefore = now + this.#intervals.minIntervalMs;
       const ttlMs = Math.min(...answers.map((answer) => answer.ttlMs));
-      this.#scheduleQuery(now + waitAfterAnswer(ttlMs, this.#waits, this.#random));
+      this.#scheduleQuery(now + delayAfterAnswer(ttlMs, this.#intervals, this.#random));
       this.#publish(outcomes);
     } else {
       this.#failures++;
-      const hasAnswer = this.#newest !== undefined;
-      this.#notBefore = now + waitAfterFailure(this.#failures, hasAnswer, this.#waits, this.#random);
+      const hasAnswer = this.#latestEndpoints !== undefined;
+      this.#notBefore = now + delayAfterFailure(this.#failures, hasAnswer, this.#intervals, this.#random);
       this.#scheduleQuery(this.#notBefore);
     }
     const errors = outcomes.map((outcome) => ('error' in outcome ? outcome.error : outcome.fault)).filter(Boolean);
@@ -237,7 +237,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     outcomes.forEach((outcome, i) => {
       if (!('error' in outcome)) this.#answers.set(this.#questions[i]!, outcome.endpoints);
     });
-    this.#newest = mergeEndpoints(this.#answers.values());
+    this.#latestEndpoints = mergeEndpoints(this.#answers.values());
     this.#feed.changed();
   }
 }
@@ -304,20 +304,20 @@ function checkServers(options: DnsRoundOptions): void {
   }
 }
 
-type DnsWaits = Required<Pick<DnsEndpointsOptions, 'minIntervalMs' | 'maxIntervalMs' | 'retryMs'>>;
+type QueryIntervals = Required<Pick<DnsEndpointsOptions, 'minIntervalMs' | 'maxIntervalMs' | 'retryMs'>>;
 
 /** The maximum delay that platform timers support. */
-const MAX_MS = 0x7fff_ffff;
+const MAX_TIMER_MS = 0x7fff_ffff;
 
 /** Validates the query intervals and fills in the defaults. @throws InvalidOptionError */
-function checkWaits(options: Partial<DnsWaits>): DnsWaits {
+function checkIntervals(options: Partial<QueryIntervals>): QueryIntervals {
   const { minIntervalMs = defaultUpTo(30_000, options.maxIntervalMs), retryMs = 1000 } = options;
-  checkNumber('minIntervalMs', minIntervalMs, { min: 1, max: MAX_MS });
+  checkNumber('minIntervalMs', minIntervalMs, { min: 1, max: MAX_TIMER_MS });
   const { maxIntervalMs = Math.max(300_000, minIntervalMs) } = options;
-  checkNumber('maxIntervalMs', maxIntervalMs, { min: 1, max: MAX_MS });
+  checkNumber('maxIntervalMs', maxIntervalMs, { min: 1, max: MAX_TIMER_MS });
   if (maxIntervalMs < minIntervalMs)
     throw new InvalidOptionError('maxIntervalMs', maxIntervalMs, `at least minIntervalMs, which is ${minIntervalMs}`);
-  checkNumber('retryMs', retryMs, { min: 1, max: MAX_MS });
+  checkNumber('retryMs', retryMs, { min: 1, max: MAX_TIMER_MS });
   return { minIntervalMs, maxIntervalMs, retryMs: Math.min(retryMs, options.maxIntervalMs ?? Infinity) };
 }
 
@@ -325,13 +325,18 @@ function checkWaits(options: Partial<DnsWaits>): DnsWaits {
  * Returns the delay until the next query: the TTL within the configured limits, plus up to 10% jitter, since cached
  * records expire at the same time for all clients.
  */
-function waitAfterAnswer(ttlMs: number, waits: DnsWaits, random: () => number): number {
-  const ms = Math.min(Math.max(ttlMs, waits.minIntervalMs), waits.maxIntervalMs);
-  return Math.min(ms * (1 + random() / 10), waits.maxIntervalMs);
+function delayAfterAnswer(ttlMs: number, intervals: QueryIntervals, random: () => number): number {
+  const ms = Math.min(Math.max(ttlMs, intervals.minIntervalMs), intervals.maxIntervalMs);
+  return Math.min(ms * (1 + random() / 10), intervals.maxIntervalMs);
 }
 
 /** Exponential backoff with jitter. It starts at `minIntervalMs` if there is an earlier answer, else at `retryMs`. */
-function waitAfterFailure(failures: number, hasAnswer: boolean, waits: DnsWaits, random: () => number): number {
-  const minMs = hasAnswer ? waits.minIntervalMs : waits.retryMs;
-  return Math.max(minMs, backOffMs({ backoffMs: 2 * minMs, maxBackoffMs: waits.maxIntervalMs }, failures, random));
+function delayAfterFailure(
+  failures: number,
+  hasAnswer: boolean,
+  intervals: QueryIntervals,
+  random: () => number,
+): number {
+  const minMs = hasAnswer ? intervals.minIntervalMs : intervals.retryMs;
+  return Math.max(minMs, backOffMs({ backoffMs: 2 * minMs, maxBackoffMs: intervals.maxIntervalMs }, failures, random));
 }

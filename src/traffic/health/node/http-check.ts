@@ -54,7 +54,7 @@ export function httpCheck(options: HttpCheckOptions = {}): HealthCheck {
   checkTlsKeys(tls);
   const target = createTargetResolver(address);
   checkRequest(method, path, headers);
-  const expect = httpExpectation(options);
+  const validateResponse = createResponseValidator(options);
   if (method === 'HEAD' && options.bodyMatch !== undefined)
     throw new InvalidOptionError('bodyMatch', options.bodyMatch, 'left out: an answer to HEAD has no body');
 
@@ -65,11 +65,11 @@ export function httpCheck(options: HttpCheckOptions = {}): HealthCheck {
         else if (cause instanceof HealthCheckError) reject(cause);
         else reject(new HealthCheckError(`${node} did not answer ${method} ${path}: ${reasonOf(cause)}`, { cause }));
       };
-      const to = { ...target(node), path, method, headers, agent: false, signal };
-      const request = tls === undefined ? requestHttp(to) : requestHttps({ ...to, ...tls });
+      const requestOptions = { ...target(node), path, method, headers, agent: false, signal };
+      const request = tls === undefined ? requestHttp(requestOptions) : requestHttps({ ...requestOptions, ...tls });
       const onResponse = (response: IncomingMessage): void => {
         response.on('error', fail);
-        expect(`${node} answered ${method} ${path} with`, response)
+        validateResponse(`${node} answered ${method} ${path} with`, response)
           .then(resolve, fail)
           .finally(() => response.destroy());
       };
@@ -118,7 +118,7 @@ export interface HttpExpectation {
 }
 
 /** Makes a function that rejects an unexpected response with {@link HealthCheckError}. @throws InvalidOptionError */
-function httpExpectation(
+function createResponseValidator(
   options: HttpExpectation,
 ): (messagePrefix: string, response: IncomingMessage) => Promise<void> {
   const { bodyMatch, maxBodyBytes = 65_536 } = options;
@@ -129,7 +129,9 @@ function httpExpectation(
   return async (messagePrefix, response) => {
     const { statusCode = 0 } = response;
     if (!ranges.some(([from, to]) => statusCode >= from && statusCode <= to))
-      throw new HealthCheckError(`${messagePrefix} status ${statusCode}; expected ${ranges.map(describe).join(', ')}`);
+      throw new HealthCheckError(
+        `${messagePrefix} status ${statusCode}; expected ${ranges.map(formatRange).join(', ')}`,
+      );
     if (bodyMatch === undefined) return;
     const body = await readBodyPrefix(response, maxBodyBytes);
     const found = typeof bodyMatch === 'string' ? body.includes(bodyMatch) : bodyMatch.test(body);
@@ -162,7 +164,7 @@ function checkPattern(bodyMatch: unknown): void {
   if (!isValid) throw new InvalidOptionError('bodyMatch', String(bodyMatch), allowed);
 }
 
-function describe([from, to]: readonly [number, number]): string {
+function formatRange([from, to]: readonly [number, number]): string {
   return from === to ? String(from) : `${from} to ${to}`;
 }
 

@@ -19,7 +19,7 @@ import type { ProxyHost } from './proxy-host.js';
 import { maxForwardsOf, bodyFramingOf } from './request.js';
 
 /** Bodies up to this size are sent as a string in the same write as the headers, which is cheaper than two writes. */
-const SMALL_BYTES = 4096;
+const SMALL_BODY_BYTES = 4096;
 
 /**
  * How long to wait for the server's `100 Continue` before sending one to the client anyway. Some servers never send it.
@@ -108,12 +108,12 @@ export class Exchange extends ProxiedRequest {
     else writeInformation(this.#response, information);
   }
 
-  onAnswer(head: ResponseHead, answer: IncomingMessage): void {
+  onAnswer(head: ResponseHead, upstreamResponse: IncomingMessage): void {
     const response = this.#response;
     if (this.retryIfNeeded(head)) return;
     if (this.host.isClosing) response.shouldKeepAlive = false;
     try {
-      writeHead(response, head, this.changeFields(head, answer));
+      writeHead(response, head, this.changeFields(head, upstreamResponse));
     } catch (error) {
       return this.fail(ABORTED, error, { status: 502, error });
     }
@@ -125,7 +125,7 @@ export class Exchange extends ProxiedRequest {
     this.end(this.result);
     if (trailers.length > 0) response.addTrailers(trailersOf(trailers));
     if (lastChunk === null) response.end();
-    else if (lastChunk.length <= SMALL_BYTES) response.end(lastChunk.toString('latin1'), 'latin1');
+    else if (lastChunk.length <= SMALL_BODY_BYTES) response.end(lastChunk.toString('latin1'), 'latin1');
     else response.end(lastChunk);
   }
 

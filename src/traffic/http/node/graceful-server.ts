@@ -81,12 +81,12 @@ export class GracefulServer implements AsyncDisposable {
   readonly #timeoutMs: number;
   readonly #clock: Clock;
   readonly #report: Report;
-  readonly #release: Cancel[] = [];
+  readonly #cleanups: Cancel[] = [];
   readonly #sockets = new Set<Socket>();
   /** For `node:https`: the TLS sockets of the same connections. Their `bytesRead` excludes the handshake. */
   readonly #secureSockets = new Set<Socket>();
   /** The latest open response on each connection that has had a request; `null` once that response has closed. */
-  readonly #latest = new Map<Socket, ServerResponse | null>();
+  readonly #latestResponses = new Map<Socket, ServerResponse | null>();
   readonly #stopped = new AbortController();
   #state: GracefulServerStatus['state'] = 'open';
   #accepted = 0;
@@ -112,7 +112,7 @@ export class GracefulServer implements AsyncDisposable {
     this.#watch();
     if (options.stopOnSignals === true) {
       const close = (): Promise<void> => this.close();
-      this.#release = [
+      this.#cleanups = [
         stopOnSignals(close, { ...pickOptions(options, 'onError log'), timeoutMs: Infinity }),
         addWork({ kind: 'requests', isBusy: () => this.#responses.length > 0, drain: close }),
       ];
@@ -147,12 +147,12 @@ export class GracefulServer implements AsyncDisposable {
   }
 
   get #responses(): ServerResponse[] {
-    return [...this.#latest.values()].filter((response) => response !== null);
+    return [...this.#latestResponses.values()].filter((response) => response !== null);
   }
 
   #watch(): void {
     const server = this.#server;
-    const add = ({ socket }: IncomingMessage, response: ServerResponse): void => this.#add(socket, response);
+    const add = ({ socket }: IncomingMessage, response: ServerResponse): void => this.#trackResponse(socket, response);
     server.prependListener('request', add);
     server.on('secureConnection', (socket: Socket) => trackSocket(this.#secureSockets, socket));
     server.on('connection', (socket) => {
@@ -165,13 +165,13 @@ export class GracefulServer implements AsyncDisposable {
     });
   }
 
-  #add(socket: Socket, response: ServerResponse): void {
+  #trackResponse(socket: Socket, response: ServerResponse): void {
     if (this.#state !== 'open') response.shouldKeepAlive = false;
-    if (!this.#latest.has(socket)) socket.once('close', () => this.#latest.delete(socket));
-    this.#latest.set(socket, response);
+    if (!this.#latestResponses.has(socket)) socket.once('close', () => this.#latestResponses.delete(socket));
+    this.#latestResponses.set(socket, response);
     response.once('close', () => {
-      if (this.#latest.get(socket) === response) this.#latest.set(socket, null);
-      if (this.#stopSweeping !== undefined) this.#sweepLater();
+      if (this.#latestResponses.get(socket) === response) this.#latestResponses.set(socket, null);
+      if (this.#stopSweeping !== undefined) this.#scheduleIdleSweep();
     });
   }
 
@@ -181,7 +181,7 @@ export class GracefulServer implements AsyncDisposable {
     if (this.#delayMs > 0) await sleep(this.#clock, this.#delayMs);
     await this.#drainBacklog();
     const closed = stopListening(this.#server);
-    this.#sweepLater();
+    this.#scheduleIdleSweep();
     this.#stopped.abort(new ClosedError('the HTTP server', { outcome: 'unknown' }));
     const hasClosed = await waitAtMost({ clock: this.#clock, timeoutMs: this.#timeoutMs }, closed);
     this.#stopSweeping?.();
@@ -189,7 +189,7 @@ export class GracefulServer implements AsyncDisposable {
     if (hasClosed === undefined) this.#forceClose();
     await closed;
     this.#state = 'closed';
-    for (const release of this.#release) release();
+    for (const release of this.#cleanups) release();
   }
 
   /**
@@ -205,14 +205,14 @@ export class GracefulServer implements AsyncDisposable {
     }
   }
 
-  #sweepLater(): void {
+  #scheduleIdleSweep(): void {
     this.#stopSweeping?.();
     this.#stopSweeping = onDeadline(this.#clock, QUIET_MS, () => {
       // Work around two flaws of `closeIdleConnections`: it cuts off a response that has ended but is still being
       // flushed, and it skips connections that have not sent a request yet.
       if (!this.#responses.some(({ writableEnded }) => writableEnded)) this.#server.closeIdleConnections();
       for (const socket of [...this.#sockets, ...this.#secureSockets]) if (socket.bytesRead === 0) socket.destroy();
-      this.#sweepLater();
+      this.#scheduleIdleSweep();
     });
   }
 

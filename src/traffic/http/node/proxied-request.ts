@@ -40,9 +40,9 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   protected call: UpstreamCall | undefined;
   /** The cookie session, if the proxy is sticky by cookie. */
   #session: CookiePick | undefined;
-  #changes: ParsedHeaderChanges | undefined;
+  #headerChanges: ParsedHeaderChanges | undefined;
   /** Removes the request from the pool's queue. Set only if the pool has a queue. */
-  #leaveQueue: AbortController | undefined;
+  #queueAbort: AbortController | undefined;
   #attempts: HttpAttempts | undefined;
   /** The deadline for the response to start, across all attempts. */
   #responseDeadline = 0;
@@ -87,7 +87,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   protected abstract abortClient(error: unknown): void;
 
   abstract onReady(call: UpstreamCall): void;
-  abstract onAnswer(head: ResponseHead, answer: IncomingMessage): void;
+  abstract onAnswer(head: ResponseHead, response: IncomingMessage): void;
   abstract onEnd(lastChunk: Buffer | null, trailers: HeaderFields): void;
 
   /** Picks a server, and sends the request there. */
@@ -97,13 +97,13 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
     try {
       if (!this.isEnded) this.prepare();
       if (this.isEnded) return;
-      this.#changes = requestHeaders?.(this.request);
+      this.#headerChanges = requestHeaders?.(this.request);
       this.#responseDeadline = pool.clock.now() + pool.timeoutMs;
       pool.budget.deposit();
       const picker = sessions && { pick: () => (this.#session = sessions.pick(this)) };
       if (pool.queue !== undefined) {
-        this.#leaveQueue = new AbortController();
-        return this.#sendLater(pool.acquire(this, pool.timeoutMs, this.#leaveQueue.signal, picker));
+        this.#queueAbort = new AbortController();
+        return this.#sendLater(pool.acquire(this, pool.timeoutMs, this.#queueAbort.signal, picker));
       }
       lease = pool.pick(this, picker);
     } catch (error) {
@@ -139,7 +139,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
         preserveHost,
         forwarded,
         cookie: this.#session?.forward,
-        changes: this.#changes,
+        changes: this.#headerChanges,
         hopFields: this.hopFields,
       });
       this.call = new UpstreamCall(agents.of(lease.server), head, this);
@@ -169,7 +169,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
     if (this.isAnswered) return this.fail(FAILED, error);
     if (call.wasStale && this.canRepeat) return this.send(lease);
     lease.done(isResourceExhausted(error) || call.isTooLarge ? ABORTED : FAILED);
-    const next = this.attempts.afterError(lease, error, !call.isSent, this.#leaveQueue?.signal);
+    const next = this.attempts.afterError(lease, error, !call.isSent, this.#queueAbort?.signal);
     if (next instanceof Promise) this.#sendLater(next);
     else this.#sendOrFail(next);
   }
@@ -199,8 +199,8 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
    *
    * @throws if the option fails or is invalid
    */
-  protected changeFields(head: ResponseHead, answer: IncomingMessage): ParsedHeaderChanges | undefined {
-    const changes = this.host.responseHeaders?.(answer, this.request);
+  protected changeFields(head: ResponseHead, response: IncomingMessage): ParsedHeaderChanges | undefined {
+    const changes = this.host.responseHeaders?.(response, this.request);
     if (changes !== undefined)
       head.fields = [...filterFields(head.fields, (name) => !changes.removed.has(name)), ...changes.added];
     const session = this.#session;
@@ -255,7 +255,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   /** Releases the server. Idempotent. */
   protected end(result: RequestResult): void {
     this.isEnded = true;
-    this.#leaveQueue?.abort();
+    this.#queueAbort?.abort();
     this.call = undefined;
     this.deadline = Infinity;
     this.lease?.done(result);

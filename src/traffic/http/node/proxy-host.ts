@@ -38,7 +38,7 @@ import type { ProxyClient } from './request.js';
 import { Upgrade } from './upgrade.js';
 
 const NAME = 'this reverse proxy';
-const KEYS = `${SERVERS_KEYS} sticky trustedProxies forwarded preserveHost tls silenceTimeoutMs errorPage
+const OPTION_KEYS = `${SERVERS_KEYS} sticky trustedProxies forwarded preserveHost tls silenceTimeoutMs errorPage
   requestHeaders responseHeaders connectTimeoutMs idleTimeoutMs maxHeaderBytes` as const;
 const COOKIE_KEYS = 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable';
 
@@ -78,7 +78,7 @@ export class ProxyHost {
 
   constructor(options: ReverseProxyOptions) {
     checkOptions('options', options, 'an object with servers');
-    checkOptionKeys('reverseProxy', options, KEYS);
+    checkOptionKeys('reverseProxy', options, OPTION_KEYS);
     const { sticky, tls, signal, ...poolOptions } = options;
     checkTlsKeys(tls, options);
     const { trustedProxies: trusted = [], errorPage: page = errorPage, silenceTimeoutMs = 300_000 } = options;
@@ -122,17 +122,17 @@ export class ProxyHost {
     this.#begin(new Exchange(request, response, this), this.#exchanges);
   }
 
-  upgrade(request: IncomingMessage, socket: Duplex, first: Buffer): void {
-    this.#begin(new Upgrade(request, socket, first, this), this.#upgrades);
+  upgrade(request: IncomingMessage, socket: Duplex, firstBytes: Buffer): void {
+    this.#begin(new Upgrade(request, socket, firstBytes, this), this.#upgrades);
   }
 
   /** Tracks a request, and starts it as soon as the pool has its first list of servers. */
   #begin(proxied: ProxiedRequest, open: OpenList<ProxiedRequest>): void {
     open.add(proxied);
-    const { firstList } = this.pool;
-    if (firstList === undefined) return proxied.begin();
+    const { firstList: firstServerList } = this.pool;
+    if (firstServerList === undefined) return proxied.begin();
     proxied.request.pause(); // otherwise an application's `data` listener would consume the body
-    void firstList.then(() => proxied.begin());
+    void firstServerList.then(() => proxied.begin());
   }
 
   untrack(proxied: ProxiedRequest): void {

@@ -73,16 +73,16 @@ const FORWARDING_HEADERS = [
 ];
 
 /** Headers that are not forwarded. The value is `true` if the header is dropped even from trusted proxies. */
-const DROPPED: ReadonlyMap<string, boolean> = new Map([
+const DROPPED_HEADERS: ReadonlyMap<string, boolean> = new Map([
   ...MANAGED_HEADERS.map((name) => [name, true] as const),
   ...FORWARDING_HEADERS.map((name) => [name, false] as const),
 ]);
 
 /** A valid request target: no spaces or ASCII control characters. */
-const TARGET = /^[\x21-\x7e\x80-\xff]+$/;
+const VALID_TARGET = /^[\x21-\x7e\x80-\xff]+$/;
 
 /** Methods that need no `Content-Length: 0`. For all others, `node:http` would default to chunked encoding. */
-const WITHOUT_BODY: ReadonlySet<string> = new Set(['GET', 'HEAD', 'DELETE', 'OPTIONS', 'TRACE']);
+const BODYLESS_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'DELETE', 'OPTIONS', 'TRACE']);
 
 /**
  * Determines a request's body framing. Rejects ambiguous framing, with which a server could read part of the body as
@@ -116,7 +116,8 @@ export function maxForwardsOf({ method, headers }: IncomingMessage): number | un
 
 /** Splits the request target into a path and an optional host, which overrides `Host` (RFC 9112, section 3.2.2). */
 function targetOf({ url = '', method }: IncomingMessage): { path: string; host: string | undefined } {
-  if (!TARGET.test(url)) throw new MalformedError('the target of the request has characters that must be encoded');
+  if (!VALID_TARGET.test(url))
+    throw new MalformedError('the target of the request has characters that must be encoded');
   if (url.startsWith('/') || (url === '*' && method === 'OPTIONS')) return { path: url, host: undefined };
   const [, host, path = ''] = /^https?:\/\/([^/?#@]+)([/?][^#]*)?$/i.exec(url) ?? [];
   if (host === undefined) throw new MalformedError('the target of the request is neither a path nor a URL');
@@ -156,7 +157,7 @@ export function requestHead(request: IncomingMessage, body: BodyFraming, options
     fields.push('connection', 'te', 'te', 'trailers');
   // Add the length last, because `node:http` re-encodes a Content-Disposition header that follows it.
   if (body === 'chunked') fields.push('transfer-encoding', 'chunked');
-  else if (body !== undefined || !WITHOUT_BODY.has(method)) fields.push('content-length', String(body ?? 0));
+  else if (body !== undefined || !BODYLESS_METHODS.has(method)) fields.push('content-length', String(body ?? 0));
   return { method, path: target.path, fields, hopFields };
 }
 
@@ -174,7 +175,7 @@ function addRequestField(fields: string[], { rawHeaders }: IncomingMessage, name
 }
 
 function isDropped(name: string, { isTrusted }: ProxyClient): boolean {
-  const isAlwaysDropped = DROPPED.get(name);
+  const isAlwaysDropped = DROPPED_HEADERS.get(name);
   return isAlwaysDropped !== undefined && (isAlwaysDropped || !isTrusted);
 }
 

@@ -28,8 +28,8 @@ export interface ResponseHead {
 }
 
 /** Separates the headers for the client from those for the proxy. */
-export function parseResponseHead(answer: IncomingMessage | InformationEvent): ResponseHead {
-  const { statusCode: status = 0, statusMessage: message = '', rawHeaders } = answer;
+export function parseResponseHead(upstreamResponse: IncomingMessage | InformationEvent): ResponseHead {
+  const { statusCode: status = 0, statusMessage: message = '', rawHeaders } = upstreamResponse;
   const fields: string[] = [];
   const head: ResponseHead = { status, message, fields };
   let connection: string | undefined, coding: string | undefined, trailer: string | undefined;
@@ -133,8 +133,8 @@ function mergeFields(response: ServerResponse, presetNames: string[], fields: He
  * now.
  */
 export function writeInformation(response: ServerResponse, information: InformationEvent): void {
-  const { status, message, fields, invalidReason: flaw } = parseResponseHead(information);
-  if (flaw !== undefined || response.headersSent) return;
+  const { status, message, fields, invalidReason } = parseResponseHead(information);
+  if (invalidReason !== undefined || response.headersSent) return;
   const stream = http2StreamOf(response);
   if (stream === undefined) {
     const { socket, req } = response; // no socket while an earlier pipelined response is being written

@@ -29,7 +29,7 @@ export class Upgrade extends ProxiedRequest {
   protected isAnswered = false;
   readonly #socket: Duplex;
   /** Bytes received before the upgrade. They must be read, or the proxy would not notice a client disconnect. */
-  readonly #early: Buffer[];
+  readonly #earlyChunks: Buffer[];
   #earlyBytes = 0;
   /** Whether one side has finished sending, so that the proxy is only waiting for the connection to close. */
   #isHalfClosed = false;
@@ -37,13 +37,13 @@ export class Upgrade extends ProxiedRequest {
   constructor(request: IncomingMessage, socket: Duplex, initialData: Buffer, host: ProxyHost) {
     super(request, host);
     this.#socket = socket;
-    this.#early = [initialData];
+    this.#earlyChunks = [initialData];
     socket.on('data', this.#bufferEarlyData).on('end', this.#destroyClient);
     socket.on('error', this.#destroyClient).on('close', () => this.#onClose());
   }
 
   readonly #bufferEarlyData = (data: Buffer): void => {
-    this.#early.push(data);
+    this.#earlyChunks.push(data);
     this.#earlyBytes += data.length;
     if (this.#earlyBytes >= MAX_EARLY_BYTES) this.#socket.pause();
   };
@@ -75,16 +75,16 @@ export class Upgrade extends ProxiedRequest {
     outgoing.end();
   }
 
-  onUpgrade(head: ResponseHead, answer: IncomingMessage, server: Socket, initialData: Buffer): void {
+  onUpgrade(head: ResponseHead, response: IncomingMessage, server: Socket, initialData: Buffer): void {
     server.on('error', (error) => this.isEnded || this.drop(error));
-    if (!this.#writeHead(head, answer, ['Connection', 'Upgrade', 'Upgrade', answer.headers.upgrade ?? ''])) return;
+    if (!this.#writeHead(head, response, ['Connection', 'Upgrade', 'Upgrade', response.headers.upgrade ?? ''])) return;
     const client = this.#socket.off('data', this.#bufferEarlyData).off('end', this.#destroyClient);
     client.write(initialData);
-    for (const data of this.#early.splice(0)) server.write(data);
+    for (const data of this.#earlyChunks.splice(0)) server.write(data);
     client.pipe(server).pipe(client);
     client.on('end', () => {
       // The client has finished sending. Start a timeout, because some servers never close their side.
-      this.#awaitClient();
+      this.#startCloseTimeout();
       server.on('data', () => this.onProgress());
     });
     server.on('close', () => (server.readableEnded ? this.#onServerClose() : client.destroy()));
@@ -93,20 +93,20 @@ export class Upgrade extends ProxiedRequest {
   #onServerClose(): void {
     const client = this.#socket;
     if (client.destroyed || client.writableFinished) return void client.destroy();
-    this.#awaitClient();
+    this.#startCloseTimeout();
     client.on('finish', this.#destroyClient).resume();
   }
 
-  #awaitClient(): void {
+  #startCloseTimeout(): void {
     this.#isHalfClosed = true;
     this.onProgress();
   }
 
   /** The server declined the upgrade. Forwards its response, and then closes both connections. */
-  onAnswer(head: ResponseHead, answer: IncomingMessage): void {
+  onAnswer(head: ResponseHead, response: IncomingMessage): void {
     if (this.retryIfNeeded(head)) return;
     const length = head.length === undefined ? [] : ['Content-Length', head.length];
-    if (!this.#writeHead(head, answer, [...length, 'Connection', 'close'])) return;
+    if (!this.#writeHead(head, response, [...length, 'Connection', 'close'])) return;
     this.#discardClientData();
     this.call!.pipeBody(this.#socket);
   }
@@ -114,13 +114,13 @@ export class Upgrade extends ProxiedRequest {
   onEnd(lastChunk: Buffer | null): void {
     this.call!.abandon();
     this.#socket.end(lastChunk ?? undefined);
-    this.#awaitClient();
+    this.#startCloseTimeout();
   }
 
   /** Writes the response head to the client. Returns `false` if the request failed instead. */
-  #writeHead(head: ResponseHead, answer: IncomingMessage, hopFields: HeaderFields): boolean {
+  #writeHead(head: ResponseHead, response: IncomingMessage, hopFields: HeaderFields): boolean {
     try {
-      this.changeFields(head, answer);
+      this.changeFields(head, response);
     } catch (error) {
       this.fail(ABORTED, error, { status: 502, error });
       return false;
@@ -141,7 +141,7 @@ export class Upgrade extends ProxiedRequest {
     this.#discardClientData();
     this.#socket.end(formatHead(failure.status, STATUS_CODES[failure.status]!, fields) + body);
     this.isAnswered = true;
-    this.#awaitClient();
+    this.#startCloseTimeout();
     this.host.reportRefusal(failure, this.request);
   }
 

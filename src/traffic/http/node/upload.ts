@@ -24,15 +24,15 @@ const READ_AHEAD = { highWaterMark: 64 << 10, size: (chunk: Uint8Array) => chunk
 /** Streams a Node.js request body to the handler, and drains any part that the handler does not read. */
 export class Upload {
   readonly #incoming: IncomingMessage;
-  readonly #onLost: (error: unknown) => void;
+  readonly #onAlreadyConsumed: (error: unknown) => void;
   /** The stream that receives the chunks; `null` if they are discarded. */
   #target: { readonly stream: ReadableStream; readonly controller: ReadableStreamDefaultController } | null = null;
   #isDraining = false;
 
-  /** @param onLost - called when the handler reads a body that middleware has consumed */
-  constructor(incoming: IncomingMessage, onLost: (error: unknown) => void) {
+  /** @param onAlreadyConsumed - called when the handler reads a body that middleware has consumed */
+  constructor(incoming: IncomingMessage, onAlreadyConsumed: (error: unknown) => void) {
     this.#incoming = incoming;
-    this.#onLost = onLost;
+    this.#onAlreadyConsumed = onAlreadyConsumed;
   }
 
   /** Whether the rest of the body may exceed {@link MAX_DRAINED_BYTES}. */
@@ -50,7 +50,7 @@ export class Upload {
       return restoreBody(this.#incoming, headers);
     } catch (error) {
       const pull = (): never => {
-        this.#onLost(error);
+        this.#onAlreadyConsumed(error);
         throw error;
       };
       return new ReadableStream({ pull }, { highWaterMark: 0 }); // fails only if the handler reads the body

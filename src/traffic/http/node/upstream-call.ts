@@ -17,13 +17,13 @@ export interface CallListener {
   /** The server sent an informational (1xx) response. */
   onInformation?(information: InformationEvent): void;
   /** The response headers have arrived. The listener must call `pipeBody` or `abandon`. */
-  onAnswer(head: ResponseHead, answer: IncomingMessage): void;
+  onAnswer(head: ResponseHead, response: IncomingMessage): void;
   /** The server switched protocols. `initialData` holds the first bytes of the new protocol. */
-  onUpgrade?(head: ResponseHead, answer: IncomingMessage, socket: Socket, first: Buffer): void;
+  onUpgrade?(head: ResponseHead, response: IncomingMessage, socket: Socket, initialData: Buffer): void;
   /** A chunk of the body was forwarded, and more is expected. */
   onProgress(): void;
   /** The response is complete. `lastChunk` is the part of the body that has not been forwarded yet. */
-  onEnd(last: Buffer | null, trailers: HeaderFields): void;
+  onEnd(lastChunk: Buffer | null, trailers: HeaderFields): void;
   /** The call failed before the response was complete. */
   onFailure(error: Error): void;
 }
@@ -41,7 +41,7 @@ export class UpstreamCall {
   readonly #agent: ServerAgent;
   readonly #hopFields: HeaderFields;
   #listener: CallListener | undefined;
-  #answer: IncomingMessage | undefined;
+  #response: IncomingMessage | undefined;
 
   constructor(agent: ServerAgent, { method, path, fields, hopFields }: RequestHead, listener: CallListener) {
     const { address, settings } = agent;
@@ -61,8 +61,8 @@ export class UpstreamCall {
     this.outgoing.maxHeadersCount = 0; // otherwise headers beyond 1,000 are silently dropped
     this.outgoing
       .on('information', (information) => this.#listener?.onInformation?.(information))
-      .on('response', (answer) => this.#onResponse(answer))
-      .on('upgrade', (answer, socket, first) => this.#onUpgrade(answer, socket, first))
+      .on('response', (response) => this.#onResponse(response))
+      .on('upgrade', (response, socket, initialData) => this.#onUpgrade(response, socket, initialData))
       .on('error', (error) => this.#onDisconnect(error))
       .on('close', () => this.#onDisconnect());
   }
@@ -70,16 +70,16 @@ export class UpstreamCall {
   /**
    * Calls the listener once the request can be written.
    *
-   * @param checksFirst - whether to handle pending input before reusing a keep-alive connection, in case the server has
+   * @param checkForClose - whether to handle pending input before reusing a keep-alive connection, in case the server has
    * closed it
    */
-  begin(checksFirst: boolean): void {
+  begin(checkForClose: boolean): void {
     const { outgoing } = this;
     const { readyEvent, settings } = this.#agent;
     if (!outgoing.reusedSocket) outgoing.once('socket', (socket) => socket.once(readyEvent, () => this.#onReady()));
     // Wait two event loop turns, to notice if the server has closed the connection. With `Expect` this is pointless,
     // because Node.js has already sent the headers.
-    else if (checksFirst && !this.#hopFields.includes('expect'))
+    else if (checkForClose && !this.#hopFields.includes('expect'))
       soon(settings.clock, () => soon(settings.clock, () => this.#onReady()));
     else this.#onReady();
   }
@@ -97,7 +97,7 @@ export class UpstreamCall {
 
   /** Whether the response is paused until the client reads more. */
   get isPaused(): boolean {
-    return this.#answer?.isPaused() === true;
+    return this.#response?.isPaused() === true;
   }
 
   /**
@@ -108,57 +108,57 @@ export class UpstreamCall {
     return this.isSent && !this.outgoing.writableEnded && this.outgoing.writableLength === 0;
   }
 
-  #onResponse(answer: IncomingMessage): void {
-    if (!this.isSent || answer.statusCode === 101) return this.fail(unsolicitedError());
-    const head = parseResponseHead(answer);
+  #onResponse(response: IncomingMessage): void {
+    if (!this.isSent || response.statusCode === 101) return this.fail(unsolicitedError());
+    const head = parseResponseHead(response);
     if (head.invalidReason !== undefined) return this.fail(new MalformedError(`the answer has ${head.invalidReason}`));
-    this.#answer = answer;
+    this.#response = response;
     this.#agent.keepAliveHint = head.keepAlive;
-    this.#listener?.onAnswer(head, answer);
+    this.#listener?.onAnswer(head, response);
   }
 
-  #onUpgrade(answer: IncomingMessage, socket: Socket, first: Buffer): void {
+  #onUpgrade(response: IncomingMessage, socket: Socket, initialData: Buffer): void {
     const listener = this.#listener;
-    const head = parseResponseHead(answer);
+    const head = parseResponseHead(response);
     if (head.invalidReason !== undefined) return this.fail(new MalformedError(`the answer has ${head.invalidReason}`));
     if (listener?.onUpgrade === undefined || !this.isSent || !this.#hopFields.includes('upgrade'))
       return this.fail(unsolicitedError());
     this.#listener = undefined;
-    listener.onUpgrade(head, answer, socket, first);
+    listener.onUpgrade(head, response, socket, initialData);
   }
 
   /** Streams the response body to the client, no faster than the client reads. */
   pipeBody(client: Writable & Flushable): void {
-    const answer = this.#answer!;
+    const response = this.#response!;
     // By the next tick, the parser has consumed the data that arrived with the headers, which is usually the whole
     // body.
     process.nextTick(() => {
       if (this.#listener === undefined) return;
-      const last = answer.complete ? (answer.read(answer.readableLength) as Buffer | null) : null;
-      answer.on('end', () => this.#onEnd(last));
-      if (answer.complete) return void answer.read(); // triggers `end`
+      const lastChunk = response.complete ? (response.read(response.readableLength) as Buffer | null) : null;
+      response.on('end', () => this.#onEnd(lastChunk));
+      if (response.complete) return void response.read(); // triggers `end`
       const forward = (data: Buffer): void => {
         this.#listener?.onProgress();
-        if (!client.write(data)) answer.pause();
+        if (!client.write(data)) response.pause();
         client.flush?.();
       };
-      client.on('drain', () => answer.resume());
-      answer.on('data', forward);
+      client.on('drain', () => response.resume());
+      response.on('data', forward);
       forward(NO_BYTES);
     });
   }
 
-  #onEnd(last: Buffer | null): void {
+  #onEnd(lastChunk: Buffer | null): void {
     const listener = this.#listener;
     this.#listener = undefined;
     if (!this.outgoing.writableFinished) this.outgoing.destroy(); // the server would wait for the rest of the request
     // Node.js has pooled the connection by now, and would pool it a second time if `finish` came late.
     this.outgoing.removeAllListeners('finish');
-    listener?.onEnd(last, this.#answer!.rawTrailers);
+    listener?.onEnd(lastChunk, this.#response!.rawTrailers);
   }
 
   #onDisconnect(error?: NodeJS.ErrnoException): void {
-    if (this.#listener === undefined || this.#answer?.complete === true) return;
+    if (this.#listener === undefined || this.#response?.complete === true) return;
     const { code = '', syscall } = error ?? {};
     this.isTooLarge = code === 'HPE_HEADER_OVERFLOW';
     if (this.isTooLarge) {

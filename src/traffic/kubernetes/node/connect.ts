@@ -52,7 +52,7 @@ export interface KubernetesOptions extends ReportOptions {
   readonly clock?: Clock | undefined;
 }
 
-const KEYS = 'url token ca namespace serviceAccountFolder timeoutMs maxAnswerBytes clock onError log';
+const OPTION_KEYS = 'url token ca namespace serviceAccountFolder timeoutMs maxAnswerBytes clock onError log';
 
 const POD_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount';
 
@@ -67,7 +67,7 @@ const POD_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount';
  * @throws QuorateError with code `invalid-config` if a file of the service account cannot be read
  */
 export async function connectKubernetes(options: KubernetesOptions = {}): Promise<KubernetesClient> {
-  checkOptionKeys('connectKubernetes', checkOptions('options', options), KEYS);
+  checkOptionKeys('connectKubernetes', checkOptions('options', options), OPTION_KEYS);
   const clock = checkClock(options.clock);
   const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, integer: false });
   const maxAnswerBytes = checkNumber('maxAnswerBytes', options.maxAnswerBytes ?? 16 * 1024 * 1024, { min: 1 });
@@ -103,7 +103,7 @@ async function credentialsOf(
   const token =
     options.token === undefined && files ? await files.cachedSource('token', checkToken) : tokenSource(options.token!);
   const ca = customCa === undefined && files ? await files.cachedSource('ca.crt', checkCaCertificate) : () => customCa;
-  return async (wereRefused) => ({ token: await token(wereRefused), ca: await ca(wereRefused) });
+  return async (forceRefresh) => ({ token: await token(forceRefresh), ca: await ca(forceRefresh) });
 }
 
 function inClusterUrl(): string {

@@ -65,14 +65,14 @@ export interface DegradationStatus {
 export class Degradation implements Policy {
   readonly #levels: readonly number[];
   readonly #features: ReadonlyMap<string, DegradableFeature>;
-  readonly #switches = new Map<string, boolean>();
+  readonly #manualOverrides = new Map<string, boolean>();
   readonly #calmMs: number;
   readonly #onLevelChange: ((level: number) => void) | undefined;
   readonly #clock: Clock;
   #level = 0;
   #isFixed = false;
   /** When the load fell below the current level's threshold; null while it is not below. */
-  #calmSince: number | null = null;
+  #belowThresholdSince: number | null = null;
 
   /** @throws InvalidOptionError */
   constructor(options: DegradationOptions) {
@@ -103,12 +103,12 @@ export class Degradation implements Policy {
     const level = this.#levels.filter((from) => load >= from).length;
     const now = this.#clock.now();
     if (level >= this.#level) {
-      this.#calmSince = null;
+      this.#belowThresholdSince = null;
       return this.#change(level);
     }
-    this.#calmSince ??= now;
-    if (now - this.#calmSince < this.#calmMs) return;
-    this.#calmSince = now;
+    this.#belowThresholdSince ??= now;
+    if (now - this.#belowThresholdSince < this.#calmMs) return;
+    this.#belowThresholdSince = now;
     this.#change(this.#level - 1);
   }
 
@@ -118,19 +118,19 @@ export class Degradation implements Policy {
   setLevel(level: number | null): void {
     if (level !== null) this.#change(checkNumber('level', level, { min: 0, max: this.#levels.length }));
     this.#isFixed = level !== null;
-    this.#calmSince = null;
+    this.#belowThresholdSince = null;
   }
 
   /** Switches a feature on or off regardless of the level; `null` makes it automatic again. */
   setFeature(name: string, isOn: boolean | null): void {
     this.#featureOf(name);
-    if (isOn === null || isOn === undefined) this.#switches.delete(name);
-    else this.#switches.set(name, readFlag(isOn));
+    if (isOn === null || isOn === undefined) this.#manualOverrides.delete(name);
+    else this.#manualOverrides.set(name, readFlag(isOn));
   }
 
   /** Whether a feature is on. */
   isOn(name: string): boolean {
-    return this.#switches.get(name) ?? this.#level < this.#featureOf(name).offFrom;
+    return this.#manualOverrides.get(name) ?? this.#level < this.#featureOf(name).offFrom;
   }
 
   /**

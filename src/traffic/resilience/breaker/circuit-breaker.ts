@@ -84,13 +84,13 @@ export type BreakerSettings = Required<
 > &
   Pick<CircuitBreakerOptions, 'onStateChange'> & { readonly window: OutcomeWindow };
 
-const KEYS = `failureRate windowMs windowCalls minCalls openMs maxOpenMs probes probeTimeoutMs slowCallMs judge
+const OPTION_KEYS = `failureRate windowMs windowCalls minCalls openMs maxOpenMs probes probeTimeoutMs slowCallMs judge
   onStateChange random clock`;
 
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
 function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
   checkOptions('options', options);
-  checkOptionKeysLite('CircuitBreaker', options, KEYS);
+  checkOptionKeysLite('CircuitBreaker', options, OPTION_KEYS);
   const { windowMs, windowCalls, onStateChange } = options;
   if (windowMs !== undefined && windowCalls !== undefined)
     throw new InvalidOptionError('windowCalls', windowCalls, 'left out if windowMs is set');
@@ -205,7 +205,7 @@ export class CircuitBreaker implements Policy {
   leave(pass: number, result: 'succeeded' | Verdict, now = this.#clock.now()): void {
     ignoreRejection(result);
     if (pass !== this.#generation) return;
-    if (this.#state === 'half-open') return this.#judgeProbe(result, now);
+    if (this.#state === 'half-open') return this.#recordProbeResult(result, now);
     if (result === 'ignored') return;
     const { window, minCalls } = this.#settings;
     window.add(result === 'failed', now);
@@ -234,9 +234,9 @@ export class CircuitBreaker implements Policy {
   #begin<T>(task: Task<T>, signal: AbortSignal | undefined): Promise<T> {
     const pass = this.enter();
     if (pass === 0)
-      throw new RefusedError('circuit-open', 'the circuit breaker is open', this.#untilProbe(this.#clock.now()));
-    const isPlain = signal === undefined && this.#settings.slowCallMs === Infinity;
-    const { succeeded, failed } = isPlain
+      throw new RefusedError('circuit-open', 'the circuit breaker is open', this.#msUntilProbe(this.#clock.now()));
+    const canShareHandlers = signal === undefined && this.#settings.slowCallMs === Infinity;
+    const { succeeded, failed } = canShareHandlers
       ? (this.#sharedHandlers ??= this.#createHandlers(pass))
       : this.#createHandlers(pass, signal);
     try {
@@ -292,11 +292,11 @@ export class CircuitBreaker implements Policy {
     const { window } = this.#settings;
     window.dropExpired(now);
     const { calls, failures } = window;
-    const retryAfterMs = this.#untilProbe(now);
+    const retryAfterMs = this.#msUntilProbe(now);
     return { state: this.#state, forced: this.#forced, calls, failures, refused: this.#refused, retryAfterMs };
   }
 
-  #untilProbe(now: number): number {
+  #msUntilProbe(now: number): number {
     if (this.#state === 'open') return Math.max(0, this.#openUntil - now);
     const isFull = this.#state === 'half-open' && this.#probesStarted >= this.#settings.probes;
     return isFull ? Math.max(0, this.#probesEndAt - now) : 0;
@@ -317,7 +317,7 @@ export class CircuitBreaker implements Policy {
     return true;
   }
 
-  #judgeProbe(result: 'succeeded' | Verdict, now: number): void {
+  #recordProbeResult(result: 'succeeded' | Verdict, now: number): void {
     const { probes } = this.#settings;
     if (result === 'ignored') return void this.#probesStarted--;
     this.#probesEnded++;

@@ -55,7 +55,7 @@ export interface RetryOptions extends RepeatRules {
   readonly clock?: Clock;
 }
 
-const KEYS = 'idempotent wasNotDone maxAttempts budget isRetryable backoffMs maxBackoffMs onRetry random clock';
+const OPTION_KEYS = 'idempotent wasNotDone maxAttempts budget isRetryable backoffMs maxBackoffMs onRetry random clock';
 const EARLY_RETRY_WARNING = 'Retry tries again earlier than the server asks; raise maxBackoffMs, or set isRetryable';
 
 /** What {@link Retry.status} returns. */
@@ -92,7 +92,7 @@ export class Retry implements Policy {
   /** @throws InvalidOptionError */
   constructor(options: RetryOptions = {}) {
     this.#rules = checkOptions('options', options);
-    checkOptionKeysLite('Retry', options, KEYS);
+    checkOptionKeysLite('Retry', options, OPTION_KEYS);
     this.#clock = checkClock(options.clock);
     this.#maxAttempts = options.maxAttempts ?? 3;
     if (this.#maxAttempts !== Infinity) checkNumber('maxAttempts', this.#maxAttempts, { min: 1 });
@@ -147,7 +147,7 @@ export class Retry implements Policy {
   #nextDelay(error: unknown, attempt: number, signal: AbortSignal | undefined): number | undefined {
     const requestedMs = requestedWaitOf(error, this.#clock);
     const isTooLong = requestedMs > this.#backOff.maxBackoffMs;
-    if (signal?.aborted === true || attempt >= this.#maxAttempts || (isTooLong && isWaitBinding(error)))
+    if (signal?.aborted === true || attempt >= this.#maxAttempts || (isTooLong && mustHonorDelay(error)))
       return undefined;
     if (!canRepeat(error, this.#rules) || !ignoreRejection(this.#isRetryable(error))) return undefined;
     if (!this.#budget.withdraw()) {
@@ -170,6 +170,6 @@ export class Retry implements Policy {
  * retrying early. That applies to a local policy, which would reject the early attempt, and to a returned `Response`,
  * which the caller can handle itself.
  */
-function isWaitBinding(error: unknown): boolean {
+function mustHonorDelay(error: unknown): boolean {
   return error instanceof ReturnedFailure || causesOf(error).some((cause) => cause instanceof RefusedError);
 }

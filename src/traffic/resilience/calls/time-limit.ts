@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkClock } from '../../../base/core/system.js';
-import { Deadlines, deferred, keepLinked, watchTimeout } from '../../../base/waiting/index.js';
+import { Deadlines, deferred, linkAbortToBody, watchTimeout } from '../../../base/waiting/index.js';
 import { trackLastError } from '../../../base/waiting/signals.js';
 import { signalOf, type CallOptions, type Policy } from '../policy.js';
 
@@ -92,7 +92,7 @@ export class TimeLimit implements Policy {
     new Promise<T>((begin) => begin(task(controller.signal))).then(resolve, reject);
     try {
       const result = await promise;
-      keepLinked(result, controller, signal);
+      linkAbortToBody(result, controller, signal);
       return result;
     } finally {
       this.#inFlight--;

@@ -97,26 +97,27 @@ export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm 
   const { initial, min, max } = checkRange(checkOptions('options', options));
   checkOptionKeys('gradient2', options, 'initial min max');
   let limit = initial;
-  let longMs = 0;
+  let longTermRttMs = 0;
   let windows = 0;
   return {
     get limit() {
       return limit;
     },
     update(sample) {
-      const shortMs = sample.rttMs;
+      const recentRttMs = sample.rttMs;
       windows = Math.min(LONG_TERM_WINDOWS, windows + 1);
-      longMs += (shortMs - longMs) / windows;
-      if (longMs > 2 * shortMs) longMs *= 0.95; // decay faster after an overload has inflated the average
+      longTermRttMs += (recentRttMs - longTermRttMs) / windows;
+      if (longTermRttMs > 2 * recentRttMs) longTermRttMs *= 0.95; // decay faster after an overload has inflated the average
       if (sample.dropped) limit = Math.max(min, 0.9 * limit);
-      else if (!isUnderused(limit, sample)) limit = Math.min(max, Math.max(min, nextLimit(limit, longMs, shortMs)));
+      else if (!isUnderused(limit, sample))
+        limit = Math.min(max, Math.max(min, nextLimit(limit, longTermRttMs, recentRttMs)));
     },
   };
 }
 
 /** Computes the next `gradient2` limit from the long-term and short-term latency. */
-export function nextLimit(limit: number, longMs: number, shortMs: number): number {
-  const gradient = Math.min(1, Math.max(0.5, (1.5 * longMs) / shortMs));
+export function nextLimit(limit: number, longTermRttMs: number, recentRttMs: number): number {
+  const gradient = Math.min(1, Math.max(0.5, (1.5 * longTermRttMs) / recentRttMs));
   return 0.8 * limit + 0.2 * (limit * gradient + 4);
 }
 
@@ -141,7 +142,7 @@ export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
   checkOptionKeys('vegas', options, 'initial min max random');
   const random = numberSource('random', options.random, systemRandom);
   let limit = initial;
-  let shortestMs = Infinity;
+  let minRttMs = Infinity;
   let windows = 0;
   const whenToMeasure = (): number => limit * (MEASURE_AFTER + MEASURE_SPREAD * random());
   let measureAt = whenToMeasure();
@@ -149,32 +150,32 @@ export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
    * To measure the unloaded latency, the limit is halved for two windows: the first drains the server's queue, and the
    * second is measured. This counts those windows down.
    */
-  let measuring = 0;
+  let probeWindowsLeft = 0;
   return {
     get limit() {
-      return measuring > 0 ? Math.max(1, Math.floor(limit / 2)) : limit;
+      return probeWindowsLeft > 0 ? Math.max(1, Math.floor(limit / 2)) : limit;
     },
     update(sample) {
-      if (measuring > 0) {
-        if (--measuring === 0) shortestMs = sample.rttMs;
+      if (probeWindowsLeft > 0) {
+        if (--probeWindowsLeft === 0) minRttMs = sample.rttMs;
         return;
       }
-      shortestMs = Math.min(shortestMs, sample.rttMs);
+      minRttMs = Math.min(minRttMs, sample.rttMs);
       if (++windows >= measureAt) {
-        [windows, measureAt, measuring] = [0, whenToMeasure(), 2];
+        [windows, measureAt, probeWindowsLeft] = [0, whenToMeasure(), 2];
         return;
       }
-      limit = Math.min(max, Math.max(min, limit + vegasDelta(limit, shortestMs, sample)));
+      limit = Math.min(max, Math.max(min, limit + vegasDelta(limit, minRttMs, sample)));
     },
   };
 }
 
 /** How much to change the limit, based on the server's queue length as estimated from the latency. */
-function vegasDelta(limit: number, shortestMs: number, sample: ConcurrencySample): number {
+function vegasDelta(limit: number, minRttMs: number, sample: ConcurrencySample): number {
   const step = Math.max(1, Math.floor(Math.log10(limit)));
   if (sample.dropped) return -step;
   if (isUnderused(limit, sample)) return 0;
-  const queue = Math.ceil(limit * (1 - shortestMs / sample.rttMs));
+  const queue = Math.ceil(limit * (1 - minRttMs / sample.rttMs));
   if (queue <= step) return 6 * step;
   if (queue < 3 * step) return step;
   return queue > 6 * step ? -step : 0;

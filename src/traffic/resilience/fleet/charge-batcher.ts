@@ -61,7 +61,7 @@ export class ChargeBatcher {
   #lastRequestWasSingle = false;
   /** The requests in flight. Timed-out requests to a pooled store move to `#timedOut` until they finish. */
   readonly #inFlight = new Set<Batch>();
-  readonly #hanging = new Set<Batch>();
+  readonly #timedOut = new Set<Batch>();
   readonly #deadlines: Deadlines<Batch>;
   /**
    * Aborts a timed-out request, and is then replaced. One is enough: a pooled store has one request in flight at a
@@ -82,7 +82,7 @@ export class ChargeBatcher {
       count: () => this.#inFlight.size,
       isOpen: (batch) => this.#inFlight.has(batch),
       expire: (batch) => {
-        if (store.isPooled) this.#hanging.add(batch);
+        if (store.isPooled) this.#timedOut.add(batch);
         this.#fail(batch, new RefusedError('limit-unavailable', `${store.name} had no answer within ${timeoutMs} ms`));
         this.#abortController.abort(this.lastError);
         this.#abortController = new AbortController();
@@ -119,7 +119,7 @@ export class ChargeBatcher {
    */
   #retryMs(): number {
     const { retryMs } = this.#settings;
-    return Math.max(retryMs, exponentialMs(retryMs, this.#hanging.size - 1, MAX_RETRY_MS));
+    return Math.max(retryMs, exponentialMs(retryMs, this.#timedOut.size - 1, MAX_RETRY_MS));
   }
 
   #chargeOf(key: string, cost: number): WaitingCharge {
@@ -184,7 +184,7 @@ export class ChargeBatcher {
     } catch (error) {
       this.#fail(batch, error);
     } finally {
-      this.#hanging.delete(batch);
+      this.#timedOut.delete(batch);
     }
   }
 

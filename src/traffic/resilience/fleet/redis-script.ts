@@ -3,7 +3,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { sha1 } from '../../../base/core/system.js';
 import type { NodeRedisClient, ScriptClient } from './redis-rate-limiter.js';
 
-type HashClient = ScriptClient & { readonly evalsha: ScriptClient['eval'] };
+type EvalShaClient = ScriptClient & { readonly evalsha: ScriptClient['eval'] };
 
 /** The errors with which ACLs, servers and proxies reject a command without running it. */
 const COMMAND_REJECTED = /^NOPERM .*evalsha|^(ERR )?(unknown|unsupported) command|^ERR .*evalsha/i;
@@ -34,7 +34,7 @@ export class RedisScript {
     return redis.eval(this.#text, keys.length, ...keys, ...values);
   }
 
-  async #runByHash(redis: HashClient, hash: string, keys: string[], values: string[]): Promise<unknown> {
+  async #runByHash(redis: EvalShaClient, hash: string, keys: string[], values: string[]): Promise<unknown> {
     try {
       const answer = await redis.evalsha(hash, keys.length, ...keys, ...values);
       this.#hasRunByHash = true;
@@ -57,7 +57,7 @@ export class RedisScript {
  * Whether it is safe to call `evalsha` instead of `eval`: both must come from the client's own class. If the user has
  * overridden `eval`, calling `evalsha` would bypass that override.
  */
-function supportsEvalSha(redis: object): redis is HashClient {
+function supportsEvalSha(redis: object): redis is EvalShaClient {
   let owner: object | null = redis;
   while (owner !== null && !Object.hasOwn(owner, 'eval')) owner = Object.getPrototypeOf(owner) as object | null;
   if (owner === null || owner === redis) return false;

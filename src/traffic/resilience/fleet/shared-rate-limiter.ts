@@ -144,8 +144,8 @@ export abstract class SharedRateLimiter implements Policy {
    * Returns the remaining quota of a key without counting a call. Rejects as {@link SharedRateLimiter.consume} does.
    */
   async look(key = ''): Promise<RateLimitState> {
-    const answer = await this.#charge(key, 0);
-    if (answer !== undefined) return this.#stateOf(answer.debt, 1);
+    const decision = await this.#charge(key, 0);
+    if (decision !== undefined) return this.#stateOf(decision.debt, 1);
     return this.#usesLocalShare() ? this.#fallback.look(key) : this.#stateOf(0, 1);
   }
 
@@ -190,15 +190,15 @@ export abstract class SharedRateLimiter implements Policy {
 
   async #consume(key: string, calls: number, signal?: AbortSignal): Promise<RateLimitResult> {
     checkNumber('calls', calls, { min: 0, max: this.rule.burst });
-    let answer = calls > 0 ? this.#cachedRefusal(key) : undefined;
-    if (answer === undefined) {
-      answer = await this.#charge(key, calls, signal);
-      if (answer?.allowed === false) this.#cacheRefusal(key, answer.debt);
+    let decision = calls > 0 ? this.#cachedRefusal(key) : undefined;
+    if (decision === undefined) {
+      decision = await this.#charge(key, calls, signal);
+      if (decision?.allowed === false) this.#cacheRefusal(key, decision.debt);
     }
     const result =
-      answer === undefined && this.#usesLocalShare()
+      decision === undefined && this.#usesLocalShare()
         ? this.#fallback.consume(key, calls)
-        : resultOf(answer?.allowed ?? true, this.#stateOf(answer?.debt ?? 0, calls), this.#callCost / 1000);
+        : resultOf(decision?.allowed ?? true, this.#stateOf(decision?.debt ?? 0, calls), this.#callCost / 1000);
     if (result.allowed) this.#allowed++;
     else this.#refused++;
     return result;

@@ -9,12 +9,12 @@ import { checkClock, sha256 } from '../../../base/core/system.js';
 import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { classifySqlError } from '../../../io/sql/errors.js';
-import { prepared } from '../../../io/sql/prepared.js';
+import { markPrepared } from '../../../io/sql/prepared.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { scopeToCall } from '../../../io/sql/pool-share.js';
 import { statement, type Statement } from '../../../io/sql/statement.js';
 import { MAX_NAME_LENGTH, SqlTable } from '../../../io/sql/table.js';
-import { MICROS } from '../../../io/sql/time.js';
+import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
 import { debtAfter, escapeKey, type Charge, type LimitStore } from './limit-store.js';
 
 /**
@@ -22,7 +22,7 @@ import { debtAfter, escapeKey, type Charge, type LimitStore } from './limit-stor
  * statement waits for a lock.
  */
 const NOW: Readonly<Record<SqlDialect, string>> = {
-  ...MICROS,
+  ...NOW_MICROS_SQL,
   postgres: "(date_part('epoch', clock_timestamp()) * 1000000::float8)::bigint",
 };
 
@@ -68,9 +68,9 @@ export class SqlStore implements LimitStore {
   readonly #report: Report;
   /** Whether PostgreSQL has shown that its default isolation is stricter than READ COMMITTED. */
   #isStrict = false;
-  #sweptUpTo = '';
+  #sweepCursor = '';
   #sweepAt = -Infinity;
-  #chargesToSweep = 0;
+  #chargesUntilSweep = 0;
 
   constructor(table: SqlTable, prefix: string, options: ReportOptions & { readonly clock?: Clock }) {
     this.prefix = prefix;
@@ -100,8 +100,8 @@ export class SqlStore implements LimitStore {
       await this.#table.create();
       return this.#write(database, byId, capacity);
     });
-    this.#chargesToSweep -= charges.length;
-    if (this.#chargesToSweep <= 0 || this.#clock.now() >= this.#sweepAt) await this.#sweep(database);
+    this.#chargesUntilSweep -= charges.length;
+    if (this.#chargesUntilSweep <= 0 || this.#clock.now() >= this.#sweepAt) await this.#sweep(database);
     const debts = new Map(rows.map((row) => [String(row['id']), Number(row['debt'])]));
     return ids.map((id, at) => {
       const debt = debts.get(id)!;
@@ -192,19 +192,19 @@ export class SqlStore implements LimitStore {
       dialect === 'postgres'
         ? `DELETE FROM ${name} WHERE id = ANY(ARRAY(SELECT id ${expiredRows} FOR UPDATE SKIP LOCKED))`
         : `DELETE ${expiredRows}`;
-    [this.#chargesToSweep, this.#sweepAt] = [SWEEP.afterCharges, this.#clock.now() + SWEEP.afterMs];
+    [this.#chargesUntilSweep, this.#sweepAt] = [SWEEP.afterCharges, this.#clock.now() + SWEEP.afterMs];
     try {
-      this.#sweptUpTo = await autocommitWrite(database, async (query) => {
+      this.#sweepCursor = await autocommitWrite(database, async (query) => {
         const {
           size,
           last: lastId,
           least: minRemaining,
-        } = (await statement(dialect, pageStats)(query, this.#sweptUpTo))[0]!;
-        if (Number(minRemaining ?? 1) <= 0) await statement(dialect, remove)(query, this.#sweptUpTo, lastId);
+        } = (await statement(dialect, pageStats)(query, this.#sweepCursor))[0]!;
+        if (Number(minRemaining ?? 1) <= 0) await statement(dialect, remove)(query, this.#sweepCursor, lastId);
         return Number(size) < SWEEP.rows ? '' : String(lastId);
       });
     } catch (error) {
-      [this.#chargesToSweep, this.#sweepAt] = [Infinity, this.#clock.now() + SWEEP.afterFailureMs];
+      [this.#chargesUntilSweep, this.#sweepAt] = [Infinity, this.#clock.now() + SWEEP.afterFailureMs];
       this.#report(error);
     }
   }
@@ -257,7 +257,7 @@ function upsertOf(table: string, newRows: string, newDebt: string): Upsert {
       FROM (SELECT ${NOW.postgres} AS moment) clock,
         LATERAL (SELECT least(greatest(0, stored.full_at - moment), floor($2::float8)::bigint) AS owed) debts)
     RETURNING id, debt`;
-  return { autocommit: statement('postgres', prepared(text)), inTransaction: statement('postgres', text) };
+  return { autocommit: statement('postgres', markPrepared(text)), inTransaction: statement('postgres', text) };
 }
 
 /** The upsert for a single charge. The parameters are id, capacity, cost, times, and the debt of a new row. */
@@ -273,8 +273,8 @@ function singleUpsertOf(table: string): Upsert {
  * The upsert for several charges. `$1` is a JSON object that maps each row id to a flat list:
  * `[cost, times, cost, times, ...]`.
  */
-function batchUpsertOf(table: string, afterList: (debt: string, list: string) => string): Upsert {
-  const newRows = `SELECT key, ${NOW.postgres} + ${afterList('0', 'value')}
+function batchUpsertOf(table: string, newDebtSql: (debt: string, list: string) => string): Upsert {
+  const newRows = `SELECT key, ${NOW.postgres} + ${newDebtSql('0', 'value')}
     FROM jsonb_each($1::text::jsonb) ORDER BY key COLLATE "C"`;
-  return upsertOf(table, newRows, afterList('owed', '$1::text::jsonb -> stored.id'));
+  return upsertOf(table, newRows, newDebtSql('owed', '$1::text::jsonb -> stored.id'));
 }

@@ -52,7 +52,7 @@ const TIMER_SLACK_MS = 20;
  */
 export class LeakyQueue implements Policy, AsyncDisposable {
   readonly kind = 'rate-limit';
-  readonly #paceMs: number;
+  readonly #intervalMs: number;
   readonly #maxWaitMs: number;
   readonly #maxQueued: number;
   readonly #clock: Clock;
@@ -75,12 +75,12 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     checkOptions('options', options, 'an object with limit, windowMs and maxWaitMs');
     checkOptionKeys('LeakyQueue', options, 'limit windowMs maxWaitMs maxQueued maxKeys clock');
     const limit = checkNumber('limit', options.limit, { min: 1 });
-    this.#paceMs = checkNumber('windowMs', options.windowMs, { min: 1, integer: false }) / limit;
+    this.#intervalMs = checkNumber('windowMs', options.windowMs, { min: 1, integer: false }) / limit;
     this.#maxWaitMs = checkNumber('maxWaitMs', options.maxWaitMs, { min: 0, integer: false });
-    const defaultMaxQueued = Math.min(Math.max(1000, Math.ceil(this.#maxWaitMs / this.#paceMs)), 100_000);
+    const defaultMaxQueued = Math.min(Math.max(1000, Math.ceil(this.#maxWaitMs / this.#intervalMs)), 100_000);
     this.#maxQueued = checkNumber('maxQueued', options.maxQueued ?? defaultMaxQueued, { min: 0 });
     const maxKeys = checkNumber('maxKeys', options.maxKeys ?? 1_000_000, { min: 1 });
-    this.#nextAt = new KeyedNumbers(2, Math.max(this.#paceMs, TIMER_SLACK_MS), maxKeys);
+    this.#nextAt = new KeyedNumbers(2, Math.max(this.#intervalMs, TIMER_SLACK_MS), maxKeys);
     this.#clock = checkClock(options.clock);
     this.#deadlines = new Deadlines({
       clock: this.#clock,
@@ -103,7 +103,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     const signal = signalOf(options);
     const { key = '' } = options ?? {};
     if (this.#closed) throw new ClosedError('the leaky queue');
-    if (!this.#passAtOnce(key)) await this.#wait(key, signal);
+    if (!this.#tryPassNow(key)) await this.#wait(key, signal);
     this.#passed++;
     return await task(signal);
   }
@@ -127,18 +127,18 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     return this.close();
   }
 
-  #passAtOnce(key: string): boolean {
+  #tryPassNow(key: string): boolean {
     const now = this.#clock.now();
     const offset = this.#nextAt.offsetOf(key, now);
     const { numbers } = this.#nextAt;
     if (this.#queues.has(key) || numbers[offset]! > now) return false;
-    numbers[offset] = (now < numbers[offset + 1]! ? numbers[offset]! : now) + this.#paceMs;
+    numbers[offset] = (now < numbers[offset + 1]! ? numbers[offset]! : now) + this.#intervalMs;
     return true;
   }
 
   async #wait(key: string, signal: AbortSignal | undefined): Promise<void> {
     const queue = this.#queues.get(key) ?? new LinkedMap<Deferred, Deferred>();
-    const waitMs = this.#untilNext(key) + queue.size * this.#paceMs;
+    const waitMs = this.#msUntilNext(key) + queue.size * this.#intervalMs;
     if (waitMs > this.#maxWaitMs || this.#queued >= this.#maxQueued) {
       this.#refused++;
       if (waitMs <= this.#maxWaitMs) throw new OverloadedError('the leaky queue', this.#maxQueued);
@@ -148,7 +148,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     const unwatch = watchTimeout({ clock: this.#clock, signal }, () => {}, waiter.reject);
     this.#queued++;
     queue.set(waiter, waiter);
-    if (!this.#queues.has(key)) this.#deadlines.add(key, this.#clock.now() + this.#untilNext(key));
+    if (!this.#queues.has(key)) this.#deadlines.add(key, this.#clock.now() + this.#msUntilNext(key));
     this.#queues.set(key, queue);
     try {
       await waiter.promise;
@@ -159,7 +159,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     }
   }
 
-  #untilNext(key: string): number {
+  #msUntilNext(key: string): number {
     const now = this.#clock.now();
     return Math.max(0, this.#nextAt.get(key, now) - now);
   }
@@ -171,7 +171,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     const offset = this.#nextAt.offsetOf(key, now);
     const { numbers } = this.#nextAt;
     // Catch up after a late timer, but not so far that a long stall releases a burst.
-    numbers[offset] = Math.max(numbers[offset]!, now - Math.max(this.#paceMs / 2, TIMER_SLACK_MS));
+    numbers[offset] = Math.max(numbers[offset]!, now - Math.max(this.#intervalMs / 2, TIMER_SLACK_MS));
     const hadCalls = queue.size > 0;
     do {
       const waiter = queue.first;
@@ -181,7 +181,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
         if (hadCalls) numbers[offset + 1] = now + 1;
         return void this.#queues.delete(key);
       }
-      numbers[offset] += this.#paceMs;
+      numbers[offset] += this.#intervalMs;
       queue.delete(waiter);
       waiter.resolve();
     } while (numbers[offset] <= now);

@@ -47,7 +47,7 @@ export class ClientStream {
   readonly deadline: number;
   readonly #request: GrpcRequest;
   readonly #settings: GrpcSettings;
-  readonly #open: OpenCalls<ClientStream>;
+  readonly #openStreams: OpenCalls<ClientStream>;
   readonly #releaseProcessHold = holdProcess(systemClock); // real sockets need the system clock, even with a custom clock
   readonly #output = deferred<unknown>();
   /**
@@ -61,7 +61,7 @@ export class ClientStream {
    * Resets a stream whose request is incomplete. `close` would end the request first, and the server would treat it as
    * complete.
    */
-  #reset: AbortController | undefined;
+  #resetController: AbortController | undefined;
   #head: IncomingHttpHeaders | undefined;
   #messages: IncomingMessages | undefined;
   #isEnded = false;
@@ -70,11 +70,11 @@ export class ClientStream {
   #cause: unknown;
 
   constructor(request: GrpcRequest, settings: GrpcSettings, open: OpenCalls<ClientStream>) {
-    const { leftMs, signal, call } = request.attempt;
+    const { leftMs: remainingMs, signal, call } = request.attempt;
     this.#request = request;
     this.#settings = settings;
-    this.#open = open;
-    this.deadline = open.clock.now() + leftMs;
+    this.#openStreams = open;
+    this.deadline = open.clock.now() + remainingMs;
     if (call.onMetadata !== undefined || request.body instanceof OutgoingItems)
       this.#context = new AsyncResource('GrpcCall');
     this.#unwatch = signal && onAbort(signal, () => this.#cancel(signal.reason));
@@ -88,13 +88,13 @@ export class ClientStream {
   /** Opens the stream once the connection has capacity, and returns the stream id. */
   start(session: ClientHttp2Session): number | undefined {
     const { fields, body } = this.#request;
-    const { clock } = this.#open;
+    const { clock } = this.#openStreams;
     const timeout = formatTimeout(Math.max(MIN_TIMEOUT_MS, this.deadline - clock.now()));
     if (timeout !== undefined) fields['grpc-timeout'] = timeout;
     const payload = body instanceof OutgoingItems ? body : frameMessage(body, this.#settings.compresses);
-    if (!(payload instanceof Uint8Array)) this.#reset = new AbortController();
+    if (!(payload instanceof Uint8Array)) this.#resetController = new AbortController();
     try {
-      this.#stream = session.request(fields, this.#reset && { signal: this.#reset.signal });
+      this.#stream = session.request(fields, this.#resetController && { signal: this.#resetController.signal });
     } catch (cause) {
       this.#cancel(new QuorateError('unreachable', `cannot open a stream to ${this.#request.attempt.to}`, { cause }));
       return undefined;
@@ -125,12 +125,12 @@ export class ClientStream {
 
   #timeoutError(): QuorateError {
     const { attempt, target, connection } = this.#request;
-    const [what, ms] = [`${target.path} on ${attempt.to}`, attempt.call.timeoutMs];
-    if (this.#stream !== undefined) return new TimeoutError(what, ms);
+    const [description, ms] = [`${target.path} on ${attempt.to}`, attempt.call.timeoutMs];
+    if (this.#stream !== undefined) return new TimeoutError(description, ms);
     const reason = connection.isReady
       ? 'the server was at its limit of concurrent streams'
       : 'there was no connection yet';
-    return new TimeoutError(what, ms, { outcome: 'failed', cause: new Error(reason) });
+    return new TimeoutError(description, ms, { outcome: 'failed', cause: new Error(reason) });
   }
 
   async #send(stream: ClientHttp2Stream, body: OutgoingItems | Promise<Uint8Array>): Promise<void> {
@@ -157,11 +157,11 @@ export class ClientStream {
       return this.#onStatus(status, head);
     if (headerError !== undefined) return this.#end(headerError);
     const limits = { maxBytes: this.#settings.maxMessageBytes, remedy: REMEDY };
-    const answer = (this.#messages = new IncomingMessages(this.#stream!, head['grpc-encoding'], limits));
+    const messages = (this.#messages = new IncomingMessages(this.#stream!, head['grpc-encoding'], limits));
     const { call } = attempt;
-    if (call.reader !== undefined) call.reader.onItems(this.#items(answer));
+    if (call.reader !== undefined) call.reader.onItems(this.#items(messages));
     else
-      this.#readSingleOutput(answer).then(this.#output.resolve, (error: unknown) =>
+      this.#readSingleOutput(messages).then(this.#output.resolve, (error: unknown) =>
         this.#cancel(withUnknownOutcome(error)),
       );
     if (call.stream !== 'none') call.isTaken = true;
@@ -187,7 +187,7 @@ export class ClientStream {
     const status = isEmpty && !connection.isLost ? parseStatus(head) : undefined;
     if (status !== undefined) return this.#onStatus(status, head!);
     const refusal = head === undefined ? refusalOf(stream, connection) : undefined;
-    const isLate = this.#open.clock.now() >= this.deadline; // servers reset the stream at the deadline
+    const isLate = this.#openStreams.clock.now() >= this.deadline; // servers reset the stream at the deadline
     this.#end(refusal ?? (isLate ? this.#timeoutError() : errorOfEnd(stream, connection, this.#cause)));
   }
 
@@ -212,20 +212,20 @@ export class ClientStream {
    * Reads the single response message. The messages end only after `#end`, which has already rejected the output unless
    * the status is OK.
    */
-  async #readSingleOutput(answer: IncomingMessages): Promise<unknown> {
+  async #readSingleOutput(messages: IncomingMessages): Promise<unknown> {
     const { target, attempt } = this.#request;
-    const bytes = await answer.next();
-    if (bytes !== undefined && (await answer.next()) === undefined) return decodeOutput(target.codecs.output, bytes);
+    const bytes = await messages.next();
+    if (bytes !== undefined && (await messages.next()) === undefined) return decodeOutput(target.codecs.output, bytes);
     if (this.#failure !== undefined) throw this.#failure.reason;
     const problem = `${attempt.to} answered ${target.path} with ${bytes === undefined ? 'no message' : 'several messages'}`;
     throw new RequestError('not-supported', `${problem} instead of one; compare the contracts of both sides`);
   }
 
   /** Yields the response items. Items received before a server error are yielded before that error is thrown. */
-  async *#items(answer: IncomingMessages): AsyncGenerator<unknown, void> {
+  async *#items(messages: IncomingMessages): AsyncGenerator<unknown, void> {
     const { output } = this.#request.target.codecs;
     try {
-      for (let bytes; (bytes = await answer.next()) !== undefined;) yield decodeOutput(output, bytes);
+      for (let bytes; (bytes = await messages.next()) !== undefined;) yield decodeOutput(output, bytes);
     } catch (error) {
       this.#cancel(withUnknownOutcome(error));
     }
@@ -264,7 +264,7 @@ export class ClientStream {
     if (hasStatus && stream!.writableFinished) stream!.resume();
     else if (stream !== undefined) setImmediate(() => this.#resetStream(stream));
     this.#releaseProcessHold();
-    this.#open.delete(this);
+    this.#openStreams.delete(this);
     this.#request.connection.remove(this);
   }
 
@@ -274,7 +274,7 @@ export class ClientStream {
    */
   #resetStream(stream: ClientHttp2Stream): void {
     if (!stream.closed) this.#request.connection.countReset();
-    if (this.#reset !== undefined) return this.#reset.abort();
+    if (this.#resetController !== undefined) return this.#resetController.abort();
     stream.close(constants.NGHTTP2_CANCEL);
     stream.destroy();
   }

@@ -33,7 +33,7 @@ export interface GrpcClientStatus {
   readonly servers: readonly GrpcConnectionStatus[];
 }
 
-const KEYS =
+const OPTION_KEYS =
   'servers tls authority compression maxMessageBytes maxCalls connectTimeoutMs keepAliveMs keepAliveTimeoutMs middleware timeoutMs maxAttempts hedgeMs budget balancer codecs onError log clock random';
 
 /** Calls services over gRPC: see {@link grpcClient}. */
@@ -49,7 +49,7 @@ export class GrpcClient implements AsyncDisposable {
   /** @throws InvalidOptionError */
   constructor(options: GrpcClientOptions) {
     const { servers } = checkOptions('options', options, 'an object with servers');
-    checkOptionKeys('grpcClient', options, KEYS);
+    checkOptionKeys('grpcClient', options, OPTION_KEYS);
     const { clock, random, balancer } = (this.#options = checkClientOptions(options, this));
     const settings = (this.#settings = checkGrpcOptions(options));
     const report = (this.#report = reporter(options, 'the gRPC client has a problem'));

@@ -60,7 +60,7 @@ export class Connection {
   #ping: (() => void) | undefined;
   #mayProbe = true;
   /** When the leaky bucket of resets will be empty. */
-  #resetsUntil = -Infinity;
+  #resetBucketEmptyAt = -Infinity;
 
   /** @param onRetired - called once when the connection stops accepting calls, with the error that queued calls get */
   constructor(address: string, options: ConnectionOptions, onRetired: (reason: QuorateError) => void) {
@@ -136,9 +136,9 @@ export class Connection {
    */
   countReset(): void {
     const now = this.#options.clock.now();
-    this.#resetsUntil = Math.max(now, this.#resetsUntil) + RESET_MS;
-    if (this.#resetsUntil - now <= MAX_RESETS * RESET_MS || this.isLost) return;
-    this.#resetsUntil = now;
+    this.#resetBucketEmptyAt = Math.max(now, this.#resetBucketEmptyAt) + RESET_MS;
+    if (this.#resetBucketEmptyAt - now <= MAX_RESETS * RESET_MS || this.isLost) return;
+    this.#resetBucketEmptyAt = now;
     this.#session.goaway();
     this.drain('needs a new connection, since many calls were cancelled');
   }

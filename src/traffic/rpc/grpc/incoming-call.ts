@@ -25,7 +25,7 @@ const REMEDY = 'send smaller messages, or raise maxMessageBytes of the server';
 export class GrpcCall extends IncomingCall {
   readonly from: string;
   readonly #stream: ServerHttp2Stream;
-  readonly #fields: IncomingHttpHeaders;
+  readonly #requestHeaders: IncomingHttpHeaders;
   readonly #compresses: boolean;
   #isDisconnected = false;
 
@@ -41,7 +41,7 @@ export class GrpcCall extends IncomingCall {
     this.path = fields[':path']?.slice(1) ?? '';
     this.type = fields['content-type']!;
     this.#stream = stream;
-    this.#fields = fields;
+    this.#requestHeaders = fields;
     this.#compresses = settings.compresses && /\bgzip\b/.test(String(fields['grpc-accept-encoding']));
     const limits = { maxBytes: settings.maxMessageBytes, remedy: REMEDY, quota: this.quota };
     this.input = new IncomingMessages(stream, fields['grpc-encoding'], limits);
@@ -50,14 +50,16 @@ export class GrpcCall extends IncomingCall {
 
   /** The request metadata. It is built on demand, because many handlers never read it. */
   get metadata(): Metadata {
-    return Object.assign(metadataOf(this.#fields), { host: this.#fields[':authority'] ?? this.#fields.host ?? '' });
+    return Object.assign(metadataOf(this.#requestHeaders), {
+      host: this.#requestHeaders[':authority'] ?? this.#requestHeaders.host ?? '',
+    });
   }
 
   protected read(): Promise<Uint8Array> | null {
     const route = this.server.route(this.path);
     this.kind = route.stream;
     this.codecs = codecsOf(route, this.type);
-    checkEncoding(this.#fields['grpc-encoding']?.toString());
+    checkEncoding(this.#requestHeaders['grpc-encoding']?.toString());
     return streamsInput(this.kind) ? null : readSingleMessage(this.input!);
   }
 
@@ -118,10 +120,10 @@ export class GrpcCall extends IncomingCall {
   /** Sends the response headers, unless they were already sent. */
   #respond(metadata = this.answerMetadata.headers): void {
     if (this.#stream.headersSent || !this.isOpen) return;
-    this.#stream.respond(checkedFields(this.#head(), metadata), WITH_TRAILERS);
+    this.#stream.respond(checkedFields(this.#responseHeaders(), metadata), WITH_TRAILERS);
   }
 
-  #head(): OutgoingHttpHeaders {
+  #responseHeaders(): OutgoingHttpHeaders {
     const head = { ':status': 200, 'content-type': this.type, 'grpc-accept-encoding': ENCODINGS };
     return this.#compresses ? { ...head, 'grpc-encoding': 'gzip' } : head;
   }
@@ -135,7 +137,7 @@ export class GrpcCall extends IncomingCall {
     );
     if (Object.keys(headers!).length > 0) this.#respond(headers);
     if (this.#stream.headersSent) return this.#finish(trailers, this.writing);
-    if (this.isOpen) this.#stream.respond({ ...this.#head(), ...trailers }, { endStream: true });
+    if (this.isOpen) this.#stream.respond({ ...this.#responseHeaders(), ...trailers }, { endStream: true });
     this.#stopInput();
   }
 

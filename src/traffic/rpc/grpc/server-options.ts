@@ -5,7 +5,7 @@ import {
   checkFunction,
   checkNumber,
   checkOptions,
-  checkProtectedKeys,
+  checkOptionKeysStrict,
 } from '../../../base/core/options.js';
 import type { ReportOptions } from '../../../base/core/report.js';
 import { checkListen } from '../../../io/transport/tcp/address.js';
@@ -95,13 +95,13 @@ export type SharedSettings = Pick<ServerSettings, 'maxMessageBytes' | 'maxCalls'
 /** The valid range of a duration option, in milliseconds. */
 export const TIMEOUT_RANGE = { min: 1, max: Infinity, integer: false };
 
-const KEYS =
+const OPTION_KEYS =
   'listen tls http maxMessageBytes maxCalls compression reflection keepAliveMs keepAliveTimeoutMs maxConnectionAgeMs delayMs timeoutMs onError log';
 
 /** Validates the server options, and applies the defaults. @throws InvalidOptionError */
 export function checkServerOptions(options: GrpcServerOptions): ServerSettings {
   const { tls, http } = checkOptions('options', options, 'an object with listen');
-  checkProtectedKeys('openGrpcServer', options, KEYS);
+  checkOptionKeysStrict('openGrpcServer', options, OPTION_KEYS);
   return {
     listen: checkListen(options.listen, "such as { host: '0.0.0.0', port: 50051 }"),
     tls: tls === undefined ? undefined : checkGrpcTls(tls, 'server'),

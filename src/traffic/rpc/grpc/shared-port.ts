@@ -21,23 +21,23 @@ export function shareWithHttp2(server: Server, clock: Clock, serveHttp2: (socket
   server.removeAllListeners(event).on(event, (socket: Socket) => {
     socket.on('error', () => {}); // the socket closes after an error anyway
     if ((socket as TLSSocket).alpnProtocol === 'h2') serveHttp2(socket);
-    else peek(socket, clock, (isHttp2) => (isHttp2 ? serveHttp2 : serveHttp1)(socket));
+    else detectProtocol(socket, clock, (isHttp2) => (isHttp2 ? serveHttp2 : serveHttp1)(socket));
   });
 }
 
-function peek(socket: Socket, clock: Clock, decide: (isHttp2: boolean) => void): void {
+function detectProtocol(socket: Socket, clock: Clock, onDetected: (isHttp2: boolean) => void): void {
   const drop = (): void => void socket.destroy();
   const cancel = onDeadline(clock, FIRST_BYTES_MS, drop);
   const onReadable = (): void => {
     const bytes = socket.read() as Buffer | null;
     if (bytes === null) return;
-    start = Buffer.concat([start, bytes]);
-    if (start.length < PREFACE.length) return;
+    firstBytes = Buffer.concat([firstBytes, bytes]);
+    if (firstBytes.length < PREFACE.length) return;
     cancel();
     socket.off('readable', onReadable).off('end', drop).off('close', cancel).pause();
-    socket.unshift(start);
-    decide(start.toString('latin1', 0, PREFACE.length) === PREFACE);
+    socket.unshift(firstBytes);
+    onDetected(firstBytes.toString('latin1', 0, PREFACE.length) === PREFACE);
   };
-  let start = Buffer.alloc(0);
+  let firstBytes = Buffer.alloc(0);
   socket.on('readable', onReadable).on('end', drop).on('close', cancel);
 }

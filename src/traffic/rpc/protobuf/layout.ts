@@ -57,7 +57,7 @@ export function layoutOf(type: MessageType): Layout {
 
 function createLayout(type: MessageType): Layout {
   const slots = Object.entries(type.fields).map(fieldInfoOf); // keys are interned strings, which are faster to look up
-  const entriesBy = <Key>(keyOf: (field: Field) => Key) => slots.map((slot) => [keyOf(slot.field), slot] as const);
+  const entriesBy = <Key>(keyOf: (field: Field) => Key) => slots.map((info) => [keyOf(info.field), info] as const);
   const name = wellKnownName(type);
   return {
     slots,

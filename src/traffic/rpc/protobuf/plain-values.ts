@@ -12,7 +12,7 @@ import { canHold64Bits } from './scalars.js';
 
 /** Whether a well-known type is given as a native value, such as a `Date`, rather than as its fields. */
 export function isPlainValue(type: MessageType, value: unknown): boolean {
-  const { wellKnownType, slots } = layoutOf(type);
+  const { wellKnownType, slots: fieldInfos } = layoutOf(type);
   if (wellKnownType === 'Wrapper')
     return /^(number|boolean)$/.test(typeof value) || canHold64Bits(value) || isBytes(value);
   if (wellKnownType === 'Timestamp') return typeof value === 'string' || typeOf(value) === 'Date';
@@ -24,7 +24,7 @@ export function isPlainValue(type: MessageType, value: unknown): boolean {
   if (wellKnownType !== 'Struct' || !isObject(value)) return false;
   const fields = value['fields'] ?? {};
   if (!isObject(fields)) return true;
-  const itemType = slots[0]!.message!;
+  const itemType = fieldInfos[0]!.message!;
   const items = Object.values(fields);
   if (items.some((item) => isPlainValue(itemType, item))) return true;
   return hasOtherKeys(type, value) && !items.some((item) => hasKind(itemType, item));

@@ -72,13 +72,13 @@ function readGroup(
 }
 
 /** Creates a message with default values, because Protobuf omits zeros and empty strings on the wire. */
-function defaultsOf({ slots }: Layout, options: ProtoDecodeOptions): MessageValues {
+function defaultsOf({ slots: fieldInfos }: Layout, options: ProtoDecodeOptions): MessageValues {
   const values: MessageValues = {};
-  for (const slot of slots) {
-    if (slot.repeated) values[slot.name] = [];
-    else if (slot.key !== undefined) values[slot.name] = {};
-    else if (!slot.hasPresence || (options.fillsOptional === true && canBeFilled(slot)))
-      values[slot.name] = defaultOf(slot, options);
+  for (const info of fieldInfos) {
+    if (info.repeated) values[info.name] = [];
+    else if (info.key !== undefined) values[info.name] = {};
+    else if (!info.hasPresence || (options.fillsOptional === true && canBeFilled(info)))
+      values[info.name] = defaultOf(info, options);
   }
   return values;
 }
@@ -105,21 +105,23 @@ export function withoutDefaults(type: MessageType | undefined, value: unknown, o
   return Object.fromEntries(fields);
 }
 
-function isDefault(value: unknown, initial: unknown): boolean {
-  if (typeof initial !== 'object' || typeof value !== 'object') return Object.is(value, initial);
-  if (!isBytes(initial)) return Object.keys(value ?? {}).length === 0;
-  return isBytes(value) && value.length === initial.length && value.every((byte, index) => byte === initial[index]);
+function isDefault(value: unknown, defaultValue: unknown): boolean {
+  if (typeof defaultValue !== 'object' || typeof value !== 'object') return Object.is(value, defaultValue);
+  if (!isBytes(defaultValue)) return Object.keys(value ?? {}).length === 0;
+  return (
+    isBytes(value) && value.length === defaultValue.length && value.every((byte, index) => byte === defaultValue[index])
+  );
 }
 
 function canBeFilled({ field, required, message }: FieldInfo): boolean {
   return field.partOf === null && !required && message === undefined && field.typeDefault !== null;
 }
 
-function defaultOf(slot: FieldInfo, options: ProtoDecodeOptions): unknown {
-  if (slot.message !== undefined) return readMessage(slot.message, new Uint8Array(), options);
-  const { initial } = slot;
-  if (typeof initial === 'object') return new Uint8Array(initial as Uint8Array);
-  return typeof initial === 'bigint' ? integerOf(slot, initial, options) : initial;
+function defaultOf(info: FieldInfo, options: ProtoDecodeOptions): unknown {
+  if (info.message !== undefined) return readMessage(info.message, new Uint8Array(), options);
+  const { initial: defaultValue } = info;
+  if (typeof defaultValue === 'object') return new Uint8Array(defaultValue as Uint8Array);
+  return typeof defaultValue === 'bigint' ? integerOf(info, defaultValue, options) : defaultValue;
 }
 
 /**
@@ -133,25 +135,25 @@ function readField(
   values: MessageValues,
   options: ProtoDecodeOptions,
 ): void {
-  const slot = layout.byId[tag >>> 3];
-  if (slot === undefined) return readUnknown(wire, tag, values, options);
-  const { name } = slot;
+  const info = layout.byId[tag >>> 3];
+  if (info === undefined) return readUnknown(wire, tag, values, options);
+  const { name } = info;
   const wireType = tag & 7;
   // Accept a group-encoded field in length-prefixed form too, because grpcurl does not write groups for files that use
   // editions.
   const isOneValue =
-    slot.key === undefined && (wireType === GROUP ? slot.field.delimited : wireType === wireTypeOf(slot));
-  if (isOneValue && slot.repeated) (values[name] as unknown[]).push(readValue(slot, wire, tag, options));
+    info.key === undefined && (wireType === GROUP ? info.field.delimited : wireType === wireTypeOf(info));
+  if (isOneValue && info.repeated) (values[name] as unknown[]).push(readValue(info, wire, tag, options));
   else if (isOneValue) {
-    for (const sibling of slot.oneofSiblings)
+    for (const sibling of info.oneofSiblings)
       if (values[sibling] !== undefined) Reflect.deleteProperty(values, sibling);
-    const existing = slot.message !== undefined && Object.hasOwn(values, name) ? values[name] : undefined;
-    values[name] = readValue(slot, wire, tag, options, existing);
-  } else if (wireType === DELIMITED && slot.repeated) {
+    const existing = info.message !== undefined && Object.hasOwn(values, name) ? values[name] : undefined;
+    values[name] = readValue(info, wire, tag, options, existing);
+  } else if (wireType === DELIMITED && info.repeated) {
     const list = values[name] as unknown[];
-    for (const items = wire.items(); items.hasMore;) list.push(readValue(slot, items, 0, options));
-  } else if (wireType === DELIMITED && slot.key !== undefined)
-    readEntry(slot, wire.items(), values[name] as MessageValues, options);
+    for (const items = wire.items(); items.hasMore;) list.push(readValue(info, items, 0, options));
+  } else if (wireType === DELIMITED && info.key !== undefined)
+    readEntry(info, wire.items(), values[name] as MessageValues, options);
   else readUnknown(wire, tag, values, options);
 }
 
@@ -168,17 +170,17 @@ function wireTypeOf({ scalar }: FieldInfo): number {
  * Decodes one entry of a map field. The key is field 1 (tag 8 plus its wire type), and the value is field 2 (tag 16
  * plus its wire type).
  */
-function readEntry(slot: FieldInfo, wire: WireReader, map: MessageValues, options: ProtoDecodeOptions): void {
-  const { keyType } = slot.field;
+function readEntry(info: FieldInfo, wire: WireReader, map: MessageValues, options: ProtoDecodeOptions): void {
+  const { keyType } = info.field;
   let key: unknown = keyType === 'string' ? '' : keyType === 'bool' ? false : 0;
   let value: unknown;
   while (wire.hasMore) {
     const tag = wire.tag();
-    if (tag === 8 + slot.key!.wireType) key = slot.key!.read(wire);
-    else if (tag === 16 + wireTypeOf(slot)) value = readValue(slot, wire, tag, options, value);
+    if (tag === 8 + info.key!.wireType) key = info.key!.read(wire);
+    else if (tag === 16 + wireTypeOf(info)) value = readValue(info, wire, tag, options, value);
     else wire.skip(tag);
   }
-  setOwn(map, String(key), value ?? defaultOf(slot, options));
+  setOwn(map, String(key), value ?? defaultOf(info, options));
 }
 
 /** Sets an own property, even for `__proto__`, where plain assignment would set the prototype. */
@@ -188,17 +190,17 @@ export function setOwn(object: MessageValues, key: string, value: unknown): void
 }
 
 function readValue(
-  slot: FieldInfo,
+  info: FieldInfo,
   wire: WireReader,
   tag: number,
   options: ProtoDecodeOptions,
   existing?: unknown,
 ): unknown {
-  const { scalar, message } = slot;
+  const { scalar, message } = info;
   if ((tag & 7) === GROUP) return readFields(message!, wire, options, existing, tag);
   if (scalar === undefined) return readFields(message!, wire.nested(), options, existing);
   const value = scalar.read(wire);
-  return scalar.isLong === true ? integerOf(slot, value as number | bigint, options) : value;
+  return scalar.isLong === true ? integerOf(info, value as number | bigint, options) : value;
 }
 
 function integerOf({ name }: FieldInfo, integer: number | bigint, { int64 }: ProtoDecodeOptions): number | bigint {

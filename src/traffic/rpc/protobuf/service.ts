@@ -55,7 +55,7 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
 ): ServiceDefinition<M> {
   checkRoot(root);
   checkOptionKeys('protobufService', checkOptions('options', options), 'int64 keepUnknownFields methods');
-  const form = decodeOptionsOf(options);
+  const decodeOptions = decodeOptionsOf(options);
   const service = findService(root, name);
   const declared = methodsOf(service);
   const chosen: readonly (readonly [string, Method | undefined])[] =
@@ -68,7 +68,7 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
     const declaration = declared.get(key);
     if (declaration === undefined) throw new InvalidOptionError('a name in methods', key, oneOf([...declared.keys()]));
     const types = typesOf(declaration);
-    const protoCodecs = methodCodecs(declaration, form, (values) => decoded.add(values));
+    const protoCodecs = methodCodecs(declaration, decodeOptions, (values) => decoded.add(values));
     const stream = streamOf(declaration);
     if (options.methods !== undefined) checkMethod(`methods.${key}`, userMethod, stream);
     // Input from a remote caller is validated strictly, without type conversion.

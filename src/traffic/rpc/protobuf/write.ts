@@ -56,16 +56,16 @@ export function writeMessage(type: MessageType, value: unknown, source: ValueOri
 class MessageNormalizer {
   /** The first value that had to be converted. */
   converted: { readonly path: string; readonly problem: string } | undefined;
-  readonly #keys: (string | number)[] = [];
+  readonly #pathKeys: (string | number)[] = [];
   #depth = 0;
 
   /** The path of the current value. After a {@link FieldTypeError}, it is the path of the invalid value. */
   get path(): string {
-    return this.#keys.reduce<string>(pathTo, '');
+    return this.#pathKeys.reduce<string>(pathTo, '');
   }
 
   encode(type: MessageType, value: unknown, source: ValueOrigin): Uint8Array {
-    const message = this.#message(type, value, source);
+    const message = this.#normalizeMessage(type, value, source);
     return type.encode(message).finish();
   }
 
@@ -78,22 +78,24 @@ class MessageNormalizer {
     this.converted ??= { path: this.path, problem };
   }
 
-  #message(type: MessageType, value: unknown, source: ValueOrigin): MessageValues {
+  #normalizeMessage(type: MessageType, value: unknown, source: ValueOrigin): MessageValues {
     const layout = layoutOf(type);
-    const { wellKnownType, slots } = layout;
-    if (source === 'json') return this.#json(type, value);
+    const { wellKnownType, slots: fieldInfos } = layout;
+    if (source === 'json') return this.#normalizeJson(type, value);
     if (wellKnownType !== undefined && isPlainValue(type, value)) {
       const isOnlyField = wellKnownType === 'Wrapper' || (wellKnownType === 'FieldMask' && Array.isArray(value));
-      return isOnlyField ? this.#fields(slots, { [slots[0]!.name]: value }, source) : this.#json(type, jsonOf(value));
+      return isOnlyField
+        ? this.#normalizeFields(fieldInfos, { [fieldInfos[0]!.name]: value }, source)
+        : this.#normalizeJson(type, jsonOf(value));
     }
     if (!isObject(value)) this.#recordConversion('must be a plain object', source, isMessageLike(type, value));
     const input = isObject(value) || !isEmptyCollection(value) ? (value as MessageValues) : {};
-    if (wellKnownType === 'Any' && '@type' in input) return this.#any(type, input, source);
+    if (wellKnownType === 'Any' && '@type' in input) return this.#normalizeAny(type, input, source);
     const isInstance = input['$type'] === type; // a protobufjs instance inherits defaults for its unset fields
     const fields = isInstance ? { ...input } : input;
     for (const name in fields)
       if (!layout.names.has(name) && holdsData(fields, name)) this.#checkExtraKey(type, fields, name, source);
-    const message = this.#fields(slots, fields, source);
+    const message = this.#normalizeFields(fieldInfos, fields, source);
     const unknown = isInstance ? input['$unknowns'] : input[UNKNOWN_FIELDS];
     if (unknown !== undefined) message['$unknowns'] = unknown;
     else if (wellKnownType === 'Value' && Object.values(message).every((kind) => kind === undefined))
@@ -107,18 +109,18 @@ class MessageNormalizer {
       this.#recordConversion('is sent as not set; write { nullValue: 0 } or { structValue: {} }', source);
   }
 
-  #json(type: MessageType, json: unknown): MessageValues {
+  #normalizeJson(type: MessageType, json: unknown): MessageValues {
     if (this.#depth++ > MAX_DEPTH) throw new RangeError(`it is nested more than ${MAX_DEPTH} levels deep`);
     const layout = layoutOf(type);
     const message =
       layout.wellKnownType === 'Any'
         ? anyFromJson(type, json, (packed, content) => this.encode(packed, content, 'json'))
-        : this.#fields(layout.slots, fieldsFromJson(layout, json), 'json');
+        : this.#normalizeFields(layout.slots, fieldsFromJson(layout, json), 'json');
     this.#depth--;
     return message;
   }
 
-  #any(any: MessageType, { '@type': typeUrl, ...fields }: MessageValues, source: ValueOrigin): MessageValues {
+  #normalizeAny(any: MessageType, { '@type': typeUrl, ...fields }: MessageValues, source: ValueOrigin): MessageValues {
     const type = any.lookup(String(typeUrl).replace(/.*\//, ''));
     if (!isMessage(type)) refuse('has a @type that is not in the .proto file');
     const url = String(typeUrl).replace(/^\./, '');
@@ -130,32 +132,33 @@ class MessageNormalizer {
    * type empty.
    */
   #checkExtraKey(type: MessageType, fields: MessageValues, name: string, source: ValueOrigin): void {
-    const { wellKnownType, slots } = layoutOf(type);
-    const missing = slots.filter((slot) => fields[slot.name] === undefined);
-    const intended = missing.find((slot) => normalizeName(slot.name) === normalizeName(name));
+    const { wellKnownType, slots: fieldInfos } = layoutOf(type);
+    const missing = fieldInfos.filter((info) => fields[info.name] === undefined);
+    const intended = missing.find((info) => normalizeName(info.name) === normalizeName(name));
     const problem = `is not a field of ${type.name}`;
-    const isEmpty = wellKnownType === 'Any' ? missing[0] === slots[0] : missing.length === slots.length;
-    this.#keys.push(name);
+    const isEmpty = wellKnownType === 'Any' ? missing[0] === fieldInfos[0] : missing.length === fieldInfos.length;
+    this.#pathKeys.push(name);
     if (wellKnownType !== undefined && wellKnownType !== 'Value' && isEmpty && !name.startsWith('$'))
       refuse(`${problem}; write { ${Object.keys(type.fields).join(', ')} }`);
     if (intended !== undefined) this.#recordConversion(`${problem}; write ${intended.name}`, source);
     const describe = () => `${this.path} ${problem}, so it is not sent; add it to the .proto file, or leave it out`;
     warnOnce(type.fullName, 'not-encodable', describe);
-    this.#keys.pop();
+    this.#pathKeys.pop();
   }
 
-  #fields(slots: readonly FieldInfo[], fields: MessageValues, source: ValueOrigin): MessageValues {
+  #normalizeFields(fieldInfos: readonly FieldInfo[], fields: MessageValues, source: ValueOrigin): MessageValues {
     const message: MessageValues = {};
-    let choices = 0;
-    for (const slot of slots) {
-      const value = fieldOf(fields, slot.name);
-      if (value === undefined && !slot.required && !slot.repeated) continue;
-      this.#keys.push(slot.name);
-      if (slot.repeated) message[slot.name] = this.#list(slot, value, source);
-      else if (slot.key !== undefined) message[slot.name] = this.#map(slot, value, source);
-      else message[slot.name] = this.#single(slot, value, fields, source) ?? this.#unset(slot, source);
-      this.#keys.pop();
-      if (slot.oneofSiblings.length > 0 && choices++ > 0) this.#checkOneof(slot, message);
+    let oneofFieldCount = 0;
+    for (const info of fieldInfos) {
+      const value = fieldOf(fields, info.name);
+      if (value === undefined && !info.required && !info.repeated) continue;
+      this.#pathKeys.push(info.name);
+      if (info.repeated) message[info.name] = this.#normalizeList(info, value, source);
+      else if (info.key !== undefined) message[info.name] = this.#normalizeMap(info, value, source);
+      else
+        message[info.name] = this.#normalizeSingular(info, value, fields, source) ?? this.#valueIfUnset(info, source);
+      this.#pathKeys.pop();
+      if (info.oneofSiblings.length > 0 && oneofFieldCount++ > 0) this.#checkOneof(info, message);
     }
     return message;
   }
@@ -163,46 +166,46 @@ class MessageNormalizer {
   #checkOneof({ name, oneofSiblings }: FieldInfo, message: MessageValues): void {
     const sibling = oneofSiblings.find((other) => Object.hasOwn(message, other) && message[other] !== undefined);
     if (sibling === undefined || message[name] === undefined) return;
-    this.#keys.push(sibling);
+    this.#pathKeys.push(sibling);
     refuse(`is in the same oneof as ${name}; set only one of them`);
   }
 
-  #single(slot: FieldInfo, value: unknown, fields: MessageValues, source: ValueOrigin): unknown {
-    const { field, scalar } = slot;
+  #normalizeSingular(info: FieldInfo, value: unknown, fields: MessageValues, source: ValueOrigin): unknown {
+    const { field, scalar } = info;
     if (value === undefined) return undefined;
-    if (value || source === 'json') return this.#value(slot, value, source);
-    if (value === null && scalar === undefined && layoutOf(slot.message!).wellKnownType === 'Value')
+    if (value || source === 'json') return this.#normalizeValue(info, value, source);
+    if (value === null && scalar === undefined && layoutOf(info.message!).wellKnownType === 'Value')
       this.#warnUnsetValue(source);
     if (value === null && (scalar === undefined || field.partOf !== null)) return undefined;
-    if (isBlank(slot, value)) this.#recordConversion(scalar?.problem(value) ?? 'must be a plain object', source);
-    else if (isOverridden(slot, fields))
+    if (isBlank(info, value)) this.#recordConversion(scalar?.problem(value) ?? 'must be a plain object', source);
+    else if (isOverridden(info, fields))
       this.#recordConversion('is in the same oneof as a later field; set only one of them', source);
-    else return this.#value(slot, value, source);
+    else return this.#normalizeValue(info, value, source);
     return undefined;
   }
 
-  #unset({ required, scalar, field }: FieldInfo, source: ValueOrigin): unknown {
+  #valueIfUnset({ required, scalar, field }: FieldInfo, source: ValueOrigin): unknown {
     if (!required) return undefined;
     this.#recordConversion('is required', source, scalar !== undefined);
     return field.typeDefault;
   }
 
-  #list(slot: FieldInfo, value: unknown, source: ValueOrigin): unknown[] {
+  #normalizeList(info: FieldInfo, value: unknown, source: ValueOrigin): unknown[] {
     const list: unknown[] = [];
     if (!Array.isArray(value)) {
       if (value !== undefined) this.#recordConversion('must be an array', source, !value);
       return list;
     }
     for (let i = 0; i < value.length; i++) {
-      this.#keys.push(i);
-      const item = this.#value(slot, value[i], source);
+      this.#pathKeys.push(i);
+      const item = this.#normalizeValue(info, value[i], source);
       if (item !== undefined) list.push(item);
-      this.#keys.pop();
+      this.#pathKeys.pop();
     }
     return list;
   }
 
-  #map(slot: FieldInfo, value: unknown, source: ValueOrigin): MessageValues {
+  #normalizeMap(info: FieldInfo, value: unknown, source: ValueOrigin): MessageValues {
     if (!isObject(value))
       this.#recordConversion(
         'must be a plain object',
@@ -211,16 +214,16 @@ class MessageNormalizer {
       );
     const map: MessageValues = {};
     for (const [rawKey, content] of Object.entries(value ?? {})) {
-      const key = this.#key(slot, rawKey, source);
-      this.#keys.push(key);
-      const item = this.#value(slot, content, source);
+      const key = this.#normalizeKey(info, rawKey, source);
+      this.#pathKeys.push(key);
+      const item = this.#normalizeValue(info, content, source);
       if (item !== undefined) setOwn(map, key, item);
-      this.#keys.pop();
+      this.#pathKeys.pop();
     }
     return map;
   }
 
-  #key({ key: scalar, field, roundsKeys }: FieldInfo, rawKey: string, source: ValueOrigin): string {
+  #normalizeKey({ key: scalar, field, roundsKeys }: FieldInfo, rawKey: string, source: ValueOrigin): string {
     let key = rawKey;
     if (!isKey(scalar!, key)) {
       key = convertKey(field.keyType!, key);
@@ -234,8 +237,8 @@ class MessageNormalizer {
   /**
    * Validates and normalises a single value. Returns `undefined` for an unknown enum value in JSON, which is skipped.
    */
-  #value({ message, scalar, field }: FieldInfo, value: unknown, source: ValueOrigin): unknown {
-    if (scalar === undefined) return this.#message(message!, value, source);
+  #normalizeValue({ message, scalar, field }: FieldInfo, value: unknown, source: ValueOrigin): unknown {
+    if (scalar === undefined) return this.#normalizeMessage(message!, value, source);
     const normalized = scalar.fit(source === 'json' ? scalarFromJson(field, value) : value);
     if (normalized !== undefined || (source === 'json' && isNewEnumValue(field, value))) return normalized;
     this.#recordConversion(scalar.problem(value), source, field.resolvedType === null);

@@ -98,7 +98,7 @@ export interface TcpProxyOptions extends Pick<
 export const PROXY_NAME = 'this TCP proxy';
 const TIMEOUT_RANGE = { min: 1, max: Infinity, integer: false };
 const POOL_KEYS = 'servers ejection autoDrainMs maxAttempts timeoutMs connectTimeoutMs onError log random clock';
-const KEYS = `${POOL_KEYS} signal checks balancer sticky proxyProtocol maxConnections idleTimeoutMs
+const OPTION_KEYS = `${POOL_KEYS} signal checks balancer sticky proxyProtocol maxConnections idleTimeoutMs
   silenceTimeoutMs closeTimeoutMs` as const;
 
 /** The options that the pool does not handle, with their defaults. */
@@ -112,7 +112,7 @@ export type TcpProxySettings = Required<
 /** Validates the proxy's options, and applies the defaults. @throws InvalidOptionError */
 export function settingsOf(options: TcpProxyOptions): TcpProxySettings {
   checkOptions('options', options, 'an object with servers');
-  checkOptionKeys('tcpProxy', options, KEYS);
+  checkOptionKeys('tcpProxy', options, OPTION_KEYS);
   const proxyProtocol = options.proxyProtocol ?? false;
   if (![1, 2, false].includes(proxyProtocol))
     throw new InvalidOptionError('proxyProtocol', proxyProtocol, 'the version that the servers expect: 1 or 2');

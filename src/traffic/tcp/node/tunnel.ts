@@ -15,13 +15,13 @@ import { CLOSED_BY_SERVER } from './default-balancer.js';
 import type { TcpProxySettings } from './options.js';
 import { headerFor, prepare, reset } from './sockets.js';
 
-const target = /* @__PURE__ */ createTargetResolver(undefined);
-const targets = /* @__PURE__ */ new WeakMap<PooledServer, ReturnType<typeof target>>();
+const resolveTarget = /* @__PURE__ */ createTargetResolver(undefined);
+const targetCache = /* @__PURE__ */ new WeakMap<PooledServer, ReturnType<typeof resolveTarget>>();
 
 /** Connects to a server, caching its parsed address. */
 function connectTo(server: PooledServer): Socket {
-  if (!targets.has(server)) targets.set(server, target(server.url));
-  return connect(targets.get(server)!);
+  if (!targetCache.has(server)) targetCache.set(server, resolveTarget(server.url));
+  return connect(targetCache.get(server)!);
 }
 
 /** The state that all tunnels of a proxy share. */
@@ -43,7 +43,7 @@ export class Tunnel {
   #upstream: Socket | undefined;
   /** Cancels the connect timeout, or later the idle timeout. */
   #cancelTimer: Cancel | undefined;
-  #leaveQueue: AbortController | undefined;
+  #queueAbort: AbortController | undefined;
   /** The result to report to the balancer when an open connection ends. */
   #result = ANSWERED;
   #idleLimitMs = Infinity;
@@ -83,7 +83,7 @@ export class Tunnel {
     const result = this.#state === 'open' ? this.#result : ABORTED;
     this.#state = 'over';
     this.#cancelTimer?.();
-    this.#leaveQueue?.abort();
+    this.#queueAbort?.abort();
     reset(this.#client);
     if (this.#upstream !== undefined) reset(this.#upstream);
     this.#host.untrack(this);
@@ -99,9 +99,9 @@ export class Tunnel {
   /** Waits in the queue of a `ConnectionLimits`. */
   async #connectWhenFree(pick: () => Lease): Promise<void> {
     this.#serverLease = undefined;
-    this.#leaveQueue = new AbortController();
-    const leftMs = Math.max(1, Math.ceil(this.#attempts.remainingMs));
-    const serverLease = await this.#host.pool.acquire(this.#client, leftMs, this.#leaveQueue.signal, { pick });
+    this.#queueAbort = new AbortController();
+    const remainingMs = Math.max(1, Math.ceil(this.#attempts.remainingMs));
+    const serverLease = await this.#host.pool.acquire(this.#client, remainingMs, this.#queueAbort.signal, { pick });
     if (this.#state === 'over') serverLease.done(ABORTED);
     else this.#connect(serverLease);
   }
@@ -192,9 +192,9 @@ export class Tunnel {
 
   #checkIdleTime(now: number): void {
     const { pool, settings } = this.#host;
-    const leftMs = this.#activeAt + this.#idleLimitMs - now;
-    if (leftMs > 0) {
-      this.#cancelTimer = onDeadline(pool.clock, leftMs, (later) => this.#checkIdleTime(later));
+    const remainingMs = this.#activeAt + this.#idleLimitMs - now;
+    if (remainingMs > 0) {
+      this.#cancelTimer = onDeadline(pool.clock, remainingMs, (later) => this.#checkIdleTime(later));
       return;
     }
     const option = this.#idleLimitMs === settings.idleTimeoutMs ? 'idleTimeoutMs' : 'silenceTimeoutMs';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { fatalFailures } from '../../../../src/base/quorum/analysis/failures.js';
+import { failuresToLoseQuorum } from '../../../../src/base/quorum/analysis/failures.js';
 import { choose, weighted, type Part, type QuorumSystem } from '../../../../src/entries/quorum.js';
 import { naiveIsQuorum, subsets } from '../naive.js';
 import { budget } from '../../../support/budget.js';
@@ -22,7 +22,7 @@ const groups = fc
     return weighted(parts);
   });
 
-it('fatalFailures matches a brute-force search for the smallest fatal set of failures', () => {
+it('failuresToLoseQuorum matches a brute-force search for the smallest fatal set of failures', () => {
   fc.assert(
     fc.property(groups, fc.array(fc.boolean(), { minLength: 9, maxLength: 9 }), (system, isThere) => {
       const { members } = system;
@@ -31,13 +31,13 @@ it('fatalFailures matches a brute-force search for the smallest fatal set of fai
         .filter((failed) => !naiveIsQuorum(system, new Set(present.filter((id) => !failed.has(id)))))
         .map(({ size }) => size);
       const values = members.map((id) => (present.includes(id) ? 1 : 0));
-      expect(fatalFailures(system, values, 9)).toBe(Math.min(...fatal));
-      expect(fatalFailures(system, values, 1)).toBe(Math.min(2, ...fatal));
+      expect(failuresToLoseQuorum(system, values, 9)).toBe(Math.min(...fatal));
+      expect(failuresToLoseQuorum(system, values, 1)).toBe(Math.min(2, ...fatal));
     }),
     { numRuns: budget(100, 500) },
   );
 });
 
-it('fatalFailures returns its limit plus one when no set of failures is fatal', () => {
-  expect(fatalFailures(choose(0), [], 3)).toBe(4);
+it('failuresToLoseQuorum returns its limit plus one when no set of failures is fatal', () => {
+  expect(failuresToLoseQuorum(choose(0), [], 3)).toBe(4);
 });

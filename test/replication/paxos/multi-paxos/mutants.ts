@@ -150,8 +150,8 @@ export const multiPaxosMutants: readonly Mutant[] = [
     name: "Multi-Paxos puts the first command after a former leader's surviving commands",
     suite: ballots,
     file: 'replication/paxos/multi-paxos/election.ts',
-    find: 'let first = state.hasCommands === false ?',
-    replace: 'let first = state.hasCommands === false && state.reported.length === 0 ?',
+    find: 'let firstCommand = state.hasCommands === false ?',
+    replace: 'let firstCommand = state.hasCommands === false && state.reported.length === 0 ?',
   },
   {
     name: 'Multi-Paxos steps down when a minority reports a second, higher promise',
@@ -206,8 +206,8 @@ export const multiPaxosMutants: readonly Mutant[] = [
     name: 'Multi-Paxos makes a member wait for a candidate that cannot receive its vote',
     suite: 'test/replication/paxos/multi-paxos/too-large.test.ts',
     file: 'replication/paxos/multi-paxos/acceptor.ts',
-    find: '  if (all.length > 0 && fitting === 0) {',
-    replace: '  resetElectionTimer(node);\n  if (all.length > 0 && fitting === 0) {',
+    find: '  if (allVotes.length > 0 && fittingCount === 0) {',
+    replace: '  resetElectionTimer(node);\n  if (allVotes.length > 0 && fittingCount === 0) {',
   },
   {
     name: 'Multi-Paxos loses the last chosen index on restart',

@@ -249,8 +249,8 @@ export const registerMutants: readonly Mutant[] = [
     name: 'registers: sorts all keys again for each chunk sent to a recovering member',
     suite: suite('recovery'),
     file: file('recovery'),
-    find: 'context.order ??= new KeyOrder',
-    replace: 'context.order = new KeyOrder',
+    find: 'context.keyOrder ??= new KeyOrder',
+    replace: 'context.keyOrder = new KeyOrder',
   },
   {
     name: 'registers: omits registers created while a member is recovering',

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ZabNode } from '../../../../src/entries/zab.js';
 import { Handshake } from '../../../../src/io/transport/stream/handshake.js';
-import { openTcpTransportIn } from '../../../../src/io/transport/tcp.js';
+import { openTcpTransportInDomain } from '../../../../src/io/transport/tcp.js';
 import { StateService } from '../../../../src/replication/state/service.js';
 import { nextMove } from '../../../../src/replication/state/stateful-set/decisions.js';
 import { withinDomain } from '../../../../src/replication/state/stateful-set/set.js';
@@ -65,8 +65,12 @@ it.each([
 it('a TCP transport rejects a peer from another domain, naming both domains', async () => {
   const problems: string[] = [];
   const common = { cluster: 'shop', onConnectionProblem: ({ message }: Error) => problems.push(message) };
-  await using a = await openTcpTransportIn('prod', { ...common, id: 'a', listen: { host: '127.0.0.1', port: 0 } });
-  await using b = await openTcpTransportIn('staging', { ...common, id: 'b', listen: null });
+  await using a = await openTcpTransportInDomain('prod', {
+    ...common,
+    id: 'a',
+    listen: { host: '127.0.0.1', port: 0 },
+  });
+  await using b = await openTcpTransportInDomain('staging', { ...common, id: 'b', listen: null });
   b.setAddress('a', a.address);
   await expect.poll(() => problems.join()).toMatch(/"staging".*"prod"/);
 });

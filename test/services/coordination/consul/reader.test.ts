@@ -20,12 +20,12 @@ it('a limited listing fills its limit without duplicates when keys were just del
   const reader = new ConsulReader(client as never, new KeyCodec('', true));
   const first = [{ key: 'b' }, { key: 'bb' }, { key: 'c' }];
   for (const limit of [2, 3])
-    expect(await reader.first('', limit)).toMatchObject({ entries: first.slice(0, limit), revision: 9n });
+    expect(await reader.readFirst('', limit)).toMatchObject({ entries: first.slice(0, limit), revision: 9n });
 });
 
 it('a failed read rejects instead of returning an empty result', async () => {
   const client = { transact: async () => ({ pairs: [], failure: { What: 'no leader' } }) };
-  await expect(new ConsulReader(client as never, new KeyCodec('', true)).trees(['a'])).rejects.toMatchObject({
+  await expect(new ConsulReader(client as never, new KeyCodec('', true)).readPrefixes(['a'])).rejects.toMatchObject({
     code: 'unavailable',
   });
 });
@@ -39,14 +39,16 @@ it.each([
   const refuse = () => Promise.reject(new QuorateError('unauthorized', 'denied'));
   const ask = async ({ path, decode }: { path: string; decode: () => number }) =>
     path.startsWith(`kv/${readable}`) ? decode() : refuse();
-  expect(await chooseKeys({ transact: refuse, ask } as never, 'a.b/', () => {})).toMatchObject({ stored });
+  expect(await chooseKeys({ transact: refuse, request: ask } as never, 'a.b/', () => {})).toMatchObject({
+    storedPrefix: stored,
+  });
 });
 
 it('a polling wait resolves only when its own keys change, and rejects if a read fails', async () => {
   const clock = new VirtualClock();
   const trees = vi.fn(async () => ['ab', 'b', 'c', 'd'].map((key) => ({ key, revision: 2n })));
   const waits = new ChangeWaiter(
-    { trees, tree: () => deferred().promise, key: async () => ({ entries: [{}] }) } as never,
+    { readPrefixes: trees, readPrefix: () => deferred().promise, readKey: async () => ({ entries: [{}] }) } as never,
     clock,
   );
   const changed = (key: string, revision: bigint) =>
@@ -70,8 +72,8 @@ it('a long listing is read in transactions of 64 operations, and sorted', async 
   const transact = vi.fn(async (operations: { KV: { Key: string } }[]) => ({
     pairs: operations.map(({ KV }) => ({ ...KV, Value: null, ModifyIndex: 1 })).reverse(),
   }));
-  const client = { transact, ask: async () => ({ names, revision: 1n }) };
-  const { entries } = await new ConsulReader(client as never, new KeyCodec('', true)).first('', 130);
+  const client = { transact, request: async () => ({ names, revision: 1n }) };
+  const { entries } = await new ConsulReader(client as never, new KeyCodec('', true)).readFirst('', 130);
   expect(entries.map(({ key }) => key)).toEqual(names.slice(0, 130));
   expect(transact.mock.calls.map(([operations]) => operations.length)).toEqual([64, 64, 2]);
 });
@@ -81,7 +83,7 @@ it('`untilGone` repeats its query from the latest index until the key is deleted
     entries: after < 2n ? [{}] : [],
     revision: after + 1n,
   }));
-  await new ChangeWaiter({ key } as never, new VirtualClock()).untilGone('a', signal);
+  await new ChangeWaiter({ readKey: key } as never, new VirtualClock()).untilGone('a', signal);
   expect(key.mock.calls.map(([, , after]) => after)).toEqual([undefined, 1n, 2n]);
 });
 
@@ -94,7 +96,7 @@ it.each([
   async (prefix, ms, queries) => {
     const clock = new VirtualClock();
     const tree = vi.fn(async () => {});
-    const waits = new ChangeWaiter({ tree } as never, clock);
+    const waits = new ChangeWaiter({ readPrefix: tree } as never, clock);
     const known = { entries: [], revision: 1n };
     const stop = new AbortController();
     const abandoned = Array.from({ length: MAX_BLOCKING }, () => waits.changed('b', known, stop.signal));

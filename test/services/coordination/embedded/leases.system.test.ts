@@ -167,7 +167,7 @@ describe('embedded store leases', () => {
         member.node.on('leader', () => {
           if (member.node.status().role !== 'leader') return;
           const access = accessOf(member);
-          Promise.all([access.left([session.id]), access.renew([session.id], signal)]).then(resolve, reject);
+          Promise.all([access.remainingMs([session.id]), access.renew([session.id], signal)]).then(resolve, reject);
         });
       }
     });

@@ -108,7 +108,7 @@ function openQuota({ maxBytes = 1000, leases = 0, isLeader: leads = true } = {})
     local: local as never,
     limit: new SizeLimit(maxBytes, {}),
     isLeader: () => leads,
-    callsIn,
+    decodeNewCalls: callsIn,
   });
   const verdictOn = (...calls: [name: string, ...args: unknown[]][]) => {
     callsIn.mockReturnValue(calls.map(([name, ...args]) => ({ name, args })));
@@ -180,7 +180,7 @@ test('small writes have a separate in-flight budget, so large writes do not bloc
     local,
     limit,
     isLeader: () => true,
-    callsIn: () => [{ name: 'put', args: ['k', ''] }],
+    decodeNewCalls: () => [{ name: 'put', args: ['k', ''] }],
   } as never);
   const admits = (bytes: number): boolean => {
     const propose = vi.fn(() => Promise.resolve(null as never));
@@ -199,7 +199,7 @@ function emptyQuota(maxBytes: number) {
     local: { size: () => ({ bytes: 0, leases: 0 }), get: () => null } as never,
     limit: new SizeLimit(maxBytes, {}),
     isLeader: () => true,
-    callsIn: ({ length }) => [{ name: 'put', args: ['k', valueOfSize(length)] }],
+    decodeNewCalls: ({ length }) => [{ name: 'put', args: ['k', valueOfSize(length)] }],
   });
   const proposed: { bytes: number; answer: () => void }[] = [];
   const send = (bytes: number) =>

@@ -57,7 +57,7 @@ describe('EtcdCalls', () => {
   it('reports a TTL of -1 for a lease that has expired but is not yet revoked', async () => {
     const { ask, access } = await open();
     expect(await ask('timeToLive', { ID: 10 })).toMatchObject({ grantedTTL: 60, keys: [] });
-    vi.spyOn(access, 'left').mockResolvedValue([-1]);
+    vi.spyOn(access, 'remainingMs').mockResolvedValue([-1]);
     expect(await ask('timeToLive', { ID: 10 })).toEqual({ header: { revision: 2 }, ID: '10', TTL: -1 });
   });
 

@@ -68,12 +68,10 @@ it('the member list has a client URL for every member, even an unreachable membe
 it.each([
   [true, 'http://a:2'],
   [false, 'http://mapped:9'],
-])('with `mayNameOther: %s`, a member lists its client URL as %s', async (mayNameOther, url) => {
+])('with `mayBePeerHost: %s`, a member lists its client URL as %s', async (mayBePeerHost, url) => {
   const { member } = memberAt('a:1');
   member.publish({ host: '0.0.0.0', port: 2 });
-  expect(await member.list({ host: 'mapped:9', mayBePeerHost: mayNameOther })).toHaveProperty('members.0.clientURLs', [
-    url,
-  ]);
+  expect(await member.list({ host: 'mapped:9', mayBePeerHost })).toHaveProperty('members.0.clientURLs', [url]);
 });
 
 it('a member that has not joined refuses to list the members', async () => {

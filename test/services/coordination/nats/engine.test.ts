@@ -321,8 +321,11 @@ it.each([
   [3, true, 1],
   [1, true, 0],
   [3, false, 0],
-])('opening a store with %i replicas and `missesRaces: %s` logs %i warnings', async (replicas, missesRaces, count) => {
-  const warn = vi.fn();
-  await open({ replicas, hasWriteRace: missesRaces, warn });
-  expect(warn).toHaveBeenCalledTimes(count);
-});
+])(
+  'opening a store with %i replicas and `hasWriteRace: %s` logs %i warnings',
+  async (replicas, hasWriteRace, count) => {
+    const warn = vi.fn();
+    await open({ replicas, hasWriteRace, warn });
+    expect(warn).toHaveBeenCalledTimes(count);
+  },
+);

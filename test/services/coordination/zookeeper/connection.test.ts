@@ -49,7 +49,7 @@ describe('a ZooKeeper connection', () => {
     const { connection, destroy } = open();
     const call = new AbortController();
     const sent = deferred();
-    void connection.ask<[]>(call.signal, (_client, done) => {
+    void connection.request<[]>(call.signal, (_client, done) => {
       if (answers) done(null);
       sent.resolve();
     });
@@ -62,14 +62,14 @@ describe('a ZooKeeper connection', () => {
     const { connection, manager } = open();
     const call = new AbortController();
     manager.socket.destroyed = true;
-    const asking = connection.ask<[]>(call.signal, (_, done) => done(null));
+    const asking = connection.request<[]>(call.signal, (_, done) => done(null));
     call.abort(new Error('late'));
     await expect(asking).rejects.toThrow('late');
   });
 
   it('closes permanently when authentication fails', async () => {
     const { connection, client, destroy } = open({});
-    const waiting = connection.connected(signal);
+    const waiting = connection.untilConnected(signal);
     client.emit('state', State.AUTH_FAILED);
     expect(client.close).toHaveBeenCalledBefore(destroy);
     await expect(waiting).rejects.toMatchObject({ code: 'unauthorized' });

@@ -45,7 +45,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     '`previous` in subfolder "%s" needs no more requests when the queue is longer',
     async (rivals) => {
       await using store = await connectZooKeeper(at(`/queues-${rivals.length}`));
-      const ask = vi.spyOn(Connection.prototype, 'ask');
+      const ask = vi.spyOn(Connection.prototype, 'request');
       onTestFinished(() => ask.mockRestore());
       async function requests(prefix: string, waiters: number): Promise<number> {
         await store.put(`${prefix}owner`, '');

@@ -5,7 +5,7 @@ import { systemClock } from '../../../../src/entries/core.js';
 import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { postgresDatabase } from '../../../../src/entries/sql.js';
 import { connectionOf } from '../../../../src/io/sql/orm-connection.js';
-import { prepared } from '../../../../src/io/sql/prepared.js';
+import { markPrepared } from '../../../../src/io/sql/prepared.js';
 import type { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.js';
 import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixture.js';
 import { isInstalled } from '../../../support/servers/installed.js';
@@ -87,7 +87,7 @@ describe.runIf(isInstalled('postgres'))("the job engine's prepared statements", 
       await database.transaction(async (query) => {
         await query('DEALLOCATE ALL'); // as if the pooler had chosen another session
         await jobs.queue('other').add(input, { query });
-        await query(prepared('SELECT $1::text'), ['ours']);
+        await query(markPrepared('SELECT $1::text'), ['ours']);
         if (driver === 'url') await connectionOf<postgres.Sql>(query)`SELECT ${'of the user'}::text`;
       });
     }
@@ -100,7 +100,8 @@ describe.runIf(isInstalled('postgres'))("the job engine's prepared statements", 
 
   it.each(DRIVERS)('caps the number of prepared statements (%s)', async (driver) => {
     const { database, ask } = await open(driver);
-    for (const at of range(120)) await database.connection((query) => query(prepared(`SELECT $1::text, ${at}`), ['']));
+    for (const at of range(120))
+      await database.connection((query) => query(markPrepared(`SELECT $1::text, ${at}`), ['']));
     expect((await ask('SELECT name FROM pg_prepared_statements')).length).toBeLessThanOrEqual(101);
   });
 });

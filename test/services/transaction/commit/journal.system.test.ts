@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
 import { paxosCommit, twoPhaseCommit } from '../../../../src/entries/transaction/commit.js';
 import { committedAttempt } from '../../../../src/services/transaction/commit/two-phase/state.js';
-import { remembers } from '../../../../src/services/transaction/paxos-commit/state.js';
+import { hasRememberedDecision } from '../../../../src/services/transaction/paxos-commit/state.js';
 import { recover } from './journal-fixtures.js';
 
 it('a multi-block checkpoint restores in-doubt transactions and operator settlements', async () => {
@@ -40,5 +40,5 @@ it('a node remembers the last 10,000 commits across a checkpoint, and evicts muc
   for (const record of paxos.recordsOf(second)) paxos.replay(fourth, record);
   const names = ['t0', 't10005', 't20004'];
   expect(names.map((name) => committedAttempt(third, name))).toEqual([undefined, 1, 1]);
-  expect(names.map((name) => remembers(fourth, name))).toEqual([false, true, true]);
+  expect(names.map((name) => hasRememberedDecision(fourth, name))).toEqual([false, true, true]);
 });

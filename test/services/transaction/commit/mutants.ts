@@ -126,7 +126,7 @@ export const commitMutants: readonly Mutant[] = [
     name: 'a call to a participant that fails with `closed` is not retried',
     suite: 'test/services/transaction/commit/node.test.ts',
     file: 'services/transaction/commit/background-retries.ts',
-    find: 'throw problemOf(description, cause);',
+    find: 'throw wrapError(description, cause);',
     replace: 'throw cause;',
   },
   {

@@ -16,9 +16,9 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'an outbox reads only ids above the highest that it has seen',
     suite: outbox,
     file: `${folder}/message-table.ts`,
-    find: "const messages = await this.#select(parts.join(' UNION ALL '), ...busy);",
+    find: "const messages = await this.#select(parts.join(' UNION ALL '), ...busyGroups);",
     replace:
-      "const cursor = this as unknown as { seen?: number };\n    const messages = (await this.#select(parts.join(' UNION ALL '), ...busy)).filter(({ rowId }) => rowId > (cursor.seen ?? 0));\n    cursor.seen = Math.max(cursor.seen ?? 0, ...messages.map(({ rowId }) => rowId));",
+      "const cursor = this as unknown as { seen?: number };\n    const messages = (await this.#select(parts.join(' UNION ALL '), ...busyGroups)).filter(({ rowId }) => rowId > (cursor.seen ?? 0));\n    cursor.seen = Math.max(cursor.seen ?? 0, ...messages.map(({ rowId }) => rowId));",
   },
   {
     name: 'a relay takes keys that another relay holds',
@@ -52,7 +52,7 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'branches that wait for rows take all connections of a pool',
     suite: 'test/services/transaction/xa/branches.test.ts',
     file: 'services/transaction/xa/admission.ts',
-    find: 'this.#active.size + 2 <= this.#size',
+    find: 'this.#active.size + 2 <= this.#observedPoolSize',
     replace: 'true',
   },
   {
@@ -66,7 +66,7 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'a half message is removed when COMMIT succeeds but reports an error',
     suite: 'test/services/transaction/messages/on-sqlite.test.ts',
     file: `${folder}/half-messages.ts`,
-    find: '(hasFailed ? this.#table.release(id) : this.#settle(half))',
+    find: '(hasFailed ? this.#table.release(id) : this.#settle(halfMessage))',
     replace: 'this.discard(id)',
   },
   {

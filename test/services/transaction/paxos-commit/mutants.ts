@@ -37,8 +37,8 @@ export const paxosCommitMutants: readonly Mutant[] = [
     name: 'Paxos Commit forgets a transaction before all participants have finished',
     suite: machine,
     file: `${folder}/ending.ts`,
-    find: 'if (unacknowledged === null || unacknowledged.length > 0 || isBusy(tx)) return;',
-    replace: 'if (unacknowledged === null || isBusy(tx)) return;',
+    find: 'if (unacknowledged === null || unacknowledged.length > 0 || hasLocalWork(tx)) return;',
+    replace: 'if (unacknowledged === null || hasLocalWork(tx)) return;',
   },
   {
     name: 'Paxos Commit proposes the votes of the lowest ballot',
@@ -79,7 +79,7 @@ export const paxosCommitMutants: readonly Mutant[] = [
     name: 'Paxos Commit uses a ballot again after a restart',
     suite: roles,
     file: `${folder}/leader.ts`,
-    find: '  promise(pc, tx, ballot);\n',
+    find: '  persistPromise(pc, tx, ballot);\n',
     replace: '',
   },
   {
@@ -143,7 +143,7 @@ export const paxosCommitMutants: readonly Mutant[] = [
     suite: machine,
     file: `${folder}/machine.ts`,
     find: 'else if (decision === null) beginBallot(pc, tx);',
-    replace: 'else if (decision === null) awaitLeader(pc, tx);',
+    replace: 'else if (decision === null) resetTakeoverTimer(pc, tx);',
   },
   {
     name: 'Paxos Commit exceeds maxTransactions',
@@ -156,7 +156,7 @@ export const paxosCommitMutants: readonly Mutant[] = [
     name: 'Paxos Commit keeps prepared work for which the participant never voted',
     suite: machine,
     file: `${folder}/participant.ts`,
-    find: "if (tx.vote === null) learn(pc, tx, 'aborted');",
-    replace: "if (tx.vote === 'no') learn(pc, tx, 'aborted');",
+    find: "if (tx.vote === null) learnDecision(pc, tx, 'aborted');",
+    replace: "if (tx.vote === 'no') learnDecision(pc, tx, 'aborted');",
   },
 ];

@@ -58,7 +58,7 @@ describe('hedged attempts', () => {
   it.each([
     [true, 'aba'],
     [false, 'ab'],
-  ])('when `mayRepeatThere` returns %s, attempts go to the nodes %s', async (mayReturn, expected) => {
+  ])('when `mayRetrySameServer` returns %s, attempts go to the nodes %s', async (mayReturn, expected) => {
     const send = vi.fn((_node: string) => Promise.reject(failure));
     const nodes = new AttemptTracker(new RoundRobin(['a', 'b']), undefined, newRules());
     const hedge = new Hedge(nodes, {

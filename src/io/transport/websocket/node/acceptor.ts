@@ -26,7 +26,7 @@ const BAD_REQUEST = 'HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n';
 export class Acceptor {
   readonly #options: CheckedWebSocketOptions;
   readonly #server: Server | SecureServer;
-  readonly #owned: boolean;
+  readonly #ownsServer: boolean;
   readonly #upgrades: WebSocketServer;
   /** The streams whose upgrade `ws` is handling. Keyed by socket, which is how `ws` reports a bad request. */
   readonly #upgrading = new WeakMap<Duplex, PendingStream>();
@@ -39,7 +39,7 @@ export class Acceptor {
     userServer: Server | SecureServer | null,
   ) {
     this.#options = options;
-    this.#owned = userServer === null;
+    this.#ownsServer = userServer === null;
     this.#server = userServer ?? makeServer(options);
     this.#upgrades = new WebSocketServer({ noServer: true, clientTracking: false, ...WS_OPTIONS });
     this.#upgrades.on('wsClientError', (error, socket) => this.#badRequest(error, socket));
@@ -51,11 +51,11 @@ export class Acceptor {
    * @throws QuorateError if it cannot listen on the port
    */
   static async open(options: CheckedWebSocketOptions, ws: Ws): Promise<Acceptor | null> {
-    const where = options.listen;
-    if (where === null) return null;
-    if ('server' in where) return new Acceptor(options, ws, where.server);
+    const listenOption = options.listen;
+    if (listenOption === null) return null;
+    if ('server' in listenOption) return new Acceptor(options, ws, listenOption.server);
     const acceptor = new Acceptor(options, ws, null);
-    await listen(acceptor.#server, where);
+    await listen(acceptor.#server, listenOption);
     return acceptor;
   }
 
@@ -68,18 +68,18 @@ export class Acceptor {
   }
 
   listen(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {
-    if (this.#owned) this.#listenOnOwnServer(accept, failed);
+    if (this.#ownsServer) this.#listenOnOwnServer(accept, failed);
     else this.#listenOnUserServer(accept);
   }
 
   /** Replaces the certificates of the acceptor's own TLS server. */
   renew(tls: CheckedTls): void {
-    if (this.#owned) (this.#server as SecureServer).setSecureContext(tls.context);
+    if (this.#ownsServer) (this.#server as SecureServer).setSecureContext(tls.context);
   }
 
   async close(): Promise<void> {
     this.#stop();
-    if (this.#owned) await new Promise<void>((resolve) => void this.#server.close(() => resolve()));
+    if (this.#ownsServer) await new Promise<void>((resolve) => void this.#server.close(() => resolve()));
   }
 
   /** On the acceptor's own server, every connection counts toward the limits as soon as it is accepted. */
@@ -129,10 +129,10 @@ export class Acceptor {
       stream.fail(null, { reason: 'origin', detail }, socket, FORBIDDEN);
     } else {
       const { remote, host } = stream;
-      const certified = tls?.clientCertificates === true;
+      const requiresCertificate = tls?.clientCertificates === true;
       this.#upgrading.set(socket, stream);
       this.#upgrades.handleUpgrade(request, socket, head, (ws) =>
-        stream.upgrade(new WsStream(ws, socket, { remote, host, keepAliveMs, certified })),
+        stream.upgrade(new WsStream(ws, socket, { remote, host, keepAliveMs, certified: requiresCertificate })),
       );
     }
   }

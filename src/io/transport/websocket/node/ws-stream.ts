@@ -74,9 +74,9 @@ export class WsStream implements ByteStream {
   }
 
   #attachSocket(socket: Socket): void {
-    const { keepAliveMs, certified } = this.#options;
+    const { keepAliveMs, certified: requiresCertificate } = this.#options;
     keepAlive(socket, keepAliveMs);
-    if (!certified) return;
+    if (!requiresCertificate) return;
     // Cached, because on the dialing side Node.js 20 returns the certificate only once.
     if (socket instanceof TLSSocket) this.#certificate = peerCertificate(socket);
     else this.#certificate = { names: { ids: [], hosts: [] }, problem: 'it came without TLS' };

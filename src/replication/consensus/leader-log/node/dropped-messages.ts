@@ -10,7 +10,7 @@ type DropReport = 'unreachable' | 'snapshotFailed';
  * The command that tells the machine that this message was dropped. Returns `null` for heartbeats and replies, because
  * later messages repeat their content.
  */
-function reportOf(message: LeaderLogMessage): DropReport | null {
+function dropReportFor(message: LeaderLogMessage): DropReport | null {
   if (message.type === 'installSnapshot') return 'snapshotFailed';
   return message.type === 'appendEntries' && message.entries.length > 0 ? 'unreachable' : null;
 }
@@ -32,7 +32,7 @@ export class DroppedMessages {
   /** Records a message that the transport dropped without sending. */
   record(to: NodeId, message: LeaderLogMessage, reason?: DropReason): void {
     if (reason === 'too-large' && message.type === 'appendEntries') this.#limits().refused(to, message.entries);
-    const report = reportOf(message);
+    const report = dropReportFor(message);
     if (report === null) return;
     if (this.#reports.size === 0) queueMicrotask(() => this.#flush());
     this.#reports.set(to, report);

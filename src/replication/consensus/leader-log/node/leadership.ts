@@ -99,7 +99,7 @@ export class LeadershipManager<Result> {
 
   async #settle(tenure: Tenure, signal: AbortSignal | undefined): Promise<boolean> {
     try {
-      await withAnySignal([signal, tenure.controller.signal], (either) => this.#host.settle(either));
+      await withAnySignal([signal, tenure.controller.signal], (combinedSignal) => this.#host.settle(combinedSignal));
     } catch (error) {
       this.#end(tenure, error);
       if (signal?.aborted === true || !isExpectedError(error)) throw error;
@@ -121,12 +121,12 @@ export class LeadershipManager<Result> {
     try {
       this.#host.requireAccepting();
       const overloads = this.#overloads;
-      const answer = this.#host.propose(update);
+      const result = this.#host.propose(update);
       // If `propose` was rejected as overloaded, end the tenure synchronously. By the time the promise rejects, the
       // caller may have sent the next update, which would enter the log without this one.
       if (this.#overloads > overloads) this.#end(tenure, endedError(tenure, 'too many updates are pending'));
       else this.#batching = tenure;
-      return await answer;
+      return await result;
     } catch (error) {
       if (signal.aborted && isQuorateError(error, 'not-leader')) throw alreadyEndedError(tenure);
       this.#end(tenure, error);

@@ -130,7 +130,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     void runFailback(this, this.#host, options);
   }
 
-  #openHost({ machine, parse, canReach, divergenceChecks: evidence, ignores, ended }: NodeProtocol): Host<Result> {
+  #openHost({ machine, parse, canReach, divergenceChecks, ignores, ended }: NodeProtocol): Host<Result> {
     const drops = new DroppedMessages(
       () => this.#host.messageLimits,
       (command) => this.#host.driver.command(command),
@@ -139,7 +139,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       ...hostOptionsOf(this.#options, this.#state),
       ...({ machine, parse } as Pick<HostOptions<Result>, 'machine' | 'parse'>),
       ...(canReach && { canReach }),
-      ...(evidence && { divergenceChecks: evidence }),
+      ...(divergenceChecks && { divergenceChecks }),
       ignores,
       diagnostics: this.#diagnostics,
       events: this.#events,
@@ -383,7 +383,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
 
   /** Handles the error of a `failed` or `snapshotFailed` event that has no listener. @internal */
   unheard(error: unknown): void {
-    this.#host.unheard(error);
+    this.#host.reportUnhandled(error);
   }
 
   async close(): Promise<void> {

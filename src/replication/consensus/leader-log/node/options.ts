@@ -35,7 +35,8 @@ export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<R
 }
 
 /** The names of the options for the leader's flow control, separated by spaces. */
-export const FLOW_KEYS = 'maxAppendBytes maxInflightAppends maxInflightBytes maxUncommittedBytes snapshotChunkBytes';
+export const FLOW_CONTROL_KEYS =
+  'maxAppendBytes maxInflightAppends maxInflightBytes maxUncommittedBytes snapshotChunkBytes';
 
 /** The options of a node, validated and with all defaults filled in. */
 export interface ResolvedNodeOptions<Result, Tuning = ResolvedLeaderLogOptions> extends ResolvedLogNodeOptions<Result> {
@@ -63,9 +64,9 @@ export function resolveLeaderLogNodeOptions<
     Omit<LeaderLogOptions, 'id'>,
   resolve: (options: Options) => Tuning,
 ): ResolvedNodeOptions<Result, Tuning> {
-  const node = resolveLogNodeOptions(options, protocol.toLowerCase());
-  const base = resolve({
-    trailingEntries: defaultUpTo(Math.floor(node.snapshotEveryEntries / 10), options.maxTrailingEntries),
+  const nodeOptions = resolveLogNodeOptions(options, protocol.toLowerCase());
+  const machineOptions = resolve({
+    trailingEntries: defaultUpTo(Math.floor(nodeOptions.snapshotEveryEntries / 10), options.maxTrailingEntries),
     ...options,
     id: options.transport.id,
     seed: options.seed ?? systemSeed(),
@@ -73,14 +74,14 @@ export function resolveLeaderLogNodeOptions<
   } as LeaderLogOptions as Options);
   // The channel name includes the protocol, to keep out a member that is misconfigured with another protocol. Such a
   // member would understand the shared replication messages, but could not take part in elections.
-  const name = protocol === 'Raft' ? node.group : `${node.group}/${protocol.toLowerCase()}`;
-  const channel = options.transport.channel(name, { codec: leaderLogCodec() });
+  const channelName = protocol === 'Raft' ? nodeOptions.group : `${nodeOptions.group}/${protocol.toLowerCase()}`;
+  const channel = options.transport.channel(channelName, { codec: leaderLogCodec() });
   const tuning = {
-    ...base,
-    maxAppendBytes: resolveSizeOption('maxAppendBytes', options, base, maxPayloadBytes(channel)),
-    snapshotChunkBytes: resolveSizeOption('snapshotChunkBytes', options, base, maxPayloadBytes(channel)),
+    ...machineOptions,
+    maxAppendBytes: resolveSizeOption('maxAppendBytes', options, machineOptions, maxPayloadBytes(channel)),
+    snapshotChunkBytes: resolveSizeOption('snapshotChunkBytes', options, machineOptions, maxPayloadBytes(channel)),
   };
   const forwardProposals = checkBoolean('forwardProposals', options.forwardProposals ?? false);
   const failback = resolveFailback(options.failback, tuning.electionTimeoutMs);
-  return { ...node, protocol, tuning, channel, forwardProposals, failback };
+  return { ...nodeOptions, protocol, tuning, channel, forwardProposals, failback };
 }

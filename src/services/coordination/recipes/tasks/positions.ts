@@ -33,7 +33,7 @@ export class PositionAllocator {
    * For each millisecond, how many consecutive positions are taken, starting at its rank 0. The count can extend into
    * later milliseconds.
    */
-  readonly #taken = new Map<number, number>();
+  readonly #takenCounts = new Map<number, number>();
 
   /** Returns the allocator that all queues on a store share. */
   static of(store: CoordinationStore): PositionAllocator {
@@ -43,36 +43,36 @@ export class PositionAllocator {
   }
 
   /** Takes the first free position at or after a time. */
-  take(requested: number): TaskPosition {
-    let [due, rank] = [requested, 0];
+  take(requestedDue: number): TaskPosition {
+    let [due, rank] = [requestedDue, 0];
     for (let taken = this.#takenAt(due); taken > rank; taken = this.#takenAt(due)) {
       due += Math.floor(taken / TASKS_PER_MS);
       rank = taken % TASKS_PER_MS;
     }
-    if (due > requested + MAX_DELAY_MS) return { due: requested + MAX_DELAY_MS, rank: TASKS_PER_MS };
-    this.#mark(requested, due, rank + 1);
+    if (due > requestedDue + MAX_DELAY_MS) return { due: requestedDue + MAX_DELAY_MS, rank: TASKS_PER_MS };
+    this.#markTaken(requestedDue, due, rank + 1);
     return { due, rank };
   }
 
   /** Frees an unused position, unless a later one has been taken. */
-  release(requested: number, { due, rank }: TaskPosition): void {
+  release(requestedDue: number, { due, rank }: TaskPosition): void {
     const isLast =
-      this.#takenAt(due) === rank + 1 && this.#takenAt(requested) === (due - requested) * TASKS_PER_MS + rank + 1;
-    if (isLast) this.#mark(requested, due, rank);
+      this.#takenAt(due) === rank + 1 && this.#takenAt(requestedDue) === (due - requestedDue) * TASKS_PER_MS + rank + 1;
+    if (isLast) this.#markTaken(requestedDue, due, rank);
   }
 
   #takenAt(ms: number): number {
-    return this.#taken.get(ms) ?? 0;
+    return this.#takenCounts.get(ms) ?? 0;
   }
 
   /**
    * Records that all positions are taken from millisecond `from` through the first `countAtEnd` ranks of millisecond
    * `to`.
    */
-  #mark(from: number, to: number, takenThere: number): void {
-    this.#taken.set(to, takenThere);
-    this.#taken.delete(from); // reinsert, so that it is evicted last
-    this.#taken.set(from, (to - from) * TASKS_PER_MS + takenThere);
-    evictOldest(this.#taken, MAX_REMEMBERED);
+  #markTaken(from: number, to: number, countAtEnd: number): void {
+    this.#takenCounts.set(to, countAtEnd);
+    this.#takenCounts.delete(from); // reinsert, so that it is evicted last
+    this.#takenCounts.set(from, (to - from) * TASKS_PER_MS + countAtEnd);
+    evictOldest(this.#takenCounts, MAX_REMEMBERED);
   }
 }

@@ -30,10 +30,10 @@ export class TaskQuota {
   /**
    * Reserves a slot for one task.
    *
-   * @param ended - resolves once the write has succeeded or failed
+   * @param writeSettled - resolves once the write has succeeded or failed
    * @throws OverloadedError
    */
-  async reserve(signal: AbortSignal, ended: Promise<void>): Promise<void> {
+  async reserve(signal: AbortSignal, writeSettled: Promise<void>): Promise<void> {
     const { store } = this.#table;
     const count = (): Promise<void> =>
       (this.#pendingCount ??= this.#count().finally(() => (this.#pendingCount = null)));
@@ -42,8 +42,8 @@ export class TaskQuota {
       await retryCall(store, signal, () => unlessAborted(count(), signal));
     }
     this.#addsUntilRecount--;
-    this.#pendingAdds.add(ended);
-    void ended.then(() => this.#pendingAdds.delete(ended));
+    this.#pendingAdds.add(writeSettled);
+    void writeSettled.then(() => this.#pendingAdds.delete(writeSettled));
   }
 
   async #count(): Promise<void> {

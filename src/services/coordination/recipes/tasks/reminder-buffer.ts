@@ -9,7 +9,7 @@ import { TASKS_PER_MS } from './positions.js';
  * The maximum number of reminders to prefetch. A read also fetches one reminder per free task slot, and any others that
  * are due in the same millisecond as the last.
  */
-const MAX_AHEAD = 256;
+const MAX_PREFETCH = 256;
 
 /** The most reminders of one millisecond that are read for sorting: enough for a few concurrent producers. */
 const MAX_SORTED = 4 * TASKS_PER_MS;
@@ -23,7 +23,7 @@ const MAX_MAINTENANCE = 32;
  */
 export class ReminderBuffer {
   readonly #table: TaskTable;
-  #due: Reminder[] = [];
+  #dueReminders: Reminder[] = [];
   /** How many reminders were taken since the last read. */
   #takenCount = 0;
   /** The keys of reminders that yielded no work since the last read. */
@@ -40,7 +40,7 @@ export class ReminderBuffer {
 
   /** Whether the buffer must be refilled before the next {@link ReminderBuffer.take}. */
   get needsRefill(): boolean {
-    return this.#due.length === 0 || this.#earliestAdded < this.#due.at(-1)!.due;
+    return this.#dueReminders.length === 0 || this.#earliestAdded < this.#dueReminders.at(-1)!.due;
   }
 
   /**
@@ -51,13 +51,13 @@ export class ReminderBuffer {
    */
   async read(freeSlots: number, signal: AbortSignal): Promise<number> {
     this.#earliestAdded = Infinity;
-    const listed = await this.#list(Math.min(2 * this.#takenCount, MAX_AHEAD) + freeSlots + 1, signal);
+    const listed = await this.#list(Math.min(2 * this.#takenCount, MAX_PREFETCH) + freeSlots + 1, signal);
     const now = this.#table.now();
     // This reminder yielded no task last time but still exists, so the worker that claimed the task has not deleted it.
     // Treat it as a maintenance reminder, so that it gets cleaned up.
     const demoteIfMissed = (reminder: Reminder): Reminder =>
       this.#missed.has(reminder.key) ? { ...reminder, isStart: false } : reminder;
-    this.#due = listed.filter(({ due }) => due <= now).map(demoteIfMissed);
+    this.#dueReminders = listed.filter(({ due }) => due <= now).map(demoteIfMissed);
     this.#missed = new Set();
     [this.#handledBefore, this.#handled] = [this.#handled, new Set()];
     this.#takenCount = 0;
@@ -72,21 +72,21 @@ export class ReminderBuffer {
     const listed = await this.#table.reminders(limit, signal);
     const last = listed[limit - 1]?.due ?? Infinity;
     if (last > this.#table.now()) return listed;
-    const whole = listed.filter(({ due }) => due < last);
-    if (whole.length > 0) return whole;
+    const completeGroups = listed.filter(({ due }) => due < last);
+    if (completeGroups.length > 0) return completeGroups;
     return limit > MAX_SORTED ? listed : this.#list(limit + TASKS_PER_MS, signal);
   }
 
   /** Removes and returns the next reminders, of which at most `freeSlots` start a task. */
   take(freeSlots: number): readonly Reminder[] {
     let [starts, checks] = [0, 0];
-    for (const { isStart } of this.#due) {
+    for (const { isStart } of this.#dueReminders) {
       if (starts === freeSlots || checks === MAX_MAINTENANCE) break;
       if (isStart) starts++;
       else checks++;
     }
     this.#takenCount += starts + checks;
-    return this.#due.splice(0, starts + checks);
+    return this.#dueReminders.splice(0, starts + checks);
   }
 
   /** Records that a reminder yielded no work. */
@@ -109,6 +109,6 @@ export class ReminderBuffer {
   }
 
   clear(): void {
-    this.#due = [];
+    this.#dueReminders = [];
   }
 }

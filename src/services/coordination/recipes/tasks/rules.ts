@@ -50,7 +50,7 @@ const MAX_REASON_LENGTH = 1000;
 const ORPHAN_GRACE_MS = 10_000;
 
 /** How many parts are read at once. */
-const BATCH = 32;
+const PART_BATCH_SIZE = 32;
 
 /** Returns the id of a task's part. */
 export const partId = (id: string, part: number): string => `${id}/${part}`;
@@ -88,7 +88,7 @@ export class TaskRules {
     const table = this.#table;
     const { state } = task.record;
     if (state === 'running' && (await this.#failIfWorkerDead(task, reminder, signal))) return;
-    if (isFinished(task.record) && !(await this.#isAwaited(task.record, signal))) {
+    if (isFinished(task.record) && !(await this.#isNeededByParent(task.record, signal))) {
       await table.remove(task, signal, reminder);
     } else if (state !== 'split' || !(await this.gather(task.record.id, signal))) {
       await table.postpone(reminder, this.#nextCheckAt(task.record, now), task, signal);
@@ -130,7 +130,7 @@ export class TaskRules {
    * Whether a part's result is still needed by its parent. A failed parent still needs it, since it may be retried
    * manually.
    */
-  async #isAwaited(part: TaskRecord, signal: AbortSignal): Promise<boolean> {
+  async #isNeededByParent(part: TaskRecord, signal: AbortSignal): Promise<boolean> {
     const parentTask = part.parent === undefined ? null : await this.#table.read(part.parent.id, signal);
     return parentTask !== null && isPartOf(part, parentTask.record) && parentTask.record.state !== 'done';
   }
@@ -180,26 +180,31 @@ export class TaskRules {
    * first.
    */
   async retry(task: StoredTask, reminder: Reminder, reason: unknown, signal: AbortSignal): Promise<boolean> {
-    const { isDead, backoffMs: pauseMs } = this.#decideRetry(reason, task.record.attempts);
+    const { isDead, backoffMs } = this.#decideRetry(reason, task.record.attempts);
     const error = reasonOf(reason).slice(0, MAX_REASON_LENGTH);
     if (isDead) return this.#giveUp(task, reminder, error, signal);
-    return this.requeue({ ...task.record, error }, task.revision, reminder, { afterMs: pauseMs, signal });
+    return this.requeue({ ...task.record, error }, task.revision, reminder, { afterMs: backoffMs, signal });
   }
 
   async #giveUp(task: StoredTask, reminder: Reminder, error: string, signal: AbortSignal): Promise<boolean> {
     const due = this.#table.now() + this.#policy.keepFailedMs;
     const failed: TaskRecord = { ...task.record, state: 'failed', worker: undefined, error, due };
-    return this.#table.markFailed(failed, signal, () => this.#end(failed, task, reminder, signal));
+    return this.#table.markFailed(failed, signal, () => this.#storeFinalState(failed, task, reminder, signal));
   }
 
   /** Stores the result of a task. */
   async finish(task: StoredTask, reminder: Reminder, result: unknown, signal: AbortSignal): Promise<void> {
     const due = this.#table.now() + this.#policy.keepMs;
     const { checkpoint: _, error: __, worker: ___, ...record } = task.record;
-    await this.#end({ ...record, state: 'done', result, due }, task, reminder, signal);
+    await this.#storeFinalState({ ...record, state: 'done', result, due }, task, reminder, signal);
   }
 
-  async #end(record: TaskRecord, task: StoredTask, reminder: Reminder, signal: AbortSignal): Promise<boolean> {
+  async #storeFinalState(
+    record: TaskRecord,
+    task: StoredTask,
+    reminder: Reminder,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const ended = await this.#table.schedule(record, task.revision, signal);
     if (ended === null) return false;
     await this.#deleteOldReminder(reminder, ended, signal);
@@ -263,19 +268,19 @@ export class TaskRules {
       const task = await this.#table.read(id, signal);
       if (task?.record.state !== 'split') return true;
       const { parts = 0, partsOver: before = 0 } = task.record;
-      const partsOver = await this.#countFinished(task.record, before, parts, signal);
-      if (partsOver === parts) {
-        const record = { ...task.record, partsOver };
+      const finishedParts = await this.#countFinished(task.record, before, parts, signal);
+      if (finishedParts === parts) {
+        const record = { ...task.record, partsOver: finishedParts };
         await this.requeue(record, task.revision, this.#table.reminderOf(record), { afterMs: 0, signal });
         return true;
       }
-      if (partsOver === before) return false;
-      await this.#table.update(task, { ...task.record, partsOver }, signal);
+      if (finishedParts === before) return false;
+      await this.#table.update(task, { ...task.record, partsOver: finishedParts }, signal);
     }
   }
 
   async #countFinished(parentTask: TaskRecord, from: number, parts: number, signal: AbortSignal): Promise<number> {
-    for (let first = from, size = 1; first < parts; first += size, size = Math.min(2 * size, BATCH)) {
+    for (let first = from, size = 1; first < parts; first += size, size = Math.min(2 * size, PART_BATCH_SIZE)) {
       const found = await this.readParts(parentTask, first, Math.min(first + size, parts), signal);
       const unfinished = found.findIndex((part) => part !== null && !isFinished(part.record));
       if (unfinished >= 0) return first + unfinished;
@@ -316,7 +321,7 @@ export class TaskRules {
    */
   async #removeParts(parentTask: TaskRecord, signal: AbortSignal): Promise<void> {
     const { id, parts = 0 } = parentTask;
-    for (let first = 0, size = 1; ; first += size, size = Math.min(2 * size, BATCH)) {
+    for (let first = 0, size = 1; ; first += size, size = Math.min(2 * size, PART_BATCH_SIZE)) {
       const ids = Array.from({ length: size }, (_, index) => partId(id, first + index));
       // If a part's id is too long to be a key, that part cannot exist, so ignore `invalid-key`.
       const removing = ids.map((part) => nullOnError('invalid-key', this.remove(part, signal, parentTask)));

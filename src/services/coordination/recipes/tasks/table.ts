@@ -161,7 +161,7 @@ export class TaskTable {
       return revision;
     });
     if (scheduled === null)
-      await this.#withdraw(this.reminderOf(record), signal).catch(this.#reportUnlessAborted(signal));
+      await this.#deleteUnusedReminder(this.reminderOf(record), signal).catch(this.#reportUnlessAborted(signal));
     return scheduled;
   }
 
@@ -173,7 +173,7 @@ export class TaskTable {
    * Cleans up the reminder that `schedule` wrote before its write of the task failed with a conflict. The reminder is
    * kept if the stored task may need it too.
    */
-  async #withdraw(reminder: Reminder, signal: AbortSignal): Promise<void> {
+  async #deleteUnusedReminder(reminder: Reminder, signal: AbortSignal): Promise<void> {
     const task = await this.readFor(reminder, signal);
     const isUseless = task === null || (task.record.state === 'waiting' && task.record.due !== reminder.due);
     if (isUseless) await this.deleteReminder(reminder, task, signal);
@@ -247,14 +247,14 @@ export class TaskTable {
   }
 
   /** Moves a reminder to a later time, and resolves with the new reminder. */
-  async postpone(reminder: Reminder, due: number, seen: StoredTask | null, signal: AbortSignal): Promise<Reminder> {
+  async postpone(reminder: Reminder, due: number, lastRead: StoredTask | null, signal: AbortSignal): Promise<Reminder> {
     const { name } = reminder;
     const later = { key: this.#reminderKey(name, due), due, name, isStart: false };
-    const isLate = seen?.record.state === 'running' && this.now() - reminder.due > LATE_MS;
+    const isLate = lastRead?.record.state === 'running' && this.now() - reminder.due > LATE_MS;
     const key = `${this.#prefix}late/${name}`;
     const mark = isLate && { lateMark: { key, revision: await this.store.put(key, name, { signal }) } };
     await this.#putReminder(later, 0, signal);
-    await this.deleteReminder(reminder, seen, signal);
+    await this.deleteReminder(reminder, lastRead, signal);
     return { ...later, ...mark };
   }
 
@@ -272,10 +272,10 @@ export class TaskTable {
    * Deletes a reminder that the task no longer needed when it was last read. Keeps it if the task has changed since and
    * may need it.
    */
-  async deleteReminder({ key, name }: Reminder, seen: StoredTask | null, signal: AbortSignal): Promise<void> {
+  async deleteReminder({ key, name }: Reminder, lastRead: StoredTask | null, signal: AbortSignal): Promise<void> {
     const taskKey = `${this.#prefix}tasks/${name}`;
-    if (seen !== null && this.store.caps.guards) {
-      const guard = { key: taskKey, token: seen.revision };
+    if (lastRead !== null && this.store.caps.guards) {
+      const guard = { key: taskKey, token: lastRead.revision };
       await nullOnError('not-held', this.store.delete(key, { signal, guard }));
       return;
     }

@@ -68,7 +68,7 @@ export interface WorkerIdentity {
 
 /** The maximum number of parts (subtasks) into which a task can be split. */
 const MAX_PARTS = 10_000;
-const BATCH = 32;
+const PART_BATCH_SIZE = 32;
 
 /** The {@link Task} that is passed to a handler. */
 export class RunningTask implements Task {
@@ -117,7 +117,7 @@ export class RunningTask implements Task {
   }
 
   /** Tells the handler to stop. */
-  giveUp(reason: unknown): void {
+  abort(reason: unknown): void {
     this.#lost.abort(reason);
   }
 
@@ -175,9 +175,11 @@ export class RunningTask implements Task {
         `the task ${this.id} is already split; call gather() for the results of its parts`,
       );
     }
-    for (let first = 0; first < inputs.length; first += BATCH) {
+    for (let first = 0; first < inputs.length; first += PART_BATCH_SIZE) {
       const due = this.#table.now();
-      const parts = inputs.slice(first, first + BATCH).map((input, index) => this.#partOf(input, first + index, due));
+      const parts = inputs
+        .slice(first, first + PART_BATCH_SIZE)
+        .map((input, index) => this.#partOf(input, first + index, due));
       const found = await Promise.all(parts.map(({ id }) => this.#read(id)));
       await this.#requireHeld();
       await Promise.all(parts.map((part, index) => this.#addPart(part, found[index]!)));
@@ -220,7 +222,7 @@ export class RunningTask implements Task {
     if (parts === undefined) return null;
     const results: PromiseSettledResult<never>[] = [];
     while (results.length < parts) {
-      const end = Math.min(results.length + BATCH, parts);
+      const end = Math.min(results.length + PART_BATCH_SIZE, parts);
       const { signal } = this.#worker.session;
       const read = (): Promise<(StoredTask | null)[]> => this.#rules.readParts(record, results.length, end, signal);
       for (const stored of await retryCall(this.#table.store, signal, read)) {

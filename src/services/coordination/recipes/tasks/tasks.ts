@@ -173,15 +173,15 @@ export class Tasks<Input = unknown, Result = unknown> {
     toJson('input', input, this.#table.owner);
     const signal = checkSignal(options.signal) ?? new AbortController().signal;
     const record = { id, state: 'waiting', due, input, attempts: 0 } as const;
-    const ended = deferred();
+    const writeSettled = deferred();
     const mayAdd = async (): Promise<boolean> => {
       if (await retryCall(this.#store, signal, () => this.#table.has(id, signal))) return false;
-      await this.#quota.reserve(signal, ended.promise);
+      await this.#quota.reserve(signal, writeSettled.promise);
       return true;
     };
     const added = await holdProcessUntil(
       this.#store.clock,
-      this.#table.add(record, signal, mayAdd).finally(ended.resolve),
+      this.#table.add(record, signal, mayAdd).finally(writeSettled.resolve),
     );
     if (added !== null) this.#table.wakeWorkers(added.record.due);
     return added !== null;

@@ -74,9 +74,16 @@ export class TaskWorker {
   constructor(options: TaskWorkerOptions) {
     const { table, timeoutMs, report, name, warnOnce } = options;
     const why = `the handler took longer than timeoutMs (${timeoutMs} ms); allow more time, or split the task`;
-    const tooLong = (): Error => new QuorateError('timeout', why, { outcome: 'unknown' });
+    const createTimeoutError = (): Error => new QuorateError('timeout', why, { outcome: 'unknown' });
     this.#options = options;
-    this.#runner = new Runner({ name, warnOnce, clock: table.store.clock, timeoutMs, tooLong, report });
+    this.#runner = new Runner({
+      name,
+      warnOnce,
+      clock: table.store.clock,
+      timeoutMs,
+      tooLong: createTimeoutError,
+      report,
+    });
     this.#freeSlots = options.concurrency;
     this.#buffer = new ReminderBuffer(table);
     this.#wakeUp = new WakeablePause(table.store.clock);
@@ -90,7 +97,7 @@ export class TaskWorker {
     try {
       const register = (): Promise<unknown> => retryCall(table.store, stop, () => this.#register());
       await retryWhenLost(table.store, stop, register); // a permanent error at startup is thrown to the caller
-      void this.#listen();
+      void this.#watchWakeUps();
       void this.#checkLateLoop();
       for (;;) await retryForever(backgroundRetryOptions(table.store, stop), () => this.#step(), report);
     } catch (error) {
@@ -116,7 +123,7 @@ export class TaskWorker {
   }
 
   /** Watches for wake-ups from processes that add tasks. */
-  async #listen(): Promise<void> {
+  async #watchWakeUps(): Promise<void> {
     const { table, stop, report } = this.#options;
     try {
       for await (const event of table.store.watch(table.wakeUpPrefix, { signal: stop, onError: report })) {
@@ -149,14 +156,16 @@ export class TaskWorker {
     while (this.#freeSlots === 0 && !stop.aborted) await this.#slotFreed.wait(Infinity, stop);
     stop.throwIfAborted();
     const identity = await this.#register();
-    if (this.#buffer.needsRefill && !(await this.#read())) return;
+    if (this.#buffer.needsRefill && !(await this.#refillBuffer())) return;
     try {
       const reminders = this.#buffer.take(this.#freeSlots);
       const checks = await Promise.allSettled(reminders.map((reminder) => this.#handleReminder(reminder)));
       // Preserve order: start no task that comes after one that could not be read.
-      const gap = checks.findIndex(({ status }, index) => status === 'rejected' && reminders[index]!.isStart);
+      const firstUnreadable = checks.findIndex(
+        ({ status }, index) => status === 'rejected' && reminders[index]!.isStart,
+      );
       const ready = checks
-        .slice(0, gap < 0 ? undefined : gap)
+        .slice(0, firstUnreadable < 0 ? undefined : firstUnreadable)
         .flatMap((check) => (check.status === 'fulfilled' && check.value !== null ? [check.value] : []));
       const chosen = ready.filter(
         (candidate, index) => index === ready.findIndex(({ reminder }) => reminder.name === candidate.reminder.name),
@@ -173,7 +182,7 @@ export class TaskWorker {
   }
 
   /** Reads reminders, and returns whether any are due. If none are, sleeps before returning. */
-  async #read(): Promise<boolean> {
+  async #refillBuffer(): Promise<boolean> {
     const { stop, random } = this.#options;
     if (this.#idleReads > 0) await this.#sleep(backOffMs(IDLE_BACKOFF, this.#idleReads, random));
     const waitMs = await this.#buffer.read(this.#freeSlots, stop);
@@ -201,9 +210,9 @@ export class TaskWorker {
       const token = await table.store.put(key, '', { session, signal: stop });
       const workerEnded = new AbortController();
       const end = (): void => workerEnded.abort(session.signal.reason);
-      const ended = (): unknown => (stop.aborted ? end() : onAbort(stop, end));
-      if (session.signal.aborted) ended();
-      else onAbort(session.signal, ended);
+      const endOnceStopped = (): unknown => (stop.aborted ? end() : onAbort(stop, end));
+      if (session.signal.aborted) endOnceStopped();
+      else onAbort(session.signal, endOnceStopped);
       return (this.#identity = { name, session, guard: { key, token }, ended: workerEnded.signal });
     } catch (error) {
       await session.close();
@@ -282,7 +291,7 @@ export class TaskWorker {
     const task = new RunningTask(table, rules, claimed, identity, stop);
     let isHandled = false;
     try {
-      const result = (await this.#handle(task)) ?? null;
+      const result = (await this.#runHandler(task)) ?? null;
       isHandled = true;
       toJson('the result', result, table.owner);
       const stored = await task.settled();
@@ -315,9 +324,9 @@ export class TaskWorker {
    * Runs the handler. Only a timeout fails the attempt. If the task's signal aborts for another reason, the store
    * decides whether the result counts.
    */
-  #handle(task: RunningTask): Promise<unknown> {
-    return this.#runner.run({ what: `the task ${task.id}`, holdMs: 0 }, ({ signal }) => {
-      onAbort(signal, () => task.giveUp(signal.reason));
+  #runHandler(task: RunningTask): Promise<unknown> {
+    return this.#runner.run({ what: `the task ${task.id}`, stuckWaitMs: 0 }, ({ signal }) => {
+      onAbort(signal, () => task.abort(signal.reason));
       return this.#options.handler(task);
     });
   }

@@ -142,7 +142,7 @@ const guard: Dialect['guard'] = async (query, { undo, columns }, seqs) => {
   return { begin: [], end: [] };
 };
 
-const isSame = (columns: readonly Column[]): string =>
+const isUnchangedSql = (columns: readonly Column[]): string =>
   joinConditions(
     columns,
     (column) => `${asBytes(column, `OLD.${column.name}`)} <=> ${asBytes(column, `NEW.${column.name}`)}`,
@@ -184,12 +184,12 @@ function recordTriggerBody(table: TrackedTable, database: string, sides: readonl
     SET tx = COALESCE(@quorate_transaction, '');
     IF tx <> '${UNRECORDED}' THEN
       IF tx <> '' THEN
-        SET is_recorded = ${isUpdate ? `NOT (${isSame(columns)})` : 'TRUE'};
+        SET is_recorded = ${isUpdate ? `NOT (${isUnchangedSql(columns)})` : 'TRUE'};
         IF @quorate_home <> CAST(${logDatabase} AS BINARY) THEN SET @quorate_elsewhere = '${entry}'; END IF;
         IF LOCATE(' ${entry}', CAST(@quorate_tables AS BINARY)) = 0 THEN SET @quorate_tables = CONCAT(@quorate_tables, '${entry}'); END IF;
       END IF;
       ${takeLock(sides[0]!)}
-      ${isUpdate ? `IF NOT (${isSame(key)}) THEN ${takeLock('new')} END IF;` : ''}
+      ${isUpdate ? `IF NOT (${isUnchangedSql(key)}) THEN ${takeLock('new')} END IF;` : ''}
       IF is_recorded THEN
         INSERT INTO ${log} (transaction_id, branch, table_name) VALUES (tx, @quorate_branch, ${literal(table.text)});
         ${columns.some(isTimestamp) ? inUtc(insertImages) : insertImages}
@@ -234,10 +234,10 @@ async function createTriggers(query: Query, table: TrackedTable, stamp: string):
  * Builds the statements that restore one row. They copy its image from the undo table into variables first, because our
  * trigger writes to that table, which MySQL forbids if the triggering statement reads it.
  */
-function restore({ table, kind, at, seqs: [seq] }: RestoreStep): readonly string[] {
+function restore({ table, kind, at: keySide, seqs: [seq] }: RestoreStep): readonly string[] {
   const { sql, undo, key } = table;
   const columns = kind === 'delete' ? [] : insertable(table);
-  const images = [...columns.map((column) => column.old), ...key.map((column) => column[at])];
+  const images = [...columns.map((column) => column.old), ...key.map((column) => column[keySide])];
   const variables = images.map((_, index) => `@quorate_${index}`);
   const isRow = joinConditions(key, ({ name }, index) => `${name} = ${variables[columns.length + index]!}`);
   const set = joinColumns(columns, ({ name }, index) => `${name} = ${variables[index]!}`);
@@ -383,8 +383,8 @@ export const mysql: Dialect = {
   },
   dependents: () => Promise.resolve([]),
   async unmetRequirement(query, { schema, table }) {
-    const here = `${CASCADES} AND constraint_schema = ${SCHEMA} AND (table_name = $2 OR referenced_table_name = $2)`;
-    const [row] = await select(query, here, schema, table);
+    const sameSchemaSql = `${CASCADES} AND constraint_schema = ${SCHEMA} AND (table_name = $2 OR referenced_table_name = $2)`;
+    const [row] = await select(query, sameSchemaSql, schema, table);
     if (row === undefined) return undefined;
     return `a table without foreign keys that cascade, since MariaDB and MySQL run no triggers for a cascade; ${restrictAdvice(row)}`;
   },

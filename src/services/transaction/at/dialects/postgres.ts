@@ -207,9 +207,9 @@ async function createTriggers(query: Query, table: TrackedTable, stamp: string):
     `CREATE OR REPLACE FUNCTION ${name} RETURNS trigger LANGUAGE plpgsql ${attributes} AS ${literal(`/* ${stamp} */${body}`)}`;
   // With SECURITY DEFINER, other writers need no permissions on the helper tables. A sequential scan of the lock table
   // would make serializable writers conflict.
-  const asInstaller = `SECURITY DEFINER SET enable_seqscan = off SET jit = off SET search_path = pg_catalog, ${qualifiedName('operators')}, pg_temp`;
+  const functionAttributes = `SECURITY DEFINER SET enable_seqscan = off SET jit = off SET search_path = pg_catalog, ${qualifiedName('operators')}, pg_temp`;
   return [
-    create(recordFunction, asInstaller, recordTriggerBody(qualifiedTable, qualifiedName('log'))),
+    create(recordFunction, functionAttributes, recordTriggerBody(qualifiedTable, qualifiedName('log'))),
     `REVOKE ALL ON FUNCTION ${recordFunction} FROM PUBLIC`,
     `GRANT EXECUTE ON FUNCTION ${recordFunction} TO ${qualifiedName('owner')}`, // needed to add partitions
     create(restoreFunction, '', restoreTriggerBody(qualifiedTable)),

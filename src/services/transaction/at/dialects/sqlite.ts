@@ -34,8 +34,8 @@ const select = (query: Query, text: string, ...values: unknown[]) => statement('
 const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 
 /** A table that has a row only during an undo, with the sequence number of the change being restored. */
-const UNDOING = 'quorate_undoing';
-const CREATE_UNDOING = `CREATE TABLE IF NOT EXISTS ${UNDOING} (seq integer)`;
+const UNDOING_TABLE = 'quorate_undoing';
+const CREATE_UNDOING_TABLE = `CREATE TABLE IF NOT EXISTS ${UNDOING_TABLE} (seq integer)`;
 
 /**
  * Lists the columns of table `$1`. A user's `ANY` column is reported without a type: our helper tables are not STRICT,
@@ -79,7 +79,7 @@ const UNIQUE_KEYS = `
   SELECT i.name AS name, i.origin, m.sql, c.name AS label, c.coll FROM pragma_index_list($1) i
   JOIN pragma_index_xinfo(i.name) c LEFT JOIN sqlite_master m ON m.name = i.name WHERE i."unique" AND c.key ORDER BY i.name, c.seqno`;
 
-const isExactly = (left: string, right: string): string =>
+const exactlyEqualSql = (left: string, right: string): string =>
   `${left} COLLATE BINARY IS ${right} AND typeof(${left}) = typeof(${right})`;
 
 /**
@@ -143,17 +143,17 @@ function recordReplaced(table: TrackedTable, isUpdate: boolean): string {
 /** The body of the trigger that locks a row and records its change. */
 function recordTriggerBody(table: TrackedTable, sides: readonly Side[]): string {
   const { undo, lock, columns, key } = table;
-  const isSame = joinConditions(columns, ({ name }) => isExactly(`OLD.${name}`, `NEW.${name}`));
+  const isSame = joinConditions(columns, ({ name }) => exactlyEqualSql(`OLD.${name}`, `NEW.${name}`));
   const isChange = sides.length === 2 ? `NOT (${isSame})` : 'TRUE';
   const takeLock = (row: Side): string => `
     SELECT RAISE(ABORT, '${LOCKED_BY_BRANCH}') FROM ${lock}
       WHERE ${isLockOf(table, row)} AND transaction_id IS NOT (SELECT transaction_id FROM ${CURRENT_BRANCH});
     INSERT INTO ${lock} (${lockColumns(table)}) SELECT ${joinColumns(key, ({ name }) => `${row}.${name}`)}, transaction_id, branch
       FROM ${CURRENT_BRANCH} WHERE ${isChange} AND NOT EXISTS (SELECT 1 FROM ${lock} WHERE ${isLockOf(table, row)});`;
-  const release = `DELETE FROM ${conflictTableOf(table)} WHERE ${joinConditions(columns, ({ name }) => isExactly(name, `OLD.${name}`))};`;
+  const deleteCopy = `DELETE FROM ${conflictTableOf(table)} WHERE ${joinConditions(columns, ({ name }) => exactlyEqualSql(name, `OLD.${name}`))};`;
   const [images, values] = imagesOf(table, sides);
   return `
-    ${sides.includes('old') ? release : ''}
+    ${sides.includes('old') ? deleteCopy : ''}
     ${sides.includes('new') ? recordReplaced(table, sides.length === 2) : ''}
     ${sides.map(takeLock).join('')}
     INSERT INTO ${LOG} (transaction_id, branch, table_name) SELECT transaction_id, branch, ${literal(table.text)} FROM ${CURRENT_BRANCH}
@@ -172,7 +172,7 @@ async function createTriggers(query: Query, table: TrackedTable, stamp: string):
     `CREATE TRIGGER quorate_${letters}_${suffix} ${when} ON ${sql}
      WHEN NOT EXISTS (SELECT 1 FROM ${CURRENT_BRANCH} WHERE transaction_id = '${UNRECORDED}') BEGIN /* ${stamp} */ ${body} END`;
   return [
-    CREATE_UNDOING,
+    CREATE_UNDOING_TABLE,
     `DROP TABLE IF EXISTS ${conflictTable}`,
     `CREATE TABLE ${conflictTable} (${joinColumns(columns, ({ name }) => name)})`,
     create('bi', 'BEFORE INSERT', `DELETE FROM ${conflictTable}; ${copyConflicts};`),
@@ -192,14 +192,14 @@ export const sqlite: Dialect = {
   name: 'sqlite',
   checksStatements: false,
   equals: 'IS', // a part of a key may be null
-  isUndoing: `EXISTS (SELECT 1 FROM ${UNDOING})`,
+  isUndoing: `EXISTS (SELECT 1 FROM ${UNDOING_TABLE})`,
   branch: {
     begin: [`INSERT INTO ${CURRENT_BRANCH} (transaction_id, branch) VALUES ($1, $2)`],
     end: [`DELETE FROM ${CURRENT_BRANCH}`],
   },
   undo: {
-    begin: ['PRAGMA defer_foreign_keys = ON', CREATE_UNDOING, `INSERT INTO ${UNDOING} VALUES (0)`],
-    end: [`DELETE FROM ${UNDOING}`],
+    begin: ['PRAGMA defer_foreign_keys = ON', CREATE_UNDOING_TABLE, `INSERT INTO ${UNDOING_TABLE} VALUES (0)`],
+    end: [`DELETE FROM ${UNDOING_TABLE}`],
   },
   checkDeferred: [], // only COMMIT runs deferred checks
 
@@ -261,14 +261,16 @@ export const sqlite: Dialect = {
   async guard(query, table) {
     if ((await sqlite.triggers(query, table)).every(isOurs)) return { begin: [], end: [] };
     const name = `quorate_keep_${table.suffix}`;
-    const isRestored = joinConditions(table.columns, (column) => isExactly(`u.${column.old}`, `OLD.${column.name}`));
+    const isRestored = joinConditions(table.columns, (column) =>
+      exactlyEqualSql(`u.${column.old}`, `OLD.${column.name}`),
+    );
     const create = `CREATE TEMP TRIGGER ${name} BEFORE UPDATE ON main.${table.sql}
-      WHEN EXISTS (SELECT 1 FROM ${UNDOING} JOIN ${table.undo} u USING (seq) WHERE ${isRestored}) BEGIN SELECT RAISE(IGNORE); END`;
+      WHEN EXISTS (SELECT 1 FROM ${UNDOING_TABLE} JOIN ${table.undo} u USING (seq) WHERE ${isRestored}) BEGIN SELECT RAISE(IGNORE); END`;
     return { begin: [create], end: [`DROP TRIGGER temp.${name}`] };
   },
   suspend: (name, trigger) => ({ begin: [sqlite.dropTrigger(name, trigger.name)], end: [trigger.text] }),
   restore: (restore) => [
-    `UPDATE ${UNDOING} SET seq = ${restore.kind === 'delete' ? 0 : restore.seqs[0]!}`,
+    `UPDATE ${UNDOING_TABLE} SET seq = ${restore.kind === 'delete' ? 0 : restore.seqs[0]!}`,
     ...restoreFromImages(sqlite, restore),
   ],
   deleteChanges: (table, seqs) => `DELETE FROM ${table} WHERE seq IN (${seqs.join(', ')})`,

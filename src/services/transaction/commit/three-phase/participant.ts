@@ -110,7 +110,7 @@ export class ThreePhaseParticipant extends Role<
     const entry = this.state.joined[transaction];
     if (entry?.attempt !== attempt || !entry.participants.includes(from)) return;
     entry.standings[from] = reportedPhase;
-    if (isDecided(entry.phase)) return this.#forgetIfOver(transaction, entry);
+    if (isDecided(entry.phase)) return this.#forgetIfFinished(transaction, entry);
     if (isDecided(reportedPhase)) return this.#enterPhase(transaction, entry, reportedPhase);
     this.#decideByQuorum(transaction, entry);
   }
@@ -152,7 +152,7 @@ export class ThreePhaseParticipant extends Role<
       const { phase, isEnding, rounds } = entry;
       entry.rounds = Math.min(rounds + 1, maxRounds + 1);
       if (rounds === 0 || isEnding || phase === 'preparing') continue;
-      if (isDecided(phase)) this.#forgetIfOver(transaction, entry);
+      if (isDecided(phase)) this.#forgetIfFinished(transaction, entry);
       else if (rounds < maxRounds) continue;
       else if (rounds > maxRounds) this.#gatherQuorum(transaction, entry);
       this.#pollOthers(transaction, entry);
@@ -230,12 +230,12 @@ export class ThreePhaseParticipant extends Role<
   /**
    * Forgets a transaction once all other participants know the decision or have forgotten it, so that none will ask.
    */
-  #forgetIfOver(transaction: string, entry: ThreePhaseParticipantEntry): void {
-    const isOver = (id: NodeId): boolean => {
+  #forgetIfFinished(transaction: string, entry: ThreePhaseParticipantEntry): void {
+    const knowsDecision = (id: NodeId): boolean => {
       const reportedPhase = entry.standings[id];
       return reportedPhase === 'unknown' || (reportedPhase !== undefined && isDecided(reportedPhase));
     };
-    if (entry.isEnding || !this.#others(entry).every(isOver)) return;
+    if (entry.isEnding || !this.#others(entry).every(knowsDecision)) return;
     forget(this.state, transaction);
     this.effects.write({ type: 'forgotten', transaction });
   }

@@ -22,10 +22,10 @@ import {
 export type ThreePhaseCommit = CommitProtocol<ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState>;
 
 const PHASES = ['prepared', 'pre-committed', 'pre-aborted', 'committed', 'aborted'] as const;
-const standing = /* @__PURE__ */ oneOf<ReportedPhase>(...PHASES, 'unknown');
+const parseReportedPhase = /* @__PURE__ */ oneOf<ReportedPhase>(...PHASES, 'unknown');
 const ATTEMPT = { transaction, attempt: count };
 
-const KEYS = 'prepareTimeoutMs retryMs maxTransactions';
+const OPTION_KEYS = 'prepareTimeoutMs retryMs maxTransactions';
 
 /** The message parsers. `pre` requests a pre-commit or pre-abort, and `standing` reports a participant's phase. */
 const MESSAGES: ParsersByType<ThreePhaseMessage> = {
@@ -33,8 +33,8 @@ const MESSAGES: ParsersByType<ThreePhaseMessage> = {
   vote: { ...ATTEMPT, vote: /* @__PURE__ */ oneOf<'yes' | 'no'>('yes', 'no') },
   pre: { ...ATTEMPT, decision },
   decision: { ...ATTEMPT, decision },
-  poll: { ...ATTEMPT, participants, standing },
-  standing: { ...ATTEMPT, standing },
+  poll: { ...ATTEMPT, participants, standing: parseReportedPhase },
+  standing: { ...ATTEMPT, standing: parseReportedPhase },
 };
 
 const RECORDS: ParsersByType<ThreePhaseRecord> = {
@@ -51,7 +51,7 @@ const RECORDS: ParsersByType<ThreePhaseRecord> = {
  * @throws InvalidOptionError naming the option, the value and what is allowed; also for quorums that do not overlap
  */
 export function threePhaseCommit(options: ThreePhaseOptions = {}): ThreePhaseCommit {
-  checkOptionKeys('threePhaseCommit', options, `${KEYS} quorums`);
+  checkOptionKeys('threePhaseCommit', options, `${OPTION_KEYS} quorums`);
   return protocolOf(resolveThreePhaseOptions(options));
 }
 
@@ -60,7 +60,7 @@ export function threePhaseCommit(options: ThreePhaseOptions = {}): ThreePhaseCom
  * may commit and the other abort. For lessons and tests only.
  */
 export function threePhaseCommitThatMaySplit(options: Omit<ThreePhaseOptions, 'quorums'> = {}): ThreePhaseCommit {
-  checkOptionKeys('threePhaseCommitThatMaySplit', options, KEYS);
+  checkOptionKeys('threePhaseCommitThatMaySplit', options, OPTION_KEYS);
   return protocolOf({ ...resolveRoundOptions(options), quorums: () => ({ commit: 1, abort: 1 }) });
 }
 

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../../base/core/node-id.js';
 import { Role } from '../looping-machine.js';
 import type { CommitDecision } from '../participant.js';
 import type { CommitCommand } from '../protocol.js';
-import { identityRecord, isOfAnotherJournal, markAttempt, USED_LOG } from './identity.js';
+import { identityRecord, isOfAnotherJournal, embedJournalId, USED_LOG_RECORD } from './identity.js';
 import type { Attempt, TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import type { ResolvedTwoPhaseOptions } from './options.js';
 import {
@@ -32,7 +32,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
    * Stores a random id in the journal, so that loss of the journal can be detected later. Skipped if it already has
    * one, or if a decision log holds the decisions. Must be the first write.
    */
-  identify(identity: number): void {
+  storeJournalId(identity: number): void {
     if (this.state.journal !== undefined || this.options.decisions !== null) return;
     this.state.journal = identity;
     this.effects.write(identityRecord(identity));
@@ -47,12 +47,12 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     const { decisions, coordinators } = this.options;
     if (this.state.usedLog === true || (decisions === null && coordinators.length === 0)) return;
     this.state.usedLog = true;
-    this.effects.write(USED_LOG);
+    this.effects.write(USED_LOG_RECORD);
     this.isStoringIdentity = true;
   }
 
   /** Handles a request to commit a transaction. */
-  begin({ transaction, attempt: random, participants }: CommitCommand & { type: 'commit' }): void {
+  begin({ transaction, attempt: randomAttempt, participants }: CommitCommand & { type: 'commit' }): void {
     const entry = this.state.coordinated[transaction];
     if (entry?.phase === 'voting' || entry?.phase === 'recording') return;
     if (entry !== undefined || committedAttempt(this.state, transaction) !== undefined) {
@@ -60,7 +60,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     }
     const { maxTransactions: limit } = this.options;
     if (this.#openCount >= limit) return this.effects.output({ type: 'refused', transaction, limit });
-    const attempt = this.options.decisions === null ? markAttempt(random, this.state.journal) : random;
+    const attempt = this.options.decisions === null ? embedJournalId(randomAttempt, this.state.journal) : randomAttempt;
     this.state.coordinated[transaction] = {
       attempt,
       participants,

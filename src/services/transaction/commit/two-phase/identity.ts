@@ -8,33 +8,35 @@ import type { TwoPhaseRecord } from './messages.js';
  */
 
 const ATTEMPT_RANGE = 2 ** 32;
-const MARK_COUNT = 2 ** 21 - 1;
+const JOURNAL_ID_COUNT = 2 ** 21 - 1;
 
 /**
  * Creates the record that stores a journal's id. It is a `forgotten` record without transactions, so that version 0.2.0
  * ignores it.
  */
-export function identityRecord(journal: number): TwoPhaseRecord {
-  return { type: 'forgotten', transactions: [], journal };
+export function identityRecord(journalId: number): TwoPhaseRecord {
+  return { type: 'forgotten', transactions: [], journal: journalId };
 }
 
 /** The record that says that a node has relied on a decision log. Version 0.3.0 ignores it. */
-export const USED_LOG: TwoPhaseRecord = { type: 'forgotten', transactions: [], usedLog: true };
+export const USED_LOG_RECORD: TwoPhaseRecord = { type: 'forgotten', transactions: [], usedLog: true };
 
 /** Embeds the journal's id, if there is one, in the high bits of an attempt number. */
-export function markAttempt(attempt: number, journal: number | undefined): number {
-  return journal === undefined ? attempt : (1 + (journal % MARK_COUNT)) * ATTEMPT_RANGE + (attempt % ATTEMPT_RANGE);
+export function embedJournalId(attempt: number, journalId: number | undefined): number {
+  return journalId === undefined
+    ? attempt
+    : (1 + (journalId % JOURNAL_ID_COUNT)) * ATTEMPT_RANGE + (attempt % ATTEMPT_RANGE);
 }
 
 /**
  * Whether an attempt number embeds a journal id. If so, the decision is stored in that coordinator's journal, and no
  * other node may make it.
  */
-export function isMarked(attempt: number): boolean {
+export function hasJournalId(attempt: number): boolean {
   return attempt >= ATTEMPT_RANGE;
 }
 
 /** Whether an attempt number embeds the id of a journal other than `journalId`. */
-export function isOfAnotherJournal(attempt: number, journal: number | undefined): boolean {
-  return isMarked(attempt) && attempt !== markAttempt(attempt, journal);
+export function isOfAnotherJournal(attempt: number, journalId: number | undefined): boolean {
+  return hasJournalId(attempt) && attempt !== embedJournalId(attempt, journalId);
 }

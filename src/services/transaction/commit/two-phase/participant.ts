@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { Role } from '../looping-machine.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
-import { isMarked } from './identity.js';
+import { hasJournalId } from './identity.js';
 import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import type { ResolvedTwoPhaseOptions } from './options.js';
 import { participantEntry, mayBeInLog, type TwoPhaseParticipantEntry, type TwoPhaseState } from './state.js';
@@ -235,7 +235,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     const { maxRounds } = this.options;
     // If the attempt number embeds a journal id, only the coordinator that owns that journal knows the decision. Do not
     // ask other coordinators: on version 0.3.0 they would abort the transaction.
-    const coordinators = isMarked(attempt) ? [] : this.options.coordinators;
+    const coordinators = hasJournalId(attempt) ? [] : this.options.coordinators;
     const others = rounds < maxRounds ? [] : [...participants, ...coordinators];
     const inquiry = { type: 'ask', transaction, attempt, coordinator } as const;
     for (const id of new Set([coordinator, ...others])) {

@@ -26,7 +26,7 @@ import {
 } from '../names.js';
 import { statusOf, type CommitCommand, type CommitProtocol, type WaitingTransaction } from '../protocol.js';
 import { TwoPhaseCoordinator } from './coordinator.js';
-import { isMarked } from './identity.js';
+import { hasJournalId } from './identity.js';
 import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import { resolveTwoPhaseOptions, type ResolvedTwoPhaseOptions, type TwoPhaseOptions } from './options.js';
 import { MAX_SETTLED, TwoPhaseParticipant } from './participant.js';
@@ -35,7 +35,7 @@ import { initialTwoPhaseState, recordsOfTwoPhase, replayTwoPhase, type TwoPhaseS
 const transactions: Parse<string[]> = (value) => parseList(value, transaction, MAX_SETTLED);
 const ATTEMPT = { transaction, attempt: count };
 
-const MESSAGES: ParsersByType<TwoPhaseMessage> = {
+const MESSAGE_PARSERS: ParsersByType<TwoPhaseMessage> = {
   prepare: { ...ATTEMPT, participants },
   vote: { ...ATTEMPT, vote },
   decision: { ...ATTEMPT, decision },
@@ -46,7 +46,7 @@ const MESSAGES: ParsersByType<TwoPhaseMessage> = {
   settled: { transactions },
 };
 
-const RECORDS: ParsersByType<WithoutOptionalFields<TwoPhaseRecord>> = {
+const RECORD_PARSERS: ParsersByType<WithoutOptionalFields<TwoPhaseRecord>> = {
   decided: { ...ATTEMPT, participants },
   ended: ATTEMPT,
   prepared: { ...ATTEMPT, coordinator: nodeId, participants },
@@ -75,8 +75,8 @@ export function twoPhaseCommit(options: TwoPhaseOptions = {}): TwoPhaseCommit {
     initialState: initialTwoPhaseState,
     replay: replayTwoPhase,
     create: (_, state, identity) => new TwoPhaseMachine(resolved, state, identity),
-    parseMessage: (value) => parseKind(value, MESSAGES),
-    parseRecord: (value) => withOptional(parseKind(value, RECORDS), value, { journal: count, usedLog: bool }),
+    parseMessage: (value) => parseKind(value, MESSAGE_PARSERS),
+    parseRecord: (value) => withOptional(parseKind(value, RECORD_PARSERS), value, { journal: count, usedLog: bool }),
     recordsOf: recordsOfTwoPhase,
     status: (state) => statusOf(waitingTransactions(state)),
   };
@@ -107,7 +107,7 @@ class TwoPhaseMachine extends LoopingMachine<TwoPhaseMessage, TwoPhaseRecord, Tw
     this.coordination = new TwoPhaseCoordinator(state, options, this.effects);
     this.participation = new TwoPhaseParticipant(state, options, this.effects);
     if (identity === undefined) return;
-    this.coordination.identify(identity);
+    this.coordination.storeJournalId(identity);
     this.coordination.recordLogUse();
   }
 
@@ -129,7 +129,10 @@ class TwoPhaseMachine extends LoopingMachine<TwoPhaseMessage, TwoPhaseRecord, Tw
       case 'ack':
         return this.coordination.onAck(from, message);
       case 'ask':
-        if (message.coordinator === this.state().id || (this.#options.decisions !== null && !isMarked(message.attempt)))
+        if (
+          message.coordinator === this.state().id ||
+          (this.#options.decisions !== null && !hasJournalId(message.attempt))
+        )
           this.coordination.onInquiry(from, message);
         else this.participation.onInquiry(from, message);
         break;

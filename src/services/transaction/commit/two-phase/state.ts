@@ -1,7 +1,7 @@
 /** The state of a two-phase commit node, and its conversion to and from journal records. */
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { emptyHistory, findInHistory, historyEntries, addToHistory, type CommitHistory } from '../commit-history.js';
-import { identityRecord, isMarked, USED_LOG } from './identity.js';
+import { identityRecord, hasJournalId, USED_LOG_RECORD } from './identity.js';
 import type { Attempt, TwoPhaseRecord } from './messages.js';
 
 /** A transaction that a node coordinates. */
@@ -91,7 +91,7 @@ export function replayTwoPhase(state: TwoPhaseState, record: TwoPhaseRecord): vo
 export function* recordsOfTwoPhase(state: TwoPhaseState): Generator<TwoPhaseRecord> {
   const { coordinated, joined, remembered, votesReadOnly, journal } = state;
   if (journal !== undefined) yield identityRecord(journal);
-  if (state.usedLog === true) yield USED_LOG;
+  if (state.usedLog === true) yield USED_LOG_RECORD;
   if (votesReadOnly) yield { type: 'read-only' };
   for (const [transaction, attempt] of historyEntries(remembered)) {
     yield { type: 'ended', transaction, attempt };
@@ -110,7 +110,7 @@ export function* recordsOfTwoPhase(state: TwoPhaseState): Generator<TwoPhaseReco
 
 /** Whether a decision log may have committed an attempt, even if this node no longer has the options for that log. */
 export function mayBeInLog(state: TwoPhaseState, attempt: number): boolean {
-  return state.usedLog === true && !isMarked(attempt);
+  return state.usedLog === true && !hasJournalId(attempt);
 }
 
 /** Creates a coordinator's entry for a transaction that it has decided to commit. */

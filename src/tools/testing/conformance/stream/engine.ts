@@ -42,15 +42,16 @@ export interface StreamEngineSetup {
 export function streamEngineCases(setup: StreamEngineSetup): readonly ConformanceCase[] {
   const timeoutMs = checkNumber('timeoutMs', setup.timeoutMs ?? 60_000, { min: 1, integer: false });
   const partitions = checkNumber('partitions', setup.partitions ?? 2, { min: 2 });
-  const waiting = { clock: checkClock(setup.clock), timeoutMs: timeoutMs / 2, partitions };
-  const test: StreamTest = (name, run, needs) =>
+  const fixtureOptions = { clock: checkClock(setup.clock), timeoutMs: timeoutMs / 2, partitions };
+  const test: StreamTest = (name, run, requiredCapability) =>
     skippableCase(name, timeoutMs, async () => {
       const storage = await setup.place();
       const engines: StreamEngine[] = [];
       try {
         while (engines.length < 2) engines.push(await storage.open());
-        if (needs !== undefined) skipUnless(Boolean(engines[0]!.caps[needs]), `caps.${needs}`);
-        await run(new StreamFixture(engines[0]!, engines[1]!, `kit${systemRandomId().slice(0, 16)}`, waiting));
+        if (requiredCapability !== undefined)
+          skipUnless(Boolean(engines[0]!.caps[requiredCapability]), `caps.${requiredCapability}`);
+        await run(new StreamFixture(engines[0]!, engines[1]!, `kit${systemRandomId().slice(0, 16)}`, fixtureOptions));
       } finally {
         await Promise.allSettled(engines.map((engine) => engine.close()));
         await storage.remove?.();

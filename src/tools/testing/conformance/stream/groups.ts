@@ -13,7 +13,7 @@ class GroupMembers {
   /** The current assignment of each partition. */
   readonly assignments = new Map<number, Assignment & { readonly id: string }>();
   /** Invariant violations observed so far. */
-  readonly faults: string[] = [];
+  readonly violations: string[] = [];
   readonly #joined = new Map<string, { close(): Promise<void> }>();
   readonly #tokens = new Map<number, { readonly id: string; readonly token: bigint }>();
 
@@ -26,9 +26,9 @@ class GroupMembers {
     const run = async (assignment: Assignment): Promise<void> => {
       const { partition, token, releasing } = assignment;
       const previousOwner = this.#tokens.get(partition);
-      if (this.assignments.has(partition)) this.faults.push(`partition ${partition} has two owners`);
+      if (this.assignments.has(partition)) this.violations.push(`partition ${partition} has two owners`);
       if (previousOwner !== undefined && previousOwner.id !== id && token <= previousOwner.token)
-        this.faults.push(`the token ${token} is not higher`);
+        this.violations.push(`the token ${token} is not higher`);
       this.#tokens.set(partition, { id, token });
       this.assignments.set(partition, Object.assign(Object.create(assignment) as Assignment, { id }));
       await sleepInBackground(this.fixture.clock, Infinity, releasing);
@@ -75,7 +75,7 @@ const inGroup =
       await fixture.append(members.stream, ['a', 'b', 'c']);
       const offsets = (await fixture.readAll(members.stream)).map(({ offset }) => offset);
       await run(members, offsets).finally(() => members.close());
-      assertEqual('the faults of the group', members.faults, []);
+      assertEqual('the faults of the group', members.violations, []);
     });
 
 export function groupCases(baseTest: StreamTest): ConformanceCase[] {

@@ -82,10 +82,12 @@ export function versionCases(baseTest: StreamTest): ConformanceCase[] {
     test('of appends that race for one version, one wins', async (fixture, stream) => {
       const engineOf = (i: number): typeof fixture.engine => (i % 2 ? fixture.other : fixture.engine);
       for (const expected of [0, 2, 4]) {
-        const offers = numbered(6).map((id, i) =>
+        const attempts = numbered(6).map((id, i) =>
           fixture.tryAppend(stream, [`${id}a${expected}`, `${id}b${expected}`], { expected }, engineOf(i)),
         );
-        const codes = (await Promise.all(offers)).map((result) => ('refused' in result ? result.refused.code : 'won'));
+        const codes = (await Promise.all(attempts)).map((result) =>
+          'refused' in result ? result.refused.code : 'won',
+        );
         assertEqual('the answers', codes.sort(), [...Array<string>(5).fill('conflict'), 'won']);
       }
       await Promise.all(numbered(6).map((id, i) => fixture.append(stream, [id], {}, engineOf(i))));

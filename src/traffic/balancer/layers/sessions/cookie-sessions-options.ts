@@ -91,7 +91,7 @@ export interface CookieSessionsOptions {
   readonly wall?: () => number;
 }
 
-const KEYS = `name mode signer maxIdleMs maxLifeMs idOf whenUnavailable indirect preserve path domain secure httpOnly
+const OPTION_KEYS = `name mode signer maxIdleMs maxLifeMs idOf whenUnavailable indirect preserve path domain secure httpOnly
   sameSite wall`;
 
 const INSERT_ONLY = [
@@ -101,7 +101,7 @@ const INSERT_ONLY = [
 
 /** Validates the options of `CookieSessions`. @throws InvalidOptionError */
 export function checkCookieOptions(options: CookieSessionsOptions): void {
-  checkOptionKeys('CookieSessions', options, KEYS);
+  checkOptionKeys('CookieSessions', options, OPTION_KEYS);
   checkOptions('options', options, 'an object with a name');
   const { name, mode = 'insert', signer, maxIdleMs, maxLifeMs, whenUnavailable = 'another' } = options;
   checkToken('name', name);

@@ -118,8 +118,8 @@ export class CookieSessions<Context = void> {
     this.#attributes = mode === 'insert' ? cookieAttributes(options) : '';
     this.#wall = numberSource('wall', options.wall, () => systemClock.wall());
     this.#ids = new ServerIdMap(balancer, checkFunction('idOf', options.idOf ?? nameAsId));
-    const dated = maxIdleMs < Infinity || maxLifeMs < Infinity;
-    this.#tokens = new CookieTokens(`quorate ${mode} ${name}`, dated, signer);
+    const hasTimestamps = maxIdleMs < Infinity || maxLifeMs < Infinity;
+    this.#tokens = new CookieTokens(`quorate ${mode} ${name}`, hasTimestamps, signer);
   }
 
   /** The balancer that this object wraps, for `walkLayers`. @internal */
@@ -169,9 +169,9 @@ export class CookieSessions<Context = void> {
       node: lease.node,
       done: lease.done,
       lease,
-      forward: this.#forward(field, pairs),
+      forward: this.#cookiesToForward(field, pairs),
       respond: (setCookies = [], node = lease.node) => [
-        ...this.#respond(checkList('setCookies', setCookies, 'fields'), node, session),
+        ...this.#responseCookies(checkList('setCookies', setCookies, 'fields'), node, session),
       ],
     };
   }
@@ -225,7 +225,7 @@ export class CookieSessions<Context = void> {
   }
 
   /** The `Cookie` header without the balancer's cookie or prefix. */
-  #forward(cookies: string, pairs: readonly CookiePair[]): string {
+  #cookiesToForward(cookies: string, pairs: readonly CookiePair[]): string {
     const shouldStrip = this.#mode === 'prefix' || (this.#mode === 'insert' && this.#indirect);
     if (!shouldStrip || !pairs.some(({ name }) => name === this.#name)) return cookies;
     const remaining = pairs.flatMap((pair) => {
@@ -242,7 +242,11 @@ export class CookieSessions<Context = void> {
     return text.slice(0, text.indexOf('=') + 1) + split.rest;
   }
 
-  #respond(setCookies: readonly string[], node: string, session: ResolvedSession | undefined): readonly string[] {
+  #responseCookies(
+    setCookies: readonly string[],
+    node: string,
+    session: ResolvedSession | undefined,
+  ): readonly string[] {
     if (this.#mode === 'insert') return this.#insertCookie(setCookies, node, session);
     const token = this.#tokens.format({ id: this.#ids.idOf(node), lastUsed: 0, began: 0 });
     return setCookies.map((field) => {

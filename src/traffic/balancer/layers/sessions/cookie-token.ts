@@ -28,10 +28,10 @@ const MAX_ID_LENGTH = 1024;
  * A pattern for one field of a token: the characters that RFC 6265 allows in cookie values, except the separators `|`
  * and `~`.
  */
-const OCTETS = '[!#-+\\--:<-[\\]-{}]+';
-const PART = new RegExp(`^${OCTETS}$`);
+const FIELD_PATTERN = '[!#-+\\--:<-[\\]-{}]+';
+const VALID_FIELD = new RegExp(`^${FIELD_PATTERN}$`);
 /** A pattern that captures a timestamp: seconds since the epoch, in base 36. */
-const SECONDS = '([0-9a-z]{1,9})';
+const TIMESTAMP_PATTERN = '([0-9a-z]{1,9})';
 
 /** Formats and parses tokens: `id` or `id|lastUsed|began`, optionally followed by `|signature`. */
 export class CookieTokens {
@@ -46,9 +46,9 @@ export class CookieTokens {
     this.#purpose = purpose;
     this.#hasTimestamps = hasTimestamps;
     this.#signer = signer;
-    const dates = hasTimestamps ? `\\|${SECONDS}\\|${SECONDS}` : '()()';
-    const signature = signer === undefined ? '()' : `\\|(${OCTETS})`;
-    this.#pattern = new RegExp(`^((${OCTETS})${dates})${signature}$`);
+    const dates = hasTimestamps ? `\\|${TIMESTAMP_PATTERN}\\|${TIMESTAMP_PATTERN}` : '()()';
+    const signature = signer === undefined ? '()' : `\\|(${FIELD_PATTERN})`;
+    this.#pattern = new RegExp(`^((${FIELD_PATTERN})${dates})${signature}$`);
   }
 
   /**
@@ -60,7 +60,7 @@ export class CookieTokens {
     const text = this.#hasTimestamps ? `${id}|${lastUsed.toString(36)}|${began.toString(36)}` : id;
     if (this.#signer === undefined) return text;
     const signature = this.#signer.sign(this.#signingInput(text));
-    if (isTokenPart(signature)) return `${text}|${signature}`;
+    if (isValidField(signature)) return `${text}|${signature}`;
     const allowed = 'a signer whose signatures use only cookie-safe characters';
     throw new InvalidOptionError('signer', this.#signer, allowed);
   }
@@ -72,7 +72,7 @@ export class CookieTokens {
     const [, signed = '', id = '', lastUsed, began, signature = ''] = match;
     if (this.#signer !== undefined && !isVerified(this.#signer.verify(this.#signingInput(signed), signature)))
       return undefined;
-    return { id, lastUsed: this.#seconds(lastUsed), began: this.#seconds(began) };
+    return { id, lastUsed: this.#parseTimestamp(lastUsed), began: this.#parseTimestamp(began) };
   }
 
   /** Whether a string has the syntax of a token. Does not check the signature. */
@@ -88,7 +88,7 @@ export class CookieTokens {
     return `${this.#purpose}=${text}`;
   }
 
-  #seconds(text = ''): number {
+  #parseTimestamp(text = ''): number {
     return this.#hasTimestamps ? parseInt(text, 36) : 0;
   }
 }
@@ -108,25 +108,25 @@ function isVerified(result: unknown): boolean {
 }
 
 /** Whether a string is valid as a server id or signature in a token. */
-function isTokenPart(text: unknown): text is string {
-  return typeof text === 'string' && text.length <= MAX_ID_LENGTH && PART.test(text);
+function isValidField(text: unknown): text is string {
+  return typeof text === 'string' && text.length <= MAX_ID_LENGTH && VALID_FIELD.test(text);
 }
 
 /**
  * In `prefix` mode, the token is prepended to the application's own cookie value, with this character in between, as in
  * HAProxy. Tokens never contain it.
  */
-const SEPARATOR = '~';
+const PREFIX_SEPARATOR = '~';
 
 /** Prefixes a cookie value with a token, inside the quotes if the value is quoted. */
 export function withPrefix(token: string, value: string): string {
   const quote = value.startsWith('"') ? 1 : 0;
-  return `${value.slice(0, quote)}${token}${SEPARATOR}${value.slice(quote)}`;
+  return `${value.slice(0, quote)}${token}${PREFIX_SEPARATOR}${value.slice(quote)}`;
 }
 
 /** The inverse of {@link withPrefix}. Returns undefined if there is no separator. */
 export function splitPrefix(value: string): { readonly token: string; readonly rest: string } | undefined {
-  const at = value.indexOf(SEPARATOR);
+  const at = value.indexOf(PREFIX_SEPARATOR);
   if (at === -1) return undefined;
   const quote = value.startsWith('"') ? 1 : 0;
   return { token: value.slice(quote, at), rest: value.slice(0, quote) + value.slice(at + 1) };
@@ -197,7 +197,7 @@ export class ServerIdMap {
 
   #computeId(node: string): string {
     const id = this.#createId(node);
-    if (isTokenPart(id)) return id;
+    if (isValidField(id)) return id;
     throw new InvalidOptionError(`id of ${node}`, id, '1 to 1024 cookie-safe characters, without | and ~');
   }
 }

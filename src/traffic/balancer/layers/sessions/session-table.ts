@@ -243,13 +243,14 @@ export class SessionTable<Context> extends Layer<Context> {
    */
   #failOver(session: StickySession, lease: Lease): Lease {
     const { node: previousNode } = session;
-    const mover = {};
+    const moveToken = {};
     const defersMove = this.isFurtherAttempt;
-    if (!defersMove) this.#move(session, lease.node, mover);
+    if (!defersMove) this.#move(session, lease.node, moveToken);
     return observeLease(lease, (result) => {
       if (this.#find(session.key) !== session) return; // the session has ended
       if (defersMove && isSuccess(result) && session.node === previousNode) this.#move(session, lease.node);
-      if (session.mover === mover && !isSuccess(result) && this.has(previousNode)) this.#move(session, previousNode);
+      if (session.mover === moveToken && !isSuccess(result) && this.has(previousNode))
+        this.#move(session, previousNode);
     });
   }
 
@@ -265,10 +266,10 @@ export class SessionTable<Context> extends Layer<Context> {
     return session;
   }
 
-  #move(session: StickySession, node: string, mover?: object): void {
+  #move(session: StickySession, node: string, moveToken?: object): void {
     this.#adjustCount(session.node, -1);
     session.node = node;
-    session.mover = mover;
+    session.mover = moveToken;
     this.#adjustCount(node, 1);
     this.#counters.moved++;
   }

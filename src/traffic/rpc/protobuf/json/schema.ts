@@ -42,14 +42,14 @@ export function jsonSchemaOf(root: MessageType, target: string): Schema {
   if (definitionsKey === undefined)
     throw new InvalidOptionError('target', target, [...DEFINITIONS.keys()].join(' or '));
   const used = new Set<MessageType>();
-  const refer = (type: MessageType): Schema => {
+  const refTo = (type: MessageType): Schema => {
     if (type === root) return { $ref: '#' };
     used.add(type);
     return { $ref: `#/${definitionsKey}/${nameOf(type)}` };
   };
-  const schema = wellKnownSchema(root) ?? messageSchema(root, refer);
+  const schema = wellKnownSchema(root) ?? messageSchema(root, refTo);
   const definitions: Schema = {};
-  for (const type of used) definitions[nameOf(type)] = messageSchema(type, refer); // may add to `used` during iteration
+  for (const type of used) definitions[nameOf(type)] = messageSchema(type, refTo); // may add to `used` during iteration
   return used.size === 0 ? schema : { ...schema, [definitionsKey]: definitions };
 }
 
@@ -59,13 +59,13 @@ function wellKnownSchema(type: ProtoDeclaration): Schema | undefined {
   return WELL_KNOWN.has(name) ? structuredClone(WELL_KNOWN.get(name)) : undefined;
 }
 
-type Refer = (type: MessageType) => Schema;
+type RefFactory = (type: MessageType) => Schema;
 
-function messageSchema(type: MessageType, refer: Refer): Schema {
+function messageSchema(type: MessageType, refTo: RefFactory): Schema {
   const { fieldsArray, oneofsArray } = type;
   const properties = fieldsArray.map((field) => [
     jsonNameOf(field),
-    { ...fieldSchema(field, refer), ...annotationsOf(field) },
+    { ...fieldSchema(field, refTo), ...annotationsOf(field) },
   ]);
   const required = fieldsArray.filter((field) => field.required).map(jsonNameOf);
   const allOf = oneofsArray
@@ -86,17 +86,17 @@ function annotationsOf({ comment, options }: ProtoDeclaration): Schema {
   return { ...(comment && { description: comment }), ...(options?.['deprecated'] === true && { deprecated: true }) };
 }
 
-function fieldSchema(field: Field, refer: Refer): Schema {
-  const value = valueSchema(field, refer);
+function fieldSchema(field: Field, refTo: RefFactory): Schema {
+  const value = valueSchema(field, refTo);
   if (field.repeated) return { type: 'array', items: value };
   return field.keyType === undefined ? value : { type: 'object', additionalProperties: value };
 }
 
-function valueSchema({ type, resolvedType }: Field, refer: Refer): Schema {
+function valueSchema({ type, resolvedType }: Field, refTo: RefFactory): Schema {
   if (resolvedType === null) return scalarSchema(type);
   return (
     wellKnownSchema(resolvedType) ??
-    (isMessage(resolvedType) ? refer(resolvedType) : { type: 'string', enum: Object.keys(resolvedType.values) })
+    (isMessage(resolvedType) ? refTo(resolvedType) : { type: 'string', enum: Object.keys(resolvedType.values) })
   );
 }
 

@@ -9,10 +9,10 @@ import { formatDuration, formatMask, formatTimestamp, type Time } from './string
 
 /** Converts a message that was decoded with {@link LOSSLESS_DECODING} to ProtoJSON. @throws NotEncodableError */
 export function toJson(type: MessageType, values: MessageValues, path = ''): unknown {
-  const { wellKnownType, slots } = layoutOf(type);
+  const { wellKnownType, slots: fieldInfos } = layoutOf(type);
   switch (wellKnownType) {
     case undefined:
-      return fieldsToJson(slots, values, path);
+      return fieldsToJson(fieldInfos, values, path);
     case 'Any':
       return anyToJson(type, values, path);
     case 'Value':
@@ -27,15 +27,15 @@ export function toJson(type: MessageType, values: MessageValues, path = ''): unk
     case 'FieldMask':
       return formatMask(values['paths'] as string[]) ?? refuse(path, 'must have paths in snake case, such as user_id');
     default:
-      return fieldToJson(slots[0]!.field, values[slots[0]!.name], path);
+      return fieldToJson(fieldInfos[0]!.field, values[fieldInfos[0]!.name], path);
   }
 }
 
-function fieldsToJson(slots: readonly FieldInfo[], values: MessageValues, path: string): MessageValues {
+function fieldsToJson(fieldInfos: readonly FieldInfo[], values: MessageValues, path: string): MessageValues {
   const json: MessageValues = {};
-  for (const slot of slots)
-    if (isSet(slot, values))
-      setOwn(json, slot.jsonName, fieldToJson(slot.field, values[slot.name], pathTo(path, slot.name)));
+  for (const info of fieldInfos)
+    if (isSet(info, values))
+      setOwn(json, info.jsonName, fieldToJson(info.field, values[info.name], pathTo(path, info.name)));
   return json;
 }
 

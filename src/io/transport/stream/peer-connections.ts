@@ -36,7 +36,7 @@ const CONNECT_TIMEOUT_FACTOR = 4;
 const MIN_CONNECT_TIMEOUT_MS = 250;
 
 /** Receives the events of {@link PeerConnections}. */
-export interface LinksListener {
+export interface PeerConnectionsListener {
   /** Called with each incoming message. */
   message(peer: Peer, channel: InboundChannel, body: Uint8Array): void;
   /** Called when a peer connects or disconnects. */
@@ -50,7 +50,7 @@ export class PeerConnections implements ConnectionOwner {
   readonly ticker = new Ticker();
   readonly #options: CheckedStreamOptions;
   readonly #connector: StreamConnector;
-  readonly #listener: LinksListener;
+  readonly #listener: PeerConnectionsListener;
   readonly #logThrottle = new LogThrottle();
   readonly #connections = new Set<Connection>();
   /** Incoming connections that have not finished their handshake, the oldest first. */
@@ -64,7 +64,7 @@ export class PeerConnections implements ConnectionOwner {
   #closed = false;
   #stopPinging: Cancel | undefined;
 
-  constructor(options: CheckedStreamOptions, connector: StreamConnector, listener: LinksListener) {
+  constructor(options: CheckedStreamOptions, connector: StreamConnector, listener: PeerConnectionsListener) {
     this.#options = options;
     this.#connector = connector;
     this.#listener = listener;
@@ -133,7 +133,7 @@ export class PeerConnections implements ConnectionOwner {
   // The ConnectionOwner methods, which connections call.
 
   connected(connection: Connection): void {
-    const { dialed } = connection;
+    const { dialedId: dialed } = connection;
     if (dialed === null) return;
     const mismatch = findCertificateMismatch(dialed, connection.certificate);
     const peer = this.peers.get(dialed);
@@ -165,26 +165,26 @@ export class PeerConnections implements ConnectionOwner {
 
   ended(connection: Connection, refusal: ConnectionRefusedError | null): void {
     this.#connections.delete(connection);
-    const problem = refusal && problemOfRefusal(refusal, connection.handshake.refusal);
-    const isUnidentified = connection.dialed === null && connection.hello === null;
+    const problem = refusal && problemOfRefusal(refusal, connection.handshake.peerRefusalReason);
+    const isUnidentified = connection.dialedId === null && connection.hello === null;
     // Choose the key for log throttling. Use the host if the id is unverified, so that a flood of forged ids cannot
     // evict real peers from the throttle.
-    const source = connection.dialed ?? connection.handshake.claimedId ?? connection.host;
+    const source = connection.dialedId ?? connection.handshake.claimedId ?? connection.host;
     if (refusal !== null) this.#report(refusal, source, isUnidentified || !isMisconfiguration(problem));
     if (connection.hello !== null) this.#onLost(connection, connection.hello.id);
-    else if (connection.dialed !== null) this.#attemptFailed(connection, connection.dialed);
+    else if (connection.dialedId !== null) this.#attemptFailed(connection, connection.dialedId);
     this.#recordProblem(connection, problem);
   }
 
   /** Records a disconnected peer's latest problem, whichever side dialed. */
-  #recordProblem({ hello, dialed, handshake }: Connection, problem: PeerProblem | null): void {
+  #recordProblem({ hello, dialedId: dialed, handshake }: Connection, problem: PeerProblem | null): void {
     const peer = this.peers.get(hello?.id ?? dialed ?? handshake.claimedId ?? '');
     if (peer?.connection === null && problem !== null) peer.problem = problem;
   }
 
   #pingRegularly(intervalMs: number): void {
     this.#stopPinging = systemClock.after(intervalMs, () => {
-      for (const { connection } of this.peers.values()) if (connection?.dialed) connection.ping();
+      for (const { connection } of this.peers.values()) if (connection?.dialedId) connection.ping();
       this.#pingRegularly(intervalMs);
     });
   }
@@ -301,7 +301,7 @@ export class PeerConnections implements ConnectionOwner {
   #applyVerdict(connection: Connection, verdict: Verdict): void {
     if (connection.ended) return; // closed while a proof was being computed
     if (verdict.type === 'continue') for (const body of verdict.send) connection.sendControl(body);
-    else if (verdict.type === 'accepted') this.#decide(connection, verdict.hello);
+    else if (verdict.type === 'accepted') this.#onAuthenticated(connection, verdict.hello);
     else if (verdict.notifyPeer) connection.refuseAndNotify(verdict.reason, verdict.detail);
     else connection.refuse(verdict.reason, verdict.detail, verdict.cause);
   }
@@ -309,13 +309,13 @@ export class PeerConnections implements ConnectionOwner {
   /**
    * Handles an authenticated connection: adopts it, refuses it as a duplicate, or holds it until our own dial finishes.
    */
-  #decide(connection: Connection, hello: Hello): void {
+  #onAuthenticated(connection: Connection, hello: Hello): void {
     const peer = this.peers.get(hello.id) ?? new Peer(hello.id);
     if (peer.connection !== null && this.#keepsCurrent(peer.connection, connection, hello)) {
       this.#refuseDuplicate(connection);
     } else if (peer.attempt === null || peer.attempt === connection) {
       this.#adopt(peer, connection, hello);
-    } else if (resolveDialRace(this.#options.id, peer.id, peer.attempt.handshake.offered) === 'take') {
+    } else if (resolveDialRace(this.#options.id, peer.id, peer.attempt.handshake.hasSentLastFrame) === 'take') {
       this.#adopt(peer, connection, hello);
     } else {
       if (peer.standby !== null) this.#refuseDuplicate(peer.standby.connection);
@@ -337,10 +337,10 @@ export class PeerConnections implements ConnectionOwner {
     this.#unidentified.delete(connection);
     peer.connection = connection;
     peer.features = hello.features;
-    const isNewClash = peer.connectedAs(hello.incarnation, performance.now());
+    const isNewClash = peer.recordIncarnation(hello.incarnation, performance.now());
     peer.hasMoved = false;
     connection.open(hello, performance.now());
-    if (connection.dialed === null) connection.sendControl(connection.handshake.acceptance());
+    if (connection.dialedId === null) connection.sendControl(connection.handshake.acceptance());
     this.#logThrottle.connected(hello.id);
     this.#logThrottle.connected(connection.host);
     this.#listener.notify(peer.id, true);
@@ -364,7 +364,7 @@ export class PeerConnections implements ConnectionOwner {
   }
 
   #keepsCurrent(current: Connection, next: Connection, hello: Hello): boolean {
-    const dialerOf = ({ dialed }: Connection): NodeId => (dialed === null ? hello.id : this.#options.id);
+    const dialerOf = ({ dialedId: dialed }: Connection): NodeId => (dialed === null ? hello.id : this.#options.id);
     return keepsCurrent(
       { dialer: dialerOf(current), incarnation: current.hello!.incarnation },
       { dialer: dialerOf(next), incarnation: hello.incarnation },
@@ -379,7 +379,7 @@ export class PeerConnections implements ConnectionOwner {
    */
   #refuseDuplicate(connection: Connection): void {
     const detail = 'both sides dialed at once, and the other connection is kept';
-    if (connection.dialed === null) connection.refuseAndNotify('duplicate', detail);
+    if (connection.dialedId === null) connection.refuseAndNotify('duplicate', detail);
     else connection.refuse('duplicate', detail);
   }
 
