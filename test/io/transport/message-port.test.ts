@@ -5,9 +5,9 @@ import { openPort } from '../../../src/io/transport/worker/message-port.js';
 const listeners = () => ({ message: vi.fn(), onMessageError: vi.fn(), onClose: vi.fn() });
 
 it.each([
-  ['exit', 'gone'],
-  ['close', 'gone'],
-  ['messageerror', 'unreadable'],
+  ['exit', 'onClose'],
+  ['close', 'onClose'],
+  ['messageerror', 'onMessageError'],
 ] as const)("`openPort` reports a worker's %s event as `%s`, and removes its listeners on close", (name, event) => {
   const worker = Object.assign(new EventEmitter(), { postMessage() {} });
   const events = listeners();

@@ -9,8 +9,8 @@ it.each([
   [1, [{ name: 'old' }], false],
 ])(
   'data at version %i with undeclared collections %j can revert to replicating calls: %s',
-  (version, foreign, goesBack) => {
-    const machine = { contents: { store: { scheduler: {}, foreign } } };
+  (version, undeclared, goesBack) => {
+    const machine = { contents: { store: { scheduler: {}, undeclared } } };
     expect(new LogKind(machine as never, { others: [] } as never, true).shouldSwitchBack(version)).toBe(goesBack);
   },
 );

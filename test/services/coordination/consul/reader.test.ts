@@ -12,7 +12,7 @@ const { signal } = new AbortController();
 it('a limited listing fills its limit without duplicates when keys were just deleted', async () => {
   const pairs = ['b', 'bb', 'c', 'd'].map((Key) => ({ Key, Value: null, ModifyIndex: Key === 'bb' ? 9 : 2 }));
   const client = {
-    ask: async () => ({ names: ['d', 'c', 'bb', 'b', 'a'], revision: 5n }),
+    request: async () => ({ names: ['d', 'c', 'bb', 'b', 'a'], revision: 5n }),
     transact: async (operations: { KV: { Key: string } }[]) => ({
       pairs: operations.flatMap(({ KV }) => pairs.filter(({ Key }) => Key.startsWith(KV.Key))),
     }),
