@@ -50,17 +50,17 @@ export interface Gap {
 
 /** What a member knows about another member. @group Machine */
 export interface BroadcastPeer {
-  /** The peer's incarnation number, which is higher after each restart; `null` before the first contact. */
+  /** Identifies the peer's current process: a number that rises with each restart; `null` before the first contact. */
   run: number | null;
   /** The values that this peer has reported as seen. */
   known: VersionVector;
-  /** The number of the first local value that this peer should get. */
+  /** Outgoing: the sequence number of this member's first value for the peer. Sent in the handshake. */
   first: number;
-  /** The highest `first` that this peer has sent to this member. Missing before the handshake. */
+  /** Incoming: the sequence number of the peer's first value for this member. Unset until its handshake arrives. */
   offered?: number;
   /**
-   * Set before the handshake: the sequence number after which this peer's values are delivered, as another member
-   * reported it, and the time of that report.
+   * A fallback until the peer's handshake arrives: deliver its values that follow sequence number `after`, which comes
+   * from another member or from the peer's previous `run`. `since` is the time at which the fallback was set.
    */
   start?: { readonly after: number; readonly since: number };
 }

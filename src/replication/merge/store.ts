@@ -1,6 +1,7 @@
 /**
  * The storage under all CRDT types: a tree of entries, addressed by path. Each write is an event (a "dot"), identified
- * by an actor and a sequence number. An actor is one run of a replica, from its start to its exit.
+ * by an actor and a sequence number. A run is the lifetime of a replica, from its start to its exit; an actor is the id
+ * of a run.
  */
 import {
   addDots,
@@ -23,10 +24,12 @@ export type Path = readonly Key[];
 
 /** A stored value as one replica wrote it, with the dot of that write: the actor and its sequence number. */
 export interface Entry {
+  /** The id of the run that wrote the value. */
   readonly actor: NodeId;
+  /** The sequence number of the write among the actor's events, starting at 1. */
   readonly count: number;
   readonly value: Uint8Array;
-  /** The tree node that holds the entry. */
+  /** The tree node at the entry's path, whose `entries` include this entry. */
   readonly place: StoreNode;
 }
 
@@ -69,7 +72,7 @@ export interface DeltaChunk {
 }
 
 /**
- * The path at which each run (incarnation of a replica) records that it has ended. It cannot collide with user values,
+ * The path at which each run records that it has ended. It cannot collide with user values,
  * whose paths start with a string.
  */
 const ENDED_RUNS: Path = [0, 'ended'];
@@ -79,7 +82,7 @@ const NO_ENTRIES: readonly Entry[] = [];
 /** An upper bound on the encoded size of an event range, without its actor. */
 const RANGE_BYTES = 16;
 
-/** How many ids of garbage-collected replica incarnations are remembered. They take less than a megabyte. */
+/** How many ids of garbage-collected runs are remembered. They take less than a megabyte. */
 export const MAX_FORGOTTEN = 10_000;
 
 /**
@@ -98,7 +101,7 @@ export class MergeStore {
   /** The local changes since the last {@link MergeStore.takeDelta}. */
   #pending = { context: emptyContext(), entries: new Set<Entry>() };
   /**
-   * The replica incarnations that were garbage-collected since this store was created. Remembered because session
+   * The runs that were garbage-collected since this store was created. Remembered because session
    * tokens may still refer to them.
    */
   readonly forgotten = new Set<NodeId>();
@@ -131,12 +134,12 @@ export class MergeStore {
     return newestCount(this.#context, actor) > 0 || newestCount(this.#retired, actor) > 0;
   }
 
-  /** Whether a replica incarnation was garbage-collected, or is being collected. */
+  /** Whether a run was garbage-collected, or is being collected. */
   isForgotten(actor: NodeId): boolean {
     return this.forgotten.has(actor) || actor in this.#retired.vector;
   }
 
-  /** Writes the marker that tells other replicas that this incarnation will make no further changes. */
+  /** Writes the marker that tells other replicas that this run will make no further changes. */
   end(actor: NodeId): void {
     this.write(actor, ENDED_RUNS, new Uint8Array(0), []);
   }

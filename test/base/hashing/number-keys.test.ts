@@ -13,7 +13,7 @@ describe.each([0, 42, 2n ** 63n + 1n])('the numeric key %s', (key) => {
     expect(keysOf(lookup.mock.calls)).toEqual([key]);
   });
 
-  it('spreadOverZones passes the key unchanged to its placement', () => {
+  it('spreadOverZones passes the key to `HashRing.getN` without converting it to a string', () => {
     const ring = new HashRing(nodes);
     const lookup = vi.spyOn(ring, 'getN');
     spreadOverZones(ring, key, 3, String);

@@ -88,7 +88,7 @@ describe('dead connection detection', () => {
 
   // Several durations, so that they cannot all coincide with a scheduled redial.
   it.each([10_000, 10_080, 10_160])(
-    'redials immediately when another peer connects after a %i ms partition',
+    'after a %i ms partition, reconnects to a lost peer as soon as a connection to another peer succeeds',
     async (cutMs) => {
       const [a] = await pair();
       const atA = listen(a);

@@ -324,7 +324,7 @@ describe('cancelChange', () => {
     expect(formatConfiguration(server.configuration)).toBe('a b c +d');
   });
 
-  it('still lets the leader leave a joint configuration', () => {
+  it('does not stop a change in joint consensus: the leader still appends the final configuration', () => {
     const server = new Server('a', { members: ['a', 'b', 'c', 'd', 'e'] }).lead();
     server.change(voters('a', 'b', 'c'), 4);
     server.command({ type: 'cancelChange', id: 4 });

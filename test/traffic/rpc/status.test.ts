@@ -28,7 +28,7 @@ describe('an error sent as a gRPC status', () => {
     expect(roundTrip(new RequestError('sold-out', 'a', { outcome: 'unknown' })).outcome).toBe('unknown');
   });
 
-  it('has the outcome `unknown` when forwarded as the status of a different method', () => {
+  it('has the outcome `unknown` when it comes from a downstream method, not the method that the client called', () => {
     expect(roundTrip(new RequestError('draining', 'a'), 'middle/m').outcome).toBe('unknown');
   });
 

@@ -29,9 +29,10 @@ export class ForgottenRuns {
   readonly #unknownRuns = new Map<NodeId, { readonly question: number; readonly reports: Map<NodeId, number> }>();
   /** The question number of each event that a session waits for. */
   readonly #awaitedEvents = new Map<string, number>();
-  /** The latest question that each peer has answered. */
-  #answers = new Map<NodeId, number>();
-  #question = 0;
+  /** The question number in each peer's latest report, which proves that the report is newer than that question. */
+  #echoedByPeer = new Map<NodeId, number>();
+  /** The last sequence number sent to the peers. */
+  #lastQuestion = 0;
 
   constructor(store: MergeStore, ask: (question: number) => void) {
     this.#store = store;
@@ -42,8 +43,8 @@ export class ForgottenRuns {
   has(run: NodeId): boolean {
     if (this.#store.isForgotten(run)) return true;
     if (!this.#store.isKnown(run) && !this.#unknownRuns.has(run) && this.#unknownRuns.size < MAX_PENDING) {
-      this.#unknownRuns.set(run, { question: ++this.#question, reports: new Map() });
-      this.#sendQuestion(this.#question);
+      this.#unknownRuns.set(run, { question: ++this.#lastQuestion, reports: new Map() });
+      this.#sendQuestion(this.#lastQuestion);
     }
     return false;
   }
@@ -53,33 +54,34 @@ export class ForgottenRuns {
     const event = `${run} ${count}`;
     if (!this.#awaitedEvents.has(event)) {
       if (this.#awaitedEvents.size >= MAX_PENDING) this.#awaitedEvents.delete(this.#awaitedEvents.keys().next().value!);
-      this.#awaitedEvents.set(event, ++this.#question);
-      this.#sendQuestion(this.#question);
+      this.#awaitedEvents.set(event, ++this.#lastQuestion);
+      this.#sendQuestion(this.#lastQuestion);
     }
-    return Math.min(...this.#answers.values()) >= this.#awaitedEvents.get(event)!;
+    return Math.min(...this.#echoedByPeer.values()) >= this.#awaitedEvents.get(event)!;
   }
 
   setPeers(peers: readonly NodeId[]): void {
-    this.#answers = new Map(peers.map((peer) => [peer, this.#answers.get(peer) ?? 0]));
+    this.#echoedByPeer = new Map(peers.map((peer) => [peer, this.#echoedByPeer.get(peer) ?? 0]));
   }
 
   /**
-   * Records that this replica has caught up with a peer. Returns whether any run turned out to be forgotten.
+   * Records that this replica has caught up with a peer. A run that is still unknown after all peers have reported must
+   * have been garbage-collected, so it is marked as forgotten in the store. Returns whether any run was marked.
    *
-   * @param answered - the latest question that the peer had received; `null` from an older version
+   * @param answered - the question number that the peer echoed in its report; `null` from an older version
    */
   recordReport(peer: NodeId, answered: number | null, peers: readonly NodeId[]): boolean {
-    if (this.#answers.has(peer)) this.#answers.set(peer, answered ?? 0);
+    if (this.#echoedByPeer.has(peer)) this.#echoedByPeer.set(peer, answered ?? 0);
     let hasForgottenAny = false;
     for (const [run, { question, reports }] of this.#unknownRuns) {
       if (answered === null) reports.set(peer, (reports.get(peer) ?? 0) + 1);
       else if (answered >= question) reports.set(peer, REQUIRED_REPORTS);
-      const isForgotten = peers.every((other) => (reports.get(other) ?? 0) >= REQUIRED_REPORTS);
-      if (isForgotten && !this.#store.isKnown(run)) {
+      const haveAllReported = peers.every((other) => (reports.get(other) ?? 0) >= REQUIRED_REPORTS);
+      if (haveAllReported && !this.#store.isKnown(run)) {
         this.#store.forget(run);
         hasForgottenAny = true;
       }
-      if (isForgotten || this.#store.isKnown(run)) this.#unknownRuns.delete(run);
+      if (haveAllReported || this.#store.isKnown(run)) this.#unknownRuns.delete(run);
     }
     return hasForgottenAny;
   }

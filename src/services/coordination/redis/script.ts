@@ -1,16 +1,17 @@
-/** The Redis keys that the {@link SCRIPT} uses, without their prefix. */
+/** The five Redis keys that hold the store, without their prefix. {@link SCRIPT} receives them as Lua's `KEYS`. */
 export const KEYS = ['revision', 'keys', 'entries', 'sessions', 'owned'] as const;
 
 /**
  * The Lua script that implements the store. Each call runs one operation atomically, after ending the sessions that
  * have expired by the server's clock. Each reply ends with the revisions before and after the call.
  *
- * `entries` maps each key to its revision, session and value, separated by spaces. `keys` holds the keys in order,
+ * A user key is a key that callers read and write; it is not a Redis key. The hash `entries` maps each user key to its
+ * revision, session and value, separated by spaces. The sorted set named `keys` (`SORTED` in Lua) holds the user keys,
  * `sessions` the expiry times, and `owned` the `SESSION KEY` pairs. Revisions follow the clock, so that they keep
  * rising even after writes are lost.
  *
- * `look` returns the current revision, `disown` detaches a key from its session, and `refusal` returns the error code
- * of a failed write condition. `keep_keys` adds placeholder members, so that Redis never deletes the keys as empty.
+ * `look` returns the current revision, `disown` detaches a user key from its session, and `refusal` returns the error
+ * code of a failed write condition. `keep_keys` adds placeholder members, so that the five Redis keys always exist.
  */
 export const SCRIPT = `
 local REVISION, SORTED, ENTRIES, SESSIONS, OWNED = unpack(KEYS)

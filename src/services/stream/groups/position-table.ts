@@ -91,7 +91,8 @@ export class PositionTable {
   }
 
   /**
-   * Takes ownership of a row, which fences off its previous owner, and moves it to the position from {@link resume}.
+   * Makes this consumer the owner of a position row, so that the previous owner can no longer update it. Inserts the
+   * row if it is missing, then stores the offset at which reading continues, as decided by {@link resume}.
    *
    * @param first - returns the start offset for a new group
    */

@@ -58,7 +58,7 @@ export class SchemaWatch {
   readonly #isStrict: boolean;
   /** The schema version at which each table was last checked. The check is skipped until the version changes. */
   readonly #versions = new Map<string, string>();
-  /** The schemas in which an undo looks for lost triggers. `null` is the default one. */
+  /** The schemas that each rollback checks for tables whose undo triggers were dropped. `null`: the default schema. */
   readonly #schemas = new Set<string | null>([null]);
   readonly #uncheckedSchemas = new Set<string | null>();
   #nextSweepAt = -Infinity;

@@ -5,7 +5,8 @@ import { causesOf, type ExecutedStep } from './step.js';
  * Detects that a saga function has changed since it wrote a transaction's history, in one of two ways: it reorders
  * steps, or it skips a stored wait. Each method returns a description of the problem, if there is one.
  *
- * Compatibility: a saga that branches on `step.version` needs neither check, so do not add further checks.
+ * Both checks remain for compatibility with sagas that change without a new version. Do not add more: the supported way
+ * to change a saga is to branch on `step.version`.
  */
 export class CodeChangeDetector {
   readonly #ledger: SagaLedger;
@@ -17,8 +18,8 @@ export class CodeChangeDetector {
   }
 
   /**
-   * Detects reordered steps. Steps with the same name are identified by call order, which a code change can alter in
-   * parallel chains. A step's `cause` is the step whose outcome led to it, which the history stores as `after`.
+   * Returns a problem if a step could be replayed with another step's result: it follows a different step (`cause`)
+   * than the history records (`after`), and its name is used more than once. Only call order tells such steps apart.
    */
   movedStep({ name, label, cause }: ExecutedStep): string | undefined {
     const { history } = this.#ledger;
@@ -33,7 +34,11 @@ export class CodeChangeDetector {
     return `its function has changed, and its parallel steps ${name} cannot be told apart; run it with the earlier function`;
   }
 
-  /** Detects a stored wait that the saga function has not called and must not skip. */
+  /**
+   * Returns a problem if the history has an unfinished sleep or event wait that the saga function no longer calls.
+   *
+   * @param isDeciding - whether the saga is about to end or to run its pivot; an unread event then blocks it too
+   */
   skippedWait(uncalledLabels: readonly string[], isDeciding: boolean): string | undefined {
     const { history, ageMs } = this.#ledger;
     const label = uncalledLabels.find((candidate) => history.isBlocking(candidate, ageMs, isDeciding));

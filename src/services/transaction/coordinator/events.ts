@@ -39,7 +39,7 @@ export function queuesIn(records: readonly StepRecord[]): Map<string, StoredEven
   return queues;
 }
 
-/** An event as it is stored in a slot. */
+/** Returns a copy of the event with its `slot` field set for storage. Slot 1 is the default, so it is omitted. */
 export function inSlot(slot: number, event: StoredEvent): StoredEvent {
   return { ...event, slot: slot === 1 ? undefined : slot };
 }
@@ -73,7 +73,7 @@ export async function sendEvent(
   let hasWritten = false;
   // A concurrent writer may take the same slot first, and the write does not report that. So after writing, the loop
   // reads again to check that this event was stored.
-  const changeOf = (transaction: TransactionHistory): TransactionChange | null => {
+  const planAppend = (transaction: TransactionHistory): TransactionChange | null => {
     const { state } = transaction;
     const history = new History(transaction);
     const acceptsEvents = state === 'open' || state === 'committing';
@@ -98,7 +98,7 @@ export async function sendEvent(
     [isAccepted, hasWritten] = [undefined, true];
     return { state, steps: [{ name: slotName(name, slot), value: JSON.stringify(inSlot(slot, stored)) }], ...wakeUp };
   };
-  while (isAccepted === undefined) await changeTransaction(settings.store, id, changeOf);
+  while (isAccepted === undefined) await changeTransaction(settings.store, id, planAppend);
   return isAccepted;
 }
 

@@ -409,7 +409,7 @@ export class Execution {
 
   #stopFor(error: unknown): void {
     if (error instanceof ClaimLostError) return this.interrupt({ type: 'lost' });
-    // Thrown by a vote or by `isFinal`.
+    // Other errors, such as from a branch's vote or the user's `isFinal` callback, count as thrown by the saga.
     if (!(error instanceof NotCommittedError)) return this.interrupt({ type: 'threw', error });
     // The function may have received a result that was rolled back, so restart it from the stored history.
     const problem = `a step did not commit: ${fullReasonOf(error)}`;

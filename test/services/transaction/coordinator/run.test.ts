@@ -256,7 +256,7 @@ describe('a resumed run', () => {
   it.each([
     ['committing', 'open'],
     ['committed', 'commit'],
-  ] as const)('in state %s, the decision for a branch without an outcome is %s', async (state, decision) => {
+  ] as const)('when the transaction is %s, `decisionOf` returns %s for an unfinished step', async (state, decision) => {
     expect(await decisionOf({ get: async () => resumed(begun, { state }) }, 't', 'pay')).toBe(decision);
   });
 

@@ -16,7 +16,7 @@ describe('a coordinator that is not a worker for the saga', () => {
     expect(await scene.settle(result, 2000)).toBe('worker');
   });
 
-  it('rejects `run` when the saga aborts on a worker after a rejected pivot', async () => {
+  it('rejects `run` as aborted when the pivot step throws a FinalError on a worker', async () => {
     const scene = new Scene();
     const order = saga('order', (step) => step('charge', () => fail(new FinalError('refused')), { pivot: true }));
     scene.open([]).work([order]);

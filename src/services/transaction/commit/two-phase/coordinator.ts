@@ -23,19 +23,19 @@ import {
 export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, TwoPhaseMessage, TwoPhaseRecord> {
   #openCount = Object.keys(this.state.coordinated).length;
   /**
-   * True until the journal's random identity is durable. Attempt numbers embed that identity, so none may be sent
-   * before then, or a crash would look like a lost journal.
+   * True while a write by {@link storeJournalId} or {@link recordLogUse} is not yet durable. Vote requests wait for it.
+   * Their attempt numbers embed the journal id, which must be stored first, or a crash would look like a lost journal.
    */
   isStoringIdentity = false;
 
   /**
-   * Stores a random id in the journal, so that loss of the journal can be detected later. Skipped if it already has
-   * one, or if a decision log holds the decisions. Must be the first write.
+   * Stores the random journal id (`state.journal` in memory, the identity record on disk), to detect a lost journal.
+   * Skipped if the journal has an id, or if a decision log holds the decisions. Must be the first write.
    */
-  storeJournalId(identity: number): void {
+  storeJournalId(journalId: number): void {
     if (this.state.journal !== undefined || this.options.decisions !== null) return;
-    this.state.journal = identity;
-    this.effects.write(identityRecord(identity));
+    this.state.journal = journalId;
+    this.effects.write(identityRecord(journalId));
     this.isStoringIdentity = true;
   }
 
