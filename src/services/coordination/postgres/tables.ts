@@ -5,10 +5,10 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { warn } from '../../../base/core/report.js';
 import type { EngineCalls } from '../../../io/client/engine-calls.js';
-import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
 import { createAndWarnOfOtherStore } from '../other-store.js';
 import { needsSchemaSetup } from '../../../io/sql/postgres-errors.js';
 import { hasPrepareMark, markPrepared } from '../../../io/sql/prepared.js';
+import { isInGapSql, raiseToClockSql } from './revision-gaps.js';
 import { createSchemaSql, FORMAT, upgradeSchemaSql } from './schema.js';
 import {
   firstRowIfAllowed,
@@ -34,15 +34,6 @@ const RISKS_SQL = `SELECT current_setting('fsync') = 'off' AS skips_disk,
   current_setting('synchronous_standby_names') = '' AND EXISTS (
     SELECT FROM pg_stat_replication JOIN pg_stat_activity USING (pid) WHERE datid IS NULL
   ) AS skips_standby`;
-
-/**
- * Returns SQL that raises the revision to the current time in microseconds. Each process runs it with its first write,
- * because a restore from backup may have rolled the revision back. Compatibility: a store whose revisions began at 1 is
- * not raised, since users may keep its tokens in 32-bit columns.
- */
-const raiseToClockSql = (schema: string, lockTimeoutMs: number, condition: string): string => `WITH raised AS (
-  UPDATE "${schema}".store SET revision = ${NOW_MICROS_SQL.postgres} WHERE revision BETWEEN ${2 ** 32} AND ${NOW_MICROS_SQL.postgres} AND ${condition}
-    AND set_config('lock_timeout', '${lockTimeoutMs}', true) IS NOT NULL RETURNING 1)`;
 
 /**
  * Runs statements on a store's tables. Each statement first verifies the server's incarnation, an id that changes with
@@ -97,14 +88,20 @@ export class StoreTables {
     values: LazyValues,
     callSignal: AbortSignal,
   ): Promise<readonly PostgresRow[]> {
-    const incarnationMatchesSql = `${this.#incarnationSql} = $${parameterCount + 1}`;
+    const raiseSql = (): string =>
+      raiseToClockSql({
+        schema: this.#settings.schema,
+        lockTimeoutMs: this.#statements.lockTimeoutMs,
+        incarnation: this.#incarnationSql,
+        condition: `${this.#incarnationSql} = $${parameterCount + 1}`,
+      });
     // `OFFSET 0` keeps the planner from merging the subqueries, so that the settings apply before the statement runs.
     // Warnings are enabled because only a warning reveals a cancelled wait for a standby. Some drivers parse all
     // `bytea` as hex. Sequential scans are off because functions cache their plans, even those made while a table was
     // small. JIT is off because it would then compile each scan of `store`, which has no index.
     const buildSql = (
       raisesRevision: boolean,
-    ): string => `${raisesRevision ? raiseToClockSql(this.#settings.schema, this.#statements.lockTimeoutMs, incarnationMatchesSql) : ''} SELECT server.incarnation, result.* FROM (
+    ): string => `${raisesRevision ? raiseSql() : ''} SELECT server.incarnation, result.* FROM (
         SELECT ${this.#incarnationSql} AS incarnation, set_config('lock_timeout', '${this.#statements.lockTimeoutMs}', true),
           set_config('client_min_messages', 'warning', true), set_config('bytea_output', 'hex', true),
           set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true),
@@ -168,12 +165,20 @@ export class StoreTables {
     const cluster = /^quorate store (\S+)$/.exec(String(store['comment']))?.[1];
     // New tables start their revision at the current time, so the revision alone does not reveal the loss.
     const isReplaced = isMissing || (cluster !== undefined && this.cluster !== undefined && cluster !== this.cluster);
-    if (highestSeen > 0n && (isReplaced || BigInt(store['revision'] as string) < highestSeen))
+    const revision = BigInt(store['revision'] as string);
+    if (highestSeen > 0n && (isReplaced || revision < highestSeen || (await this.#isInGap(send, highestSeen)))) {
       await this.#skipAhead(send, highestSeen);
+      this.recordRevision(revision); // so that the next check does not report the same gap
+    }
     await this.#warnOfRisks(send);
     await this.#statements.findStuck(send);
     this.cluster = cluster;
     this.#incarnation = store['incarnation'] as string;
+  }
+
+  async #isInGap(send: Send, revision: bigint): Promise<boolean> {
+    const [row] = await send(isInGapSql(this.#settings.schema, revision));
+    return row!['is_in_gap'] === true;
   }
 
   async #readStore(send: Send): Promise<PostgresRow> {
