@@ -3,12 +3,3 @@ export function isPlain(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
 }
-
-/**
- * Whether a value contains no class instance, function or bigint, so that JSON represents all of it. The value must not
- * be circular.
- */
-export function isDeeplyPlain(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null) return typeof value !== 'bigint' && typeof value !== 'function';
-  return (Array.isArray(value) || isPlain(value)) && Object.values(value).every(isDeeplyPlain);
-}

@@ -1,10 +1,8 @@
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, MalformedError, QuorateError } from '../../../base/core/errors.js';
-import { isDeeplyPlain } from '../../../base/core/is-plain.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { isCount } from '../../../base/core/parsing.js';
 import { warnerOf, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { linkAbort, waitAtMost, holdProcessUntil } from '../../../base/waiting/index.js';
 import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -14,6 +12,7 @@ import type { Entry } from '../entry.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';
 import { signalOf } from '../waits.js';
 import { parseObject, toJson, type JsonOwner } from './json.js';
+import { checkForStorage } from './settings-form.js';
 import { stoppable } from './stoppable.js';
 
 /** One version of the settings. */
@@ -177,24 +176,9 @@ export class Settings<Value> {
    */
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_OPTION_KEYS, this.#owner);
-    const input = tryOrUndefined(() => JSON.stringify(value)); // before `check`, which may change it in place
-    const checked = this.#check(value);
-    const stored = this.#valueToStore(input, checked);
+    const { checked, stored } = checkForStorage(value, this.#check);
     toJson('value', stored, this.#owner);
     return { ...(await holdProcessUntil(this.#store.clock, this.#set(stored, options, { signal }))), value: checked };
-  }
-
-  /**
-   * Chooses whether to store the input or the result of `check`. Readers run `check` again, so the result is preferred
-   * only if it is plain data that a second call leaves unchanged.
-   */
-  #valueToStore(input: string | undefined, checked: Value): Value {
-    const output = tryOrUndefined(() => JSON.stringify(checked));
-    if (input === undefined || input === output) return checked;
-    const read = (text: string): Value | undefined => tryOrUndefined(() => this.#check(JSON.parse(text)));
-    const isStable =
-      output !== undefined && tryOrUndefined(() => isDeeplyPlain(checked) && JSON.stringify(read(output)) === output);
-    return isStable === true || read(input) === undefined ? checked : (JSON.parse(input) as Value);
   }
 
   async #set(

@@ -1,0 +1,46 @@
+import { expect, it } from 'vitest';
+import { z } from 'zod';
+import { memoryStore, Settings } from '../../../../src/entries/coordination.js';
+
+let generated = 0;
+const salt = z.number().default(() => ++generated);
+const seconds = z.number().transform((count) => count * 1000);
+
+async function setAndRead(schema: z.ZodType, input: unknown) {
+  await using store = memoryStore();
+  const open = () => new Settings(store, 'shop', { initial: input, check: (value) => schema.parse(value) });
+  const { value: written } = await open().set(input);
+  return { written, read: (await open().get()).value, stored: (await open().history())[0]!.value };
+}
+
+it.each<[string, z.ZodType, unknown]>([
+  ['a date', z.coerce.date().default(() => new Date(++generated)), undefined],
+  ['a URL', z.string().transform((url) => new URL(url)), 'https://example.com'],
+  ['a set', z.array(z.string()).transform((names) => new Set(names)), ['a']],
+  ['a converted number', seconds, 5],
+  ['a list of converted items', z.array(z.object({ salt, seconds })), [{ seconds: 1 }, { salt: 0, seconds: 2 }]],
+])('readers get the default that `check` generated in `set`, beside %s', async (_, other, value) => {
+  const { written, read } = await setAndRead(z.object({ salt, other }), { other: value });
+  expect(read).toEqual(written);
+});
+
+it('settings with a date are stored without the fields that `check` removed', async () => {
+  const { stored } = await setAndRead(z.object({ since: z.coerce.date() }), { since: 0, password: 'x' });
+  expect(stored).toEqual({ since: new Date(0).toJSON() });
+});
+
+it('a default date is stored beside a converted number, although two checks give the same time', async () => {
+  const since = z.coerce.date().default(() => new Date(0));
+  const { stored } = await setAndRead(z.object({ since, seconds, limit: z.number().default(3) }), { seconds: 5 });
+  expect(stored).toEqual({ since: new Date(0).toJSON(), seconds: 5 });
+});
+
+it('a value whose `toJSON` hides its content is stored in its input form', async () => {
+  const key = z.string().transform((text) => ({ reveal: () => text, toJSON: () => 'hidden' }));
+  expect((await setAndRead(z.object({ salt, key }), { key: 'k' })).stored).toMatchObject({ key: 'k' });
+});
+
+it('a generated default is not stored if readers would convert it again', async () => {
+  const delay = salt.transform((count) => count * 1000);
+  expect((await setAndRead(z.object({ delay }), {})).stored).toEqual({});
+});
