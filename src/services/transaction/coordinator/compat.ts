@@ -26,22 +26,23 @@ export function recordSagaStart(registration: Registration | undefined, definiti
 }
 
 /**
- * Whether a transaction of this age may be running before the program is ready. Transactions created since the program
- * first started this saga itself are safe. `listedAt` is when the saga was registered through an option, and
- * `startedAt` is when the program first started it.
+ * The time at which startup is assumed to end, if a transaction of this age may be running before the program is ready.
+ * Transactions created since the program first started this saga itself are safe.
  */
-export function mayBeStarting(
+export function startupEndFor(
   { listedAt = -Infinity, startedAt = Infinity }: Registration,
   ageMs: number,
   now: number,
-): boolean {
-  return now - listedAt < STARTING_MS && ageMs > now - startedAt + ROUNDING_MS;
+): number | undefined {
+  const end = listedAt + STARTING_MS;
+  return now < end && ageMs > now - startedAt + ROUNDING_MS ? end : undefined;
 }
 
 /**
  * Whether code has used a variable that has no value yet. Other `TypeError`s, such as those of `fetch`, do not count.
  *
- * @param isRepeatable - `false` for a step with one attempt, whose `TypeError` may come from reading its response
+ * @param isRepeatable - `false` if the user forbids another attempt of the step. A `TypeError` then does not count,
+ *   since it may come from reading the step's response
  */
 export function isUninitialized(error: unknown, isRepeatable = true): boolean {
   return causesOf(error).some((cause) => {

@@ -18,7 +18,7 @@ import {
   type TransactionRecord,
 } from '../store/store.js';
 import { DeferredCreation } from './deferred-creation.js';
-import { mayBeStarting, recordSagaStart } from './compat.js';
+import { recordSagaStart, startupEndFor } from './compat.js';
 import { needsAttentionError } from './errors.js';
 import { sendEvent } from './events.js';
 import { Housekeeping } from './housekeeping.js';
@@ -417,11 +417,11 @@ export class Coordinator implements AsyncDisposable {
   #launch(saga: Registration, history: TransactionHistory, creation: DeferredCreation | null = null): void {
     const { id } = history;
     const { definition } = saga;
-    const isStarting = mayBeStarting(saga, history.ageMs, this.#options.clock.now());
+    const startupEndsAt = startupEndFor(saga, history.ageMs, this.#options.clock.now());
     const run = new SagaRun(
       definition,
       history,
-      isStarting ? { ...this.#options, isStarting } : this.#options,
+      startupEndsAt === undefined ? this.#options : { ...this.#options, startupEndsAt },
       creation,
     );
     // After its lease expired, this process may have reclaimed a transaction that it is still running. The earlier run

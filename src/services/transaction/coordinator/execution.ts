@@ -255,7 +255,7 @@ export class Execution {
 
   #onThrow(error: unknown): void {
     if (this.#isRewinding) return;
-    const mayBeEarly = this.#settings.isStarting === true && storedError(error).step === undefined;
+    const mayBeEarly = this.#settings.startupEndsAt !== undefined && storedError(error).step === undefined;
     // Recorded but uncalled steps show that an earlier run got further, so blame any error on incomplete startup.
     if (mayBeEarly && (isUninitialized(error) || (this.#uncalled.size > 0 && this.#replayProblem === undefined))) {
       this.#runner.postpone(error);

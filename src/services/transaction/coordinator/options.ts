@@ -69,7 +69,7 @@ export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, '
   /** Whether the option `transactions` was given. */
   readonly hasTransactionsOption: boolean;
   /** Set for a run that begins while the program may still be starting. See `compat.ts`. */
-  readonly isStarting?: boolean;
+  readonly startupEndsAt?: number;
   /** Receives warnings about data that JSON drops. */
   readonly log: LogOptions['log'];
 }

@@ -113,7 +113,7 @@ export class StepRunner {
         step.effect = greaterEffect(isRefusal && previousEffect === 'unanswered' ? 'possible' : previousEffect, effect);
         if (!isRefusal && this.#remainingMs(step) <= 0) return this.#timeOut(step);
         step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
-        if (this.#settings.isStarting === true && isUninitialized(error, maxAttempts > 1)) return this.postpone(error);
+        if (this.#postponeIfStarting(step, error, isRefusal)) return;
         if (++step.attempts >= maxAttempts || isRefusal) return host.failed(step, error);
         await ledger.ensureCreated(); // store the transaction, so that retries resume after a crash
         const retryAfterMs = requestedDelayMs(error);
@@ -204,7 +204,30 @@ export class StepRunner {
     this.#settings.report.attention(this.#ledger.id, message, needsAttentionError(message));
   }
 
-  /** Compatibility: retries the transaction later, without using up an attempt of a step. See `compat.ts`. */
+  /**
+   * Compatibility: postpones a step that seems to have used an uninitialized variable, and returns whether it did. The
+   * attempt counts towards `maxAttempts`, so the attempt whose failure would abort the saga, or make it need attention,
+   * waits until startup has ended. See `compat.ts`.
+   */
+  #postponeIfStarting(step: ExecutedStep, error: unknown, isRefusal: boolean): boolean {
+    const { startupEndsAt, clock } = this.#settings;
+    const attemptsLeft = (step.options.maxAttempts ?? Infinity) - step.attempts - 1;
+    const isRepeatable = attemptsLeft > 0 && (!isRefusal || isQuorateError(error, 'invalid-option'));
+    if (startupEndsAt === undefined || !isUninitialized(error, isRepeatable)) return false;
+    const { timeoutMs, attentionAfter } = this.#definition.options;
+    const isCounted = attemptsLeft > 0 && attemptsLeft < Infinity;
+    if (isCounted) step.attempts++;
+    if (isCounted && (attemptsLeft === 1 || step.attempts === attentionAfter - 1)) {
+      const { ageMs, state } = this.#ledger;
+      const sagaLeftMs = state === 'open' ? timeoutMs - ageMs : Infinity;
+      // Leave half of the time before a timeout for the attempt itself.
+      step.retryAtAgeMs = ageMs + Math.min(startupEndsAt - clock.now(), this.#remainingMs(step) / 2, sagaLeftMs / 2);
+    }
+    this.postpone(error);
+    return true;
+  }
+
+  /** Compatibility: reports an error during startup, and retries the transaction later. See `compat.ts`. */
   postpone(cause: unknown): void {
     const { id, attempts } = this.#ledger;
     const message = `transaction ${id} resumed during startup, failed, and will be retried: ${fullReasonOf(cause)}; pass its saga to work() once the program is ready, instead of listing it in an option`;

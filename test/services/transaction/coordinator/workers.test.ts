@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { FinalError, openCoordinator, saga, type SagaStep } from '../../../../src/entries/transaction.js';
 import { Scene } from './scene.js';
 
@@ -64,10 +64,10 @@ describe('a saga listed in the `transactions` option', () => {
   type Rest = (step: SagaStep, bank: { pay(): string }) => unknown;
 
   /** Resumes a saga in a program that initializes its `bank` variable only after 20 s. */
-  async function resume(rest: Rest, limitMs?: number): Promise<unknown> {
+  async function resume(rest: Rest, limitMs?: number, options = {}): Promise<unknown> {
     const scene = new Scene();
     let bank: Parameters<Rest>[1];
-    const order = saga('order', (step) => step.sleep('wait', 2000).then(() => rest(step, bank)));
+    const order = saga('order', (step) => step.sleep('wait', 2000).then(() => rest(step, bank)), options);
     await scene.open([]).start(order, 'o1');
     scene.clock.after(20_000, () => (bank = { pay: () => 'paid' }));
     return scene.settle(scene.open([order]).result('o1'), limitMs);
@@ -83,6 +83,41 @@ describe('a saga listed in the `transactions` option', () => {
   it('aborts without delay when fetch has used up its attempts', async () => {
     const rest: Rest = (step) => step('pay', () => fail(new TypeError('fetch failed')), { maxAttempts: 2 });
     await expect(resume(rest, 4000)).rejects.toThrow('was aborted');
+  });
+
+  it.each([1, 2, 3, 5, 10])(
+    'runs a step that throws a TypeError at most `maxAttempts: %i` times',
+    async (maxAttempts) => {
+      const pay = vi.fn(() => fail(new TypeError('id is undefined')));
+      await expect(resume((step) => step('pay', pay, { maxAttempts }))).rejects.toThrow('was aborted');
+      expect(pay).toHaveBeenCalledTimes(maxAttempts);
+    },
+  );
+
+  it.each([
+    ['`isFinal` accepts', new TypeError('id is undefined'), { isFinal: () => true }],
+    ['caused a `FinalError`', new FinalError('bad response', { cause: new TypeError('id is undefined') }), {}],
+  ])('does not repeat a step after a TypeError that %s', async (_, error, options) => {
+    const pay = vi.fn(() => fail(error));
+    await expect(resume((step) => step('pay', pay, options))).rejects.toThrow('was aborted');
+    expect(pay).toHaveBeenCalledOnce();
+  });
+
+  it("makes a step's last attempt before the step times out, if startup lasts longer", async () => {
+    expect(await resume((step, bank) => step('pay', () => bank.pay(), { maxAttempts: 2, timeoutMs: 60_000 }))).toBe(
+      'paid',
+    );
+  });
+
+  it.each([
+    [{ timeoutMs: 60_000 }, 2],
+    [{ attentionAfter: 3 }, 20],
+  ])('outlasts its startup with %j and a step of %i attempts', async (options, maxAttempts) => {
+    expect(await resume((step, bank) => step('pay', () => bank.pay(), { maxAttempts }), 400_000, options)).toBe('paid');
+  });
+
+  it('retries a step without `maxAttempts` soon after its variable is initialized', async () => {
+    expect(await resume((step, bank) => step('pay', () => bank.pay()), 60_000)).toBe('paid');
   });
 
   it('eventually aborts if a TypeError persists', async () => {
