@@ -40,6 +40,8 @@ export interface BudgetHolder {
    * per-connection cap of `#sharedBytes` does not apply.
    */
   readonly connection: object;
+  /** The called method, if the call may wait in `untilMayExceed`. */
+  readonly path?: string;
   /** Called when the call's message has stalled and other calls need the memory. */
   stalled(): void;
 }
@@ -52,6 +54,8 @@ export class Budget {
   /** Each call's reservation, oldest first. */
   readonly #reservations = new Map<BudgetHolder, { bytes: number; movedBytes: number; idleSeconds: number }>();
   readonly #waiting = new Map<BudgetHolder, { readonly bytes: number; readonly resolve: () => void }>();
+  /** The waiting calls whose handlers have already returned, by method. */
+  readonly #delayed = new Map<string | undefined, Set<BudgetHolder>>();
   readonly #byConnection = new WeakMap<object, number>();
   #bytes = 0;
   /**
@@ -89,13 +93,23 @@ export class Budget {
     return this.heldBy(call) > 0 || this.#isWithinShare(call, OVERDRAFT_FACTOR * this.maxBytes - this.#bytes);
   }
 
-  /** Whether the call's connection alone holds a whole budget. */
-  isBacklogged(call: BudgetHolder): boolean {
-    return this.#bytes >= this.maxBytes && this.#connectionBytes(call) >= this.maxBytes;
+  /** Waits until `mayExceed` is true, and then reserves bytes. `release` also ends the wait. */
+  untilMayExceed(call: BudgetHolder, bytes: number): Promise<void> {
+    this.#delayed.set(call.path, (this.#delayed.get(call.path) ?? new Set<BudgetHolder>()).add(call));
+    return new Promise((resolve) => this.#waiting.set(call, { bytes, resolve }));
   }
 
   /**
-   * Reserves bytes once capacity is free. A request for 0 bytes waits only until the connection's backlog clears.
+   * Whether a unary handler must wait before it starts: its connection alone holds a whole budget, or its output could
+   * join others of the same method that already wait for memory.
+   */
+  isBacklogged(call: BudgetHolder): boolean {
+    if (this.#bytes < this.maxBytes) return false;
+    return this.#connectionBytes(call) >= this.maxBytes || (this.#delayed.has(call.path) && !this.mayExceed(call));
+  }
+
+  /**
+   * Reserves bytes once capacity is free. A request for 0 bytes waits only until `isBacklogged` is false.
    * Returns a promise only if the call must wait. `release` also ends the wait.
    */
   reserve(call: BudgetHolder, bytes: number): Promise<void> | undefined {
@@ -131,6 +145,7 @@ export class Budget {
   }
 
   #admits(call: BudgetHolder, bytes: number): boolean {
+    if (this.#delayed.get(call.path)?.has(call) === true) return this.mayExceed(call);
     return bytes === 0 ? !this.isBacklogged(call) : this.hasCapacity(call);
   }
 
@@ -154,6 +169,8 @@ export class Budget {
   #endWait(call: BudgetHolder): void {
     this.#waiting.get(call)?.resolve();
     this.#waiting.delete(call);
+    const delayed = this.#delayed.get(call.path);
+    if (delayed?.delete(call) === true && delayed.size === 0) this.#delayed.delete(call.path);
   }
 
   /**

@@ -1,3 +1,4 @@
+import { crc32 } from '../../base/core/crc32.js';
 import { TimeoutError, type QuorateError } from '../../base/core/errors.js';
 import { redirectWarnings, type Report } from '../../base/core/report.js';
 import { Interruptible } from '../../base/waiting/index.js';
@@ -264,20 +265,28 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
 
   readonly #deliver: Deliver = (output, _, context) => {
     if (this.endedWith !== undefined) throw context.abandonedError();
-    this.succeed(streamsOutput(this.kind) ? undefined : this.#encodeSingle(output));
-    this.isEnded = true;
-    return this.writing && this.sending.wait(() => this.writing); // a large response may still be aborted
+    if (streamsOutput(this.kind)) return this.#respond(undefined);
+    const bytes = this.encode(output);
+    if (bytes.length <= SMALL_BYTES || this.#resources.memory.sending.mayExceed(this)) return this.#respond(bytes);
+    return this.#respondLater(output, bytes.length, crc32(bytes));
   };
 
+  #respond(bytes: Uint8Array | undefined): Promise<void> | undefined {
+    this.succeed(bytes);
+    this.isEnded = true;
+    return this.writing && this.sending.wait(() => this.writing); // a large response may still be aborted
+  }
+
   /**
-   * Encodes a non-streamed output. The handler has already run, so the output is dropped, not delayed, if memory is
-   * exhausted.
+   * Waits for memory without the encoded bytes, and then encodes the output again. The handler may have reused the
+   * value for another caller meanwhile, so it is sent only if its checksum is unchanged.
    */
-  #encodeSingle(output: unknown): Uint8Array {
-    const bytes = this.encode(output);
-    if (bytes.length > SMALL_BYTES && !this.#resources.memory.sending.mayExceed(this))
-      throw withUnknownOutcome(buffersFullError(`an answer of ${bytes.length} bytes was dropped`));
-    return bytes;
+  async #respondLater(output: unknown, size: number, checksum: number): Promise<void> {
+    await this.sending.wait(() => this.#resources.memory.sending.untilMayExceed(this, size));
+    if (this.endedWith !== undefined) throw this.endedWith;
+    const bytes = this.#withWarnings(() => this.encode(output));
+    if (crc32(bytes) === checksum) return this.#withWarnings(() => this.#respond(bytes));
+    throw withUnknownOutcome(buffersFullError(`an answer of ${size} bytes changed while it waited, and was dropped`));
   }
 
   /** Encodes an output or a stream item. @throws QuorateError */

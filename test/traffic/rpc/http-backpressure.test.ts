@@ -109,13 +109,48 @@ describe.each([
     expect(report.mock.calls).toMatchObject([[{ code: 'overloaded' }]]);
   });
 
-  it('lets unary responses use four times the memory budget before refusing more', async () => {
-    const { send } = setUp(Call);
-    const responses = await Promise.all(times(17, (more) => send('one', LARGE + more)));
-    expect(responses.slice(-2).map(({ headers }) => headers.get('quorate-error'))).toEqual([
-      null,
-      'overloaded; unknown',
-    ]);
+  it('delays unary responses beyond four times the memory budget until a client has read', async () => {
+    const { send, isPending } = setUp(Call);
+    const unread = await Promise.all(times(16, () => send('one', LARGE)));
+    const [first, second] = times(2, () => send('one', LARGE));
+    expect(await isPending(first!)).toBe(true);
+    await read(unread[0]!);
+    expect([await isPending(first!), await isPending(second!)]).toEqual([false, true]);
+    expect(await Promise.all([first!, second!].map(read))).toEqual(times(2, () => `"${text(LARGE)}"`));
+  });
+
+  it('starts no handler of a method while one of its responses waits for memory', async () => {
+    const { one, send, pass } = setUp(Call);
+    const unread = await Promise.all(times(16, () => send('one', LARGE)));
+    const delayed = send('one', LARGE);
+    await pass();
+    const later = times(3, () => send('one', LARGE));
+    await pass(1000);
+    expect(one).toHaveBeenCalledTimes(17);
+    const bodies = await Promise.all([...unread, delayed, ...later].map(read));
+    expect(bodies.map(({ length }) => length)).toEqual(times(20, () => LARGE));
+  });
+
+  it('serves a method again once its delayed response has timed out', async () => {
+    const { send, pass } = setUp(Call);
+    await Promise.all(times(16, () => send('one', LARGE)));
+    const delayed = send('one', LARGE, { [timeout]: '50' });
+    await pass(50);
+    expect((await delayed).headers.get('quorate-error')).toBe('timeout; unknown');
+    expect(await read(send('one', 3))).toBe('"x"');
+  });
+
+  it('drops a delayed response whose value the handler has since reused', async () => {
+    const { one, send, pass } = setUp(Call);
+    const unread = await Promise.all(times(16, () => send('one', LARGE)));
+    const shared = { user: 'ann', text: text(LARGE) };
+    one.mockReturnValueOnce(shared as never);
+    const delayed = send('one', 0);
+    await pass();
+    shared.user = 'bob';
+    await read(unread[0]!);
+    expect((await delayed).headers.get('quorate-error')).toBe('overloaded; unknown');
+    expect(await read(send('one', LARGE))).toHaveLength(LARGE);
   });
 
   it('delays large stream items while memory is full, but not small items', async () => {
