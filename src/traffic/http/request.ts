@@ -13,7 +13,7 @@ import { ReplayableBody } from './replayable-body.js';
 export interface BalancedRequest extends RetryableRequest {
   /** Aborts the whole call. */
   readonly signal: AbortSignal | undefined;
-  /** The caller's `Request`, if one was passed instead of a path. */
+  /** The caller's `Request`, if one was passed instead of a path, or as an `init` with a body. */
   readonly original: Request | undefined;
   readonly init: RequestInit | undefined;
   /** The body of `original`, if it is kept for retries. */
@@ -21,6 +21,25 @@ export interface BalancedRequest extends RetryableRequest {
 }
 
 const NO_HEADERS = {};
+
+/** The options that `fetch` reads by name: those of the standard, and `dispatcher` in Node.js. */
+const INIT_KEYS = [
+  'body',
+  'cache',
+  'credentials',
+  'dispatcher',
+  'duplex',
+  'headers',
+  'integrity',
+  'keepalive',
+  'method',
+  'mode',
+  'priority',
+  'redirect',
+  'referrer',
+  'referrerPolicy',
+  'signal',
+];
 
 /**
  * The error codes with which Node.js `fetch` rejects headers that `Request` accepts, such as `Expect` or a wrong
@@ -34,26 +53,31 @@ const INVALID_REQUEST_CODES = /^UND_ERR_(?:INVALID_ARG|NOT_SUPPORTED|REQ_CONTENT
  * @param origin - the required origin of full URLs; `undefined` if only paths are allowed
  * @param needsHeaders - whether the balancer reads the headers, which are costly to collect
  * @throws InvalidOptionError unless the input is a path or a URL of `origin`; the signal's reason if it has aborted
+ * @throws TypeError if the body was already read
  */
 export function readRequest(
   input: string | URL | Request,
-  init: RequestInit | undefined,
+  options: RequestInit | undefined,
   origin: string | undefined,
   needsHeaders: boolean,
 ): BalancedRequest {
-  if (init !== undefined) checkOptions('init', init);
-  const original = typeof input === 'object' && 'url' in input ? input : undefined;
+  if (options !== undefined) checkOptions('init', options);
+  // A Request with a body overrides all of the input except its URL. As `original`, its body is kept for retries.
+  const replacesInput = options instanceof Request && options.body !== null;
+  const original = replacesInput ? options : typeof input === 'object' && 'url' in input ? input : undefined;
+  const init = replacesInput ? undefined : options && copyInit(options);
   const url = pathOf(typeof input === 'string' ? input : 'url' in input ? input.url : input.href, origin);
   const method = init?.method ?? original?.method;
   const body = init?.body ?? original?.body;
+  if (original?.bodyUsed && body === original.body) throw new TypeError('the body of the Request was already read');
   return {
     url,
     method: method === undefined ? 'GET' : method.toUpperCase(),
     canRepeat: body === undefined || body === null || !isStream(body),
-    signal: checkSignal(init?.signal ?? original?.signal),
+    signal: init?.signal === null ? undefined : checkSignal(init?.signal ?? original?.signal),
     headers: needsHeaders ? new Headers(init?.headers ?? original?.headers) : NO_HEADERS,
     original,
-    init: init && copyInit(init),
+    init,
   };
 }
 
@@ -62,7 +86,13 @@ export function readRequest(
  * immediately.
  */
 function copyInit(init: RequestInit): RequestInit {
-  const { headers, body, ...copy } = init;
+  const fields: Record<string, unknown> = { ...init };
+  // A spread misses inherited properties, such as the getters of a Request.
+  for (const key of INIT_KEYS) {
+    const value: unknown = key in fields ? undefined : Reflect.get(init, key);
+    if (value !== undefined) fields[key] = value;
+  }
+  const { headers, body, ...copy } = fields as RequestInit;
   return {
     ...copy,
     ...(headers && { headers: copyHeaders(headers) }),
@@ -97,7 +127,7 @@ export function withReplayableBody(
   isSafe: (request: BalancedRequest) => boolean,
 ): BalancedRequest {
   const { original, init, signal } = request;
-  if (!(original?.body instanceof ReadableStream) || original.bodyUsed || (init?.body ?? null) !== null) return request;
+  if (!(original?.body instanceof ReadableStream) || (init?.body ?? null) !== null) return request;
   const keptBody = new ReplayableBody(original, signal);
   const mayReplay = isSafe({ ...request, canRepeat: true });
   return {
@@ -110,10 +140,10 @@ export function withReplayableBody(
 }
 
 /** The first argument of `fetch` for one attempt. */
-export function inputFor(url: string, { original, keptBody }: BalancedRequest, hasBody = true): string | Request {
+export function inputFor(url: string, { original, init, keptBody }: BalancedRequest, hasBody = true): string | Request {
   if (original === undefined) return url;
-  if (keptBody === undefined) return new Request(url, original);
-  const body = hasBody ? keptBody.open() : null;
+  if (keptBody === undefined && (init?.body ?? null) === null) return new Request(url, original);
+  const body = hasBody && keptBody !== undefined ? keptBody.open() : null;
   // The fields of a Request are getters that differ by platform, so a spread cannot copy them.
   const get = (from: Request, key: PropertyKey): unknown => (key === 'body' ? body : Reflect.get(from, key));
   return new Request(url, new Proxy(original, { get }));
@@ -147,7 +177,7 @@ function isStream(body: NonNullable<RequestInit['body']>): boolean {
 export function checkRequest(url: string, { original, init }: BalancedRequest, error: unknown): void {
   if (causesOf(error).some((cause) => INVALID_REQUEST_CODES.test(String((cause as { readonly code?: unknown }).code))))
     throw error;
-  const { body } = init ?? {};
+  const body = init?.body ?? original?.body;
   // Use an empty body: a stream is already consumed, and the content does not affect validity.
   new Request(original === undefined ? url : new Request(url, { method: original.method }), {
     ...init,
