@@ -21,3 +21,16 @@ it.each([
   addDiskGauge(replica, 'data');
   expect(replica.capacity.read()).toMatchObject([{ used: (blocks - free) * 1e9, limit: blocks * 1e9, isNearlyFull }]);
 });
+
+it('a disk is measured in fragments if their size differs from the block size', () => {
+  const stats = { bsize: 2560, frsize: 10, blocks: 9, bfree: 5, bavail: 3 };
+  const statfs = vi.spyOn(fs, 'statfsSync').mockReturnValue(stats as never);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    statfs.mockRestore();
+    syncBuiltinESMExports();
+  });
+  const replica = { node: {}, capacity: new CapacityMonitor('a', new VirtualClock(), {}) };
+  addDiskGauge(replica, 'data');
+  expect(replica.capacity.read()).toMatchObject([{ used: 40, limit: 70 }]);
+});

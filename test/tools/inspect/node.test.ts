@@ -143,3 +143,14 @@ it.each(['localhost', 'localhost.', 'localhost.localdomain', 'localhost6', '127.
   'requires no token for the loopback host %s',
   (host) => expect(checkHost(host)).rejects.toMatchObject({ option: 'transport' }),
 );
+
+it('counts disk space in fragments if their size differs from the block size', async () => {
+  const statfs = vi.spyOn(fs, 'statfs').mockResolvedValue({ bsize: 2560, frsize: 10, blocks: 9, bavail: 3 } as never);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    statfs.mockRestore();
+    syncBuiltinESMExports();
+  });
+  const member = { ...part, journal: { directory: 'a' } };
+  expect(await disksPart({ member }).status()).toEqual([{ directory: 'a', bytes: 90, freeBytes: 30 }]);
+});

@@ -1,4 +1,5 @@
 import { statfsSync } from 'node:fs';
+import { blockSizeOf } from '../../../io/storage/file/block-size.js';
 import { seeRecoveryGuide } from '../../log/log-errors.js';
 import { internalsOf, type DiskUsage } from '../../log/node-internals.js';
 import { capacityOf, NEARLY_FULL } from '../capacity.js';
@@ -26,9 +27,10 @@ export function addDiskGauge(replica: { readonly node: object }, directory: stri
 /** Measures the disk's usage. As in `df`, blocks that are reserved for root count as neither used nor free. */
 function measure(directory: string): DiskUsage | null {
   try {
-    const { bsize, blocks, bfree, bavail } = statfsSync(directory);
-    const used = (blocks - bfree) * bsize;
-    return blocks > 0 ? { used, limit: used + bavail * bsize } : null;
+    const stats = statfsSync(directory);
+    const { blocks, bfree, bavail } = stats;
+    const used = (blocks - bfree) * blockSizeOf(stats);
+    return blocks > 0 ? { used, limit: used + bavail * blockSizeOf(stats) } : null;
   } catch {
     return null; // some file systems report no usage, and the journal reports a broken disk itself
   }

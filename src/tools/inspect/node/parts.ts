@@ -1,6 +1,7 @@
 /** The two built-in sections ("parts") of the status page on Node.js: the process and its disks. */
 import { statfs } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
+import { blockSizeOf } from '../../../io/storage/file/block-size.js';
 import { memberOf, type Parts, type PartsOrEngines } from '../parts.js';
 import type { Part } from '../part.js';
 
@@ -43,6 +44,6 @@ function directoryOf(part: unknown): string[] {
 }
 
 async function readDiskUsage(directory: string): Promise<object> {
-  const { bsize, blocks, bavail } = await statfs(directory);
-  return { directory, bytes: blocks * bsize, freeBytes: bavail * bsize };
+  const stats = await statfs(directory);
+  return { directory, bytes: stats.blocks * blockSizeOf(stats), freeBytes: stats.bavail * blockSizeOf(stats) };
 }
