@@ -17,6 +17,7 @@ import { isForeignParameter, splitHosts } from './postgres-url.js';
 import { Postgres3Pool } from './postgres3-pool.js';
 import { Preparer, withoutPreparing, type Unsafe } from './prepared.js';
 import type { Row } from './query.js';
+import { securityWarningOf } from './url-security.js';
 import { parametersOf, readUrlTls, withoutParameters, type SecuredUrl } from './url-tls.js';
 
 /** The package `postgres`. */
@@ -89,6 +90,11 @@ export class PostgresClient {
         this.#connect({ max: 1, max_lifetime: null, idle_timeout: 0, onclose }),
       );
     this.#sql = this.#connect();
+  }
+
+  /** Describes the security parameters of the URL that the connections do not enforce. */
+  get securityWarning(): string | undefined {
+    return securityWarningOf(this.#options.url, this.#target.ssl, this.#version3Pool === undefined);
   }
 
   /** Runs one statement on any connection. */
@@ -237,7 +243,7 @@ function optionsOfVersion3({ url, ssl }: SecuredUrl): object {
   // Version 3 would check the certificate of an IP address against the name localhost.
   const name = host ?? hosts[0]!.replace(/:\d+$/, '');
   return {
-    host,
+    host: hosts.length === 1 && /^%2f/i.test(name) ? decodeURIComponent(name) : host, // a socket folder
     port,
     user,
     password,

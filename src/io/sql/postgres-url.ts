@@ -35,6 +35,10 @@ export function splitHosts(url: string): { before: string; hosts: string[]; afte
 const LIBPQ_PARAMETERS =
   /^(keepalives_\w+|fallback_application_name|load_balance_hosts|ssl(sni|compression)|ssl_m(in|ax)_protocol_version)$/;
 
+/** Pool and statement cache parameters of poolers, pgx and SQLAlchemy. No server setting has such a name. */
+const POOL_PARAMETERS =
+  /^(pool_\w+|(statement|description)_cache_(capacity|mode)|default_query_exec_mode|prepared_statement_cache_size)$/;
+
 /**
  * The meaningful single-word parameters (no `_` or `.`). Any other single word is a hosting provider's tag, such as
  * `supa`.
@@ -48,6 +52,8 @@ const KNOWN_PARAMETERS = [
 /** Whether `pg` ignores a parameter that the package `postgres` would send to the server, which would refuse it. */
 export function isForeignParameter(name: string): boolean {
   return (
-    LIBPQ_PARAMETERS.test(name) || (/^[a-z]+$/i.test(name) && !KNOWN_PARAMETERS.some((pattern) => pattern.test(name)))
+    LIBPQ_PARAMETERS.test(name) ||
+    POOL_PARAMETERS.test(name) ||
+    (/^[a-z]+$/i.test(name) && !KNOWN_PARAMETERS.some((pattern) => pattern.test(name)))
   );
 }

@@ -35,14 +35,16 @@ const OPTIONAL = /^(allow|prefer|preferred)$/;
 const ENCRYPTED = /^(required?|allow|prefer|preferred)$/;
 
 /** Makes `ssl-mode`, `ssl_mode` and `sslMode` the same word. */
-const normalize = (word: string): string => word.toLowerCase().replace(/[-_]/g, '');
+export const normalize = (word: string): string => word.toLowerCase().replace(/[-_]/g, '');
 
-const isOn = (value: string | undefined): boolean => Boolean(value) && !OFF.test(normalize(value!));
+/** Whether a parameter is present and not switched off. */
+export const isOn = (value: string | undefined): boolean => Boolean(value) && !OFF.test(normalize(value!));
 
 /** The parameters of a URL. `URL` cannot parse one with several hosts. */
 export const parametersOf = (url: string): URLSearchParams => new URLSearchParams(/\?.*/s.exec(url)?.[0]);
 
-const normalizedParametersOf = (url: string): Parameters =>
+/** The parameters of a URL, by their normalized names. */
+export const normalizedParametersOf = (url: string): Parameters =>
   Object.fromEntries([...parametersOf(url)].map(([name, value]) => [normalize(name), value]));
 
 /** Removes parameters from a URL, and leaves the others as they were written. */
@@ -55,7 +57,7 @@ export function withoutParameters(url: string, isRemoved: (name: string) => bool
 
 /**
  * Reads the TLS parameters of a SQL URL in the spellings of all common clients. The result is never weaker than what
- * the packages `postgres` and `mysql2` would do by themselves. `pg` is stricter, which `createPgPool` handles.
+ * the packages `postgres` and `mysql2` would do by themselves. `pg` is stricter, which `readPgTls` handles.
  *
  * @param tls - overrides the URL's mode: the certificate and its name are verified
  * @throws QuorateError with code `invalid-option` if a file cannot be read
@@ -71,7 +73,7 @@ export function readUrlTls(rawUrl: string, tls: EngineTls | null): SecuredUrl {
   if (OPTIONAL.test(mode) && Object.keys(files).length === 0) return { url, ssl: mode === 'allow' ? mode : 'prefer' };
   const hasCa = files.ca !== undefined;
   const rejectUnauthorized = ENCRYPTED.test(mode) ? hasCa : !/^(no|skip)verify$/.test(mode);
-  // Anyone can get a certificate from a public CA, so the host name check is skipped only with a private CA.
+  // Anyone can get a certificate from a public CA, so the host name check is skipped only with a CA file.
   const verifyIdentity = rejectUnauthorized && !(hasCa && (mode === 'verifyca' || ENCRYPTED.test(mode)));
   const skipNameCheck = { checkServerIdentity: () => undefined };
   return { url, ssl: { ...files, rejectUnauthorized, verifyIdentity, ...(!verifyIdentity && skipNameCheck) } };

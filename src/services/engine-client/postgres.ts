@@ -10,6 +10,7 @@ import { connectOnce, registerPool, type Connect } from '../../io/sql/pools.js';
 import { loadPostgres, PostgresClient } from '../../io/sql/postgres-client.js';
 import { readPostgresUrl } from '../../io/sql/postgres-url.js';
 import { drainStatements } from '../../io/sql/pool-share.js';
+import { warnOfSecurity } from '../../io/sql/url-security.js';
 import type { LinkOptions } from './link.js';
 
 /** How long `close` waits for aborted statements to stop on the server. */
@@ -38,6 +39,7 @@ export async function openWithPool<Engine extends { createTables(): Promise<void
   const open = (size: number): PostgresClient => new PostgresClient(driver, { ...settings, url, prepares: true }, size);
   const connections = { ...openConnections(open, max, settings.clock), schema, log: options.log };
   try {
+    warnOfSecurity(options, connections.securityWarning);
     const engine = create(connections);
     await withTimeout({ clock: settings.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'postgres' }, () =>
       engine.createTables(),
@@ -58,7 +60,7 @@ export function openConnections(
   max: number,
   clock: Clock,
   share = max,
-): Connections & { readonly close: () => Promise<void> } {
+): Connections & { readonly close: () => Promise<void>; readonly securityWarning: string | undefined } {
   const client = open(max);
   const connect: Connect = () => client.reserve();
   const forUser: Connect = () => client.reserve(true);
@@ -72,6 +74,7 @@ export function openConnections(
   const listeners = new Map<string, PostgresClient>();
   return {
     database,
+    securityWarning: client.securityWarning,
     forUser: registerPool({ listen: client.listen }, database.through(forUser), { size: max, share, connect: forUser }),
     async listen(channel, ...callbacks) {
       void listeners.get(channel)?.close(); // the old connection may be unresponsive

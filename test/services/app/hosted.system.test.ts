@@ -2,6 +2,8 @@ import { createRequire } from 'node:module';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.js';
+import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
+import { openWithPool } from '../../../src/services/engine-client/postgres.js';
 import { isInstalled } from '../../support/servers/installed.js';
 import { startMariadb } from '../../support/servers/mariadb.js';
 import {
@@ -36,6 +38,13 @@ async function firstRow(url: string, text = 'SELECT ssl FROM pg_stat_ssl WHERE p
   return (await database.connection((query) => query(text)).finally(close))[0];
 }
 
+/** Opens and closes something, and returns the codes of the warnings that suggest the parameter `ca-file`. */
+async function warningsOf(open: (log: () => void) => Promise<{ close(): Promise<void> }>): Promise<unknown[]> {
+  const log = vi.fn<(level?: string, message?: string, fields?: { code?: string }) => void>();
+  await (await open(log)).close();
+  return log.mock.calls.filter(([, message]) => message?.includes('ca-file')).map(([, , fields]) => fields?.code);
+}
+
 describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted PostgreSQL', () => {
   let server: PostgresServer, standby: PostgresServer, pooler: PostgresServer;
   const urlWith = (query: string, at = server) => `${postgresUrl(at.port)}?${query.replace('CA', files.paths.ca)}`;
@@ -57,6 +66,26 @@ describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted Post
     vi.stubEnv('QUORATE_URL', url);
     onTestFinished(() => void vi.unstubAllEnvs());
     expect((await quorate('jobs', 'add', 'mails', '3', '--id', 'c')).out).toBe('added c\n');
+  });
+
+  const unverifiedUrl = () => `${urlWith('sslmode=verify-ca')}&sslcert=${files.paths.cert}&sslkey=${files.paths.key}`;
+
+  it('a store and an engine each warn once if verify-ca is not enforced', async () => {
+    const url = unverifiedUrl();
+    expect(await warningsOf((log) => connectPostgres({ url, log, schema: 'warned' }))).toEqual(['unsafe-setting']);
+    const openEngine = (log: () => void) =>
+      openWithPool('engine', { url, log }, (pool) => ({
+        createTables: async () => {},
+        close: async () => pool.close?.(),
+      }));
+    expect(await warningsOf(openEngine)).toEqual(['unsafe-setting']);
+  });
+
+  it('a CLI command warns if verify-ca is not enforced', async () => {
+    const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => emitWarning.mockRestore());
+    await quorate('transactions', 'list', '--database', unverifiedUrl());
+    expect(emitWarning.mock.calls).toMatchObject([[expect.any(String), { code: 'unsafe-setting' }]]);
   });
 
   describe.each(['postgres', 'postgres3', 'pg'])('with %s', (driver) => {
@@ -117,6 +146,32 @@ describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted Post
       expect(await firstRow(url, 'SELECT inet_server_port() AS port')).toEqual({ port: server.port });
     });
 
+    it('opens and warns once if a security parameter is not enforced', async () => {
+      const url = driver === 'postgres' ? unverifiedUrl() : urlWith('channel_binding=require');
+      expect(await warningsOf((log) => program.openApp(`${url}&prefix=lax`, { log }))).toEqual(['unsafe-setting']);
+    });
+
+    it.runIf(driver === 'pg')(
+      'verifies with sslmode=require despite sslaccept, unless uselibpqcompat is set',
+      async () => {
+        const url = urlWith('sslmode=require&sslaccept=accept_invalid_certs');
+        await expect(program.openApp(url)).rejects.toThrow('uselibpqcompat=true');
+        expect(await firstRow(`${url}&uselibpqcompat=true`)).toEqual({ ssl: true });
+      },
+    );
+
+    it("ignores other clients' pool settings", async () => {
+      await firstRow(urlWith('pool_mode=session&pool_max_conns=5&default_query_exec_mode=exec'));
+    });
+
+    it('reads a socket folder as the host', async () => {
+      const folder = (await firstRow(urlWith(''), 'SHOW unix_socket_directories'))![
+        'unix_socket_directories'
+      ] as string;
+      const url = `postgres://postgres@${encodeURIComponent(folder)}:${server.port}/postgres`;
+      expect(await firstRow(url, 'SELECT inet_server_port() AS port')).toEqual({ port: null });
+    });
+
     it('reads the host from a query parameter', async () => {
       await firstRow(`postgres://postgres@/postgres?host=127.0.0.1&port=${server.port}`);
     });
@@ -171,6 +226,17 @@ describe.runIf(isInstalled('mariadb'))('hosted MySQL', () => {
     for (const query of [...REQUIRING, ...VERIFYING])
       await expect(program.openApp(`${url}?${query}`), query).rejects.toThrow('not support secure');
     await firstRow(`${url}?ssl-mode=PREFERRED`, 'SELECT 1');
+  });
+
+  it('opens and warns once if the verification that the URL asks for is not enforced', async () => {
+    const url = await start(`--ssl-cert=${files.paths.cert}`, `--ssl-key=${files.paths.key}`);
+    const queries = [
+      `ssl_ca=${files.paths.ca}&ssl_verify_identity=true`,
+      'ssl_verify_cert=true&ssl_verify_identity=true',
+      'useSSL=true&verifyServerCertificate=true',
+    ];
+    for (const query of queries)
+      expect(await warningsOf((log) => program.openApp(`${url}?${query}`, { log })), query).toEqual(['unsafe-setting']);
   });
 
   it('verifies the certificate only if the URL asks for it', async () => {

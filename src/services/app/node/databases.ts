@@ -13,9 +13,10 @@ import { mysqlDatabase, postgresDatabase } from '../../../io/sql/drivers.js';
 import { shareOf } from '../../../io/sql/pools.js';
 import { loadPostgres, PostgresClient } from '../../../io/sql/postgres-client.js';
 import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
+import { securityWarningOf, withoutVerificationFlags } from '../../../io/sql/url-security.js';
 import { parametersOf, readUrlTls } from '../../../io/sql/url-tls.js';
 import { openConnections } from '../../engine-client/postgres.js';
-import { createPgPool } from './pg-pool.js';
+import { createPgPool, readPgTls } from './pg-pool.js';
 import { sqliteDrivers } from './sqlite.js';
 import { shownScheme, type UrlSource } from './url.js';
 
@@ -23,6 +24,8 @@ import { shownScheme, type UrlSource } from './url.js';
 export interface OpenedDatabase extends Connections {
   /** Closes its connections. */
   readonly close: () => Promise<void>;
+  /** Describes the security parameters of the URL that are not enforced. The caller logs it. */
+  readonly securityWarning?: string | undefined;
 }
 
 export interface PoolSettings extends ServerOptions {
@@ -87,8 +90,14 @@ const postgresDrivers: Drivers = {
   }),
   pg: withSearchPath(async (url, settings) => {
     const config = { max: settings.maxConnections, connectionTimeoutMillis: CONNECT_TIMEOUT_MS };
-    const pool = createPgPool(await loadPg(), url, checkEngineTls(settings.tls), config);
-    return { ...borrowConnections(postgresDatabase(pool, pickOptions(settings, 'clock'))), close: () => pool.end() };
+    const pg = await loadPg();
+    const target = readPgTls(url, checkEngineTls(settings.tls));
+    const pool = createPgPool(pg, target, config);
+    return {
+      ...borrowConnections(postgresDatabase(pool, pickOptions(settings, 'clock'))),
+      securityWarning: securityWarningOf(url, target.ssl),
+      close: () => pool.end(),
+    };
   }),
 };
 
@@ -100,13 +109,19 @@ const mysqlDrivers: Drivers = {
     const isForDriver = tls === null && /^\s*(\{|"?Amazon RDS)/.test(parametersOf(address).get('ssl') ?? '');
     const { url, ssl } = isForDriver ? { url: address, ssl: undefined } : readUrlTls(address, tls);
     const pool = createPool({
-      uri: url,
+      uri: withoutVerificationFlags(url),
       connectionLimit: settings.maxConnections,
       connectTimeout: CONNECT_TIMEOUT_MS,
       supportBigNumbers: true, // otherwise large BIGINT values in user queries would be rounded
       ...(typeof ssl === 'object' && { ssl }),
     });
-    return { ...borrowConnections(mysqlDatabase(pool, pickOptions(settings, 'clock'))), close: () => pool.end() };
+    // The driver's parsed settings also cover its own `ssl` formats.
+    const { connectionConfig } = pool.pool.config as { readonly connectionConfig: Mysql.ConnectionOptions };
+    return {
+      ...borrowConnections(mysqlDatabase(pool, pickOptions(settings, 'clock'))),
+      securityWarning: securityWarningOf(address, connectionConfig.ssl ?? false),
+      close: () => pool.end(),
+    };
   },
 };
 

@@ -3,7 +3,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import type { EngineTls } from '../../../io/client/tls.js';
 import { isRefusedLogin } from '../../../io/sql/errors.js';
 import { splitHosts } from '../../../io/sql/postgres-url.js';
-import { forcesVerification, parametersOf, readUrlTls } from '../../../io/sql/url-tls.js';
+import { forcesVerification, parametersOf, readUrlTls, type SecuredUrl } from '../../../io/sql/url-tls.js';
 
 /**
  * Whether the URL or environment has TLS settings that `pg` interprets itself. These are left to `pg`: it verifies
@@ -18,18 +18,14 @@ function hasDriverTls(url: string): boolean {
   );
 }
 
-/**
- * Creates a `pg` pool, and adds two features that the driver lacks: multi-host URLs, and the TLS parameters of other
- * clients.
- */
-export function createPgPool(
-  pg: typeof Pg,
-  originalUrl: string,
-  tls: EngineTls | null,
-  config: Pg.PoolConfig,
-): Pg.Pool {
-  const isForDriver = tls === null && !forcesVerification(originalUrl) && hasDriverTls(originalUrl);
-  const { url, ssl } = isForDriver ? { url: originalUrl, ssl: undefined } : readUrlTls(originalUrl, tls);
+/** Reads the TLS parameters of other clients, which `pg` does not know. */
+export function readPgTls(url: string, tls: EngineTls | null): SecuredUrl {
+  const isForDriver = tls === null && !forcesVerification(url) && hasDriverTls(url);
+  return isForDriver ? { url, ssl: undefined } : readUrlTls(url, tls);
+}
+
+/** Creates a `pg` pool, and adds two features that the driver lacks: multi-host URLs, and optional TLS. */
+export function createPgPool(pg: typeof Pg, { url, ssl }: SecuredUrl, config: Pg.PoolConfig): Pg.Pool {
   const isOptional = typeof ssl === 'string';
   const { before, hosts, after } = splitHosts(url);
   const urls = hosts.map((host) => `${before}${host}${after}`);

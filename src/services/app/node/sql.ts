@@ -6,6 +6,7 @@ import { prepareTables } from '../../../io/sql/format.js';
 import { qualifierIn } from '../../../io/sql/locate.js';
 import { knownPoolOf, shareOf } from '../../../io/sql/pools.js';
 import { withSeparateShare, scopeToCall } from '../../../io/sql/pool-share.js';
+import { warnOfSecurity } from '../../../io/sql/url-security.js';
 import { SqlRateLimiter } from '../../../traffic/resilience/fleet/sql-rate-limiter.js';
 import { limitTable } from '../../../traffic/resilience/fleet/sql-store.js';
 import { postgresStoreOn } from '../../coordination/postgres/connect.js';
@@ -32,13 +33,18 @@ const POOL_SIZE = 10;
 export async function openSql(location: ServerLocation, options: AppOptions): Promise<AppEngine> {
   const maxConnections = checkNumber('poolSize', options.poolSize ?? POOL_SIZE, { min: MIN_CONNECTIONS });
   const settings = { ...pickOptions(options, COMMON_KEYS), tls: location.tls ?? false, maxConnections };
-  const { close, ...pool } = await openPool(location.url, { ...settings, source: URL_ARGUMENT, creates: true });
+  const { close, securityWarning, ...pool } = await openPool(location.url, {
+    ...settings,
+    source: URL_ARGUMENT,
+    creates: true,
+  });
   try {
     const { database, forUser = database } = pool;
     database.ownerLogging = forUser.ownerLogging = { log: options.log };
     const naming = namingOf(location);
     forUser.qualifier = qualifierIn(database.dialect, naming.schema);
     const parts = await openParts(pool, naming, options);
+    warnOfSecurity(options, securityWarning); // only now, because a failed attempt to open is repeated
     if (database.dialect !== 'sqlite') forUser.beginTimeoutMs = options.timeoutMs ?? 30_000;
     return { ...parts, database: forUser, close: closerOf(parts, close) };
   } catch (error) {

@@ -7,6 +7,7 @@ import type { Connections } from '../../../io/sql/table-access.js';
 import type { Database } from '../../../io/sql/database.js';
 import { loadPostgres } from '../../../io/sql/postgres-client.js';
 import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
+import { warnOfSecurity } from '../../../io/sql/url-security.js';
 import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { createPool, type PoolOptions } from './connections.js';
@@ -107,7 +108,9 @@ async function resolvePool(options: PostgresOptions, settings: Omit<PoolOptions,
     const problem = `the url names the schema ${address.schema}, but the store is in the schema quorate`;
     warn(options, 'unsafe-setting', `${problem}; set the option schema to choose where it is`);
   }
-  return createPool(driver, { ...settings, url: address.url });
+  const pool = createPool(driver, { ...settings, url: address.url });
+  warnOfSecurity(options, pool.securityWarning);
+  return pool;
 }
 
 function checkSchema(schema: string): string {

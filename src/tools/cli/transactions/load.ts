@@ -5,6 +5,7 @@ import { hasTable } from '../../../io/sql/create.js';
 import type { Database } from '../../../io/sql/database.js';
 import { locate } from '../../../io/sql/locate.js';
 import type { Query } from '../../../io/sql/query.js';
+import { warnOfSecurity } from '../../../io/sql/url-security.js';
 import { openPool, type OpenedDatabase, type PoolSettings } from '../../../services/app/node/databases.js';
 import { usageError } from '../shell.js';
 
@@ -18,8 +19,10 @@ export const CLI_POOL_SETTINGS: PoolSettings = {
 };
 
 /** Opens a database for one command. @throws UsageError; QuorateError with code `missing-package` */
-export function openDatabase(address: string): Promise<OpenedDatabase> {
-  return openPool(address, CLI_POOL_SETTINGS);
+export async function openDatabase(address: string): Promise<OpenedDatabase> {
+  const pool = await openPool(address, CLI_POOL_SETTINGS);
+  warnOfSecurity({}, pool.securityWarning);
+  return pool;
 }
 
 /**
