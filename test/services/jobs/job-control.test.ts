@@ -11,6 +11,7 @@ import {
 } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import { retryDead } from '../../../src/services/jobs/operate.js';
 import { drive } from './drive.js';
 import { overlay } from './model-engine.js';
 import { range, World } from './world.js';
@@ -409,5 +410,110 @@ it.each([0, undefined, null, -5, '0', NOW, new Date(5), '2020-01-01T00:00Z'])(
   async (startAfter) => {
     using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
     expect(await open().queue.add(0, { startAfter } as never)).toMatchObject({ isNew: true });
+  },
+);
+
+it.each([
+  ['another job of its queue', 'q', 'b'],
+  ['a job with its id in another queue', 'r', 'a'],
+])('`remove` waits for the full timeout when a handler removes %s', async (_, name, id) => {
+  const { jobs, queue, clock, add, start, inputs } = open();
+  await add('a', 'k');
+  await start();
+  await jobs.queue(name).add(0, { id, key: 'j' });
+  jobs.queue(name).work(() => queue.remove('a'));
+  await clock.run(14_000);
+  expect(await inputs('running')).toContain('a');
+});
+
+it('`remove` recognizes a handler that removes its own job after another handler has ended', async () => {
+  const { queue, clock, add } = open();
+  for (const id of 'ab') await add(id, id);
+  queue.work(({ id }) => id === 'a' && sleepInBackground(clock, 100).then(() => queue.remove(id)), { concurrency: 2 });
+  await clock.run(2000);
+  expect(await queue.get('a')).toBeNull();
+});
+
+it('`retry` does not wait for a running job that was not cancelled', async () => {
+  const { queue, clock, add, start } = open();
+  await add('a');
+  await start();
+  expect(await drive(clock, queue.retry('a'), 1000)).toBe(0);
+  expect(clock.now()).toBeLessThan(5000);
+});
+
+it('`retry` warns and retries the other jobs if a cancelled handler never stops', async () => {
+  const { queue, clock, add, start, inputs, log } = open();
+  await add('ab');
+  await start();
+  await queue.cancel(['a', 'b']);
+  expect([await drive(clock, queue.retry(['a', 'b']), 1000), await inputs()]).toEqual([1, ['b']]);
+  expect(log).toHaveBeenCalledOnce();
+});
+
+it('`retryDead` skips cancelled jobs, but not a job whose handler failed with the code `cancelled`', async () => {
+  const { queue, clock, add, inputs } = open({ maxAttempts: 1 });
+  await add('ab');
+  await queue.cancel('a');
+  queue.work(() => Promise.reject(Object.assign(new Error('by the bank'), { code: 'cancelled' })));
+  await clock.run(100);
+  await queue.pause();
+  expect([await retryDead(queue), await inputs()]).toEqual([1, ['b']]);
+});
+
+it('`maxDelayMs` rejects with `not-supported` if the engine would ignore it', async () => {
+  const { queue, engine, changes } = open();
+  Object.assign(changes, { caps: { ...engine.caps, maxDelay: false } });
+  await expect(queue.add(0, { key: 'k', ifWaiting: 'replace', maxDelayMs: 5 })).rejects.toMatchObject({
+    code: 'not-supported',
+  });
+});
+
+it('`whyWaiting` blames the key for a job behind more than 1,000 jobs of that key', async () => {
+  const { queue, start } = open();
+  await queue.addMany(range(1003).map((input) => ({ id: `${input}`, input, key: 'k' })));
+  await start();
+  expect(await queue.whyWaiting([(await queue.get('1002'))!])).toEqual(['key']);
+});
+
+it('`health` finds the longest starved job beyond the first page', async () => {
+  const { queue, engine, clock, add, changes } = open();
+  changes.list = (name, page) => engine.list(name, { ...page, limit: 1 });
+  await queue.add(0, { key: 'k', delayMs: 1e9 });
+  for (const id of 'ab') await add(id, 'k').then(() => clock.run(100));
+  expect((await queue.health()).starved).toEqual({ id: 'a', reason: 'key', waitMs: 200 });
+});
+
+it("a `RetryLaterError` preserves the error of the job's last failed attempt", async () => {
+  const { queue, clock, add } = open({ backoffMs: 10 });
+  await add('a');
+  queue.work(({ attempt }) =>
+    Promise.reject(attempt === 1 ? new RangeError('bad') : new RetryLaterError({ delayMs: 9000 })),
+  );
+  await clock.run(1000);
+  expect(await queue.get('a')).toMatchObject({ attempts: 1, error: { name: 'RangeError' } });
+});
+
+it('a worker reports no error when its sweep removes only cancelled jobs', async () => {
+  const { queue, clock, add, inputs } = open({ keep: { dead: { maxAgeMs: 100 } } });
+  const onError = vi.fn();
+  await add('a');
+  await queue.cancel('a');
+  queue.work(() => {}, { onError });
+  await clock.run(120_000);
+  expect([await inputs('dead'), onError.mock.calls]).toEqual([[], []]);
+});
+
+it.each([{ maxAgeMs: 60_000 }, { maxCount: 5 }])(
+  'a worker with `keep.dead` %j protects cancelled jobs from eviction',
+  async (dead) => {
+    const clock = new VirtualClock(0, NOW);
+    const jobs = memoryJobs({ clock, maxBytes: 500 });
+    onTestFinished(() => drive(clock, jobs.close(), 5000));
+    const queue = jobs.queue('q', { keep: { dead } });
+    await queue.cancel((await queue.add(0)).id);
+    queue.work(() => {});
+    await clock.run(100);
+    await expect(queue.add(0)).rejects.toMatchObject({ code: 'queue-full' });
   },
 );

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { workOf } from '../../../src/base/waiting/work.js';
 import { ClosedError } from '../../../src/entries/core.js';
 import { FinalError, type Job, type JobEngine } from '../../../src/entries/jobs.js';
 import { freezableClock } from './faults.js';
@@ -579,4 +580,17 @@ it('`durations` reports wait time since a job was due, and run time, in seconds'
   const worker = queue.work(() => world.sleep(500));
   await world.run(500, 500);
   expect(worker.durations()).toMatchObject({ waitSeconds: { count: 1, sum: 2 }, runSeconds: { count: 1, sum: 0.5 } });
+});
+
+it.each([false, true])('a drained worker resumes unless it was closed meanwhile (closed: %s)', async (isClosed) => {
+  const world = new World();
+  const jobs = world.open();
+  const worker = jobs.queue('q').work(() => {});
+  const work = workOf([jobs.engine]).find(({ kind }) => kind === 'handlers')!;
+  await world.end(work.drain());
+  if (isClosed) await world.end(worker.close());
+  await jobs.queue('q').add(1);
+  work.resume!();
+  await world.run(100);
+  expect(worker.status().done).toBe(isClosed ? 0 : 1);
 });

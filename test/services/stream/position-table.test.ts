@@ -73,3 +73,29 @@ it('the position table is recreated after `claim` finds it missing', async () =>
   await expect(table.claim(CLAIM, NEW, first)).rejects.toMatchObject({ code: 'missing-table' });
   expect(await table.claim(CLAIM, NEW, first)).toMatchObject({ offset: 7, death: null });
 });
+
+/** Opens a table for the schema `app`. The default schema already has a position for partition 0 of the group `old`. */
+async function openInSchema() {
+  const unqualified = open();
+  const { database } = unqualified;
+  await unqualified.claim({ ...CLAIM, name: 's/old/0' }, NEW, first);
+  await database.connection((query) => query("ATTACH ':memory:' AS app"));
+  return new PositionTable(database, 'positions', {}, 'app.');
+}
+
+it.each([
+  ['s/old/1', 'positions'],
+  ['s/ol/0', 'app.positions'],
+])('only a group with positions in the default schema stays there: %s uses %s', async (row, name) => {
+  const table = await openInSchema();
+  await table.prepare(row);
+  expect(table.name).toBe(name);
+});
+
+it("a group does not start over in the app's schema when the search for its positions fails", async () => {
+  const table = await openInSchema();
+  const error = new Error('connection lost');
+  vi.spyOn(table.database, 'connection').mockResolvedValueOnce([]).mockRejectedValueOnce(error);
+  await expect(table.prepare('s/old/0')).rejects.toBe(error);
+  expect(await table.claim({ ...CLAIM, name: 's/old/0' }, NEW, async () => 0)).toMatchObject({ offset: 7 });
+});

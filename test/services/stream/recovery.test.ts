@@ -1,5 +1,6 @@
 import Sqlite from 'libsql';
 import { describe, expect, it, vi } from 'vitest';
+import { workOf } from '../../../src/base/waiting/work.js';
 import { RetryLaterError } from '../../../src/entries/jobs.js';
 import { sqliteDatabase } from '../../../src/entries/sql.js';
 import { Projection, type DeliveryIn, type GroupEngine } from '../../../src/entries/stream.js';
@@ -376,4 +377,56 @@ it.each([
   consume(undefined, { from: 'end' });
   await caughtUp();
   expect(seen).toHaveLength(commits ? 9 - offset : 0);
+});
+
+it('a consumer keeps persisting the records that finish ahead of a failing record', async () => {
+  const { world, stream, consume, append } = await numberStream(3, 9);
+  consume((n) => n === 0 && Promise.reject(new Error('down')));
+  await world.run(3000);
+  await append(3, 6);
+  await world.run(3000);
+  const { id } = await world.end(stream.status());
+  const stored = await world.end(world.store.get(`stream/${id}/positions/g/0`));
+  expect(JSON.parse(stored!.text)).toMatchObject({ passed: { offset: 5, open: [0] } });
+});
+
+it('a consumer with an explicit `maxAttempts` counts a `RetryLaterError` as an attempt', async () => {
+  const { world, group, consume } = await numberStream(1, 1);
+  consume(() => Promise.reject(new RetryLaterError({ delayMs: 10 })), { maxAttempts: 2, backoffMs: 10 });
+  await world.run(1000);
+  expect(await world.end(group.deadLetters())).toMatchObject([{ attempts: 2 }]);
+});
+
+it('a projection with `concurrency: 1` lets other keys overtake a record that is always postponed', async () => {
+  const { world, stream } = await numberStream(2, 2);
+  const seen: number[] = [];
+  const handle = ({ data }: { data: number }) =>
+    data === 0 ? Promise.reject(new RetryLaterError({ delayMs: 10 })) : seen.push(data);
+  await world.end(new Projection(stream, 'p').run(1, handle, { concurrency: 1, backoffMs: 10 }));
+  await world.run(1000);
+  expect(seen).toEqual([1]);
+});
+
+it.each([false, true])('a drained consumer resumes unless it was closed meanwhile (closed: %s)', async (isClosed) => {
+  const { world, append } = await numberStream(0, 1);
+  const [streams, handler] = [world.open(), vi.fn()];
+  const consumer = streams.stream('s').consume('g', handler);
+  const work = workOf([streams.engine]).find(({ kind }) => kind === 'handlers')!;
+  await world.end(work.drain());
+  if (isClosed) await world.end(consumer.close());
+  await append(0, 1);
+  work.resume!();
+  await world.run(1000);
+  expect(handler).toHaveBeenCalledTimes(isClosed ? 0 : 1);
+});
+
+it('a consumer closes cleanly after `replayDead` has failed', async () => {
+  const { world, consume } = await numberStream(0, 1);
+  const consumer = consume();
+  const caller = new AbortController();
+  const replay = consumer.replayDead({ signal: caller.signal });
+  caller.abort();
+  await expect(world.end(replay)).rejects.toBe(caller.signal.reason);
+  await world.end(consumer.close());
+  expect(consumer.status().state).toBe('closed');
 });

@@ -548,3 +548,15 @@ it('an ambiguous time zone is rejected, unless already stored with the same cron
   expect(warnings.join()).toContain('Europe/London');
   await expect(replica().schedule('s', { cron: '@weekly', zone: 'BST' })).rejects.toThrow('Europe/London');
 });
+
+it.each([
+  ['latest', [1000, 2000, 3000]],
+  ['skip', []],
+] as const)('a frequent schedule with `missed: %j` adds the slots %j to a paused queue', async (missed, expected) => {
+  const { replica, clock, slots } = world();
+  const queue = replica();
+  await queue.pause();
+  await queue.schedule('s', { everyMs: SECOND, missed, overlap: 'allow' });
+  await clock.run(3500);
+  expect(slots).toEqual(expected);
+});

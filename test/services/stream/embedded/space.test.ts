@@ -55,3 +55,44 @@ it.each([
   await clock.run(1);
   expect(node.snapshot).toHaveBeenCalledOnce();
 });
+
+it('bytes that a snapshot has already freed do not hasten the next snapshot', async () => {
+  const { append, engine, info, machine, clock, node } = await bareMember();
+  machine.sizes.snapshot = 300_000;
+  for (const [partition, bytes] of [400_000, 1].entries()) {
+    await append(partition, 'k', '1'.repeat(bytes));
+    await engine.trim(info, partition, 1);
+    await clock.run(RECLAIM_MS);
+  }
+  expect(node.snapshot).toHaveBeenCalledOnce();
+});
+
+it('a required snapshot is not postponed, even if it is large and frees little space', async () => {
+  const { append, machine, clock, node } = await bareMember();
+  machine.sizes.snapshot = 300_000;
+  machine.state.needsSnapshot = true;
+  await append(1);
+  await clock.run(RECLAIM_MS);
+  expect(node.snapshot).toHaveBeenCalledOnce();
+});
+
+it('a batch that follows a small, old segment does not get a file for each record', async () => {
+  const { append, engine, info, stamp, machine } = await bareMember({ maxAgeMs: 800_000 });
+  await append(1);
+  stamp.time += 200_000;
+  const records = Array.from({ length: 100 }, (_, at) => ({
+    id: `r${at}`,
+    key: 'k',
+    data: '1'.repeat(100),
+    headers: {},
+  }));
+  await engine.append(info, [{ partition: 1, expected: null, records }]);
+  expect(machine.state.segments().size).toBeLessThan(10);
+});
+
+it('a stream with `maxAgeMs` still starts a new segment file at the size limit', async () => {
+  const { append, stamp, machine } = await bareMember({ maxAgeMs: 800_000 });
+  stamp.segmentBytes = 100;
+  for (const key of 'abc') await append(1, key, '1'.repeat(100));
+  expect(machine.state.segments().size).toBe(3);
+});

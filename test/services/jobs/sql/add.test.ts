@@ -1,0 +1,46 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { NewJob } from '../../../../src/entries/jobs.js';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { claimOf, newJob } from '../embedded/job-builders.js';
+import { sqliteAt } from './fixtures.js';
+
+const NOW = 1.8e12;
+
+/** Opens an engine that holds the job `moved`, with the given history from another engine. */
+async function openWith(history: Partial<NonNullable<NewJob['history']>>, key: string | null = null) {
+  const { engine } = sqlJobs({ database: sqliteAt(new VirtualClock(0, NOW)) });
+  onTestFinished(() => engine.close());
+  const empty = { finishedAt: null, progress: null, checkpoint: null, outcome: null, holdsKey: false };
+  await engine.add([
+    newJob('moved', { key, history: { ...empty, state: 'waiting', attempts: 1, token: 1, ...history } }),
+  ]);
+  return engine;
+}
+
+describe('a job that is moved into an SQL engine', () => {
+  it('does not count toward `maxJobs` if it is dead', async () => {
+    const engine = await openWith({ state: 'dead', finishedAt: NOW });
+    expect(await engine.add([newJob('new', { maxJobs: 1 })])).toEqual([true]);
+  });
+
+  it('does not block its key if it is dead', async () => {
+    const engine = await openWith({ state: 'dead', finishedAt: NOW }, 'k');
+    await engine.add([newJob('new', { key: 'k' })]);
+    expect((await engine.claim('q', claimOf('c', { maxJobs: 2 }))).jobs).toMatchObject([{ id: 'new' }]);
+  });
+
+  it('is retained from its original finish time if it is dead', async () => {
+    const engine = await openWith({ state: 'dead', finishedAt: NOW - 5000 });
+    const sweep = (maxAgeMs: number) => engine.sweep('q', { state: 'dead', maxAgeMs, maxCount: 9 });
+    expect([await sweep(6000), await sweep(4000)]).toEqual([0, 1]);
+  });
+
+  it('gets increasing tokens even if its old token exceeds 32 bits', async () => {
+    const engine = await openWith({ token: 2 ** 40 });
+    const [first] = (await engine.claim('q', claimOf('c'))).jobs;
+    await engine.settle('q', [{ id: 'moved', claim: 'c', type: 'retry', delayMs: 0 }]);
+    const [second] = (await engine.claim('q', claimOf('d'))).jobs;
+    expect(second!.token).toBeGreaterThan(first!.token);
+  });
+});
