@@ -176,3 +176,12 @@ it('`autocommitWrite` returns its result even if restoring the autocommit settin
 it('`Database` rejects an unknown SQL dialect', () => {
   expect(() => mockDatabase('mariadb' as never)).toThrow(/^dialect is/);
 });
+
+it('a connection whose BEGIN times out is closed, and gets no further statement', async () => {
+  const { database, log, settle } = mockDatabase('postgres', (text) =>
+    text.startsWith('BEGIN') ? new Promise(() => {}) : [],
+  );
+  database.beginTimeoutMs = 100;
+  expect(await settle(database.transaction(running('a')))).toMatchObject({ code: 'database-unavailable' });
+  expect(new Set(log.filter((text) => !text.startsWith('BEGIN')))).toEqual(new Set(['closed']));
+});

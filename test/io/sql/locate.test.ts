@@ -7,7 +7,7 @@ import { registerPool } from '../../../src/io/sql/pools.js';
 import { readPostgresUrl } from '../../../src/io/sql/postgres-url.js';
 import { SqlSession } from '../../../src/io/sql/session.js';
 import { catchWarnings } from '../../support/warnings.js';
-import { mockDatabase } from './mock-database.js';
+import { fail, mockDatabase } from './mock-database.js';
 
 it.each([
   [{}, 'own', false, 0],
@@ -126,3 +126,23 @@ it.each([
     expect(sent(/q_a$/)).toEqual([name]);
   },
 );
+
+it('`locate` falls back to an unqualified table name only after a permission error', async () => {
+  const after = (code: string) => locate(mockDatabase('postgres').database, () => fail(code), 'jobs');
+  await expect(after('42501')).resolves.toMatchObject({ qualifier: '' });
+  await expect(after('57014')).rejects.toMatchObject({ code: '57014' });
+});
+
+it('a table in a schema chosen on connect follows the session only if another schema has it too', async () => {
+  catchWarnings();
+  const row = { first: 'own', visible: 'own', writable: true, switched: true };
+  const follows = async (other: string | null) =>
+    (await locate(mockDatabase('postgres').database, async () => [{ ...row, other }], 'jobs', true)).followsSession;
+  expect([await follows(null), await follows('tenant')]).toEqual([undefined, true]);
+});
+
+it('a table on a custom MySQL pool follows the session only if another database has it too', async () => {
+  const follows = async (...names: string[]) =>
+    (await locate(mockDatabase('mysql').database, async () => names.map((name) => ({ name })), 'jobs')).followsSession;
+  expect([await follows('own'), await follows('own', 'tenant')]).toEqual([undefined, true]);
+});

@@ -209,3 +209,17 @@ describe('old and unsuitable drivers', () => {
     expect((await escaperFor({ length: 2 }))(values)).toEqual(values);
   });
 });
+
+it.each(['pg', 'mysql2'])(
+  'the socket of a `%s` connection is destroyed only if it is released as broken',
+  async (driver) => {
+    const stream = { destroy: vi.fn() };
+    const connect = async () => ({ connection: { stream }, query: async () => [[], []], release() {}, destroy() {} });
+    const database =
+      driver === 'pg' ? postgresDatabase({ connect } as never) : mysqlDatabase({ getConnection: connect });
+    for (const isBroken of [false, true]) {
+      await (await database.reserve()).release(isBroken);
+      expect(stream.destroy).toHaveBeenCalledTimes(Number(isBroken));
+    }
+  },
+);

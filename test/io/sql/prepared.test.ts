@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { postgresDatabase } from '../../../src/io/sql/drivers.js';
-import { markPrepared } from '../../../src/io/sql/prepared.js';
+import { markPrepared, Preparer, queryPg } from '../../../src/io/sql/prepared.js';
 
 function open(traits: object = { connectionParameters: {} }) {
   const query = vi.fn(async (_statement: string | { name: string }, _values: unknown[]) => ({ rows: [] }));
@@ -39,4 +39,38 @@ it('a prepared statement is not retried after an error unrelated to preparation'
   const { query, run } = open();
   query.mockRejectedValueOnce(new Error('refused'));
   await expect(run(markPrepared('A'))).rejects.toThrow('refused');
+});
+
+it('a `pg` client keeps using its first 100 prepared statements, and prepares no more', async () => {
+  const client = { connectionParameters: {}, query: async (statement: unknown) => typeof statement === 'object' };
+  const isPrepared = (n: number) => queryPg({}, client, markPrepared(`S${n}`), []);
+  for (let n = 0; n < 100; n++) await isPrepared(n);
+  expect(await Promise.all([100, 0, 99].map(isPrepared))).toEqual([false, true, true]);
+});
+
+/** A `postgres` pool whose server has the process id 1. */
+function openPreparer() {
+  const [preparer, connection] = [new Preparer(), { state: { pid: 1 } }];
+  const unsafe = vi.fn(async (_text: string, _values: never[], options?: { prepare: boolean }) =>
+    Object.assign([{ pid: 1 }], connection, { isPrepared: options?.prepare === true }),
+  );
+  const isPrepared = async (n: number) => (await preparer.query(unsafe, markPrepared(`S${n}`), [])).isPrepared;
+  return { connection, unsafe, isPrepared };
+}
+
+it('a `postgres` pool at its limit of prepared statements prepares more only after a new connection', async () => {
+  const { connection, isPrepared } = openPreparer();
+  for (let n = 0; n <= 100; n++) await isPrepared(n);
+  expect([await isPrepared(101), await isPrepared(1)]).toEqual([false, true]);
+  connection.state = { pid: 2 };
+  await isPrepared(1);
+  expect(await isPrepared(101)).toBe(true);
+});
+
+it('a `postgres` pool prepares nothing behind a pooler, even if the first detection failed', async () => {
+  const { connection, unsafe, isPrepared } = openPreparer();
+  connection.state = { pid: 999 };
+  unsafe.mockRejectedValueOnce(new Error('lost'));
+  await expect(isPrepared(0)).rejects.toThrow();
+  expect([await isPrepared(0), await isPrepared(0)]).toEqual([false, false]);
 });

@@ -159,3 +159,22 @@ it("`PeerTable` updates a peer's learned endpoint when the host changes but the 
   table.markSeen('x', AT, 0);
   expect(table.markSeen('x', moved, 1).endpoint()).toEqual(moved);
 });
+
+describe('the address list of a host name', () => {
+  it('is kept through a failed lookup, and replaced by the next successful lookup', async () => {
+    const resolver = new MockResolver();
+    const target = resolver.target('a.test');
+    await resolver.answer('10.0.0.2');
+    const [cached] = await Promise.all([target.addresses(), resolver.fail()]);
+    const [renewed] = await Promise.all([target.addresses(), resolver.answer('10.0.0.3')]);
+    expect([cached, renewed]).toEqual([['10.0.0.2:5'], ['10.0.0.3:5']]);
+  });
+
+  it('has the IPv4 addresses on a dual-stack socket only if there is no IPv6 address', async () => {
+    const resolver = new MockResolver();
+    const target = resolver.target('a.test', true);
+    const [v4] = await Promise.all([target.addresses(), resolver.answer('10.0.0.2', '10.0.0.3')]);
+    const [both] = await Promise.all([target.addresses(), resolver.answer('10.0.0.2', '::2')]);
+    expect([v4, both]).toEqual([['10.0.0.2:5', '10.0.0.3:5'], ['[::2]:5']]);
+  });
+});

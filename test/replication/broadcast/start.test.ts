@@ -115,3 +115,14 @@ it('a member ignores an incarnation number that would overflow its sequence numb
   group.broadcast('a', 'next');
   expect(parseMessage(group.sent.at(-1)?.message)).toMatchObject({ value: 'next' });
 });
+
+it('a new member skips no values of a sender that is down for less than `giveUpAfterMs`', () => {
+  const group = new Group([]);
+  for (const id of ['a', 'b']) group.start(id, members);
+  group.broadcast('a', 'early');
+  group.settle(20_000);
+  group.start('c', members);
+  withoutA(group, () => group.settle(9000));
+  group.settle();
+  expect(group.values('c')).toEqual(['early']);
+});

@@ -427,3 +427,9 @@ describe('a journal that requests a checkpoint', () => {
     expect(host.asked).toEqual([]);
   });
 });
+
+it('compaction keeps just the entries after the snapshot while the disk is low, and trailing entries otherwise', () => {
+  const firstKept = (isLow: boolean) =>
+    new Host(new MemoryJournal(), { isDiskLow: () => isLow }).taking.firstToKeep(10, 2);
+  expect([true, false].map(firstKept)).toEqual([11, 2]);
+});

@@ -111,3 +111,49 @@ describe('a member', () => {
     }
   });
 });
+
+describe('a record with a known incarnation', () => {
+  const metadata = { zone: 'x' };
+
+  it.each<object>([{ metadata: {} }, { metadata: { zone: 'y' } }, { address: 'moved:1' }])(
+    'is refuted by its member if it differs by %j',
+    (fields) => {
+      const node = new MembershipHarness({ metadata }).meet(...three);
+      node.gossip('a', memberOf('self', { metadata, ...fields })).advance(300);
+      const updates = node.sent.flatMap(({ message }) => ('updates' in message ? message.updates : []));
+      expect(updates.map(({ member }) => member)).toContainEqual(memberOf('self', { metadata, incarnation: 1 }));
+    },
+  );
+
+  it('is answered with the conflicting record only if its own member sent it', () => {
+    const node = new MembershipHarness().meet(...three).clear();
+    for (const from of ['b', 'a']) node.gossip(from, memberOf('a', { metadata }));
+    expect(node.sent).toMatchObject([{ to: 'a', message: { updates: [{ member: memberOf('a') }] } }]);
+  });
+});
+
+describe('the gossip queue of a leaving member', () => {
+  const gossiped = ({ sent }: MembershipHarness) =>
+    new Set(
+      sent
+        .flatMap(({ message }) => (message.type === 'gossip' ? message.updates : []))
+        .map(({ member }) => member.name),
+    );
+  const leaving = () =>
+    new MembershipHarness({ retransmitMultiplier: 100, gossipFanout: 1, gossipIntervalMs: 10 })
+      .meet(...three)
+      .gossip('a', memberOf('b', { state: 'left' }))
+      .gossip('a', memberOf('c', { incarnation: 1 }))
+      .clear()
+      .command({ type: 'leave' });
+
+  it('keeps earlier departures, and drops other updates', () => {
+    expect(gossiped(leaving().advance(50))).toEqual(new Set(['self', 'b']));
+  });
+
+  it('has only its own departure after 20 rounds', () => {
+    const node = leaving().advance(200).clear();
+    node.gossip('a', memberOf('c', { state: 'left', incarnation: 1 })).advance(50);
+    expect(gossiped(node)).toEqual(new Set(['self']));
+  });
+});

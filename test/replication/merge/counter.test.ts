@@ -66,3 +66,14 @@ it('a counter throws rather than go below `Number.MIN_SAFE_INTEGER`', () => {
   sum.add(Number.MIN_SAFE_INTEGER);
   expect(() => sum.add(-1)).toThrow('would exceed the safe integers');
 });
+
+it('a counter with more than 32 writers sums their latest increments', () => {
+  const [reader, writers] = [replica('r'), Array.from({ length: 40 }, (_, n) => replica(`w${n}`))];
+  for (const total of [40, 80]) {
+    for (const { count, state } of writers) {
+      count.add(1);
+      reader.state.merge(state.encode());
+    }
+    expect(reader.count.value).toBe(total);
+  }
+});

@@ -152,3 +152,23 @@ it('a session is not lost while an unreachable member has its write', async () =
   const answer = open('a').run(open('b').token, () => {});
   expect(await group.rejection(answer)).toMatchObject({ code: 'replica-behind' });
 });
+
+it('a replica that has synced with an older group is outdated by a retirement, even after a restart', async () => {
+  const group = new DurableGroup();
+  for (const [id, vector] of Object.entries({ a: { '~': 2 }, b: { 'b~00000000': 1 } })) {
+    const journal = new MemoryJournal();
+    const data = encodeDelta({ context: { vector, beyond: {} }, entries: [] });
+    await journal.append([{ group: 'merge', index: 0, data }]);
+    group.journals.set(id, journal);
+  }
+  (await group.start('x', [...'abx'])).data.tags.add('written while new');
+  await group.clock.run(10);
+  await group.start('b', [...'abx']);
+  await group.clock.run(120_000);
+  await group.settled(Promise.all([...'bx'].map((id) => group.close(id))));
+  const failures: unknown[] = [];
+  (await group.start('x', [...'abx'])).on('failed', (error) => failures.push(error));
+  await group.start('a', [...'abx']);
+  await group.clock.run(120_000);
+  expect(failures).toMatchObject([{ code: 'replica-outdated' }]);
+});

@@ -66,3 +66,46 @@ describe('an unknown writer named by a session', () => {
     expect(asked).toBe(1001);
   });
 });
+
+describe('a missing write that a session waits for', () => {
+  function awaited(ids: readonly string[]): ForgottenRuns {
+    const runs = new ForgottenRuns(new MergeStore(), () => {});
+    runs.setPeers(ids);
+    runs.isLost(filled, 1);
+    runs.recordReport('b', 1, ids);
+    return runs;
+  }
+
+  it('is not declared lost by a report that predates the wait', () => {
+    const runs = awaited(['b']);
+    expect([1, 2].map((count) => runs.isLost(filled, count))).toEqual([true, false]);
+  });
+
+  it('is not declared lost by a peer on an older version', () => {
+    const runs = awaited(['b', 'c']);
+    runs.recordReport('c', null, ['b', 'c']);
+    expect(runs.isLost(filled, 1)).toBe(false);
+  });
+
+  it('is lost once the only peer with stale reports is removed', () => {
+    const runs = awaited(['b', 'c']);
+    runs.setPeers(['b']);
+    runs.recordReport('c', 0, ['b']);
+    expect(runs.isLost(filled, 1)).toBe(true);
+  });
+
+  it('needs a new report only if it was the oldest of more than 1000', () => {
+    const runs = awaited(['b']);
+    for (let count = 2; count <= 1001; count++) runs.isLost(filled, count);
+    runs.recordReport('b', 1001, ['b']);
+    expect([2, 1001, 1].map((count) => runs.isLost(filled, count))).toEqual([true, true, false]);
+  });
+});
+
+it('a writer counts as ended only if its last event is its end marker', () => {
+  const store = new MergeStore();
+  expect(store.hasEnded(own)).toBe(false);
+  for (const actor of [own, filled]) store.end(actor);
+  store.write(filled, ['x'], Uint8Array.of(1), []);
+  expect([own, filled].map((actor) => store.hasEnded(actor))).toEqual([true, false]);
+});

@@ -239,3 +239,15 @@ it('a waiting call runs instead of timing out if the replica caught up without s
   await clock.run(1000);
   expect(await answer).toEqual({ value: 'made', token: '1:state=0.2' });
 });
+
+it('`SessionReplica` lets a session drop an omitted shard only if the response covers it', async () => {
+  const position = { epoch: 0, index: 5 };
+  const omitted = { covered: { ...position, isCovered: true }, needed: position };
+  const { sessions } = new Shard(position, {
+    positions: (shards) => ({ s: position, ...(shards.length > 0 && omitted) }),
+  });
+  const session = new Session();
+  session.receive('1:covered=0.3;needed=0.3');
+  session.receive((await sessions.run(session.token, () => {})).token);
+  expect(session.token).toBe('1:needed=0.3;s=0.5');
+});

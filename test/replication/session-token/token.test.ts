@@ -120,3 +120,10 @@ it('a session rejects a 1001st shard, and keeps its token unchanged', () => {
 it('`parseToken` rejects an epoch above `Number.MAX_SAFE_INTEGER` as malformed', () => {
   expect(() => parseToken('1:a=9007199254740993.1')).toThrow(expect.objectContaining({ code: 'malformed' }));
 });
+
+it('a session at the shard limit accepts a new shard if the same response covers an old shard', () => {
+  const session = new Session();
+  session.seen = Object.fromEntries(Array.from({ length: 1000 }, (_, n) => [`s${n}`, at(0, 1)]));
+  session.receive('1:new=0.1;s0=00.1');
+  expect(['new', 's0', 's1'].map((shard) => shard in session.seen)).toEqual([true, false, true]);
+});

@@ -51,3 +51,23 @@ it('a majority can still roll back after an earlier change of voters', async () 
   await rollback.check();
   expect([rollback.isRefused, rollback.confirmed]).toEqual([false, ['b', 'c']]);
 });
+
+it('a rollback is still allowed if only the order of the voters has changed', async () => {
+  const { rollback, isWanted, voters } = open();
+  isWanted.mockReturnValue(false);
+  await rollback.check();
+  isWanted.mockReturnValue(true);
+  voters.mockReturnValue(['c', 'a', 'b']);
+  await rollback.check();
+  expect(rollback.isRefused).toBe(false);
+});
+
+it('a rollback is refused if replacing a voter gave the older version its majority', async () => {
+  const { rollback, isWanted, voters } = open();
+  isWanted.mockReturnValue(false);
+  await rollback.check();
+  isWanted.mockReturnValue(true);
+  voters.mockReturnValue(['a', 'b', 'd']);
+  await rollback.check();
+  expect(rollback.isRefused).toBe(true);
+});

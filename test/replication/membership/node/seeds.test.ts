@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { sleepInBackground } from '../../../../src/base/waiting/index.js';
-import { QuorateError } from '../../../../src/entries/core.js';
+import { QuorateError, seededRandom } from '../../../../src/entries/core.js';
 import { checkSeeds, Seeds } from '../../../../src/replication/membership/node/seeds.js';
 import { catchWarnings } from '../../../support/warnings.js';
 import { SeedScenario } from './seeds-setup.js';
@@ -125,4 +125,35 @@ it("a member joins peers that are added later to a seed's DNS name", async () =>
     await scene.clock.run(21_000);
     expect(membership.member(name)?.state).toBe('alive');
   }
+});
+
+describe('a DNS seed with several addresses', () => {
+  /** Only the address `seed` responds. */
+  function start(records: readonly string[]) {
+    const scene = new SeedScenario();
+    const members = ['web', 'seed'].map((name) => scene.start(name));
+    for (const { crash } of members) onTestFinished(crash);
+    const identify = vi.fn(async (address: string) => {
+      if (address !== 'seed') throw new Error('unreachable');
+      await sleepInBackground(scene.clock, 10);
+      return address;
+    });
+    const transport = { id: 'web', identify, resolverOf: () => async () => records };
+    const platform = { clock: scene.clock, random: seededRandom(1) };
+    return { scene, identify, seeds: new Seeds(members[0]!.membership, transport, ['peers:1'], platform) };
+  }
+  const dead = Array.from({ length: 40 }, (_, n) => `dead${n}`);
+
+  it('is joined if one address fails before another responds', async () => {
+    const { scene, seeds } = start(['dead', 'seed']);
+    expect(await scene.settled(seeds.ready(400))).toBe(true);
+  });
+
+  it('is probed at 32 addresses at a time, and at the others in later attempts', async () => {
+    const { scene, identify } = start(dead);
+    await scene.clock.run(1);
+    expect(identify).toHaveBeenCalledTimes(32);
+    await scene.clock.run(9000);
+    expect(new Set(identify.mock.calls.map(([address]) => address))).toEqual(new Set(dead));
+  });
 });

@@ -201,3 +201,11 @@ describe('Multi-Paxos member', () => {
     expect(member.command(logRead).messages).toEqual([]);
   });
 });
+
+it('a voter promises a candidate outside its membership only if the candidate has chosen more entries', () => {
+  const promises = (from: number) =>
+    member()
+      .receive('d', prepare(ballot(2, 'd'), from))
+      .messages.some(({ message }) => message.type === 'promised');
+  expect([1, 2].map(promises)).toEqual([false, true]);
+});

@@ -224,3 +224,66 @@ describe('a change that a client retries with `once`', () => {
     expect(Object.keys(node.register('k')!.applied).sort()).toEqual(['a', 'client c1', 'client c3']);
   });
 });
+
+describe('the cached results of a register', () => {
+  const accepted = ballot(0, 'b');
+  const content = { value: 7, applied: { 'client x': 1, 'client y': 1 } };
+  const replies = [{ client: 'x', value: 3 }, { client: 'y' }];
+
+  function set(node: ScriptedNode, value: unknown, client: string) {
+    node.change('k', 'set', value, { client, sequence: 1 });
+    node.completeAccept(node.items('accept')[0] ?? node.completePrepare());
+    return node.takeOutputs()[0];
+  }
+
+  function restored(cached: Pick<RegisterItems['accept'], 'replies'>): ScriptedNode {
+    const record = { type: 'accepted', key: 'k', accepted, next: null, ...content, ...cached } as const;
+    return new ScriptedNode({ records: [{ type: 'admitted' }, record] });
+  }
+
+  it('answer a retry with `null` if that was its original result', () => {
+    const node = restored({ replies: [{ client: 'x', value: null }] });
+    expect(set(node, null, 'x')).toMatchObject({ type: 'done', value: null });
+  });
+
+  it('cover only the latest client if an older version wrote the register', () => {
+    expect(['x', 'y'].map((client) => set(restored({}), 0, client))).toMatchObject([
+      { type: 'unknown', reason: 'superseded' },
+      { type: 'done', value: 7 },
+    ]);
+  });
+
+  it('include the latest result even if the value fills a message', () => {
+    const node = new ScriptedNode({ maxMessageBytes: 8000 });
+    set(node, 'x'.repeat(8000), 'x');
+    expect(set(node, '', 'x')).toMatchObject({ type: 'done', value: 'x'.repeat(8000) });
+  });
+
+  it('survive a promise to another proposer', () => {
+    const node = restored({ replies });
+    node.receive('b', 'prepare', { key: 'k', ballot: ballot(9, 'b') });
+    expect(node.items('report')).toMatchObject([{ replies }]);
+  });
+
+  it('are sent to a recovering member', () => {
+    const node = restored({ replies });
+    node.input({ type: 'message', from: 'b', message: { type: 'recover', ballot: ballot(9, 'b'), after: '' } });
+    expect(node.sent()).toMatchObject([{ message: { registers: [{ replies }] } }]);
+  });
+
+  it.each([
+    ['local', { replies }, {}],
+    ['remote', {}, { replies }],
+  ])('are kept if only the %s acceptor reports them for a ballot', (_, local, remote) => {
+    const node = restored(local);
+    node.change('k', 'add', 1);
+    expect(node.completePrepare({ accepted, ...content, ...remote }).replies).toContainEqual(replies[0]);
+  });
+});
+
+it('a large register value evicts no client within an explicit `maxClients`', () => {
+  const node = new ScriptedNode({ maxClients: 150, maxMessageBytes: 8000 });
+  const applied = Object.fromEntries(Array.from({ length: 150 }, (_, n) => [`client c${n}`, 1]));
+  node.change('k', 'set', 'x'.repeat(8000));
+  expect(node.completePrepare({ accepted: ballot(0, 'b'), value: 1, applied }).applied).toMatchObject(applied);
+});

@@ -37,3 +37,13 @@ it('`parseRecord` preserves the cached client replies in an `accepted` record', 
   const record = { type: 'accepted', key: 'k', accepted: ballot(1, 'a'), next: ballot(2, 'a'), ...content };
   expect(parseRecord(record)).toEqual(record);
 });
+
+it('`parseRegisterMessage` accepts 2048 cached replies, and no more', () => {
+  const withReplies = (length: number) => page({ replies: Array.from({ length }, (_, n) => ({ client: `c${n}` })) });
+  expect([2048, 2049].map((count) => parseRegisterMessage(withReplies(count)))).toEqual([withReplies(2048), undefined]);
+});
+
+it('`parseRegisterMessage` preserves cached replies with falsy values', () => {
+  const message = page({ replies: [null, 0, '', false].map((value, n) => ({ client: `c${n}`, value })) });
+  expect(parseRegisterMessage(message)).toEqual(message);
+});
