@@ -15,6 +15,7 @@ export default {
         'test/conventions/{tables,mistakes}/*.ts',
         'test/support/commands/*.ts',
         'test/e2e/browser/page.ts',
+        'test/stress/mutation/vitest.config.ts',
         'test/tooling/first-calls.ts',
         'test/support/loader/*.js',
         'test/services/app/hosted-program.ts',

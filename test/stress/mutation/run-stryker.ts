@@ -22,12 +22,12 @@ const SETTINGS = {
   logLevel: 'error',
 };
 
-/** Mutates a temporary copy of the project. Returns `null` if Stryker fails, after it has printed the reason. */
+/** Mutates a temporary copy of the project. If Stryker fails, it prints the reason itself. */
 export function runStryker(
   targets: readonly Target[],
   tests: readonly string[],
   concurrency: number,
-): MutantResult[] | null {
+): MutantResult[] | 'failed' | 'interrupted' {
   installPackages(PACKAGE);
   mkdirSync('.mutants', { recursive: true });
   const folder = mkdtempSync('.mutants/stryker-');
@@ -46,8 +46,8 @@ export function runStryker(
     writeFileSync(configFile, JSON.stringify(config));
     writeFileSync(testsFile, JSON.stringify(tests));
     const env = { ...process.env, MUTATION_TESTS: testsFile };
-    if (spawnSync(process.execPath, [BIN, 'run', configFile], { stdio: ['ignore', 2, 2], env }).status !== 0)
-      return null;
+    const { status, signal } = spawnSync(process.execPath, [BIN, 'run', configFile], { stdio: ['ignore', 2, 2], env });
+    if (status !== 0) return signal === 'SIGINT' || status === 130 ? 'interrupted' : 'failed';
     return resultsOf(JSON.parse(readFileSync(reportFile, 'utf8')) as StrykerReport);
   } finally {
     rmSync(folder, { recursive: true, force: true, maxRetries: 5 });

@@ -33,14 +33,15 @@ export function changedSince(commit: string, cwd = '.'): Target[] {
   return [...targets, ...untracked].filter(isSource);
 }
 
-/** The test files of the given suites in a folder and its subfolders. */
+/** The test files of the given suites in a folder, without its subfolders. */
 export function testsIn(folder: string, suites: readonly Suite[]): string[] {
-  return existsSync(folder) ? testFiles(folder).filter((file) => suites.includes(suiteOfFile(file))) : [];
+  const files = existsSync(folder) ? testFiles(folder) : [];
+  return files.filter((file) => dirname(file) === folder && suites.includes(suiteOfFile(file)));
 }
 
 /** The test folder that mirrors a source file's folder, or else its nearest parent that has tests. */
 export function nearbyFolder(target: Target, suites: readonly Suite[]): string {
   let folder = dirname(fileOf(target)).replace('src', 'test');
-  while (testsIn(folder, suites).length === 0) folder = dirname(folder);
+  while (folder !== 'test' && testsIn(folder, suites).length === 0) folder = dirname(folder);
   return folder;
 }

@@ -1,12 +1,11 @@
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
-import { setImmediate } from 'node:timers/promises';
 import { Command } from 'commander';
 import { groupBy } from '../../../src/base/collections/grouped.js';
 import { formatResult } from '../../stress/mutation/report.js';
 import { runStryker } from '../../stress/mutation/run-stryker.js';
 import { changedSince, fileOf, filesIn, nearbyFolder, testsIn, type Target } from '../../stress/mutation/targets.js';
-import { suitesOf } from '../suites.js';
+import { suiteOfFile, suitesOf, testFiles } from '../suites.js';
 
 const program = new Command('npm run mutate --')
   .description('Mutates source lines with StrykerJS, runs the nearby tests, and lists the mutants that survive.')
@@ -44,17 +43,23 @@ function selectTargets(): Target[] {
 }
 
 // Stryker receives the signal too. Outlive it, so that its temporary copy is removed.
-process.on('SIGINT', () => process.exit(130));
+process.on('SIGINT', () => {});
 
-const groups = groupBy(selectTargets(), (target) => (options.tests ? 'test' : nearbyFolder(target, suites)));
+const chosenTests =
+  options.tests &&
+  testFiles().filter(
+    (file) => suites.includes(suiteOfFile(file)) && options.tests!.some((text) => file.includes(text)),
+  );
+if (chosenTests?.length === 0) program.error('error: no test file matches --tests; check it, or add --system');
+
+const groups = groupBy(selectTargets(), (target) => (chosenTests ? 'test' : nearbyFolder(target, suites)));
 const totals = { mutants: 0, survivors: 0, failedRuns: 0 };
 for (const [folder, targets] of groups) {
-  const tests = testsIn(folder, suites).filter((file) => options.tests?.some((text) => file.includes(text)) ?? true);
-  if (tests.length === 0) program.error('error: no test file matches --tests; check it, or add --system');
+  const tests = chosenTests ?? testsIn(folder, suites);
   console.error(`== ${new Set(targets.map(fileOf)).size} source files, against ${tests.length} files in ${folder}`);
   const results = runStryker(targets, tests, options.concurrency);
-  await setImmediate(); // handles a pending signal
-  if (results === null) {
+  if (results === 'interrupted') process.exit(130);
+  if (results === 'failed') {
     console.error('These files were not mutated. If a test fails in a worker thread, choose others with --tests.');
     totals.failedRuns++;
     continue;
