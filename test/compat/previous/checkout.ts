@@ -13,12 +13,17 @@ import {
 import { dirname, join, relative, resolve } from 'node:path';
 import type { Rename } from './renames.js';
 
+function unpack(commit: string, folder: string, ...paths: string[]): void {
+  const archive = join(folder, 'release.tar');
+  execFileSync('git', ['archive', '--output', archive, commit, ...paths]);
+  execFileSync('tar', ['-xmf', archive, '-C', folder]);
+  rmSync(archive);
+}
+
 /** Unpacks a commit into `folder`, with today's source and dependencies in place of its own. */
 export function checkOut(commit: string, folder: string): void {
-  const archive = join(folder, 'release.tar');
-  execFileSync('git', ['archive', '--output', archive, commit]);
-  execFileSync('tar', ['-xf', archive, '-C', folder]);
-  for (const path of [archive, join(folder, 'src')]) rmSync(path, { recursive: true });
+  unpack(commit, folder);
+  rmSync(join(folder, 'src'), { recursive: true });
   cpSync('src', join(folder, 'src'), { recursive: true });
   const manifestOf = (root: string) =>
     JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { scripts: object };
@@ -29,15 +34,24 @@ export function checkOut(commit: string, folder: string): void {
   symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
 }
 
+/** Turns a folder from `checkOut` into the opposite combination: today's tests, with the commit's source. */
+export function swapVersions(commit: string, folder: string): void {
+  for (const path of ['src', 'test', 'dist']) rmSync(join(folder, path), { recursive: true, force: true });
+  unpack(commit, folder, 'src');
+  for (const path of ['test', 'scripts', 'vitest.config.ts'])
+    cpSync(path, join(folder, path), { recursive: true, filter: (from) => !from.endsWith('node_modules') });
+}
+
 /** Re-exports renamed code under its old paths and names. `source` must be a temporary copy of `src`. */
 export function restoreOldNames(source: string, renames: readonly Rename[]): void {
-  for (const { file, movedTo = file, exports = {} } of renames) {
-    if (!existsSync(join(source, movedTo)))
+  for (const { file, movedTo = file, exports = {}, removed = [] } of renames) {
+    if (!existsSync(join(source, movedTo)) && (movedTo !== file || removed.length === 0))
       throw new Error(`src/${movedTo} does not exist; correct its row in test/compat/previous/renames.ts`);
     const target = `./${relative(dirname(file), movedTo).replace(/\.ts$/, '.js')}`;
     const lines = Object.entries(exports).map(
       ([old, current]) => `export { ${current} as ${old} } from '${target}';\n`,
     );
+    lines.push(...removed.map((name) => `export const ${name} = undefined;\n`));
     if (movedTo !== file) lines.push(`export * from '${target}';\n`);
     mkdirSync(dirname(join(source, file)), { recursive: true });
     appendFileSync(join(source, file), lines.join(''));

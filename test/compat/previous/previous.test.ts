@@ -4,28 +4,52 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { restoreOldNames, wasEdited } from './checkout.js';
-import { verdictOn } from './verdict.js';
+import { unproven, verdictOn } from './verdict.js';
+
+/** A report on the file `a.ts`. A test with a message has failed. */
+function reportOf(...tests: [name: string, message?: string][]) {
+  const assertionResults = tests.map(([fullName, message]) => ({
+    fullName,
+    status: message === undefined ? 'passed' : 'failed',
+    failureMessages: message === undefined ? [] : [message],
+  }));
+  const testResults = [{ name: '/test/a.ts', status: 'failed', startTime: 0, endTime: 0, assertionResults }];
+  return { numPassedTests: 0, numFailedTests: 0, testResults };
+}
+
+const ADDS = { file: 'a.ts', name: 'adds', failsWith: 'got 3' };
 
 describe('verdictOn', () => {
-  function verdict(statuses: Record<string, string>, tests: Record<string, string[]>) {
-    const assertionResults = Object.entries(statuses).map(([fullName, status]) => ({ fullName, status }));
-    const testResults = [{ name: '/test/a.ts', status: 'failed', startTime: 0, endTime: 0, assertionResults }];
-    const report = { numPassedTests: 0, numFailedTests: 0, testResults };
-    return verdictOn(report, '/test', [{ reason: 'warns less', change: '', tests }]);
-  }
-
   it('accepts a test failure only if the allowlist has both the file and the full test name', () => {
-    const result = verdict({ adds: 'failed', 'adds two': 'failed' }, { 'a.ts': ['adds'], 'b.ts': ['adds two'] });
-    expect(result).toEqual({ accepted: 1, broken: [{ test: 'a.ts > adds two' }], stale: [] });
+    const report = reportOf(['adds', 'Error: got 3'], ['adds two', 'got 3']);
+    const result = verdictOn(report, '/test', [ADDS, { ...ADDS, file: 'b.ts', name: 'adds two' }]);
+    expect(result).toMatchObject({ accepted: 1, broken: [{ test: 'a.ts > adds two' }], stale: [] });
   });
 
-  it('reports a file that does not load', () => {
-    expect(verdict({}, {}).broken).toEqual([{ test: 'a.ts > (the file)' }]);
+  it('reports a listed test that fails with another message', () => {
+    expect(verdictOn(reportOf(['adds', 'got 4']), '/test', [ADDS]).broken).toHaveLength(1);
+  });
+
+  it('accepts only one of two failed tests with the same name', () => {
+    expect(verdictOn(reportOf(['adds', 'got 3'], ['adds', 'got 3']), '/test', [ADDS]).broken).toHaveLength(1);
+  });
+
+  it('reports a file that does not load, even if it is listed', () => {
+    const { broken } = verdictOn(reportOf(), '/test', [{ file: 'a.ts', name: '(the file)', failsWith: '' }]);
+    expect(broken).toMatchObject([{ test: 'a.ts > (the file)' }]);
   });
 
   it('reports an allowlist entry as stale when its test passes', () => {
-    expect(verdict({ adds: 'passed' }, { 'a.ts': ['adds'] }).stale).toEqual(['a.ts > adds']);
+    expect(verdictOn(reportOf(['adds']), '/test', [ADDS]).stale).toEqual(['a.ts > adds']);
   });
+});
+
+it.each([
+  ['fails', [], reportOf(['adds', 'got 3'])],
+  ['passes', ['a.ts > adds'], reportOf(['adds'], ['other', 'got 3'])],
+  ['does not load', ['a.ts > adds'], reportOf()],
+])('for a proof that %s on the release, `unproven` returns %j', (_, expected, report) => {
+  expect(unproven(report, '/test', [ADDS])).toEqual(expected);
 });
 
 function folderWith(files: Record<string, string>): string {
@@ -64,6 +88,7 @@ describe('wasEdited', () => {
 describe('restoreOldNames', () => {
   it.each([
     ['a moved file', { file: 'old/a.ts', movedTo: 'new/b.ts' }, { size: 1 }],
+    ['a deleted file', { file: 'old/a.ts', removed: ['count'] }, {}],
     ['a renamed export', { file: 'new/b.ts', exports: { count: 'size' } }, { count: 1, size: 1 }],
     [
       'a renamed export of a moved file',

@@ -1,4 +1,4 @@
-/** A private source file whose path or exports were renamed after `RELEASE`. Paths are relative to `src`. */
+/** A private source file whose path or exports were renamed or deleted after `RELEASE`. Paths are relative to `src`. */
 export interface Rename {
   /** The path that the release's tests import. */
   readonly file: string;
@@ -6,6 +6,8 @@ export interface Rename {
   readonly movedTo?: string;
   /** Today's name of each renamed class, function or constant, by its old name. Types need no entry. */
   readonly exports?: Readonly<Record<string, string>>;
+  /** Deleted exports. They become `undefined`, so that a test file still loads, and only the tests that use them fail. */
+  readonly removed?: readonly string[];
 }
 
 /**

@@ -4,10 +4,11 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { readReport, type Report } from '../../../scripts/test-report.js';
+import { groupBy } from '../../../src/base/collections/grouped.js';
 import { ACCEPTED, RELEASE } from '../../compat/previous/accepted.js';
-import { checkOut, restoreOldNames, wasEdited } from '../../compat/previous/checkout.js';
+import { checkOut, restoreOldNames, swapVersions, wasEdited } from '../../compat/previous/checkout.js';
 import { RENAMES } from '../../compat/previous/renames.js';
-import { verdictOn } from '../../compat/previous/verdict.js';
+import { unproven, verdictOn } from '../../compat/previous/verdict.js';
 import { groupOf, suiteOfFile } from '../suites.js';
 
 const program = new Command('npm run test:previous --')
@@ -47,11 +48,11 @@ console.log(
 );
 if (files.length === 0) process.exit(0);
 
-function run(group: string, at: number): Report {
-  const output = resolve(`.reports/previous-${at}.json`);
+function run(name: string | number, testFiles: readonly string[]): Report {
+  const output = resolve(`.reports/previous-${name}.json`);
   rmSync(output, { force: true });
   const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--reporter=json', `--outputFile=${output}`];
-  spawnSync(process.execPath, [...vitest, ...files.filter((file) => groupOf(file) === group)], {
+  spawnSync(process.execPath, [...vitest, ...testFiles], {
     cwd: folder,
     stdio: ['ignore', 'ignore', 'inherit'],
     env: { ...process.env, TEST_SUITE: 'gate', TEST_BUDGET: undefined, TEST_SEED: undefined },
@@ -59,18 +60,34 @@ function run(group: string, at: number): Report {
   return readReport(output);
 }
 
-const report = [...new Set(files.map(groupOf))].map(run).reduce((total, one) => ({
+/** Runs today's proof of each corrected result against the release's source. Returns the proofs that do not fail. */
+function checkProofs(): string[] {
+  const proofs = ACCEPTED.filter(({ tests }) => tests.some(({ file }) => files.includes(`test/${file}`))).flatMap(
+    (entry) => ('provenBy' in entry ? [entry.provenBy] : []),
+  );
+  if (proofs.length === 0) return [];
+  swapVersions(RELEASE, folder);
+  const proofFiles = proofs.map(({ file }) => `test/${file}`);
+  return unproven(run('proofs', proofFiles), join(folder, 'test'), proofs);
+}
+
+const reports = [...groupBy(files, groupOf).values()].map((group, index) => run(index, group));
+const report = reports.reduce((total, one) => ({
   numPassedTests: total.numPassedTests + one.numPassedTests,
   numFailedTests: total.numFailedTests + one.numFailedTests,
   testResults: [...total.testResults, ...one.testResults],
 }));
-const { accepted, broken, stale } = verdictOn(report, join(folder, 'test'), ACCEPTED);
+const acceptedFailures = ACCEPTED.flatMap(({ tests }) => tests);
+const { accepted, broken, stale } = verdictOn(report, join(folder, 'test'), acceptedFailures);
 const finished = report.testResults.filter((file) => file.assertionResults.every(({ status }) => status !== 'pending'));
 const unfinished = files.filter((file) => !finished.some(({ name }) => name === join(folder, file)));
-for (const { test, message } of broken) console.log(`Broken: ${test}\n  ${message?.split('\n', 1)[0]}`);
-for (const test of stale) console.log(`Did not fail; remove it from test/compat/previous/accepted.ts: ${test}`);
+for (const { test, message } of broken) console.log(`Broken: ${test}\n  ${message.split('\n', 1)[0]}`);
+for (const test of stale)
+  console.log(`Did not fail as listed; correct or remove it in test/compat/previous/accepted.ts: ${test}`);
+const falseProofs = checkProofs();
+for (const test of falseProofs) console.log(`Does not fail on the release, so it proves no wrong result: ${test}`);
 for (const file of unfinished) console.log(`Did not finish: ${file}`);
 console.log(
   `${RELEASE}: ${report.numPassedTests} tests pass, ${accepted} differ as accepted, ${broken.length} are broken`,
 );
-process.exitCode = broken.length + stale.length + unfinished.length === 0 ? 0 : 1;
+process.exitCode = broken.length + stale.length + unfinished.length + falseProofs.length === 0 ? 0 : 1;
