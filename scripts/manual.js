@@ -9,7 +9,7 @@ const SECTIONS = {
   Primitives: 'balancer hashing detector quorum raft paxos id transport custom-transports custom-storage',
   Tutorials: 'tutorials/raft-store tutorials/quorum-store tutorials/redis-failover tutorials/http-client',
   Basics:
-    'getting-started app engines/app-sql choosing guarantees glossary core requirements replicated-kv how-it-is-tested',
+    'getting-started app engines/app-sql choosing guarantees glossary core requirements stability replicated-kv how-it-is-tested',
   'Route traffic': 'http tcp-proxy health resilience layers rate-limits cache',
   'Call services': 'rpc rpc-reference grpc grpc-reference protobuf connect idempotency frameworks',
   'Replicate data': 'state state-releases state-testing session-tokens replicas merge merge-reference shards clocks',
