@@ -46,6 +46,7 @@ async function runMatrix(options: Options, folder: string, progress: MatrixProgr
       temporary,
       children,
       quick: options.quick,
+      shard: options.shard,
       say: (what) => progress.say(what),
       tested: (files) => progress.tested(files),
     });
@@ -61,7 +62,7 @@ async function main(): Promise<number> {
   const options = parseOptions();
   const folder = mkdtempSync(join(tmpdir(), 'quorate-matrix-'));
   chmodSync(folder, 0o755); // under root, PostgreSQL runs as another user
-  const progress = new MatrixProgress(root);
+  const progress = new MatrixProgress(root, options.shard?.count);
   try {
     const outcomes = await runMatrix(options, folder, progress);
     if (!options.json) process.stdout.write(table(outcomes));

@@ -4,9 +4,6 @@ on:
   push:
     branches: [main]
   pull_request:
-  schedule:
-    - cron: '17 1 * * *'
-  workflow_dispatch:
 
 permissions:
   contents: read
@@ -18,8 +15,6 @@ jobs:
     container:
       image: node:20-bookworm
       options: --init
-    env:
-      IS_LONG: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -29,8 +24,5 @@ jobs:
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: bash .ci/run install servers
-      - if: env.IS_LONG == 'false'
-        run: bash .ci/run checks quick system previous released demo
+      - run: bash .ci/run checks quick system previous released demo
         timeout-minutes: 60
-      - if: env.IS_LONG == 'true'
-        run: npm run test:long

@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { entries } from '../entries.js';
+import type { Shard } from '../shard.js';
 import { countTests, failures, readReport } from '../test-report.js';
 import type { ProcessRunner, ProcessResult } from './children.js';
 import { findRuntime, type InstalledRuntime, type Runtime } from './runtimes.js';
@@ -39,6 +40,8 @@ export interface MatrixContext {
   readonly children: ProcessRunner;
   /** Whether to skip the test suite. */
   readonly quick: boolean;
+  /** Limits the suite to a part of its files. */
+  readonly shard?: Shard | undefined;
   /** Logs the current step. */
   readonly say: (what: string) => void;
   /** Called with the number of finished test files, starting at 0. */
@@ -112,11 +115,13 @@ class Entry {
     const TMPDIR = join(temporary, `t-${name}`);
     mkdirSync(TMPDIR);
     const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
+    const { shard } = this.#context;
+    const part = shard === undefined ? [] : [`--shard=${shard.index}/${shard.count}`];
     let files = 0;
     this.#context.tested(files);
     const result = await children.run(
       this.#installation.path,
-      ['node_modules/vitest/vitest.mjs', 'run', ...reporters],
+      ['node_modules/vitest/vitest.mjs', 'run', ...reporters, ...part],
       {
         cwd: checkout,
         timeoutMs: TESTS_MS,

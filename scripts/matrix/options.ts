@@ -1,10 +1,12 @@
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { parseShard, type Shard } from '../shard.js';
 import { runtimes, type Runtime } from './runtimes.js';
 
 /** The command-line options. */
 export interface Options {
   readonly runtimes: readonly Runtime[];
   readonly quick: boolean;
+  readonly shard?: Shard;
   readonly json: boolean;
   readonly allowMissing: boolean;
 }
@@ -23,6 +25,7 @@ export function parseOptions(): Options {
         .default(runtimes, 'all'),
     )
     .option('--quick', 'leave the tests out', false)
+    .option('--shard <part>', 'only one part of the test files, such as 2/8', parseShard)
     .option('--json', 'one JSON object a line on standard output', false)
     .option('--allow-missing', 'exit with 0 although a runtime could not be had', false)
     .helpOption('--help', 'print this')

@@ -10,10 +10,11 @@ export class MatrixProgress {
   readonly #files: number;
   #bar: SingleBar | null = null;
 
-  constructor(root: string) {
-    this.#files = readdirSync(`${root}/test`, { recursive: true, encoding: 'utf8' }).filter((path) =>
+  constructor(root: string, shards = 1) {
+    const files = readdirSync(`${root}/test`, { recursive: true, encoding: 'utf8' }).filter((path) =>
       /(?<!\.long)\.test\.ts$/.test(path),
-    ).length;
+    );
+    this.#files = Math.ceil(files.length / shards);
   }
 
   /** Logs the start of a step. */

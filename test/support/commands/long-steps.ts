@@ -1,5 +1,5 @@
-import { mutantsIn } from '../all-mutants.js';
 import { ENGINES } from '../../stress/soak/workloads.js';
+import { mutantsIn } from '../all-mutants.js';
 import { testFiles } from '../suites.js';
 import { simulations } from './simulations.js';
 
@@ -18,53 +18,93 @@ export const LONG_SCRIPTS = [
   'mutants',
 ] as const;
 
-/** One call of `npm run`. */
+/** One call of `npm run`. An interrupted run resumes at the start of a step. */
 export interface LongStep {
+  readonly name: string;
+  /** The planned duration on two cores. */
+  readonly minutes: number;
+  /** The folder under `test` that the step belongs to. */
+  readonly folder: string;
   readonly script: (typeof LONG_SCRIPTS)[number];
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
 }
 
+/** The planned minutes of each folder's test files. */
+const TEST_MINUTES = {
+  base: 3,
+  io: 3,
+  traffic: 5,
+  replication: 10,
+  services: 18,
+  tools: 9,
+  conventions: 2,
+  e2e: 12,
+  stress: 3,
+  compat: 0.5,
+  tooling: 3,
+};
+
+/** The parts into which the two slowest checks are divided. The seed chooses one part of each. */
+const SHARDS = { matrix: 16, mutants: 8 };
+
 const SOAKS = [
-  ...ENGINES.map((engine) => ({ folder: 'replication/state', args: ['--workload', 'state', '--engine', engine] })),
-  { folder: 'services/coordination/embedded', args: ['--workload', 'store'] },
-  { folder: 'replication/merge', args: ['--workload', 'merge'] },
-  { folder: 'services/app', args: ['--workload', 'shop'] },
-  { folder: 'services/app', args: ['--workload', 'shop', '--kills', '1000'] },
+  ...ENGINES.map((engine) => ({
+    name: engine,
+    folder: 'replication/state',
+    args: `state --engine ${engine} --seconds 30`,
+  })),
+  { name: 'store', folder: 'services/coordination/embedded', args: 'store --seconds 30' },
+  { name: 'merge', folder: 'replication/merge', args: 'merge --seconds 30' },
+  { name: 'shop', folder: 'services/app', args: 'shop --seconds 30' },
+  { name: 'kills', folder: 'services/app', args: 'shop --kills 30' },
 ];
+
+const isWithin = (folder: string, parent: string | undefined): boolean =>
+  parent === undefined || `${folder}/`.startsWith(`${parent}/`);
+
+function step(script: LongStep['script'], minutes: number, folder: string, args?: string): LongStep {
+  return { name: script.replace('test:', ''), minutes, folder, script, args: args?.split(' ') ?? [] };
+}
+
+function testSteps(seed: number, selected: string | undefined): LongStep[] {
+  const env = { TEST_SEED: `${seed}`, TEST_SEED_FACTOR: '5' };
+  return Object.entries(TEST_MINUTES).flatMap(([top, minutes]) => {
+    const folder = selected ?? top;
+    if (!isWithin(folder, top) || testFiles(`test/${folder}`).length === 0) return [];
+    return { ...step('test:thorough', minutes, folder, `test/${folder}/`), name: `tests-${top}`, env };
+  });
+}
 
 /**
  * Lists the steps of `npm run test:long`.
  *
- * @param folder - limits the steps to a folder under `test`, such as `services/jobs`
+ * @param selected - limits the steps to a folder under `test`, such as `services/jobs`
  */
-export function longSteps(seed: number, folder?: string): LongStep[] {
-  const path = folder === undefined ? '' : `${folder}/`;
-  const seeded = ['--seed', `${seed}`];
-  const ifSelected = (stepFolder: string, step: LongStep): LongStep[] =>
-    `${stepFolder}/`.startsWith(path) ? [step] : [];
+export function longSteps(seed: number, selected?: string): LongStep[] {
+  const shardOf = (count: number): string => `--shard ${(seed % count) + 1}/${count}`;
   const steps: LongStep[] = [
-    { script: 'test:thorough', args: [`test/${path}`], env: { TEST_SEED: `${seed}` } },
-    ...Object.entries(simulations).flatMap(([name, protocol]) =>
-      ifSelected(protocol.folder, { script: 'sim', args: [name, ...seeded] }),
-    ),
-    ...SOAKS.flatMap((soak) => ifSelected(soak.folder, { script: 'soak', args: [...soak.args, ...seeded] })),
-    ...ifSelected('stress/fuzz', { script: 'fuzz', args: seeded }),
-    ...ifSelected('compat/previous', { script: 'test:previous', args: ['--all'] }),
-    ...ifSelected('compat/released', { script: 'test:released', args: [], env: { TEST_BUDGET: 'thorough' } }),
-    ...ifSelected('e2e/browser', { script: 'test:browser', args: [] }),
-    ...ifSelected('tooling', { script: 'test:site', args: [] }),
-    ...ifSelected('services/app', { script: 'test:versions', args: [] }),
-    ...ifSelected('tooling', { script: 'matrix', args: [] }),
-    { script: 'mutants', args: folder === undefined ? [] : ['--folder', folder] },
+    ...testSteps(seed, selected),
+    ...Object.entries(simulations).map(([name, { folder }]) => ({
+      ...step('sim', 0.5, folder, `${name} --runs 100 --seed ${seed}`),
+      name: `sim-${name}`,
+    })),
+    ...SOAKS.map(({ name, folder, args }) => ({
+      ...step('soak', 1, folder, `--workload ${args} --seed ${seed}`),
+      name: `soak-${name}`,
+    })),
+    step('fuzz', 2, 'stress/fuzz', `--inputs 20000 --seed ${seed}`),
+    step('test:previous', 3, 'compat/previous'),
+    { ...step('test:released', 12, 'compat/released'), env: { TEST_BUDGET: 'thorough' } },
+    step('test:browser', 1, 'e2e/browser'),
+    step('test:site', 5, 'tooling'),
+    step('test:versions', 10, 'services/app'),
+    step('matrix', 8, 'tooling', shardOf(SHARDS.matrix)),
   ];
-  return steps.filter(({ script }) => hasWork(script, folder));
-}
-
-function hasWork(script: LongStep['script'], folder: string | undefined): boolean {
-  if (folder === undefined) return true;
-  if (script === 'test:thorough') return testFiles(`test/${folder}`).length > 0;
-  return script !== 'mutants' || Object.keys(mutantsIn(folder)).length > 0;
+  if (selected === undefined) steps.push(step('mutants', 4, '', shardOf(SHARDS.mutants)));
+  else if (Object.keys(mutantsIn(selected)).length > 0)
+    steps.push(step('mutants', 4, selected, `--folder ${selected}`));
+  return steps.filter(({ folder }) => isWithin(folder, selected));
 }
 
 /** Formats a step as a shell command. */

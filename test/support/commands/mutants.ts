@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
+import { parseShard, type Shard } from '../../../scripts/shard.js';
 import { allMutants, mutantsIn } from '../all-mutants.js';
 import { copyProject, plantIn, type Mutant } from '../mutants.js';
 import { SuiteRunner } from './suite-runner.js';
@@ -19,16 +20,25 @@ function parse(): { groups: [string, readonly Mutant[]][]; json: boolean } {
     .argument('[primitives...]', `some of: ${names}; by default all`)
     .option('--folder <path>', 'only the bugs in this folder of src, such as io/storage')
     .option('--name <texts...>', 'only the bugs whose names contain one of these texts')
+    .option('--shard <part>', 'only the bugs of one part of the suites, such as 2/8', parseShard)
     .option('--json', 'print one JSON object a line', false)
     .exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2))
     .parse();
   const unknown = program.args.find((primitive) => !(primitive in allMutants));
   if (unknown !== undefined) program.error(`error: unknown primitive "${unknown}"; choose one of: ${names}`);
-  const { folder, name: texts, json } = program.opts<{ folder?: string; name?: string[]; json: boolean }>();
+  const {
+    folder,
+    name: texts,
+    shard,
+    json,
+  } = program.opts<{ folder?: string; name?: string[]; shard?: Shard; json: boolean }>();
   const isNamed = ({ name }: Mutant): boolean => texts?.some((text) => name.includes(text)) ?? true;
+  const allSuites = [...new Set(Object.values(allMutants).flatMap((mutants) => mutants.map(({ suite }) => suite)))];
+  const isInShard = ({ suite }: Mutant): boolean =>
+    shard === undefined || allSuites.indexOf(suite) % shard.count === shard.index - 1;
   const groups = Object.entries(folder === undefined ? allMutants : mutantsIn(folder))
     .filter(([primitive]) => program.args.length === 0 || program.args.includes(primitive))
-    .map(([primitive, mutants]): [string, Mutant[]] => [primitive, mutants.filter(isNamed)])
+    .map(([primitive, mutants]): [string, Mutant[]] => [primitive, mutants.filter(isNamed).filter(isInShard)])
     .filter(([, mutants]) => mutants.length > 0);
   if (groups.length === 0) program.error('error: no such bug is planted; give another folder or name');
   return { groups, json };
