@@ -528,3 +528,13 @@ describe('gather with random systems', () => {
     );
   });
 });
+
+it('`stopRest` aborts the body of a rejected response, but not of an accepted one', async () => {
+  const signals: AbortSignal[] = [];
+  const request = async (member: NodeId, signal: AbortSignal): Promise<Response> => {
+    signals.push(signal);
+    return new Response('body', { status: member === 'a' ? 409 : 200 });
+  };
+  await gather(request, three, { accepts: ({ ok }) => ok, stopRest: true, clock: new VirtualClock() });
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true, false, false]);
+});

@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { checkSignal, onAbort } from '../../../src/base/waiting/index.js';
+import { linkAbortToBody } from '../../../src/base/waiting/signals.js';
 
 it('onAbort runs every callback that is still registered, using one listener per signal', () => {
   const controller = new AbortController();
@@ -48,4 +49,13 @@ it('checkSignal throws for an AbortController, and for an aborted signal', () =>
     'signal is a value of type AbortController; it must be an AbortSignal, such as controller.signal',
   );
   expect(() => checkSignal(AbortSignal.abort(new Error('enough')))).toThrow('enough');
+});
+
+it('linkAbortToBody aborts only a streaming result if the signal is already aborted', () => {
+  const reasons = [new ReadableStream(), { id: 7 }].map((result): unknown => {
+    const controller = new AbortController();
+    linkAbortToBody(result, controller, AbortSignal.abort('gone'));
+    return controller.signal.reason;
+  });
+  expect(reasons).toEqual(['gone', undefined]);
 });

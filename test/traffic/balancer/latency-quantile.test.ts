@@ -127,16 +127,18 @@ describe('LatencyQuantile', () => {
       const clock = new VirtualClock();
       const balancer = make({ random: seededRandom(1), now: () => clock.now() });
       let picked = 0;
+      let slowRequest = Infinity;
       for (let i = 0; i < 5000; i++) {
         const { node, done } = balancer.pick();
-        if (i > 2500 && node === 'a') picked++;
-        clock.after(i === 2500 ? 5000 : node === 'a' ? 9 : 10, done);
+        if (i >= 1000 && node === 'a') slowRequest = Math.min(slowRequest, i);
+        if (i >= 2500 && node === 'a') picked++; // the slow response has arrived by now
+        clock.after(i === slowRequest ? 5000 : node === 'a' ? 9 : 10, done);
         clock.advance(5);
       }
       return picked / 2500;
     };
     expect(run((options) => new LatencyQuantile(['a', 'b'], options))).toBeGreaterThan(0.3);
-    expect(run((options) => new PeakEwma(['a', 'b'], options))).toBeLessThan(1);
+    expect(run((options) => new PeakEwma(['a', 'b'], options))).toBeLessThan(0.05);
   });
 
   it.each([0, 1, NaN])('refuses a quantile of %d', (quantile) => {

@@ -1,5 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { FleetCache, type FleetCacheOptions } from 'quorate/cache/fleet';
+import { openRequests } from 'quorate/host';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import { networkOf } from '../../e2e/lifecycle/network.js';
 import { INITIAL, World } from '../../e2e/lifecycle/deployment.js';
 import { catchWarnings } from '../../support/warnings.js';
@@ -98,4 +100,27 @@ it("FleetCache does not warn when a key's owner has two separate brief outages",
   await transport.close();
   await fetchAll(3);
   expect(warnings).toEqual([]);
+});
+
+it('FleetCache waits for a slow owner beyond 30 seconds if `loadTimeoutMs` allows it', async () => {
+  const { fetchAll, source } = await setUp(40_000, { loadTimeoutMs: 100_000 });
+  expect([await fetchAll(), source.loads]).toEqual([['old', 'old', 'old'], 1]);
+});
+
+it('clear() removes a value that a member copied before the owner was cleared', async () => {
+  const scene = new Scene();
+  const options = { members: ['a', 'b'], load: () => 'local', clock: scene.clock };
+  await using a = new FleetCache({ ...options, transport: scene.transport('a') });
+  let value = 'old';
+  const handler = async (body: unknown): Promise<unknown> => {
+    if ((body as { type: string }).type === 'fetch') return { value };
+    await sleepInBackground(scene.clock, 20);
+    value = 'new';
+    return null;
+  };
+  const owner = openRequests(scene.transport('b').channel('cache'), { handler, clock: scene.clock });
+  onTestFinished(() => owner.close());
+  await scene.clock.run(10);
+  const [, during] = await scene.settled(Promise.all([a.clear(), a.fetch(key)]));
+  expect([during, await scene.settled(a.fetch(key))]).toEqual(['old', 'new']);
 });

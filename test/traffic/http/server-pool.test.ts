@@ -1,6 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { RoundRobin } from 'quorate/balancer';
 import { VirtualClock } from 'quorate/testing';
 import { HttpAttempts } from '../../../src/traffic/http/attempts.js';
+import type { ServersOptions } from '../../../src/traffic/http/server-options.js';
 import { ServerPool } from '../../../src/traffic/http/server-pool.js';
 
 const GET = { url: '/', method: 'GET', headers: {}, canRepeat: true };
@@ -64,4 +66,108 @@ it('a GET is retried on another server only for the statuses 502 to 504', () => 
     return new HttpAttempts(pool, GET, 900, turn).afterAnswer(turn, status) !== undefined;
   });
   expect(repeated).toEqual([502, 503, 504]);
+});
+
+function poolWith(options: Partial<ServersOptions> = {}) {
+  const clock = new VirtualClock();
+  const config = { name: 'the pool', checks: undefined, stickyKey: undefined };
+  const pool = new ServerPool({ servers: ['a'], clock, random: () => 0, ...options }, config);
+  const begin = (name = 'a') =>
+    Object.assign(pool.wrapLease(pool.balancer.pickNode(`http://${name}`)!), { abort: vi.fn() });
+  const fail = (names: string): void => {
+    for (const name of names)
+      for (const lease of Array.from({ length: 10 }, () => begin(name))) lease.done({ failed: true });
+  };
+  return { pool, clock, begin, fail, states: () => pool.status().map(({ state }) => state) };
+}
+
+describe('draining a pooled server', () => {
+  it('aborts all of its requests at the timeout, and none on other servers', async () => {
+    const { pool, clock, begin } = poolWith({ servers: ['a', 'b'] });
+    const leases = [...'aaab'].map(begin);
+    void pool.drain('a', { timeoutMs: 100 });
+    await clock.run(200);
+    expect(leases.map(({ abort }) => abort.mock.calls.length)).toEqual([1, 1, 1, 0]);
+  });
+
+  it('keeps its timeout when the server is removed and added back with `autoDrainMs`', async () => {
+    const { pool, clock, begin } = poolWith({ autoDrainMs: 5000 });
+    const { abort } = begin();
+    void pool.drain('a', { timeoutMs: 100 });
+    for (const servers of [[], ['a']]) pool.setServers(servers);
+    await clock.run(200);
+    expect(abort).toHaveBeenCalledOnce();
+  });
+
+  it('has its timeout cancelled by resume(), while `autoDrainMs` still applies', async () => {
+    const { pool, clock, begin } = poolWith({ autoDrainMs: 300 });
+    const { abort } = begin();
+    void pool.drain('a', { timeoutMs: 100 });
+    pool.setServers([]);
+    pool.resume('a');
+    await clock.run(299);
+    expect(abort).not.toHaveBeenCalled();
+    await clock.run(100);
+    expect(abort).toHaveBeenCalledOnce();
+  });
+
+  it('does not abort later requests if it finished before its timeout', async () => {
+    const { pool, clock, begin } = poolWith();
+    const first = begin();
+    void pool.drain('a', { timeoutMs: 100 });
+    first.done();
+    await clock.run(10);
+    pool.resume('a');
+    const { abort } = begin();
+    await clock.run(200);
+    expect(abort).not.toHaveBeenCalled();
+  });
+
+  it('also waits for requests from before the server was removed and added back', async () => {
+    const { pool, clock, begin } = poolWith();
+    const old = begin();
+    for (const servers of [[], ['a']]) pool.setServers(servers);
+    clock.after(70, () => old.done());
+    const drainedAt = pool.drain('a').then(() => clock.now());
+    await clock.run(100);
+    expect(await drainedAt).toBe(70);
+  });
+
+  it('is accepted for only the 1000 most recently removed servers', async () => {
+    const { pool, clock } = poolWith();
+    for (const name of ['b', 'a', ...Array.from({ length: 1000 }, (_, i) => `s${i}`)]) pool.setServers([name]);
+    await clock.run(0);
+    await Promise.all([pool.drain('a'), pool.drain('s998')]);
+    await expect(pool.drain('b')).rejects.toMatchObject({ code: 'invalid-option' });
+  });
+});
+
+describe('ejection from a pool', () => {
+  const withStandby = [...'abcd'].map((node) => ({ node, priority: Number(node === 'd') }));
+
+  it('is limited to half of the servers again once there is no standby', () => {
+    const { pool, fail, states } = poolWith({ servers: withStandby });
+    pool.setServers([...'abcd']);
+    fail('abc');
+    expect(states()).toEqual(['ejected', 'ejected', 'up', 'up']);
+  });
+
+  it('is limited to half of the servers if a custom balancer ignores their priorities', () => {
+    const { fail, states } = poolWith({ servers: withStandby, balancer: new RoundRobin() });
+    fail('abc');
+    expect(states()).toEqual(['ejected', 'ejected', 'up', 'up']);
+  });
+
+  it('keeps an explicit `maxEjected` when there is a standby', () => {
+    const { fail, states } = poolWith({ servers: withStandby, ejection: { maxEjected: 0.25 } });
+    fail('abc');
+    expect(states()).toEqual(['ejected', 'up', 'up', 'up']);
+  });
+
+  it('with explicit options does not end early when the other servers are drained', async () => {
+    const { pool, fail } = poolWith({ servers: ['a', 'b'], ejection: { maxEjected: 0.5 } });
+    fail('a');
+    await pool.drain('b');
+    expect(() => pool.pick(GET)).toThrow(expect.objectContaining({ code: 'no-server' }));
+  });
 });

@@ -120,3 +120,7 @@ it('the error classifiers agree with the ERRORS table for every code and outcome
     expect(verdicts).toEqual([own.code, isWrong, isWrong || isCustom, duration === 'final']);
   }
 });
+
+it.each(['ECONNRESET', 'EMFILE'])("status 400 caused by %s is not the caller's mistake", (code) => {
+  expect(isCallersMistake(httpError({ status: 400, cause: systemError(code) }))).toBe(false);
+});

@@ -119,3 +119,57 @@ describe('the signal of a handler', () => {
     expect(aborted).toBe(true);
   });
 });
+
+describe("a handler's grace period", () => {
+  it.each([
+    [10_000, 249, false],
+    [10_000, 250, true],
+    [400, 99, false],
+    [400, 100, true],
+  ])('with a timeout of %i ms, is skipped if the caller cancels %i ms early: %s', (timeoutMs, earlyMs, isSkipped) => {
+    const { clock, caller, call } = setUp(timeoutMs);
+    call.outlastCaller(1000, 'after-timeout');
+    clock.advance(timeoutMs - earlyMs);
+    caller.abort();
+    expect(call.signal.aborted).toBe(isSkipped);
+    call.end('ok', undefined);
+  });
+
+  it('does not apply to an early cancellation if the signal is first read after the deadline', () => {
+    const { clock, caller, call } = setUp();
+    call.outlastCaller(1000, 'after-timeout');
+    caller.abort();
+    clock.advance(100);
+    expect(call.signal.aborted).toBe(true);
+  });
+
+  it('in the mode `always` survives an early cancellation and a closing server', () => {
+    const { clock, caller, call } = setUp();
+    call.outlastCaller(1000, 'always');
+    const { signal } = call;
+    caller.abort();
+    call.serverCloses();
+    clock.advance(999);
+    expect(signal.aborted).toBe(false);
+    clock.advance(1);
+    expect(signal.aborted).toBe(true);
+  });
+
+  it('in the mode `always` is included in `timeLeftMs`, but does not delay `isAbandoned`', () => {
+    const { clock, call } = setUp();
+    call.outlastCaller(1000, 'always');
+    clock.advance(100);
+    expect([call.timeLeftMs, call.isAbandoned]).toEqual([970, true]);
+  });
+
+  it('leaves no timer when a call ends after both a cancellation and its deadline', () => {
+    const { clock, caller, call } = setUp();
+    call.outlastCaller(1000, 'always');
+    const { signal } = call;
+    caller.abort();
+    clock.advance(100);
+    call.end('ok', undefined);
+    clock.advance(2000);
+    expect(signal.aborted).toBe(false);
+  });
+});

@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
+import { sleepInBackground } from '../../../src/base/waiting/index.js';
 import {
   defineService,
   implement,
@@ -12,6 +13,7 @@ import {
 import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
 import { httpHandler } from '../../../src/entries/rpc/http.js';
 import { TRANSPORTS, type ConnectedRpcClient } from './promises/transports.js';
+import { Scene } from './scene.js';
 
 async function connect(way: string, server: RpcServer): Promise<ConnectedRpcClient['client']> {
   if (way !== 'gRPC') return (await TRANSPORTS[way]!.connect([server], {})).client;
@@ -127,4 +129,24 @@ describe('the response of an exact service', () => {
     expect(await sent(user, () => ({}), errors)).toMatchObject({ code: 'internal', outcome: 'unknown' });
     expect(String(errors)).toContain('does not match its schema: id');
   });
+});
+
+it("an exact service closes the handler's generator when the caller stops reading", async () => {
+  const scene = new Scene();
+  const service = defineService('s', { count: method({ output: z.number(), stream: 'server' }) }, { exact: true });
+  let isClosed = false;
+  async function* count(): AsyncGenerator<number> {
+    try {
+      for (let i = 0; ; i++) yield await sleepInBackground(scene.clock, 10).then(() => i);
+    } finally {
+      isClosed = true;
+    }
+  }
+  await scene.server('a', implement(service, { count }));
+  const client = (await scene.client(['a'])).service(service);
+  const read = async (): Promise<void> => {
+    for await (const item of client.count()) if (item === 2) break;
+  };
+  await Promise.all([read(), scene.clock.run(100)]);
+  expect(isClosed).toBe(true);
 });

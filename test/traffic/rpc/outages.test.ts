@@ -1,12 +1,14 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { sleep } from '../../../src/base/waiting/index.js';
 import { RoundRobin } from '../../../src/entries/balancer.js';
+import { seededRandom } from '../../../src/entries/core.js';
 import { balancedFetch } from '../../../src/entries/http.js';
 import {
   authentication,
   defineService,
   implement,
   method,
+  RequestError,
   rpcServer,
   type,
   type RpcClientOptions,
@@ -123,4 +125,32 @@ it('a TCP transport reports `same-id` when two clients connect with the same id'
   await using _a = await openTcpTransport(options);
   await using _b = await openTcpTransport(options);
   await expect.poll(() => errors).toMatchObject([{ code: 'same-id' }]);
+});
+
+describe('an RPC client keeps using a server', () => {
+  /** Returns how many of 60 calls reach the first of three servers, which responds with `respond`. */
+  async function callsTo(
+    respond: (count: number) => string | Promise<string>,
+    options: Partial<RpcClientOptions> = {},
+  ) {
+    const scene = new Scene();
+    let count = 0;
+    for (const id of 'abc') {
+      const service = serving(() => (id === 'a' ? respond(++count) : id));
+      await scene.server(id, service, { onError() {} });
+    }
+    const { get } = (await scene.client([...'abc'], { random: seededRandom(1), ...options })).service(shop);
+    for (let i = 0; i < 60; i++) await scene.settled(get().catch(() => ''));
+    return count;
+  }
+
+  it.each(['sold-out', 'overloaded', 'timeout'])('that always responds with `%s`', async (code) => {
+    expect(await callsTo(() => Promise.reject(new RequestError(code, 'no', { outcome: 'failed' })))).toBeGreaterThan(
+      10,
+    );
+  });
+
+  it.each([{}, { hedgeMs: 50 }])('that succeeds after every four failures, with the options %j', async (options) => {
+    expect(await callsTo((count) => (count % 5 === 0 ? 'a' : Promise.reject(down)), options)).toBeGreaterThan(10);
+  });
 });

@@ -5,7 +5,7 @@ import { ConnectionLimits, RetryBudget } from '../../../src/entries/balancer/lay
 import type { Clock } from '../../../src/entries/core.js';
 import { RequestError } from '../../../src/entries/host.js';
 import { defineService, implement, method, rpcServer, type, type CallContext } from '../../../src/entries/rpc.js';
-import { RpcServerList } from '../../../src/traffic/rpc/servers.js';
+import { RpcServerList, type RpcServers } from '../../../src/traffic/rpc/servers.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { math } from './math-service.js';
 import { Scene } from './scene.js';
@@ -415,5 +415,58 @@ describe('a source of servers', () => {
     await (await time.client(sourceOf([]), { onError })).close();
     await time.clock.run(10);
     expect([warnings, onError.mock.calls]).toEqual([[], []]);
+  });
+});
+
+describe('ejection of failing RPC servers', () => {
+  function setUp(servers: RpcServers) {
+    const { clock } = new Scene();
+    const balancer = new RoundRobin();
+    const list = new RpcServerList({ servers }, { check: (_, id) => id as string, replace() {} }, balancer, clock);
+    const fail = (ids: string, times: number): void => {
+      for (const id of ids.repeat(times)) list.failed(id);
+    };
+    const inUse = (): string => [...new Set(balancer.nodes.map(() => balancer.pick().node))].sort().join('');
+    return { clock, list, fail, inUse };
+  }
+
+  it.each([
+    ['abc', 'bc'],
+    ['abcd', 'cd'],
+  ])('leaves at least half of the servers %s in use', (ids, remaining) => {
+    const { fail, inUse } = setUp([...ids]);
+    fail(ids, 5);
+    expect(inUse()).toBe(remaining);
+  });
+
+  it('resets the failure count of only the server that succeeded', () => {
+    const { list, fail, inUse } = setUp([...'abcde']);
+    fail('ab', 4);
+    list.succeeded('a');
+    fail('ab', 1);
+    expect(inUse()).toBe('acde');
+  });
+
+  it('is not extended by late failures of an ejected server', () => {
+    const { clock, fail, inUse } = setUp([...'abcde']);
+    fail('a', 5);
+    clock.advance(10_000);
+    fail('a', 1);
+    clock.advance(5000);
+    expect(inUse()).toBe('abcde');
+  });
+
+  it('forgets the failures of only those servers that leave the list', async () => {
+    async function* source(): AsyncGenerator<string[]> {
+      yield [...'abcde'];
+      fail('ab', 4);
+      yield [...'bcde'];
+      yield [...'abcde'];
+      await never();
+    }
+    const { clock, fail, inUse } = setUp(source());
+    await clock.run(10);
+    fail('ab', 1);
+    expect(inUse()).toBe('acde');
   });
 });

@@ -252,3 +252,26 @@ it('in-memory idempotency keys are not shared by two client nodes with the same 
   }
   expect(charge).toHaveBeenCalledTimes(2);
 });
+
+it.each([
+  ['{"sub":"ann"}', '{"sub":"bob"}'],
+  ['{"name":"ann"}', '{"name":"bob"}'],
+])('the users %s and %s have separate stored idempotency keys', async (ann, bob) => {
+  const { time } = await scene();
+  const { pay } = (await time.client(['a'])).service(bank);
+  const receipts: unknown[] = [];
+  for (const authorization of [ann, bob, ann])
+    receipts.push(await time.settled(pay(1, { metadata: { 'idempotency-key': 'k', authorization } })));
+  expect(receipts).toEqual([1, 2, 1]);
+});
+
+it('a call with a stored idempotency key completes after its caller cancels', async () => {
+  const { time, charge } = await scene();
+  const caller = new AbortController();
+  const { pay } = (await time.client(['a'])).service(bank);
+  time.clock.after(100, () => caller.abort());
+  const metadata = { 'idempotency-key': 'k', authorization: '{"sub":"ann"}' };
+  await time.rejection(pay(500, { metadata, signal: caller.signal }));
+  await time.clock.run(1000);
+  expect(charge).toHaveBeenCalledOnce();
+});

@@ -102,3 +102,40 @@ describe.each([
     expect(send).toHaveBeenCalledOnce();
   });
 });
+
+describe('retries after unreachable servers', () => {
+  /** Returns the servers that were tried. All fail, and those in `reachable` do so after connecting. */
+  async function tried(nodes: string, reachable: string, options: { budget?: RetryBudget } = {}): Promise<string> {
+    let order = '';
+    const send = (hostname: string): never => {
+      order += hostname;
+      throw reachable.includes(hostname) ? failure : Object.assign(new Error('no'), { code: 'ENOTFOUND', hostname });
+    };
+    await expect(retrying(new RoundRobin([...nodes]), send, { idempotent: true, ...options })).rejects.toThrow();
+    return order;
+  }
+
+  it('stop once every server has been tried', async () => {
+    expect(await tried('abcde', '')).toHaveLength(5);
+  });
+
+  it('still count reachable servers against the default `maxAttempts`', async () => {
+    expect(await tried('abcdefg', 'bcdefg')).toHaveLength(4);
+  });
+
+  it('are limited by an explicit budget', async () => {
+    expect(await tried('abc', '', { budget: new RetryBudget({ ratio: 0, minPerSecond: 0 }) })).toBe('a');
+  });
+
+  it('use the default budget only if the last server was reached', () => {
+    const rules = { ...newRules(), defaults: { maxAttempts: true, budget: true } };
+    const tracker = new AttemptTracker(new RoundRobin([...'abcd']), undefined, rules);
+    const before = rules.budget.balance;
+    tracker.unreachable.add(tracker.tryUntried()!.node);
+    const spent = [1, 2].map(() => {
+      tracker.tryExtraAttempt(() => tracker.tryUntried());
+      return before - rules.budget.balance;
+    });
+    expect(spent).toEqual([0, 1]);
+  });
+});

@@ -111,3 +111,20 @@ describe('a decoded message', () => {
     expect(() => input.decode(hex('13'.repeat(10_000)))).toThrow('nested more than 100 levels');
   });
 });
+
+describe('withoutDefaults', () => {
+  it.each([
+    ['Outer', { n: 1 }],
+    ['repeated Outer', [{ n: 1 }, {}]],
+    ['map<string, Outer>', { x: { n: 1 }, y: {} }],
+  ])('removes the defaults nested in a field of type %s', (type, a) => {
+    const codecs = codecsOf(`${type} a = 1; int32 n = 2; string added = 3;`);
+    expect(codecs.withoutDefaults!(codecs.input.decode(codecs.input.encode({ a })))).toEqual({ a });
+  });
+
+  it('removes bytes only if they are empty', () => {
+    const codecs = codecsOf('bytes a = 1;');
+    const isKept = (bytes: string): boolean => 'a' in (codecs.withoutDefaults!({ a: hex(bytes) }) as object);
+    expect(['', '00', '21'].filter(isKept)).toEqual(['00', '21']);
+  });
+});
