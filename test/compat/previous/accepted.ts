@@ -2,7 +2,7 @@
  * The commit whose tests `npm run test:previous` runs, unedited, against today's source. It is the last release, or a
  * later commit that differs from it only in private names. This one behaves like 0.4.0.
  */
-export const RELEASE = 'fb23fad65';
+export const RELEASE = 'bd0d47005';
 
 /** One test: its file below `test`, and its full name, which includes those of its `describe` blocks. */
 export interface TestName {
