@@ -118,3 +118,26 @@ it(
     }
   }),
 );
+
+it(
+  'a record that is written twice counts once against the quota',
+  inCluster('a', async (cluster) => {
+    const { transactions: store, member } = await cluster.startAll(options);
+    const write = () => store.update('a', 1, { steps: [{ name: 'pay', value: 'x'.repeat(500) }] });
+    await create(store, 'order', 'a');
+    await write();
+    const used = usedBy(member);
+    await write();
+    expect(usedBy(member)).toBe(used);
+  }),
+);
+
+it(
+  'all versions of a saga type share one quota',
+  inCluster('a', async (cluster) => {
+    const { transactions: store } = await cluster.startAll(options);
+    await fill(store, 'order~v2');
+    await expect(create(store, 'order', 'a')).rejects.toMatchObject({ code: 'store-full' });
+    expect(await create(store, 'refund', 'a')).toBeNull();
+  }),
+);

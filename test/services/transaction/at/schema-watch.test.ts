@@ -148,3 +148,10 @@ it.each([
     expect(installer.review).toHaveBeenCalledTimes(6);
   },
 );
+
+it('a failure to reinstall the triggers of one table does not skip the other tables', async () => {
+  const { installer, run } = start(false, tables);
+  installer.update.mockRejectedValueOnce(driverError(1142));
+  await run();
+  expect([installer.update.mock.calls.length, installer.warnInexact.mock.calls.length]).toEqual([3, 1]);
+});

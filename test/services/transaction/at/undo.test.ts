@@ -284,3 +284,34 @@ describe('installing AT on a table', () => {
     expect(open().at.schema.join()).toMatch(/quorate_fence.*quorate_undo.*quorate_branch/s);
   });
 });
+
+it('`install` recreates the triggers if it lacks only the ALTER privilege', async () => {
+  const denied = Object.assign(driverError(1142), { message: 'ALTER command denied' });
+  const migrate = vi.fn().mockResolvedValue(undefined).mockRejectedValueOnce(denied);
+  const installer = new Installer(open().database, { ...dialect, migrate }, { strict: false, log() {} });
+  const uninstall = vi.spyOn(installer, 'uninstall');
+  await installer.install(x);
+  expect(uninstall).toHaveBeenCalledOnce();
+});
+
+it('`install` keeps the triggers if it lacks a privilege other than ALTER', async () => {
+  const denied = Object.assign(driverError(1142), { message: 'TRIGGER command denied' });
+  const migrate = vi.fn().mockResolvedValue(undefined).mockRejectedValueOnce(denied);
+  const installer = new Installer(open().database, { ...dialect, migrate }, { strict: false, log() {} });
+  const uninstall = vi.spyOn(installer, 'uninstall');
+  await expect(installer.install(x)).rejects.toMatchObject({ code: 'no-permission' });
+  expect(uninstall).not.toHaveBeenCalled();
+});
+
+it('`install` keeps the triggers if it can neither alter nor recreate the undo table', async () => {
+  const denied = Object.assign(driverError(1142), { message: 'ALTER command denied' });
+  const migrate = vi
+    .fn()
+    .mockResolvedValue(undefined)
+    .mockRejectedValueOnce(denied)
+    .mockRejectedValueOnce(driverError(1142));
+  const installer = new Installer(open().database, { ...dialect, migrate }, { strict: false, log() {} });
+  const uninstall = vi.spyOn(installer, 'uninstall');
+  await expect(installer.install(x)).rejects.toMatchObject({ code: 'no-permission' });
+  expect(uninstall).not.toHaveBeenCalled();
+});

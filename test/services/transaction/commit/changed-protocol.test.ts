@@ -23,3 +23,14 @@ it.each(CHANGES)(
     expect(cluster.ledgers['a']!.calls).toEqual(['prepare t', 'commit t']);
   },
 );
+
+it('after a protocol change, a node aborts prepared work that no protocol has recorded', async () => {
+  const cluster = new Cluster();
+  const [a] = await Promise.all([...'ab'].map((id) => cluster.open(id)));
+  await cluster.within(100, a!.commit('old', ['a', 'b']));
+  await cluster.crash(a!);
+  cluster.ledgers['a']!.prepare('t');
+  await cluster.open('a', { protocol: threePhaseCommit() });
+  await cluster.clock.run(10);
+  expect(cluster.ledgers['a']!.calls.at(-1)).toBe('abort t');
+});

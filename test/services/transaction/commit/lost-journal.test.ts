@@ -86,3 +86,17 @@ describe('a two-phase commit coordinator', () => {
     expect(machine.take().messages[0]!.message).toMatchObject({ attempt: 5 });
   });
 });
+
+it('a coordinator that once used a decision log still aborts an unknown attempt made without it', () => {
+  const state = protocol.initialState('c');
+  twoPhaseCommit({ coordinators: ['c'] }).create('c', state, 7);
+  const crashed = protocol.create('c', structuredClone(state), 7);
+  crashed.step(COMMIT, 0);
+  const { attempt } = crashed.take().messages[0]!.message as { readonly attempt: number };
+  const machine = protocol.create('c', state, 7);
+  machine.step(
+    { type: 'message', from: 'a', message: { type: 'ask', transaction: 't', attempt, coordinator: 'c' } },
+    0,
+  );
+  expect(machine.take().messages).toMatchObject([{ message: { decision: 'aborted' } }]);
+});

@@ -289,3 +289,9 @@ describe('in three-phase commit', () => {
     ).toEqual([]);
   });
 });
+
+it('a sole participant does not refuse a retry while its earlier attempt may still commit', () => {
+  const participant = machineOf(twoPhaseCommit(), 'a');
+  participant.receive('c', 'prepare', { participants: ['a'] });
+  expect(participant.receive('c', 'prepare', { participants: ['a'], attempt: 3 })).toEqual([]);
+});

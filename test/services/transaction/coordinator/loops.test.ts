@@ -3,6 +3,7 @@ import { resetWarnings } from '../../../../src/base/core/report.js';
 import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { seededRandom, TimeoutError } from '../../../../src/entries/core.js';
 import { saga, type Coordinator, type StepContext, type VersionedStep } from '../../../../src/entries/transaction.js';
+import { inSlot, keyOf, slotName } from '../../../../src/services/transaction/coordinator/events.js';
 import { seedsFor } from '../../../support/budget.js';
 import { catchWarnings } from '../../../support/warnings.js';
 import { dyingStore, Scene } from './scene.js';
@@ -341,4 +342,281 @@ it('a step keeps its deadline through a crash in its first attempt', async () =>
   Object.assign(store, dyingStore(scene.store, 0));
   await start(run);
   expect((await advance(DAY + HOUR)).state).toBe('aborted');
+});
+
+/** Stores `count` events named `mail` in one write. */
+async function storeMail(count: number): Promise<void> {
+  const steps = Array.from({ length: count }, (_, index) => ({
+    name: slotName('mail', index + 1),
+    value: JSON.stringify(inSlot(index + 1, { ageMs: 0, id: `${index}`, result: '{}' })),
+  }));
+  await scene.store.update('t', (await advance(0)).token, { steps });
+}
+
+it('events that a saga has read do not count against the limit of unread events', async () => {
+  const coordinator = await start((step) => step.event('mail').then(() => step.sleep('rest', DAY)));
+  await storeMail(1000);
+  await coordinator.operator.retry('t');
+  await advance(2 * HOUR);
+  expect(await coordinator.send('t', 'mail', 0, { id: 'more' })).toBe(true);
+});
+
+it('a redelivered event is acknowledged while its queue is full', async () => {
+  const coordinator = await start((step) => step.sleep('rest', DAY));
+  await storeMail(1000);
+  expect(await coordinator.send('t', 'mail', 0, { id: '7' })).toBe(true);
+});
+
+it('an event id that an earlier run has read can be used for an event of another name', async () => {
+  const coordinator = await start((step, round) =>
+    round === 0 ? step.event('paid').then(() => step.continueAsNew(1)) : step.event('sent'),
+  );
+  for (const name of ['paid', 'sent']) await coordinator.send('t', name, 0, { id: 'order' }).then(() => advance(HOUR));
+  expect((await advance(HOUR)).state).toBe('committed');
+});
+
+it('a second event without an id is refused while the first is unread by the only wait', async () => {
+  await (await start((step) => step.event('paid'))).close();
+  const sender = scene.open([], SLOW);
+  expect([await sender.send('t', 'paid', 1), await sender.send('t', 'paid', 2)]).toEqual([true, false]);
+});
+
+it('a second event without an id is refused if only a replaced wait has no outcome', async () => {
+  const coordinator = await start(async (step) => {
+    await Promise.race([step.event('paid'), step.sleep('patience', 0)]);
+    await step.event('paid');
+    await step.sleep('rest', DAY);
+  });
+  await coordinator.send('t', 'paid', 1);
+  await advance(HOUR);
+  expect(await coordinator.send('t', 'paid', 2)).toBe(false);
+});
+
+it('an event with an id that misses a deadline while no worker runs goes to the next wait', async () => {
+  const run: Run = async (step) =>
+    logStep(step, [await step.event('paid', { timeoutMs: HOUR }).catch(() => 'late'), await step.event('paid')]);
+  await (await start(run)).close();
+  await advance(2 * HOUR);
+  await scene.open([], SLOW).send('t', 'paid', 7, { id: 'p' });
+  await start(run);
+  await advance(HOUR);
+  expect(scene.log).toEqual(['late,7']);
+});
+
+it('reading events of one name does not mark events of another name as read', async () => {
+  const coordinator = await start((step) => step.event('paid').then(() => step.event('sent')));
+  await coordinator.send('t', 'paid');
+  await advance(HOUR);
+  await coordinator.close();
+  const sender = scene.open([], SLOW);
+  expect([await sender.send('t', 'sent', 1), await sender.send('t', 'sent', 2)]).toEqual([true, false]);
+});
+
+it('an early event is accepted although a wait of the previous run has timed out', async () => {
+  const coordinator = await start(async (step, round) => {
+    if (round > 0) return step.sleep('rest', DAY).then(() => step.event('paid'));
+    await step.event('paid', { timeoutMs: HOUR }).catch(() => {});
+    return step.continueAsNew(1);
+  });
+  await advance(2 * HOUR);
+  expect(await coordinator.send('t', 'paid')).toBe(true);
+});
+
+it('`continueAsNew` carries over an event whose promise was never awaited', async () => {
+  const coordinator = await start(async (step, round) => {
+    const paid = step.event('paid');
+    if (round > 0) return logStep(step, await paid);
+    await step.sleep('rest', HOUR);
+    return step.continueAsNew(1);
+  });
+  await coordinator.send('t', 'paid', 7);
+  await advance(DAY);
+  expect(scene.log).toEqual(['7']);
+});
+
+it('`continueAsNew` does not carry over an event that lost a race but started a step', async () => {
+  const coordinator = await start(async (step, round) => {
+    await Promise.race([step.event('paid').then(() => logStep(step, round)), step.sleep('patience', 0)]);
+    await step.sleep('rest', HOUR);
+    return round === 0 ? step.continueAsNew(1) : null;
+  });
+  await coordinator.send('t', 'paid');
+  await advance(DAY);
+  expect(scene.log).toEqual(['0']);
+});
+
+it('an event that lost a race but started a step is not delivered to the next wait', async () => {
+  const coordinator = await start(async (step) => {
+    await Promise.race([step.event('paid').then(() => logStep(step, 'first')), step.sleep('patience', 0)]);
+    await step.sleep('rest', HOUR);
+    await step.event('paid').then(() => logStep(step, 'second'));
+  });
+  await coordinator.send('t', 'paid');
+  await advance(DAY);
+  expect(scene.log).toEqual(['first']);
+});
+
+it('an event that loses one race and wins a later race is not delivered again', async () => {
+  const coordinator = await start(async (step) => {
+    const paid = step.event('paid');
+    await Promise.race([paid, step.sleep('patience', 0)]);
+    await step.sleep('rest', HOUR);
+    await logStep(step, [await Promise.race([paid, step.sleep('patience', HOUR)]), await step.event('paid')]);
+  });
+  for (const id of 'ab') await coordinator.send('t', 'paid', id, { id });
+  await advance(DAY);
+  expect(scene.log).toEqual(['a,b']);
+});
+
+it('`continueAsNew` keeps an event that arrives just before the history is replaced', async () => {
+  const coordinator = await start(async (step, round) =>
+    round === 0 ? step.sleep('rest', HOUR).then(() => step.continueAsNew(1)) : logStep(step, await step.event('paid')),
+  );
+  vi.spyOn(scene.store, 'restart').mockImplementationOnce(async (...given) => {
+    await coordinator.send('t', 'paid', 7);
+    return scene.store.restart!(...given);
+  });
+  await advance(HOUR + 1000);
+  expect(scene.log).toEqual(['7']);
+});
+
+it('`continueAsNew` repeats no confirmation after the store fails to replace the history', async () => {
+  const confirm = vi.fn();
+  vi.spyOn(scene.store, 'restart').mockImplementationOnce(failTemporarily);
+  await start(async (step, round) => {
+    if (round === 0) await step('room', { run() {}, confirm }).then(() => step.continueAsNew(1));
+  });
+  expect([(await advance(HOUR)).state, confirm.mock.calls.length]).toEqual(['committed', 1]);
+});
+
+it('`continueAsNew` keeps the history until a failing confirmation has succeeded', async () => {
+  const confirm = () => (scene.clock.now() < 60_000 ? failTemporarily() : scene.log.push('confirm'));
+  await start(async (step, round) => {
+    if (round === 0) await step('room', { run() {}, confirm }).then(() => step.continueAsNew(1));
+  });
+  expect([(await advance(HOUR)).state, scene.log]).toEqual(['committed', ['confirm']]);
+});
+
+it('a saga that is aborted just before its history is replaced starts no further run', async () => {
+  const { operator } = await start(async (step, round) => {
+    await step('room', scene.logAction(`book ${round}`), { undo: scene.logAction(`undo ${round}`) });
+    await step.sleep('rest', HOUR);
+    return step.continueAsNew(round + 1);
+  });
+  const restart = vi.spyOn(scene.store, 'restart').mockImplementation(failTemporarily);
+  restart.mockImplementationOnce(() => operator.abort('t').then(() => false));
+  expect([(await advance(6 * HOUR)).state, scene.log]).toEqual(['aborted', ['book 0', 'undo 0']]);
+});
+
+it('a timed-out step is not repeated until its failing undo has succeeded', async () => {
+  const undo = () => (scene.clock.now() < 60_000 ? failTemporarily() : scene.log.push('release'));
+  await start(async (step) => {
+    for (const run of [failTemporarily, scene.logAction('reserve')])
+      await step<unknown>('reserve', run, { timeoutMs: 500, undo }).catch(() => {});
+  });
+  expect([(await advance(HOUR)).state, scene.log]).toEqual(['committed', ['release', 'reserve']]);
+});
+
+it('a failing undo of a timed-out step does not block a step of another name', async () => {
+  await start(async (step) => {
+    await step('card', failTemporarily, { timeoutMs: 500, undo: failTemporarily }).catch(() => {});
+    await step('invoice', scene.logAction('invoice'), { timeoutMs: 500 });
+  });
+  await advance(5000);
+  expect(scene.log).toEqual(['invoice']);
+});
+
+it('a step that succeeds within its timeout is not undone by a repeat or a sleep', async () => {
+  await start(async (step) => {
+    for (const seat of 'ab')
+      await step('reserve', scene.logAction(seat), { timeoutMs: 500, undo: scene.logAction('undo') });
+    await step.sleep('rest', HOUR);
+  });
+  expect([(await advance(DAY)).state, scene.log]).toEqual(['committed', ['a', 'b']]);
+});
+
+it('a failed step without a timeout is not undone until the saga ends', async () => {
+  await start(async (step) => {
+    await step('card', failTemporarily, { maxAttempts: 1, undo: scene.logAction('undo') }).catch(() => {});
+    await step.sleep('rest', HOUR);
+    await logStep(step, 'last');
+  });
+  await advance(DAY);
+  expect(scene.log).toEqual(['last', 'undo']);
+});
+
+it('a late success of a step that was already repeated is reported instead of undone', async () => {
+  await start(async (step) => {
+    for (const run of [delay(HOUR), scene.logAction('reserve')])
+      await step<unknown>('reserve', run, { timeoutMs: 500, undo: scene.logAction('release') }).catch(() => {});
+  });
+  await advance(2 * HOUR);
+  expect([scene.log, scene.problems.length]).toEqual([['release', 'reserve'], 1]);
+});
+
+it('a late success of a timed-out step is reported if its undo fails', async () => {
+  const undo = vi.fn<() => unknown>(failTemporarily).mockReturnValueOnce(null);
+  await start((step) => step('pay', delay(HOUR), { timeoutMs: 500, undo }));
+  await advance(2 * HOUR);
+  expect(scene.problems).toHaveLength(1);
+});
+
+it('a step that succeeds late while the saga still runs is undone once, with its result', async () => {
+  const undo = vi.fn();
+  await start(async (step) => {
+    await step('pay', () => delay(2000)().then(() => 'charge'), { timeoutMs: 500, undo }).catch(() => {});
+    await step('slow', delay(HOUR));
+  });
+  await advance(2 * HOUR);
+  expect(undo.mock.calls.map(([result]) => result as unknown)).toEqual(['charge']);
+});
+
+it('a failing undo of a timed-out step is retried while the saga waits for an event', async () => {
+  const undo = () => (scene.clock.now() < 60_000 ? failTemporarily() : scene.log.push('undo'));
+  await start((step) => step('pay', failTemporarily, { timeoutMs: 500, undo }).catch(() => step.event('card')));
+  await advance(HOUR);
+  expect(scene.log).toEqual(['undo']);
+});
+
+it('closing the coordinator aborts the signal of a step that has a timeout', async () => {
+  const run = vi.fn((_: StepContext) => new Promise(() => {}));
+  const coordinator = await start((step) => step('pay', run, { timeoutMs: DAY }));
+  await scene.settle(coordinator.close());
+  expect(run.mock.calls[0]![0].signal.aborted).toBe(true);
+});
+
+it('a step that times out during an attempt fails with an unknown outcome', async () => {
+  await start((step) =>
+    step('pay', delay(DAY), { timeoutMs: 500, undo() {} }).catch(({ outcome }: TimeoutError) => logStep(step, outcome)),
+  );
+  await advance(HOUR);
+  expect(scene.log).toEqual(['unknown']);
+});
+
+it('a saga that is stored but not released to workers starts when its lease ends', async () => {
+  const kind = saga('test', () => null);
+  vi.spyOn(scene.store, 'update').mockImplementationOnce(failTemporarily);
+  await scene.open([], SLOW).start(kind, 't');
+  scene.open([kind], SLOW);
+  expect((await advance(SLOW.leaseMs + 2 * HOUR)).state).toBe('committed');
+});
+
+it('a transaction id can be started again under a newer version of its saga', async () => {
+  await start((step) => logStep(step, 'old'));
+  const coordinator = await start((step) => logStep(step, 'new'), { version: 2 });
+  expect([await coordinator.result('t'), scene.log]).toEqual(['old', ['old']]);
+});
+
+it('`continueAsNew` forgets only the oldest event id beyond 1000', async () => {
+  const coordinator = await start((step) =>
+    step
+      .event('mail')
+      .then((id) => logStep(step, id))
+      .then(() => step.continueAsNew(0)),
+  );
+  const received = Array.from({ length: 1000 }, (_, id) => keyOf('mail', { id: `${id}` }));
+  const steps = [{ name: '~run', value: JSON.stringify({ number: 1, firstToken: 1, received }) }];
+  await scene.store.update('t', (await advance(0)).token, { steps });
+  for (const id of ['new', 'new', '1', '0']) await coordinator.send('t', 'mail', id, { id }).then(() => advance(HOUR));
+  expect(scene.log).toEqual(['new', '0']);
 });

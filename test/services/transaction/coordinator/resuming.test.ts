@@ -96,3 +96,20 @@ it('a coordinator warns when a step result contains a Map', async () => {
   await outcomeOf((step) => step('prices', () => new Map([['tea', 3]])));
   expect(warnings).toMatchObject([{ message: expect.stringContaining('prices has a Map') as string }]);
 });
+
+it('`decisionOf` returns `open` for a step that is still running after the pivot', async () => {
+  const kind = saga('test', (step) => step('pay', () => 1, { pivot: true }).then(() => step('ship', never)));
+  await scene.open([kind]).start(kind, 't1');
+  await scene.clock.run(100);
+  const decisions = ['pay', 'ship'].map((branch) => decisionOf(scene.store, 't1', branch));
+  expect(await Promise.all(decisions)).toEqual(['commit', 'open']);
+});
+
+it('a listed saga is not rerun at startup when its only attempt of a step throws a TypeError', async () => {
+  const pay = vi.fn(() => Promise.reject(new TypeError('receipt is undefined')));
+  const kind = saga('test', (step) => step('pay', pay, { maxAttempts: 1, undo() {} }));
+  await scene.open([]).start(kind, 't1');
+  scene.open([kind]);
+  await scene.clock.run(5000);
+  expect([(await scene.store.get('t1'))!.state, pay.mock.calls.length]).toEqual(['aborted', 1]);
+});

@@ -190,3 +190,38 @@ it('bigints in inputs, results, events and errors survive a replay', async () =>
 it.each(['queue-full', 'stream-full'])('a step is retried after %s from another member', (code) => {
   expect(isFinal(new RequestError(code, 'full', { outcome: 'failed' }))).toBe(false);
 });
+
+it('a listed error that exceeds the size limit is truncated and keeps its small fields', () => {
+  const stored = codecFor({ FinalError }).store(declined({ body: 'x'.repeat(200_000), bank: 'b' }));
+  expect(stored).toMatchObject({ isPartial: true, data: { bank: 'b' } });
+  expect(JSON.stringify(stored).length).toBeLessThan(100_000);
+});
+
+it('the credentials in an unlisted cause of a listed error are not stored', () => {
+  const cause = Object.assign(new Error('no'), { password: '4711' });
+  expect(JSON.stringify(codecFor({ FinalError }).store(declined({ cause })))).not.toContain('4711');
+});
+
+it('a class instance nested in a field of a listed error is not stored', () => {
+  const client = new (class Client {
+    readonly key = '4711';
+  })();
+  expect(JSON.stringify(codecFor({ FinalError }).store(declined({ sent: [{ client }] })))).not.toContain('4711');
+});
+
+it('a listed error with a cyclic field keeps its other fields', () => {
+  expect(codecFor({ FinalError }).store(declined({ cycle, token: 't' }))).toMatchObject({
+    isPartial: true,
+    data: { token: 't' },
+  });
+});
+
+it('an error whose cause holds a bigint is marked as partial only for older releases', () => {
+  const stored = defaultCodec.store(declined({ cause: declined({ due: 4n }) }));
+  expect([stored.isPartial, defaultCodec.replayProblemOf(stored)]).toEqual([true, undefined]);
+});
+
+it('an error is not restored as an unrelated class that has taken its index in `errors`', () => {
+  const stored = codecFor([Rooted]).store(new Rooted('no'));
+  expect(codecFor([Masked]).restore(stored) instanceof Masked).toBe(false);
+});

@@ -180,3 +180,26 @@ it("maxHoldMs counts from the end of the branch's work", async () => {
   await server.clock.run(2);
   expect(held.size).toBe(0);
 });
+
+it('a held branch whose work fails frees its slot', async () => {
+  const held = open({ maxOpen: 1 });
+  const error = new Error('no');
+  await expect(held.branch(() => Promise.reject(error)).run(contextOf('a'))).rejects.toBe(error);
+  await server.clock.run(0);
+  expect(await held.branch(() => 7).run(contextOf('b'))).toBe(7);
+});
+
+it('a repeated `run` of a held branch succeeds while all slots are taken', async () => {
+  const branch = open({ maxOpen: 1 }).branch(() => 7);
+  await branch.run(contextOf('a'));
+  expect(await server.settle(Promise.resolve(branch.run(contextOf('a'))))).toBe(7);
+});
+
+it('two queued calls of the same held branch keep only one slot', async () => {
+  const branch = open({ maxOpen: 3 }).branch(() => 7);
+  for (const id of 'abc') await branch.run(contextOf(id));
+  const queued = Promise.all([0, 1].map(async () => branch.run({ ...contextOf('a'), branch: 'debit' })));
+  for (const id of 'bc') await branch.cancel(contextOf(id));
+  await queued;
+  expect(await branch.run(contextOf('d'))).toBe(7);
+});

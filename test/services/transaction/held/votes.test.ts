@@ -128,3 +128,28 @@ it('a confirmation can use the result of a step that is retried after the pivot'
   });
   expect(confirm.mock.calls).toEqual([[7]]);
 });
+
+it('a held branch stays open beyond maxHoldMs while a pivot with an unknown outcome is retried', async () => {
+  const states = await run(
+    async (step) => {
+      await step('debit', book('debit'));
+      await step('pay', () => server.clock.now() < 200_000 && Promise.reject(connectionReset()), { pivot: true });
+    },
+    1,
+    330_000,
+  );
+  expect([states, server.markers]).toEqual([['committed'], ['debit']]);
+});
+
+it('a held branch commits after the pivot even if the saga function then throws', async () => {
+  await run(
+    async (step) => {
+      await step('debit', book('debit'));
+      await step('pay', () => {}, { pivot: true });
+      throw new Error('bug');
+    },
+    1,
+    1000,
+  );
+  expect(server.markers).toEqual(['debit']);
+});

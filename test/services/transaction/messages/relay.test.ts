@@ -347,3 +347,34 @@ it('a notification that exceeds timeoutMs has its signal aborted', async () => {
   expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
   await advance(1000); // the relay closes after the grace period
 });
+
+it('a send that ignores its timeout blocks its key until maxStuckMs has passed', async () => {
+  await add('a', 'b');
+  const options = { timeoutMs: 100, maxStuckMs: 5000, pausesMs: [100], onError() {}, log() {} };
+  await using _ = outbox.relay(
+    vi.fn<(message: { readonly body: unknown }) => unknown>(send).mockImplementationOnce(never),
+    options,
+  );
+  await advance(4000);
+  expect(sent).toEqual([]);
+  await advance(5000);
+  expect(sent).toEqual(['a', 'b']);
+});
+
+it('a `sign` function keeps the default value of its second parameter', async () => {
+  const notifications = new Notifications(outbox.database);
+  await notifications.createTable();
+  await outbox.database.transaction((query) => notifications.add(query, { to: 'shop', about: 'a', body: 1 }));
+  const sign = (_: string, secret: unknown = 'key') => String(secret);
+  await using relay = notifications.relay(({ headers }) => void sent.push(headers['webhook-signature']), { sign });
+  await relay.idle();
+  expect(sent).toEqual(['key']);
+});
+
+it('a Retry-After header delays a message by at most an hour', async () => {
+  await add('a');
+  const refuse = () => new Response(null, { status: 429, headers: { 'retry-after': '7200' } });
+  await using relay = outbox.relay(refuse, { pausesMs: [10], onError() {} });
+  await relay.idle();
+  expect(await outbox.failing()).toMatchObject([{ nextAt: clock.wall() + 3_600_000 }]);
+});

@@ -25,3 +25,16 @@ it.each([
     expect(after.take().outputs).toMatchObject([{ output: { type: 'decided', decision: first } }]);
   },
 );
+
+it('a leader that has counted the votes for an abort returns `aborted` after a restart', () => {
+  const command = { type: 'commit', transaction: 't', attempt: 0, participants: ['a'] } as const;
+  const before = protocol.create('c', protocol.initialState('c'));
+  before.step({ type: 'command', command }, 0);
+  const message = protocol.parseMessage({ type: 'accepted', transaction: 't', roles, ballot: null, votes: ['no'] })!;
+  for (const from of 'xy') before.step({ type: 'message', from, message }, 0);
+  const state = protocol.initialState('c');
+  for (const record of before.take().writes) protocol.replay(state, protocol.parseRecord(record)!);
+  const after = protocol.create('c', state);
+  after.step({ type: 'command', command }, 0);
+  expect(after.take().outputs).toMatchObject([{ output: { type: 'decided', decision: 'aborted' } }]);
+});

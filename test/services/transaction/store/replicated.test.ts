@@ -104,3 +104,9 @@ it('`replicatedTransactions` works with a state that has only the methods of rel
   expect(await store.claim({ owner: 'me', names: ['n'], leaseMs: 70, limit: 3 })).toEqual(await get(['a']));
   expect([await store.list(), await store.clean(0)]).toEqual([[], 3]);
 });
+
+it('the fallback for `woken` reads every transaction when they exceed one batch', async () => {
+  const store = storeWith({ get: async () => [{ steps: [{ name: 'paid' }] }] });
+  const ids = Array.from({ length: 45 }, (_, index) => `t${index}`);
+  expect(await store.woken!(ids.map((id) => ({ id, wakeOn: ['paid'] })))).toEqual(ids);
+});

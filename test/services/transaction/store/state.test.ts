@@ -73,3 +73,13 @@ it('large transactions are listed and claimed in pages', async () => {
   expect(claims[1]![0]!.steps).toEqual(steps);
   expect(Math.max(...answers.map(({ length }) => length))).toBeLessThan(301_000);
 });
+
+it('`restart` keeps the records of a transaction whose id has the same prefix', async () => {
+  const steps = [{ name: 'pay', value: '{}' }];
+  for (const id of ['loop', 'loop2']) {
+    await store.create({ id, name: 'loop', input: '', dueInMs: 60_000 });
+    await store.update(id, 1, { steps });
+  }
+  expect(await store.restart!('loop', 1, { name: 'loop', steps: [], stepCount: 1 })).toBe(true);
+  expect((await store.get('loop2'))!.steps).toEqual(steps);
+});
