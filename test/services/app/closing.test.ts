@@ -72,3 +72,40 @@ it("a job handler can start the process's first saga while the app is closing", 
   await secondsToClose();
   expect(worker.status().done).toBe(1);
 });
+
+it('a job handler can take a lock while the app is closing', async () => {
+  const { app, clock, mutex, secondsToClose } = await open();
+  const worker = app.jobs.queue('orders').work(() => pause(clock, 1000).then(() => mutex.run(() => {})));
+  void app.jobs.queue('orders').add(1);
+  await secondsToClose();
+  expect(worker.status().done).toBe(1);
+});
+
+it('`close()` closes a saga coordinator that a job handler opened during the drain', async () => {
+  const { app, clock, secondsToClose } = await open();
+  let close: unknown;
+  app.jobs.queue('orders').work(async () => {
+    await pause(clock, 1000);
+    close = vi.spyOn(app.sagas, 'close');
+  });
+  void app.jobs.queue('orders').add(1);
+  await secondsToClose();
+  expect(close).toHaveBeenCalledOnce();
+});
+
+it('`close()` inside a lock callback still waits for the holders of other locks', async () => {
+  const { app, clock, mutex, secondsToClose } = await open();
+  void new Mutex(app.store, 'other').run(() => pause(clock, 3000));
+  void mutex.run(() => pause(clock, 1000).then(app.close));
+  expect(await secondsToClose()).toBe(3);
+});
+
+it('`close()` stops waiting for a stream append that the engine never answers', async () => {
+  const { app, secondsToClose } = await open();
+  vi.spyOn(app.streams.engine, 'append').mockReturnValue(new Promise(() => {}));
+  app.streams
+    .stream('orders')
+    .append({ data: 1 })
+    .catch(() => {});
+  expect(await secondsToClose()).toBe(8);
+});

@@ -174,3 +174,10 @@ it.each<[string, AppOptions, boolean]>([
   const check = expect(() => requireProtection({ a: '127.0.0.1:1', b: 'localhost:2', c }, options));
   (isProtected ? check.not : check).toThrow();
 });
+
+it('a cluster URL cannot have both `secret` and `secret-file`', async () => {
+  const file = join(await temporaryDirectory(), 'secret');
+  await writeFile(file, SECRET);
+  const reading = readAppUrl(`quorate://a=one:1?secret=${SECRET}&secret-file=${file}`);
+  await expect(reading).rejects.toMatchObject({ code: 'invalid-option' });
+});

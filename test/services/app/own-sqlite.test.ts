@@ -71,3 +71,11 @@ describe('an app on a sqlite: URL', () => {
     expect(log).toHaveBeenCalledOnce();
   });
 });
+
+it.each(['', 'Shop', 'x'.repeat(25), 'main.shop'])(
+  'an app on a SQLite handle rejects the prefix "%s"',
+  async (prefix) => {
+    const opening = openApp(sqliteDatabase(new Sqlite(':memory:')), { prefix });
+    await expect(opening).rejects.toMatchObject({ code: 'invalid-option' });
+  },
+);

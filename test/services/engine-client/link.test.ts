@@ -3,7 +3,7 @@ import { sleep } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { UnconfirmedError } from '../../../src/io/client/errors.js';
-import { ATTEMPT_MS, Link } from '../../../src/services/engine-client/link.js';
+import { ATTEMPT_MS, flushDeadlines, Link } from '../../../src/services/engine-client/link.js';
 import { drive } from '../jobs/drive.js';
 import { unavailable, never } from '../jobs/world.js';
 
@@ -107,4 +107,28 @@ it('slow background requests temporarily raise the per-attempt timeout, up to `t
   for (const seconds of [25, 1, 25, 25, 6, 25, 31, 31]) results.push(await taking(seconds));
   await clock.run(60_000);
   expect([...results, await taking(11)].join(' ')).toBe('late ok late ok ok ok late late late');
+});
+
+it.each([
+  ['answers 4 requests', 12_000, 4, async () => {}],
+  ['keeps answering', 30_000, 20, async () => {}],
+  ['keeps failing', 5000, 20, () => Promise.reject(unavailable('failed'))],
+])('with a flush deadline of 5 s, a client whose engine %s closes after %i ms', async (_, ms, count, answer) => {
+  const { clock, engine, link } = open();
+  flushDeadlines.set(engine, 5000);
+  const flush = async () => {
+    for (let sent = 0; sent < count; sent++)
+      await link.attempt(link.closed, () => sleep(clock, 3000).then(answer)).catch(() => {});
+  };
+  const closedAt = link.close(flush).then(() => clock.now());
+  await clock.run(70_000);
+  expect(await closedAt).toBe(ms);
+});
+
+it('a client still flushes briefly when its flush deadline has passed', async () => {
+  const { clock, engine, link } = open();
+  flushDeadlines.set(engine, 0);
+  const closedAt = link.close(() => sleep(clock, 500)).then(() => clock.now());
+  await clock.run(2000);
+  expect(await closedAt).toBe(500);
 });

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { acknowledgedMarker } from '../../../src/replication/log/markers.js';
+import { restoreAcknowledged } from '../../../src/services/primary-backup/asynchronous.js';
 import { Cluster, HEARTBEAT, TIMEOUT } from './script.js';
 
 const ASYNCHRONOUS = { acks: 0 };
@@ -227,4 +229,15 @@ describe('an asynchronous backup', () => {
     cluster.advance(5 * TIMEOUT);
     expect(cluster.primaries).toBe('b');
   });
+});
+
+it.each([
+  ['an earlier epoch', 1, { term: 2, index: 6 }],
+  ['its own epoch', 2, { term: 1, index: 1 }],
+])('a restarted primary with a marker from %s (%i) has acknowledged up to %j', (_, notedIn, expected) => {
+  const state = aheadOfBackup().state('a');
+  state.acknowledged = null;
+  acknowledgedMarker.set(state, { term: 1, index: 1, notedIn });
+  restoreAcknowledged(state, 'a');
+  expect(state.acknowledged).toEqual(expected);
 });

@@ -261,3 +261,12 @@ it('a fallback read that throws releases its slot', async () => {
   await expect(router.read(() => Promise.reject(new Error('a bug')), options)).rejects.toThrow('a bug');
   expect(await read(options)).toMatchObject({ server: 'a' });
 });
+
+it('each outage of a replica is reported once', async () => {
+  const { b, errors, polled } = await openRouterFixture();
+  for (const state of ['refusing', 'refusing', 'up', 'refusing'] as const) {
+    b.state = state;
+    await polled();
+  }
+  expect(errors).toHaveLength(2);
+});

@@ -1,5 +1,8 @@
+import Sqlite from 'libsql';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { openApp } from '../../../src/entries/app.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
+import { sqliteDatabase } from '../../../src/entries/sql.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { createStore } from '../../../src/services/coordination/create-store.js';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
@@ -202,4 +205,77 @@ it('a move report lists the first 20 items left behind and counts the rest', () 
   const out = vi.fn();
   expect(printMoveReport(report, false, { out, error: out })).toBe(1);
   expect(out.mock.calls.join()).toMatch(/^moved\nLEFT 1, 2, .*, 20 and 3 more: is dead\n$/);
+});
+
+describe('jobs move to an engine that imports history', () => {
+  async function engines() {
+    const clock = new VirtualClock();
+    const from = memoryJobs({ clock });
+    const to = await openApp(sqliteDatabase(new Sqlite(':memory:')));
+    onTestFinished(async () => void (await Promise.all([from.close(), to.close()])));
+    const options = { unsafe: false, signal: new AbortController().signal };
+    const move = () => moveJobs(from.engine, to.jobs.engine, ['mail'], options).next();
+    /** Adds a job to the source, and claims it with a lease of `ttlMs`. */
+    const start = async (id: string, key: string, ttlMs: number) => {
+      await from.queue('mail').add(1, { id, key });
+      await from.engine.claim('mail', { id, isRepeat: false, maxJobs: 1, ttlMs, limits: {} });
+    };
+    const states = (...ids: string[]) => Promise.all([from, to.jobs].map(({ engine }) => engine.states('mail', ids)));
+    return { clock, from, fresh: to.jobs.queue('mail'), move, start, states };
+  }
+
+  it('moves a job whose lease has expired, but not a job whose worker is alive', async () => {
+    const { clock, move, start, states } = await engines();
+    await start('live', 'ann', 60_000);
+    await start('lost', 'bob', 10);
+    await clock.run(100);
+    await move();
+    expect(await states('live', 'lost')).toEqual([
+      ['running', null],
+      [null, 'running'],
+    ]);
+  });
+
+  it('leaves an expired job claimable on the source if its key is in use on the target', async () => {
+    const { clock, from, fresh, move, start } = await engines();
+    await start('lost', 'ann', 10);
+    await fresh.add(1, { key: 'ann' });
+    await clock.run(100);
+    await move();
+    await clock.run(100);
+    const { jobs } = await from.engine.claim('mail', {
+      id: 'next',
+      isRepeat: false,
+      maxJobs: 1,
+      ttlMs: 10,
+      limits: {},
+    });
+    expect(jobs).toMatchObject([{ id: 'lost', attempts: 2, wasLost: true }]);
+  });
+
+  it('moves a waiting job that shares its key with a dead job that stays', async () => {
+    const { from, fresh, move, start, states } = await engines();
+    await start('dead', 'ann', 10);
+    await from.engine.settle('mail', [{ id: 'dead', claim: 'dead', type: 'dead' }]);
+    await from.queue('mail').add(1, { id: 'next', key: 'ann' });
+    await fresh.add('other', { id: 'dead' });
+    await move();
+    expect(await states('dead', 'next')).toEqual([
+      ['dead', null],
+      ['waiting', 'waiting'],
+    ]);
+  });
+
+  it('claims expired jobs in several batches when one claim does not return them all', async () => {
+    const { clock, from, move, start, states } = await engines();
+    for (const id of 'ab') await start(id, id, 10);
+    await clock.run(100);
+    const claim = from.engine.claim.bind(from.engine);
+    vi.spyOn(from.engine, 'claim').mockImplementation((queue, request) => claim(queue, { ...request, maxJobs: 1 }));
+    await move();
+    expect(await states('a', 'b')).toEqual([
+      [null, null],
+      ['running', 'running'],
+    ]);
+  });
 });

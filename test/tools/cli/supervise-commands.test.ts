@@ -142,6 +142,14 @@ describe('quorate deploy for a fleet', () => {
     ]);
   });
 
+  it.each([
+    [0, { a: '7', b: '7' }],
+    [1, { a: '7', b: '6' }],
+  ])('exits with %i when a later upgrade starts from %j and is rolled back', async (code, from) => {
+    vi.spyOn(Fleet.prototype, 'deploy').mockResolvedValue();
+    expect((await deploy(['7'], [upgrade('forward'), upgrade('reverted', { to: '8', from })])).code).toBe(code);
+  });
+
   it('aborts an upgrade, and succeeds once it is rolled back', async () => {
     const abort = vi.spyOn(Fleet.prototype, 'abort').mockResolvedValue();
     expect((await deploy(['abort'], [upgrade('forward'), upgrade('back'), upgrade('reverted')])).code).toBe(0);
@@ -240,4 +248,10 @@ it('`readConfig` keeps `cwd` relative when the path exists only inside a version
   const { folder, path } = configWith({ versions: 'releases', programs: { a: { cwd: 'api' } } });
   mkdirSync(join(folder, 'releases/1/api'), { recursive: true });
   expect((await readConfig(path, () => {})).options.programs).toEqual({ a: { cwd: 'api' } });
+});
+
+it('`readConfig` prefers a `cwd` beside the config file to the same path inside a version folder', async () => {
+  const { folder, path } = configWith({ versions: 'releases', programs: { a: { cwd: 'api' } } });
+  for (const cwd of ['api', 'releases/1/api']) mkdirSync(join(folder, cwd), { recursive: true });
+  expect((await readConfig(path, () => {})).options.programs).toEqual({ a: { cwd: join(folder, 'api') } });
 });

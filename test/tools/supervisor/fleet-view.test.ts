@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { withSource } from '../../../src/tools/supervisor/fleet/fetches.js';
 import {
   membersOf,
   optionsIn,
@@ -85,4 +86,22 @@ it.each([
   const current: HostRecord = { programs: [], controls: null, changes: null };
   const hosts = new Map(Object.entries({ c: current, a: { programs: [], controls }, b: current }));
   expect(fallbackControllerOf({ ...viewWith({}), hosts })).toBe(host);
+});
+
+it('a fleet keeps the download sources of its rollback version, its new version and the ten before', () => {
+  let record: FleetView['record'] = {
+    versions: {},
+    rollout: { to: 'n', from: { web: 'a' }, phase: 'forward', reason: null },
+  };
+  for (const version of 'abcdefghijklmnn') record = withSource(record, { version, url: '', sha256: '' });
+  expect(record.sources?.map(({ version }) => version).join('')).toBe('adefghijklmn');
+});
+
+it('a downloading host counts as offline only if that version already runs in the fleet', () => {
+  const view = viewWith({ version: '2' });
+  const isAway = ['2', '3'].map((downloading) => {
+    Object.assign(view.hosts.get('a')!, { downloading });
+    return membersOf(view).find(({ name }) => name === 'a/db')!.isAway;
+  });
+  expect(isAway).toEqual([true, false]);
 });

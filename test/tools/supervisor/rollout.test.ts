@@ -310,3 +310,11 @@ describe('maxUnavailable', () => {
     expect(() => checkRollout({ maxUnavailable } as RolloutOptions)).toThrow('rollout.maxUnavailable is');
   });
 });
+
+it('stateless members do not count towards the majority that a rollout preserves', () => {
+  const trial = new RolloutHarness();
+  for (const name of 'de') trial.change(name, { ...trial.members['a']!, name, version: '2', stateless: true });
+  trial.change('c', { version: '2', isReady: false, isAway: true });
+  for (let step = 0; step < 5; step++) trial.after(60);
+  expect(trial.members['a']!.version).toBe('1');
+});

@@ -150,3 +150,7 @@ it.each([
 ])('`stalePath` detects paths into the previous version (options: %j, stale: %s)', (options, isStale) => {
   expect(startProgram(options).program.stalePath('8', '/releases') !== null).toBe(isStale);
 });
+
+it('`stalePath` accepts a path into the version that is restarted', () => {
+  expect(startProgram().program.stalePath('7', '/releases')).toBeNull();
+});

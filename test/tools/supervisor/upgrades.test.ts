@@ -1,8 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { Measure } from '../../../src/entries/supervisor.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { checkRollout, type RolloutMember } from '../../../src/tools/supervisor/rollout/rollout.js';
-import { Upgrades, withAbort, withRollout } from '../../../src/tools/supervisor/rollout/upgrades.js';
+import { checkRollout, GATE_WAIT_PREFIX, type RolloutMember } from '../../../src/tools/supervisor/rollout/rollout.js';
+import {
+  endWatchPeriod,
+  Upgrades,
+  withAbort,
+  withRollout,
+  type RolloutStatus,
+} from '../../../src/tools/supervisor/rollout/upgrades.js';
 
 const QUICK = { canaryMs: 0, settleMs: 0, watchMs: 0 };
 
@@ -131,4 +137,50 @@ it.each([
   upgrades.next([{ ...usual, name: 'a', version: '2', ...facts }]);
   await clock.run(0);
   expect(gate).toHaveBeenCalledTimes(times);
+});
+
+describe('a new deploy during the watch period', () => {
+  function phaseAfter(members: Partial<RolloutMember>[], next = '3', overrides: Partial<RolloutStatus> = {}) {
+    const rollout: RolloutStatus = {
+      to: '2',
+      from: {},
+      phase: 'forward',
+      reason: null,
+      waitsFor: null,
+      stuck: false,
+      ...overrides,
+    };
+    const healthy = {
+      version: '2',
+      isReady: true,
+      isLeader: false,
+      isFinished: false,
+      ends: 0,
+      group: '',
+      isAway: false,
+    };
+    const all = members.map((member, index) => ({ ...healthy, name: `${index}`, ...member }));
+    return endWatchPeriod({ versions: {}, rollout }, next, all, rollout).rollout?.phase;
+  }
+
+  it.each<[string, string, Partial<RolloutMember>[]]>([
+    ['done', 'one member is offline', [{}, { isReady: false, isAway: true }]],
+    ['forward', 'all members are offline', [{ isReady: false, isAway: true }]],
+    ['forward', 'one member is unready', [{}, { isReady: false }]],
+    ['forward', 'one member has the old version', [{}, { version: '1' }]],
+  ])('leaves the upgrade in phase `%s` if %s', (phase, _, members) => {
+    expect(phaseAfter(members)).toBe(phase);
+  });
+
+  it('does not finish an upgrade to the same version', () => {
+    expect(phaseAfter([{}], '2')).toBe('forward');
+  });
+
+  it('does not finish an upgrade that waits for its gate', () => {
+    expect(phaseAfter([{}], '3', { waitsFor: `${GATE_WAIT_PREFIX} failed` })).toBe('forward');
+  });
+
+  it('does not finish an upgrade that is rolling back', () => {
+    expect(phaseAfter([{}], '3', { phase: 'back' })).toBe('back');
+  });
 });

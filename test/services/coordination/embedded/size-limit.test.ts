@@ -51,3 +51,11 @@ it.each([
   const { limit } = defaultLimit(room * MIB);
   expect([limit.allowsLease(100_000), limit.allowsMoreHistory()]).toEqual([leases, history]);
 });
+
+it.each([
+  [-4, 8],
+  [40, 14],
+  [100_000, 2048],
+])('with %i MiB of free heap, a store of 4 MiB can reach %i MiB', (free, reachable) => {
+  expect(defaultLimit(free * MIB).limit.reachableBytes(4 * MIB)).toBe(reachable * MIB);
+});

@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Election, type Holder } from '../../../../src/entries/coordination.js';
+import { pause, QuorateError } from '../../../../src/entries/core.js';
 import { Owners } from '../owners.js';
 import { collect } from './collect.js';
 
@@ -169,4 +170,57 @@ it('`run` campaigns again if `resign` is called while another process is the lea
   for (const election of [b, a]) await owners.settled(election.resign());
   await owners.clock.run(2000);
   expect(terms).toBe(1);
+});
+
+it('`resign` aborts the work of `run`, and resolves only after the work has stopped', async () => {
+  const owners = new Owners();
+  const election = candidate(owners, 'a');
+  const stopped = vi.fn();
+  void election.run(async ({ signal }) => {
+    await pause(owners.clock, 5000, signal);
+    await pause(owners.clock, 500);
+    stopped(signal.aborted);
+  });
+  await owners.clock.run(10);
+  const resigned = election.resign().then(() => [...stopped.mock.calls]);
+  expect(await owners.settled(resigned)).toEqual([[true]]);
+});
+
+it.each<[string, number, (cause: unknown) => unknown]>([
+  ['the abort reason', 0, (cause) => cause],
+  ['a wrapped abort reason', 0, (cause) => new Error('aborted', { cause })],
+  ['an unrelated error', 1, () => new Error('cleanup failed')],
+])('when aborted work throws %s, `run` reports %i errors', async (_, count, errorOf) => {
+  const [owners, onError] = [new Owners(), vi.fn()];
+  const election = new Election(owners.open(), 'a', { onError });
+  void election.run(async ({ signal }) => {
+    await pause(owners.clock, 5000, signal);
+    throw errorOf(signal.reason);
+  });
+  await owners.clock.run(10);
+  await owners.settled(election.resign());
+  expect(onError).toHaveBeenCalledTimes(count);
+});
+
+it('`run` rejects when the store fails with a permanent error', async () => {
+  const owners = new Owners();
+  const store = owners.open();
+  vi.spyOn(store, 'enqueue').mockRejectedValue(new QuorateError('unauthorized', 'no access'));
+  const failed = vi.fn();
+  new Election(store, 'a').run(() => {}).catch(failed);
+  await owners.clock.run(100);
+  expect(failed.mock.calls).toMatchObject([[{ code: 'unauthorized' }]]);
+});
+
+it('`run` campaigns again after it loses the leadership', async () => {
+  const owners = new Owners();
+  const paused = owners.openPausable();
+  const tokens: bigint[] = [];
+  void new Election(paused.store, 'a', { ttlMs: 1000, onError() {} }).run(({ token }) => tokens.push(token));
+  await owners.clock.run(10);
+  paused.pause();
+  await owners.clock.run(3000);
+  paused.resume();
+  await owners.clock.run(3000);
+  expect(new Set(tokens).size).toBe(2);
 });

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Tasks } from '../../../../src/entries/coordination.js';
+import { TaskTable } from '../../../../src/services/coordination/recipes/tasks/table.js';
 import { Owners } from '../owners.js';
 
 describe('a task', () => {
@@ -76,4 +77,15 @@ describe('a task', () => {
     await tasks.remove('a');
     expect(await tasks.failed({ limit: 1 })).toMatchObject([{ id: 'b' }]);
   });
+});
+
+it('a `retryMs` of more than an hour is not shortened to the maximum backoff', async () => {
+  const owners = new Owners();
+  const store = owners.open();
+  const tasks = new Tasks(store, 'jobs', { retryMs: 36_000_000, random: () => 0.5, onError() {} });
+  await tasks.add('a', 1);
+  void tasks.work(() => Promise.reject(new Error('no')));
+  await owners.run(300, 50);
+  const task = await new TaskTable(store, 'jobs', () => {}).read('a');
+  expect(task?.record.due).toBeGreaterThanOrEqual(18_000_000);
 });

@@ -119,3 +119,17 @@ it.each([true, false])(
     expect(await calls[0]!.result.promise).toBe(hasRenewal);
   },
 );
+
+it('a rejected batch is split, and applies the other calls once and in order', async () => {
+  const { signal } = new AbortController();
+  const calls = [...'abcde'].map((key) => ({ key, signal, result: deferred<string>() }));
+  const results = Promise.all(calls.map(({ result }) => result.promise.catch(() => '-')));
+  const applied: string[] = [];
+  await sendBatch<string, { key: string }>(calls, async (sent) => {
+    const keys = sent.map(({ key }) => key);
+    if (keys.includes('b')) throw Object.assign(new Error('check violation'), { code: '23514' });
+    applied.push(...keys);
+    return keys;
+  });
+  expect([applied.join(''), (await results).join('')]).toEqual(['acde', 'a-cde']);
+});

@@ -202,3 +202,9 @@ describe.each([
   it.fails('ends the test', test, 50);
   it('restores the real timers for the next test', () => expect(globalThis.setTimeout).toBe(realTimer));
 });
+
+it('`randomFillSync` in a test app fills only the given range of elements', async () => {
+  await using world = await openTestApp({ ...singleMember, seed: 1 });
+  const words = await world.runOn('a', () => [...randomFillSync(new Uint32Array(4), 1, 2)]);
+  expect(words.map((word) => word !== 0)).toEqual([false, true, true, false]);
+});
