@@ -1,7 +1,20 @@
-import 'libsql';
-import { expect, it } from 'vitest';
+import { join } from 'node:path';
+import Sqlite from 'libsql';
+import { expect, it, vi } from 'vitest';
+import { openApp } from '../../../src/entries/app.js';
 import { drivers } from '../../../src/services/app/node/databases.js';
+import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 
 it('an app prefers an already loaded SQLite driver, so that file locks are shared', () => {
   expect(Object.keys(drivers['sqlite:']!)).toEqual(['libsql', 'node:sqlite', 'better-sqlite3']);
+});
+
+it('an app closes its database when it cannot create its tables', async () => {
+  const file = join(await temporaryDirectory(), 'app.db');
+  const handle = new Sqlite(file);
+  handle.exec('CREATE TABLE orders (id); CREATE INDEX quorate_jobs_jobs ON orders (id)');
+  handle.close();
+  using close = vi.spyOn(Sqlite.prototype, 'close');
+  await expect(openApp(`sqlite:${file}`)).rejects.toThrow();
+  expect(close).toHaveBeenCalled();
 });

@@ -132,3 +132,9 @@ it('a client still flushes briefly when its flush deadline has passed', async ()
   await clock.run(2000);
   expect(await closedAt).toBe(500);
 });
+
+it('a component inherits `onError` from its client unless it has its own `log`', () => {
+  const onError = vi.fn();
+  const link = new Link('Jobs', open().engine, { onError });
+  expect([{}, { log() {} }].map((options) => link.reportingOf(options).onError)).toEqual([onError, undefined]);
+});

@@ -77,3 +77,18 @@ it('/status lists the locks of a store that has no `status` method', async () =>
   await new Mutex(store, 'books').lock();
   expect(await reader({ store })('status')).toContain('locks/books');
 });
+
+it('exports saga metrics once the coordinator is first used', async () => {
+  const app = await open();
+  const metrics = new Metrics();
+  metrics.add(appMetrics(app));
+  expect(metrics.render().body).not.toContain('\nquorate_transactions_running');
+  expect(app.sagas).toBeDefined();
+  expect(metrics.render().body).toContain('\nquorate_transactions_running 0');
+});
+
+it('/status lists a lock whose key has an invalid percent escape', async () => {
+  await using store = memoryStore();
+  await store.put('locks/100%/a', 'ann');
+  expect(await reader({ store })('status')).toContain('locks/100%');
+});
