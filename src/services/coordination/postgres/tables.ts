@@ -8,7 +8,7 @@ import type { EngineCalls } from '../../../io/client/engine-calls.js';
 import { createAndWarnOfOtherStore } from '../other-store.js';
 import { needsSchemaSetup } from '../../../io/sql/postgres-errors.js';
 import { hasPrepareMark, markPrepared } from '../../../io/sql/prepared.js';
-import { isInGapSql, raiseToClockSql } from './revision-gaps.js';
+import { isInGapSql, raiseToClockSql, raiseToFloorSql, type RaiseContext } from './revision-gaps.js';
 import { createSchemaSql, FORMAT, upgradeSchemaSql } from './schema.js';
 import {
   firstRowIfAllowed,
@@ -50,6 +50,7 @@ export class StoreTables {
   #incarnation: string | undefined;
   /** The server incarnation on which this process last ran `raiseToClockSql`, which is needed once per incarnation. */
   #raisedIncarnation: string | undefined;
+  #mayRecordGaps = false;
   #highestRevision = 0n;
   #preparing: Promise<void> | null = null;
 
@@ -57,6 +58,11 @@ export class StoreTables {
     this.#settings = settings;
     this.#statements = new StatementRunner(settings);
     this.#incarnationSql = `concat(extract(epoch FROM pg_postmaster_start_time()), ' ', to_regclass('"${settings.schema}".store')::oid)`;
+  }
+
+  get #raiseContext(): RaiseContext {
+    const { schema } = this.#settings;
+    return { schema, lockTimeoutMs: this.#statements.lockTimeoutMs, mayRecord: this.#mayRecordGaps };
   }
 
   get calls(): EngineCalls {
@@ -89,12 +95,7 @@ export class StoreTables {
     callSignal: AbortSignal,
   ): Promise<readonly PostgresRow[]> {
     const raiseSql = (): string =>
-      raiseToClockSql({
-        schema: this.#settings.schema,
-        lockTimeoutMs: this.#statements.lockTimeoutMs,
-        incarnation: this.#incarnationSql,
-        condition: `${this.#incarnationSql} = $${parameterCount + 1}`,
-      });
+      raiseToClockSql(this.#raiseContext, `${this.#incarnationSql} = $${parameterCount + 1}`, this.#incarnationSql);
     // `OFFSET 0` keeps the planner from merging the subqueries, so that the settings apply before the statement runs.
     // Warnings are enabled because only a warning reveals a cancelled wait for a standby. Some drivers parse all
     // `bytea` as hex. Sequential scans are off because functions cache their plans, even those made while a table was
@@ -165,10 +166,12 @@ export class StoreTables {
     const cluster = /^quorate store (\S+)$/.exec(String(store['comment']))?.[1];
     // New tables start their revision at the current time, so the revision alone does not reveal the loss.
     const isReplaced = isMissing || (cluster !== undefined && this.cluster !== undefined && cluster !== this.cluster);
+    this.#mayRecordGaps = store['may_record'] === true;
     const revision = BigInt(store['revision'] as string);
     if (highestSeen > 0n && (isReplaced || revision < highestSeen || (await this.#isInGap(send, highestSeen)))) {
       await this.#skipAhead(send, highestSeen);
-      this.recordRevision(revision); // so that the next check does not report the same gap
+      // Move out of the gap, so that the next check does not report the same loss.
+      this.recordRevision((await this.#readStore(send))['revision']);
     }
     await this.#warnOfRisks(send);
     await this.#statements.findStuck(send);
@@ -185,6 +188,7 @@ export class StoreTables {
     const { schema } = this.#settings;
     const [store] = await send(`SELECT format, revision, ${this.#incarnationSql} AS incarnation,
         obj_description(pg_class.oid, 'pg_class') AS comment,
+        has_table_privilege(to_regclass('"${schema}".sessions'), 'INSERT') AS may_record,
         relreplident = 'd' AND pg_has_role(relowner, 'USAGE') AS may_upgrade
       FROM "${schema}".store JOIN pg_class ON pg_class.oid = store.tableoid`);
     if (store === undefined)
@@ -199,11 +203,7 @@ export class StoreTables {
   }
 
   async #raise(send: Send, floor: bigint): Promise<void> {
-    const { schema } = this.#settings;
-    await send(
-      `UPDATE "${schema}".store SET revision = greatest(revision, ${floor})
-        WHERE set_config('lock_timeout', '${this.#statements.lockTimeoutMs}', true) IS NOT NULL`,
-    );
+    await send(raiseToFloorSql(this.#raiseContext, floor));
   }
 
   /** Keeps tokens rising on a server that has lost writes. */

@@ -46,6 +46,35 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
     expect(errors).toHaveLength(1);
   });
 
+  it('reports lost writes in each process that saw them', async () => {
+    const { errors, open, restore } = setUp();
+    const [first, second] = [await open(), await open()];
+    const kept = await first.put('kept', '');
+    await first.put('lost', '');
+    await second.get('lost');
+    await restore(kept);
+    await first.get('kept');
+    await second.get('kept');
+    expect(errors).toMatchObject([{ code: 'went-back' }, { code: 'went-back' }]);
+  });
+
+  it('accepts the writes of a role that may not create sessions', async () => {
+    const { schema, open } = setUp();
+    await open();
+    await administer(
+      server.port,
+      `DO $$ BEGIN
+        CREATE ROLE writer LOGIN;
+        GRANT USAGE ON SCHEMA ${schema} TO writer;
+        GRANT ALL ON ALL TABLES IN SCHEMA ${schema} TO writer;
+        REVOKE INSERT ON ${schema}.sessions FROM writer;
+      END $$`,
+    );
+    const url = Object.assign(new URL(postgresUrl(server.port)), { username: 'writer' }).href;
+    await using store = await connectPostgres({ url, schema, log() {} });
+    expect(await store.put('key', '')).toBeGreaterThan(0n);
+  });
+
   it('reports nothing after a restore that kept every revision', async () => {
     const { errors, open, restore } = setUp();
     const [before, after] = [await open(), await open()];
