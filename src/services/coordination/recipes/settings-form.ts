@@ -3,6 +3,10 @@ import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { isDate } from '../../../base/core/date.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 
+/** Returns what a reader gets for a stored form, or `undefined` if its `check` refuses that form. */
+type Read = (form: unknown) => unknown;
+type Path = readonly string[];
+
 const jsonOf = (value: unknown): string | undefined => tryOrUndefined(() => JSON.stringify(value));
 
 /**
@@ -17,15 +21,13 @@ export function checkForStorage<Value>(
 ): { checked: Value; stored: Value } {
   const input = jsonOf(value); // before `check`, which may change it in place
   const checked = check(value);
-  const output = jsonOf(checked);
-  const read = (json: string | undefined): Value | undefined => tryOrUndefined(() => check(JSON.parse(json!)));
-  const readsBack = (form: unknown): boolean => output !== undefined && jsonOf(read(jsonOf(form))) === output;
-  if (input === undefined || input === output || (readsBack(checked) && survivesJson(checked)))
-    return { checked, stored: checked };
-  const reread = read(input);
-  if (reread === undefined) return { checked, stored: checked };
-  const completed = addGeneratedDefaults(JSON.parse(input), checked, reread);
-  return { checked, stored: (readsBack(completed) ? completed : JSON.parse(input)) as Value };
+  if (input === undefined || input === jsonOf(checked)) return { checked, stored: checked };
+  const read: Read = (form) => tryOrUndefined(() => check(JSON.parse(JSON.stringify(form))));
+  // The comparisons throw for a circular result.
+  const isStable = tryOrUndefined(() => survivesJson(checked) && isSame(read(checked), checked));
+  if (isStable === true || read(JSON.parse(input)) === undefined) return { checked, stored: checked };
+  const completed = tryOrUndefined(() => addGeneratedDefaults(JSON.parse(input), checked, read));
+  return { checked, stored: (completed ?? JSON.parse(input)) as Value };
 }
 
 function isContainer(value: unknown): value is Record<string, unknown> {
@@ -38,16 +40,36 @@ function survivesJson(value: unknown): boolean {
   return Object(value) !== value || isDate(value) || value instanceof URL;
 }
 
+/** Deep equality that tells a date from its string, and a set from an empty set. */
+function isSame(a: unknown, b: unknown): boolean {
+  if (isContainer(a) && isContainer(b)) return Object.keys({ ...a, ...b }).every((name) => isSame(a[name], b[name]));
+  if (Object(a) !== a || Object(b) !== b) return a === b;
+  const contentOf = (value: unknown): unknown => [jsonOf(value), Array.from(value as Iterable<unknown>)];
+  return Object.getPrototypeOf(a) === Object.getPrototypeOf(b) && isSame(contentOf(a), contentOf(b));
+}
+
+const fieldAt = (value: unknown, path: Path): unknown =>
+  path.reduce((parent, name) => (isContainer(parent) ? parent[name] : undefined), value);
+
 /**
- * Adds the defaults that each reader would otherwise generate anew: those that differ between two results of `check`,
- * and dates, which are equal within a millisecond.
+ * The defaults that each reader would generate again: those that differ between two results of `check`, and dates,
+ * which are equal within a millisecond.
  */
-function addGeneratedDefaults(input: unknown, first: unknown, second: unknown): unknown {
-  if (input === undefined) return isDate(first) || jsonOf(first) !== jsonOf(second) ? first : undefined;
-  if (!isContainer(input) || !isContainer(first) || !isContainer(second)) return input;
-  for (const [name, value] of Object.entries(first)) {
-    const field = addGeneratedDefaults(input[name], value, second[name]);
-    if (field !== undefined) input[name] = field;
-  }
-  return input;
+function generatedPaths(input: unknown, first: unknown, second: unknown, path: Path): Path[] {
+  if (input === undefined) return isDate(first) || !isSame(first, second) ? [path] : [];
+  if (!isContainer(input) || !isContainer(first) || !isContainer(second)) return [];
+  return Object.keys(first).flatMap((name) => generatedPaths(input[name], first[name], second[name], [...path, name]));
+}
+
+/** Adds each generated default to the input, unless a reader's `check` would convert or refuse it. */
+function addGeneratedDefaults(input: unknown, checked: unknown, read: Read): unknown {
+  const tryAdd = (form: unknown, paths: readonly Path[]): unknown => {
+    const copy: unknown = JSON.parse(JSON.stringify(form));
+    for (const path of paths)
+      Reflect.set(fieldAt(copy, path.slice(0, -1)) as object, path.at(-1)!, fieldAt(checked, path));
+    const result = read(copy);
+    return paths.every((path) => isSame(fieldAt(result, path), fieldAt(checked, path))) ? copy : undefined;
+  };
+  const paths = generatedPaths(input, checked, read(input), []);
+  return tryAdd(input, paths) ?? paths.reduce((form, path) => tryAdd(form, [path]) ?? form, input);
 }

@@ -17,6 +17,8 @@ it.each<[string, z.ZodType, unknown]>([
   ['a date', z.coerce.date().default(() => new Date(++generated)), undefined],
   ['a URL', z.string().transform((url) => new URL(url)), 'https://example.com'],
   ['a set', z.array(z.string()).transform((names) => new Set(names)), ['a']],
+  ['a bigint', z.coerce.bigint(), '7'],
+  ['a date that cannot be read from JSON', z.date().default(new Date(0)), undefined],
   ['a converted number', seconds, 5],
   ['a list of converted items', z.array(z.object({ salt, seconds })), [{ seconds: 1 }, { salt: 0, seconds: 2 }]],
 ])('readers get the default that `check` generated in `set`, beside %s', async (_, other, value) => {
@@ -44,3 +46,11 @@ it('a generated default is not stored if readers would convert it again', async 
   const delay = salt.transform((count) => count * 1000);
   expect((await setAndRead(z.object({ delay }), {})).stored).toEqual({});
 });
+
+it.each([[new Date(0)], [new URL('https://example.com')], [new Set(['a'])]])(
+  'the default %o keeps its type if `check` cannot restore it from JSON',
+  async (other) => {
+    const merge = z.looseObject({}).transform((value) => ({ other, nested: { salt: ++generated, other }, ...value }));
+    expect((await setAndRead(merge, {})).read).toEqual({ other, nested: { salt: expect.any(Number), other } });
+  },
+);
