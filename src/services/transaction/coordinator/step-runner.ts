@@ -207,21 +207,22 @@ export class StepRunner {
   /**
    * Compatibility: postpones a step that seems to have used an uninitialized variable, and returns whether it did. The
    * attempt counts towards `maxAttempts`, so the attempt whose failure would abort the saga, or make it need attention,
-   * waits until startup has ended. See `compat.ts`.
+   * waits until startup has ended. Each earlier attempt waits a tenth as long as the next. See `compat.ts`.
    */
   #postponeIfStarting(step: ExecutedStep, error: unknown, isRefusal: boolean): boolean {
     const { startupEndsAt, clock } = this.#settings;
     const attemptsLeft = (step.options.maxAttempts ?? Infinity) - step.attempts - 1;
     const isRepeatable = attemptsLeft > 0 && (!isRefusal || isQuorateError(error, 'invalid-option'));
     if (startupEndsAt === undefined || !isUninitialized(error, isRepeatable)) return false;
-    const { timeoutMs, attentionAfter } = this.#definition.options;
-    const isCounted = attemptsLeft > 0 && attemptsLeft < Infinity;
-    if (isCounted) step.attempts++;
-    if (isCounted && (attemptsLeft === 1 || step.attempts === attentionAfter - 1)) {
+    // A `ReferenceError` cannot come from bad data, so it uses no attempt.
+    if (attemptsLeft < Infinity && !isUninitialized(error, false)) {
+      const { timeoutMs, attentionAfter } = this.#definition.options;
       const { ageMs, state } = this.#ledger;
       const sagaLeftMs = state === 'open' ? timeoutMs - ageMs : Infinity;
       // Leave half of the time before a timeout for the attempt itself.
-      step.retryAtAgeMs = ageMs + Math.min(startupEndsAt - clock.now(), this.#remainingMs(step) / 2, sagaLeftMs / 2);
+      const windowMs = Math.min(startupEndsAt - clock.now(), this.#remainingMs(step) / 2, sagaLeftMs / 2);
+      const spareAttempts = Math.max(Math.min(attemptsLeft, attentionAfter - ++step.attempts) - 1, 0);
+      step.retryAtAgeMs = ageMs + windowMs / 10 ** spareAttempts;
     }
     this.postpone(error);
     return true;

@@ -116,6 +116,16 @@ describe('a saga listed in the `transactions` option', () => {
     expect(await resume((step, bank) => step('pay', () => bank.pay(), { maxAttempts }), 400_000, options)).toBe('paid');
   });
 
+  it('spreads the attempts of a step over the startup, instead of spending all but the last at once', async () => {
+    expect(await resume((step, bank) => step('pay', () => bank.pay(), { maxAttempts: 3 }), 60_000)).toBe('paid');
+  });
+
+  it('uses no attempt for an access to a variable before its initialization', async () => {
+    const error = new ReferenceError("Cannot access 'bank' before initialization");
+    const rest: Rest = (step, bank) => step('pay', () => (bank ?? fail(error)).pay(), { maxAttempts: 2 });
+    expect(await resume(rest, 60_000)).toBe('paid');
+  });
+
   it('retries a step without `maxAttempts` soon after its variable is initialized', async () => {
     expect(await resume((step, bank) => step('pay', () => bank.pay()), 60_000)).toBe('paid');
   });
