@@ -54,8 +54,9 @@ export class Budget {
   /** Each call's reservation, oldest first. */
   readonly #reservations = new Map<BudgetHolder, { bytes: number; movedBytes: number; idleSeconds: number }>();
   readonly #waiting = new Map<BudgetHolder, { readonly bytes: number; readonly resolve: () => void }>();
-  /** The waiting calls whose handlers have already returned, by method. */
-  readonly #delayed = new Map<string | undefined, Set<BudgetHolder>>();
+  /** The waiting calls whose handlers have already returned, and the total size of their outputs by method. */
+  readonly #delayed = new Set<BudgetHolder>();
+  readonly #delayedBytes = new Map<string | undefined, number>();
   readonly #byConnection = new WeakMap<object, number>();
   #bytes = 0;
   /**
@@ -95,17 +96,19 @@ export class Budget {
 
   /** Waits until `mayExceed` is true, and then reserves bytes. `release` also ends the wait. */
   untilMayExceed(call: BudgetHolder, bytes: number): Promise<void> {
-    this.#delayed.set(call.path, (this.#delayed.get(call.path) ?? new Set<BudgetHolder>()).add(call));
+    this.#delayed.add(call);
+    this.#countDelayed(call, bytes);
     return new Promise((resolve) => this.#waiting.set(call, { bytes, resolve }));
   }
 
   /**
    * Whether a unary handler must wait before it starts: its connection alone holds a whole budget, or its output could
-   * join others of the same method that already wait for memory.
+   * join a whole budget of the same method's outputs that already wait for memory.
    */
   isBacklogged(call: BudgetHolder): boolean {
     if (this.#bytes < this.maxBytes) return false;
-    return this.#connectionBytes(call) >= this.maxBytes || (this.#delayed.has(call.path) && !this.mayExceed(call));
+    if (this.#connectionBytes(call) >= this.maxBytes) return true;
+    return (this.#delayedBytes.get(call.path) ?? 0) >= this.maxBytes && !this.mayExceed(call);
   }
 
   /**
@@ -145,7 +148,7 @@ export class Budget {
   }
 
   #admits(call: BudgetHolder, bytes: number): boolean {
-    if (this.#delayed.get(call.path)?.has(call) === true) return this.mayExceed(call);
+    if (this.#delayed.has(call)) return this.mayExceed(call);
     return bytes === 0 ? !this.isBacklogged(call) : this.hasCapacity(call);
   }
 
@@ -166,11 +169,14 @@ export class Budget {
     this.#byConnection.set(call.connection, connectionBytes + change);
   }
 
+  #countDelayed({ path }: BudgetHolder, change: number): void {
+    this.#delayedBytes.set(path, (this.#delayedBytes.get(path) ?? 0) + change);
+  }
+
   #endWait(call: BudgetHolder): void {
+    if (this.#delayed.delete(call)) this.#countDelayed(call, -this.#waiting.get(call)!.bytes);
     this.#waiting.get(call)?.resolve();
     this.#waiting.delete(call);
-    const delayed = this.#delayed.get(call.path);
-    if (delayed?.delete(call) === true && delayed.size === 0) this.#delayed.delete(call.path);
   }
 
   /**

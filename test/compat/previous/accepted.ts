@@ -29,4 +29,27 @@ export type Accepted = { readonly change: string; readonly tests: readonly Accep
 );
 
 /** A failure that fits none of the reasons is a break: fix the source. */
-export const ACCEPTED: readonly Accepted[] = [];
+export const ACCEPTED: readonly Accepted[] = [
+  {
+    reason: 'accepts more',
+    change: 'A large unary response waits for memory, instead of failing after its handler has run.',
+    tests: [
+      // These await the refusal while their clock is stopped. Vitest reports their timeout with this text.
+      {
+        file: 'traffic/rpc/http-backpressure.test.ts',
+        name: "'plain HTTP' lets unary responses use four times the memory budget before refusing more",
+        failsWith: 'STACK_TRACE_ERROR',
+      },
+      {
+        file: 'traffic/rpc/http-backpressure.test.ts',
+        name: "'Connect' lets unary responses use four times the memory budget before refusing more",
+        failsWith: 'STACK_TRACE_ERROR',
+      },
+      {
+        file: 'traffic/rpc/grpc/backpressure.test.ts',
+        name: 'unary responses are buffered up to four times the memory budget, and dropped if clients stop reading',
+        failsWith: "expected [ '--', '1' ] to deeply equal [ '-8', '1' ]",
+      },
+    ],
+  },
+];

@@ -119,24 +119,24 @@ describe.each([
     expect(await Promise.all([first!, second!].map(read))).toEqual(times(2, () => `"${text(LARGE)}"`));
   });
 
-  it('starts no handler of a method while one of its responses waits for memory', async () => {
+  it('starts no handler of a method while a whole budget of its responses waits for memory', async () => {
     const { one, send, pass } = setUp(Call);
     const unread = await Promise.all(times(16, () => send('one', LARGE)));
-    const delayed = send('one', LARGE);
+    const delayed = times(4, () => send('one', LARGE));
     await pass();
     const later = times(3, () => send('one', LARGE));
     await pass(1000);
-    expect(one).toHaveBeenCalledTimes(17);
-    const bodies = await Promise.all([...unread, delayed, ...later].map(read));
-    expect(bodies.map(({ length }) => length)).toEqual(times(20, () => LARGE));
+    expect(one).toHaveBeenCalledTimes(20);
+    const bodies = await Promise.all([...unread, ...delayed, ...later].map(read));
+    expect(bodies.map(({ length }) => length)).toEqual(times(23, () => LARGE));
   });
 
-  it('serves a method again once its delayed response has timed out', async () => {
+  it('serves a method again once one of its delayed responses has timed out', async () => {
     const { send, pass } = setUp(Call);
     await Promise.all(times(16, () => send('one', LARGE)));
-    const delayed = send('one', LARGE, { [timeout]: '50' });
+    const [delayed] = times(4, (index) => send('one', LARGE, index === 0 ? { [timeout]: '50' } : {}));
     await pass(50);
-    expect((await delayed).headers.get('quorate-error')).toBe('timeout; unknown');
+    expect((await delayed!).headers.get('quorate-error')).toBe('timeout; unknown');
     expect(await read(send('one', 3))).toBe('"x"');
   });
 
