@@ -1,7 +1,8 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { VirtualClock } from '../../../src/entries/testing.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { internalsOf } from '../../../src/replication/log/node-internals.js';
 import { CapacityMonitor } from '../../../src/replication/state/capacity.js';
 import { addDiskGauge } from '../../../src/replication/state/node/disk-gauge.js';
 
@@ -33,4 +34,45 @@ it('a disk is measured in fragments if their size differs from the block size', 
   const replica = { node: {}, capacity: new CapacityMonitor('a', new VirtualClock(), {}) };
   addDiskGauge(replica, 'data');
   expect(replica.capacity.read()).toMatchObject([{ used: 40, limit: 70 }]);
+});
+
+function gaugeOn(stats: () => object) {
+  const statfs = vi.spyOn(fs, 'statfsSync').mockImplementation(stats as never);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    statfs.mockRestore();
+    syncBuiltinESMExports();
+  });
+  const replica = { node: {}, capacity: new CapacityMonitor('a', new VirtualClock(), {}) };
+  addDiskGauge(replica, 'data');
+  return { capacity: replica.capacity, internals: internalsOf(replica.node) };
+}
+
+it.each([
+  [60, false],
+  [59, true],
+])('with %i bytes free and 30 reserved for streams, a disk is nearly full: %s', (free, isNearlyFull) => {
+  const { capacity, internals } = gaugeOn(() => ({ bsize: 1, blocks: 100, bfree: free, bavail: free }));
+  internals.diskGuard = { reserveOf: () => 30, isLow: () => false };
+  expect(capacity.read()).toMatchObject([{ resource: 'disk', isNearlyFull }]);
+});
+
+it('a node measures the current usage of its disk', () => {
+  let free = 9;
+  const { internals } = gaugeOn(() => ({ bsize: 10, blocks: 9, bfree: free, bavail: free }));
+  free = 2;
+  expect(internals.measureDisk!()).toEqual({ used: 70, limit: 90 });
+});
+
+it.each([
+  ['reports no blocks', () => ({ bsize: 10, blocks: 0, bfree: 0, bavail: 0 })],
+  [
+    'fails',
+    () => {
+      throw new Error('ENOSYS');
+    },
+  ],
+])('a disk has no measurement if the file system %s', (_, stats) => {
+  const { capacity, internals } = gaugeOn(stats);
+  expect([capacity.read(), internals.measureDisk!()]).toEqual([[], null]);
 });
