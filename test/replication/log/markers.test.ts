@@ -18,3 +18,11 @@ it.each(['joined', 'joined 2', 'joined 2 -9', 'joined 2 9 1', `joined 2 ${2 ** 5
     expect(joinMarker('a').decode(text)).toBeNull();
   },
 );
+
+it('a marker decodes numbers with several digits', () => {
+  expect(joinMarker('a').decode('joined 10 12345')).toEqual({ term: 10, index: 12345 });
+});
+
+it.each(['joined 2 1e3', 'joined 2 ', 'parted 2 9'])('a join marker rejects the similar text "%s"', (text) => {
+  expect(joinMarker('a').decode(text)).toBeNull();
+});
