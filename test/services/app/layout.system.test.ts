@@ -100,6 +100,20 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     expect((await run('SELECT * FROM sessions', 'shop')).rows).toEqual([{ own: 1 }]);
   });
 
+  it.each([
+    ['is free', 1, 'prefix=work', ''],
+    ['is an empty schema', 1, 'prefix=work', schema('work')],
+    ['is a schema with a table', 0, 'prefix=work', `${schema('work')} CREATE TABLE work.own ()`],
+    ['is a schema of another role', 0, 'prefix=work', 'CREATE SCHEMA work'],
+    ['is the name of another role', 0, 'prefix=web', ''],
+    ['is on the search path', 0, `prefix=work&${path('work,public')}`, ''],
+    ['is part of a name on the search path', 1, `prefix=work&${path('network,works,public')}`, ''],
+  ])('with a prefix that %s, creates %i store schemas', async (_, schemas, query, before) => {
+    await run(before);
+    await (await open(urlFor('shop', query))).close();
+    expect((await run("SELECT FROM pg_proc WHERE proname = 'next_revision'")).rowCount).toBe(schemas);
+  });
+
   it('creates a single store when first opened concurrently by URL and by pool', async () => {
     const apps = await Promise.all([urlFor('shop'), postgresDatabase(poolOf('shop')), urlFor('shop')].map(open));
     const locks = await Promise.all(apps.map(({ store }) => new Mutex(store, 'books').tryLock()));

@@ -140,3 +140,13 @@ it("a call fails if the user's transaction lasts 5 seconds", async () => {
   expect((await stateAfter(4999)).outcome).toBe('waiting');
   expect(await stateAfter(1)).toEqual({ outcome: 'failed', held: 0 });
 });
+
+it('a SQLite path that is a directory is reported as a wrong URL', async () => {
+  file = folder;
+  await expect(open()).rejects.toThrow(URIError);
+});
+
+it('a SQLite driver that is not installed fails with missing-package, so that the next is tried', async () => {
+  const opening = sqliteDrivers()['better-sqlite3']!(`sqlite:${file}`, {} as never);
+  await expect(opening).rejects.toMatchObject({ code: 'missing-package' });
+});
