@@ -33,6 +33,6 @@ it("`resultsOf` gives each tried mutant's verdict and original code", () => {
   const statuses = ['Killed', 'Timeout', 'Survived', 'NoCoverage', 'Ignored'];
   const mutants = statuses.map((status) => ({ status, location, replacement: 'true' }));
   const results = resultsOf({ files: { 'a.ts': { source: '// a\nif (a &&\n  b) c();', mutants } } });
-  expect(results.map(({ verdict }) => verdict)).toEqual(['caught', 'caught', 'survived', 'not covered']);
+  expect(results.map(({ verdict }) => verdict)).toEqual(['caught', 'timed out', 'survived', 'not covered']);
   expect(results[0]).toMatchObject({ file: 'a.ts', line: 2, original: 'a && b', replacement: 'true' });
 });

@@ -18,13 +18,17 @@ export interface StrykerReport {
 export interface MutantResult {
   readonly file: string;
   readonly line: number;
-  /** `caught` includes mutants that make the tests hang or crash. */
-  readonly verdict: 'caught' | 'survived' | 'not covered';
+  /** `caught` includes crashes. `timed out` is a hang, unless the machine became busier during the run. */
+  readonly verdict: 'caught' | 'timed out' | 'survived' | 'not covered';
   readonly original: string;
   readonly replacement: string;
 }
 
-const UNCAUGHT: Readonly<Record<string, MutantResult['verdict']>> = { Survived: 'survived', NoCoverage: 'not covered' };
+const VERDICTS: Readonly<Record<string, MutantResult['verdict']>> = {
+  Timeout: 'timed out',
+  Survived: 'survived',
+  NoCoverage: 'not covered',
+};
 
 const onOneLine = (code: string): string => code.replace(/\s+/g, ' ');
 
@@ -39,7 +43,7 @@ export function resultsOf({ files }: StrykerReport): MutantResult[] {
       .map(({ status, replacement, location: { start, end } }) => ({
         file,
         line: start.line,
-        verdict: UNCAUGHT[status] ?? 'caught',
+        verdict: VERDICTS[status] ?? 'caught',
         original: onOneLine(source.slice(offsetOf(start), offsetOf(end))),
         replacement: onOneLine(replacement),
       }));

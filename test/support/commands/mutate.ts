@@ -53,7 +53,7 @@ const chosenTests =
 if (chosenTests?.length === 0) program.error('error: no test file matches --tests; check it, or add --system');
 
 const groups = groupBy(selectTargets(), (target) => (chosenTests ? 'test' : nearbyFolder(target, suites)));
-const totals = { mutants: 0, survivors: 0, failedRuns: 0 };
+const totals = { mutants: 0, survivors: 0, timeouts: 0, failedRuns: 0 };
 for (const [folder, targets] of groups) {
   const tests = chosenTests ?? testsIn(folder, suites);
   console.error(`== ${new Set(targets.map(fileOf)).size} source files, against ${tests.length} files in ${folder}`);
@@ -64,11 +64,14 @@ for (const [folder, targets] of groups) {
     totals.failedRuns++;
     continue;
   }
-  const survivors = results.filter(({ verdict }) => verdict !== 'caught');
+  const survivors = results.filter(({ verdict }) => verdict === 'survived' || verdict === 'not covered');
   if (options.json) for (const result of results) console.log(JSON.stringify(result));
   else for (const survivor of survivors) console.log(formatResult(survivor));
   totals.mutants += results.length;
+  totals.timeouts += results.filter(({ verdict }) => verdict === 'timed out').length;
   totals.survivors += survivors.length;
 }
-console.error(`${totals.survivors} of ${totals.mutants} mutants survived. ${totals.failedRuns} runs failed.`);
+console.error(
+  `${totals.survivors} of ${totals.mutants} mutants survived, and ${totals.timeouts} timed out. ${totals.failedRuns} runs failed.`,
+);
 process.exitCode = totals.survivors + totals.failedRuns === 0 ? 0 : 1;
