@@ -1,0 +1,14 @@
+import { expect, it } from 'vitest';
+import { SmoothWeightedRoundRobin } from '../../../src/traffic/balancer/smooth-weighted-round-robin.js';
+import { ByPriority } from '../../../src/traffic/http/by-priority.js';
+
+it('`ByPriority` picks the available server with the lowest priority number as servers change', () => {
+  const balancer = new ByPriority<void>(() => new SmoothWeightedRoundRobin(), Number);
+  const picks = () => [balancer.pick().node, balancer.pick().node];
+  for (const node of ['10', '2', '30']) balancer.add(node);
+  expect(picks()).toEqual(['2', '2']);
+  balancer.setAvailable('2', false);
+  expect(picks()).toEqual(['10', '10']);
+  balancer.add('5');
+  expect(picks()).toEqual(['5', '5']);
+});

@@ -1,0 +1,57 @@
+import { describe, expect, it } from 'vitest';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { CLOSED_BY_SERVER, DefaultTcpBalancer } from '../../../src/traffic/tcp/node/default-balancer.js';
+
+/** `b` has weight 2 and holds 100 connections, and `c` is unavailable. One connection to `a` ends after `ms`. */
+function afterConnection(ms = 0, result = CLOSED_BY_SERVER) {
+  const clock = new VirtualClock(5000);
+  const balancer = new DefaultTcpBalancer(clock);
+  balancer.add('b', 2);
+  const held = Array.from({ length: 100 }, () => balancer.pick());
+  for (const node of 'ac') balancer.add(node);
+  balancer.setAvailable('c', false);
+  const lease = balancer.pick();
+  clock.advance(ms);
+  lease.done(result);
+  /** Opens six connections, and returns how many go to `a`. */
+  const shareOfA = () => Array.from({ length: 6 }, () => balancer.pick()).filter(({ node }) => node === 'a').length;
+  return { clock, balancer, held, shareOfA };
+}
+
+describe('the default TCP balancer', () => {
+  it.each([
+    [999, 2],
+    [1000, 6],
+  ])('gives an idle server that closed a connection after %i ms %i of 6 connections', (ms, share) => {
+    expect(afterConnection(ms).shareOfA()).toBe(share);
+  });
+
+  it('does not limit a server whose client closed the connection', () => {
+    expect(afterConnection(0, { failed: false, aborted: false }).shareOfA()).toBe(6);
+  });
+
+  it('limits a server that hung up until it has kept a connection open for a second', () => {
+    const { clock, shareOfA } = afterConnection();
+    expect([60_000, 999, 1].map((ms) => (clock.advance(ms), shareOfA()))).toEqual([2, 2, 6]);
+  });
+
+  it.each([
+    [999, 6],
+    [1000, 2],
+  ])('%i ms after both servers hung up, gives the idle server %i of 6 connections', (ms, share) => {
+    const { clock, held, shareOfA } = afterConnection();
+    held[0]!.done(CLOSED_BY_SERVER);
+    clock.advance(ms);
+    expect(shareOfA()).toBe(share);
+  });
+
+  it('counts a redirected connection only for the server that gets it', () => {
+    const { balancer, shareOfA } = afterConnection();
+    shareOfA();
+    expect(['a', 'b'].map((node) => balancer.memberOf(node)?.inFlight)).toEqual([2, 104]);
+  });
+});
+
+it('other balancers see a connection that the server closed as a success', () => {
+  expect(CLOSED_BY_SERVER).toEqual({ failed: false, aborted: false });
+});
