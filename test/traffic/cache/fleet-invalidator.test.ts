@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
+import { TimeoutError } from '../../../src/base/core/errors.js';
 import { Invalidator } from '../../../src/traffic/cache/fleet/invalidator.js';
 
 function open() {
@@ -25,4 +26,63 @@ it('the invalidator resends an unacknowledged delete when the member rejoins', a
   deletes.setMembers([]);
   deletes.setMembers(['b']);
   expect(sentKeys()).toEqual([['k'], ['k']]);
+});
+
+it('the invalidator sends deletes and clears to an unlisted peer until a send fails', async () => {
+  const { deletes, tell } = open();
+  for (const id of ['b', 'unlisted']) deletes.markSeen(id);
+  deletes.record('k');
+  tell.mockRejectedValueOnce(new Error('unreachable'));
+  deletes.record(null);
+  await new VirtualClock().run(0);
+  deletes.record('later');
+  expect(tell.mock.calls).toEqual([
+    ['unlisted', ['k']],
+    ['unlisted', null],
+  ]);
+});
+
+it('the invalidator stops tracking a member that leaves before or after its delete times out', async () => {
+  const { deletes, tell } = open();
+  tell.mockRejectedValue(new TimeoutError('a delete', 1));
+  deletes.setMembers(['b', 'c', 'd']);
+  for (const id of ['b', 'c']) await deletes.sendDelete(id, null);
+  const sent = deletes.sendDelete('d', null);
+  deletes.setMembers(['b']);
+  await sent;
+  expect(deletes.behind).toEqual(['b']);
+});
+
+it('the invalidator resends a delete that failed after its member left, when the member rejoins', async () => {
+  const { deletes, tell, sentKeys } = open();
+  tell.mockRejectedValueOnce(new Error('unreachable'));
+  deletes.record('k');
+  const sent = deletes.sendDelete('b', new Set(['k']));
+  deletes.setMembers([]);
+  await sent;
+  deletes.setMembers(['b']);
+  expect(sentKeys()).toEqual([['k'], ['k']]);
+});
+
+it.each([
+  [new TimeoutError('a delete', 1), 50],
+  [new Error('unreachable'), undefined],
+])("the invalidator shortens a member's timeout only after a timeout (%s)", async (error, timeoutMs) => {
+  const { deletes, tell } = open();
+  tell.mockRejectedValueOnce(error);
+  await deletes.sendDelete('b', null);
+  deletes.setMembers(['b', 'c']);
+  await deletes.sendDelete('b', null);
+  expect(tell).toHaveBeenLastCalledWith('b', null, timeoutMs);
+});
+
+it.each(['before', 'after'])('the invalidator does not retry a delete that fails %s it is closed', async (when) => {
+  const [clock, sendDelete] = [new VirtualClock(), vi.fn(() => Promise.reject(new Error('unreachable')))];
+  const deletes = new Invalidator({ clock, random: undefined, sendDelete, onError() {} });
+  deletes.setMembers(['b']);
+  const sent = deletes.sendDelete('b', null);
+  if (when === 'before') await sent;
+  deletes.close();
+  await clock.run(5000);
+  expect(sendDelete).toHaveBeenCalledOnce();
 });

@@ -60,3 +60,68 @@ it('`exploreFaults` stops after one run if the scenario fails without any inject
   await expect(exploreFaults(scenario)).rejects.toThrow('no mail arrived\nThe scenario fails even without a fault.');
   expect(scenario).toHaveBeenCalledOnce();
 });
+
+it.each([false, true])('`exploreFaults` closes the apps that a scenario leaves open (it throws: %s)', async (fails) => {
+  const realTimer = globalThis.setTimeout;
+  async function scenario() {
+    const world = await openWorld();
+    if (fails) throw new Error('failed');
+    await world.withFaults(() => world.client().jobs.queue('mails').add('ann'));
+  }
+  await Promise.allSettled([exploreFaults(scenario, { maxRuns: 1 })]);
+  expect(globalThis.setTimeout).toBe(realTimer);
+});
+
+it('`exploreFaults` does not count a point as covered if later runs do not reach it', async () => {
+  const scenario = vi.fn(async () => {}).mockImplementationOnce(sendMail);
+  expect(await exploreFaults(scenario)).toEqual({ points: 2, covered: 0, runs: 4 });
+});
+
+it('`exploreFaults` covers every point before it returns to a later occurrence of a point', async () => {
+  async function scenario() {
+    await using world = await openWorld();
+    const mails = world.client().jobs.queue('mails');
+    await world.withFaults(() => Promise.all([mails.add('ann'), mails.add('bob')]));
+  }
+  expect(await exploreFaults(scenario, { maxRuns: 4 })).toEqual({ points: 2, covered: 2, runs: 4 });
+});
+
+it.each([
+  [{ maxRuns: 1 }, 1000, { starts: 2, mails: 2 }],
+  [{ replay: 'crash at the handler of the queue mails: start #1' }, 60_000, { starts: 2, mails: 1 }],
+  [{ replay: 'freeze at the handler of the queue mails: end #1' }, 1000, { starts: 1 }],
+])('with %j, `withFaults` waits until an interrupted job of %i ms has ended', async (options, ms, expected) => {
+  const results: object[] = [];
+  await exploreFaults(async () => {
+    const counts = { starts: 0, mails: 0 };
+    await using world = await openTestApp({ members: ['a'] }, ({ jobs }) => {
+      counts.starts++;
+      void jobs
+        .queue('mails')
+        .work(() => new Promise((resolve) => globalThis.setTimeout(() => resolve(counts.mails++), ms)));
+    });
+    await world.withFaults(() => world.client().jobs.queue('mails').add('ann'));
+    results.push({ ...counts });
+  }, options);
+  expect(results.at(-1)).toMatchObject(expected);
+});
+
+it('`withFaults` returns after two minutes if a handler is still running', async () => {
+  const handler = () => new Promise((resolve) => globalThis.setTimeout(resolve, 300_000));
+  async function scenario() {
+    await using world = await openTestApp({ members: ['a'] }, ({ jobs }) => void jobs.queue('mails').work(handler));
+    const start = Date.now();
+    await world.withFaults(() => world.client().jobs.queue('mails').add('ann'));
+    expect(Math.round((Date.now() - start) / 60_000)).toBe(2);
+  }
+  await exploreFaults(scenario, { replay: 'crash at the handler of the queue mails: start #1' });
+});
+
+it('no fault is injected after `withFaults` has returned', async () => {
+  async function scenario() {
+    await using world = await openWorld();
+    await world.withFaults(async () => {});
+    await world.runOn('a', () => {});
+  }
+  await expect(exploreFaults(scenario)).rejects.toMatchObject({ code: 'simulation-failed' });
+});

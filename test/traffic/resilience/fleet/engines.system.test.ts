@@ -84,6 +84,36 @@ describe.runIf(isInstalled('redis'))('RedisRateLimiter', () => {
     },
   );
 
+  describe('the legacy key of an unnamed limiter', () => {
+    const make = (more = {}) => new RedisRateLimiter({ ...RULE, redis: open(), ...more });
+
+    it('does not pass its usage on to other keys of the batch', async () => {
+      await make({ keyPrefix: 'quorate:' }).consume('limit:batch c', 5);
+      const limiter = make({ batchSize: 8 });
+      const results = await Promise.all([...'abcde'].map((key) => limiter.consume(`batch ${key}`)));
+      expect(results.map(({ remaining }) => remaining)).toEqual([9, 9, 4, 9, 9]);
+    });
+
+    it('is ignored if it holds the usage of a longer window', async () => {
+      const longer = make({ keyPrefix: 'quorate:', windowMs: 10 * RULE.windowMs });
+      await longer.consume('limit:longer', 5);
+      expect(await make().consume('longer')).toMatchObject({ remaining: 9 });
+      expect(await longer.look('limit:longer')).toMatchObject({ remaining: 5 });
+    });
+
+    it('does not undo a reset of the main key', async () => {
+      await make().consume('reset main', 5);
+      await make({ name: 'default' }).reset('reset main');
+      expect(await make().consume('reset main')).toMatchObject({ remaining: 9 });
+    });
+
+    it('catches up with the usage of the main key', async () => {
+      await make({ name: 'default' }).consume('behind', 5);
+      await make().consume('behind');
+      expect(await make({ keyPrefix: 'quorate:' }).look('limit:behind')).toMatchObject({ remaining: 4 });
+    });
+  });
+
   describe('EVALSHA', () => {
     /** A limiter that has begun to use EVALSHA, and the commands of its later calls. */
     async function limiterUsingEvalsha(name: string) {
