@@ -4,6 +4,7 @@ import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RedisRateLimiter, SqlRateLimiter } from 'quorate/resilience';
 import { postgresDatabase } from 'quorate/sql';
+import { UnnamedRedisStore } from '../../../../src/traffic/resilience/fleet/redis-compat.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { postgresUrl, startPgbouncer } from '../../../support/servers/postgres.js';
 import { startRedis, startRedisCluster, type RedisServer } from '../../../support/servers/redis.js';
@@ -89,9 +90,9 @@ describe.runIf(isInstalled('redis'))('RedisRateLimiter', () => {
 
     it('does not pass its usage on to other keys of the batch', async () => {
       await make({ keyPrefix: 'quorate:' }).consume('limit:batch c', 5);
-      const limiter = make({ batchSize: 8 });
-      const results = await Promise.all([...'abcde'].map((key) => limiter.consume(`batch ${key}`)));
-      expect(results.map(({ remaining }) => remaining)).toEqual([9, 9, 4, 9, 9]);
+      const store = new UnnamedRedisStore({ ...RULE, redis: open() }, { ...RULE, burst: RULE.limit });
+      const charges = [...'bcd'].map((key) => ({ key: `batch ${key}`, cost: 1, times: 1 }));
+      expect((await store.charge(charges, 1000 * RULE.windowMs)).map(Math.sign)).toEqual([0, 1, 0]);
     });
 
     it('is ignored if it holds the usage of a longer window', async () => {
