@@ -1,0 +1,58 @@
+import { expect, it } from 'vitest';
+import type { Claimed } from '../../../src/services/jobs/engine.js';
+import { PrefetchBuffer } from '../../../src/services/jobs/prefetch.js';
+import type { JobRun } from '../../../src/services/jobs/run.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+
+/** A buffer with two slots and five claimed jobs. */
+async function setup() {
+  const clock = new VirtualClock();
+  const buffer = new PrefetchBuffer(clock, 2);
+  const runs = Array.from({ length: 5 }, () => ({}) as JobRun);
+  const log = { started: [] as number[], dismissed: [] as number[] };
+  const respond = (jobs: number, nextInMs: number | null) =>
+    buffer.onClaimed({ jobs: Array.from({ length: jobs }), nextInMs } as unknown as Claimed);
+  respond(5, null);
+  for (const [index, run] of runs.entries())
+    void buffer.enter(run).then((hasSlot) => log[hasSlot ? 'started' : 'dismissed'].push(index));
+  await clock.run(1);
+  return { clock, buffer, runs, log, respond };
+}
+
+it('a freed slot is refilled at once only within 100 ms of a claim response', async () => {
+  const { clock, buffer, runs, log, respond } = await setup();
+  await clock.run(98);
+  buffer.leave(runs[0]!);
+  await clock.run(1);
+  buffer.leave(runs[1]!);
+  await clock.run(1);
+  expect(log.started).toEqual([0, 1, 2]);
+  respond(0, 500);
+  await clock.run(1);
+  expect(log).toEqual({ started: [0, 1, 2, 3], dismissed: [] });
+});
+
+it.each([
+  [0, [2, 3, 4]],
+  [1, []],
+])('a claim response with %i jobs and no due time dismisses the prefetched jobs %j', async (jobs, dismissed) => {
+  const { clock, log, respond } = await setup();
+  respond(jobs, null);
+  await clock.run(1);
+  expect(log).toEqual({ started: [0, 1], dismissed });
+});
+
+it('an abort dismisses a prefetched job, but does not free the slot of a running job', async () => {
+  const { clock, buffer, runs, log } = await setup();
+  for (const index of [0, 3]) runs[index]!.onAbort?.();
+  buffer.leave(runs[3]!);
+  await clock.run(1);
+  expect([log, buffer.size]).toEqual([{ started: [0, 1], dismissed: [3] }, 2]);
+});
+
+it('a job that is already aborted leaves the free slot to the next job', async () => {
+  const buffer = new PrefetchBuffer(new VirtualClock(), 1);
+  const entries = [{ reason: new Error('cancelled') }, {}].map((run) => buffer.enter(run as JobRun));
+  expect(buffer.size).toBe(0);
+  expect(await Promise.all(entries)).toEqual([false, true]);
+});

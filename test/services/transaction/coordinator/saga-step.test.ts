@@ -1,0 +1,44 @@
+import { expect, it, vi } from 'vitest';
+import { createSagaStep, type StepCall } from '../../../../src/services/transaction/coordinator/saga-step.js';
+import type { VersionedStep } from '../../../../src/services/transaction/coordinator/saga.js';
+import { nextTurn } from '../../../support/next-turn.js';
+
+const action = () => 1;
+
+/** A `step` function whose calls resolve with the arguments that reach the execution. */
+function setup() {
+  const echo = vi.fn((call: StepCall, ...values: unknown[]) => call.resolve(values));
+  const continueAsNew = vi.fn();
+  return { echo, continueAsNew, step: createSagaStep({ step: echo, wait: echo, continueAsNew }, 3, {}) };
+}
+
+it('steps and waits reach the execution with their arguments and defaults', async () => {
+  const { step, echo } = setup();
+  const steps = [step('pay', action), step('ship', action, { timeoutMs: 1.5 })];
+  const waits = [step.sleep('pause', 5), step.event('paid'), step.event('sent', { timeoutMs: 7 })];
+  expect(echo).toHaveBeenCalledTimes(5);
+  expect(await Promise.all([...steps, ...waits])).toEqual([
+    ['pay', action, {}],
+    ['ship', action, { timeoutMs: 1.5 }],
+    [{ type: 'sleep', name: 'pause', ms: 5 }],
+    [{ type: 'event', name: 'paid', ms: Infinity }],
+    [{ type: 'event', name: 'sent', ms: 7 }],
+  ]);
+});
+
+it.each<[string, (step: VersionedStep) => Promise<unknown>]>([
+  ['a step with a reserved name', (step) => step('~run', action)],
+  ['a step with a timeout of 0', (step) => step('pay', action, { timeoutMs: 0 })],
+  ['an endless sleep', (step) => step.sleep('pause', Infinity)],
+  ['an event wait with a number as its options', (step) => step.event('paid', 5 as never)],
+])('%s rejects, and may be awaited later', async (_, call) => {
+  const promise = call(setup().step);
+  await nextTurn();
+  await expect(Promise.race([promise, nextTurn()])).rejects.toMatchObject({ code: 'invalid-option' });
+});
+
+it('`continueAsNew` passes on its encoded input, and does not return', async () => {
+  const { step, continueAsNew } = setup();
+  expect(await Promise.race([step.continueAsNew(5), nextTurn().then(() => 'pending')])).toBe('pending');
+  expect(continueAsNew.mock.calls).toEqual([['{"value":5}']]);
+});
