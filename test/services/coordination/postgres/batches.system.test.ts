@@ -129,6 +129,17 @@ describe.runIf(isInstalled('postgres'))('concurrent writes on PostgreSQL', () =>
       expect(await contents()).toEqual(['a"\\é\0', 'lock']);
     });
 
+    it('a batched delete applies only while its guard holds', async () => {
+      const { store, contents } = await open();
+      const token = await store.put('lock', '');
+      for (const key of 'abc') await store.put(key, '');
+      const deletes = Object.entries({ a: token, b: token + 1n, c: token }).map(([key, given]) =>
+        store.delete(key, { guard: { key: 'lock', token: given } }),
+      );
+      expect(await outcomesOf(deletes)).toEqual([true, 'not-held', true]);
+      expect(await contents()).toEqual(['b', 'lock']);
+    });
+
     it('each batched `enqueue` returns the preceding entry', async () => {
       const { store } = await open();
       const queued = await Promise.all([...'cab'].map((name) => store.enqueue('q/', name, name)));

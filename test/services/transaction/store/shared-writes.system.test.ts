@@ -74,3 +74,20 @@ onDatabases(['mariadb', 'mysql'], 'a single write to a table of transactions', (
     });
   });
 });
+
+onDatabases(['postgres'], 'a renewal of several leases', (here) => {
+  it('extends a row that was locked during its first statement', async () => {
+    const [store, ids] = [new TransactionTable(here.database), newIds(3)];
+    await store.createTables();
+    for (const id of ids) await store.create({ id, name: 'locked', input: '', owner: 'a', dueInMs: 0 });
+    const contended = intercept(here.database, (text, run) => {
+      if (!text.includes('SKIP LOCKED')) return run();
+      return here.database.transaction(async (query) => {
+        await query('SELECT 1 FROM quorate_transactions WHERE id = $1 FOR UPDATE', [ids[1]]);
+        return run();
+      });
+    });
+    await new TransactionTable(contended).renew('a', ids, HOUR_MS);
+    expect(await store.claim({ owner: 'b', names: ['locked'], leaseMs: HOUR_MS, limit: 9 })).toEqual([]);
+  });
+});
