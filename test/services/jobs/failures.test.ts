@@ -85,3 +85,14 @@ it('a count finds a failure that was committed late, without rereading the whole
   cancel(21_000);
   expect([await count(), reads.pages]).toEqual([1, 2]);
 });
+
+it('a scan continues past a page whose jobs were all removed while it was read', async () => {
+  const jobs = [CANCELLED_OUTCOME, '{}'].map((outcome) => ({ id: outcome, outcome, finishedAt: 1 }));
+  const pages = [
+    { jobs: [jobs[0]], next: 'a' },
+    { jobs: [], next: 'b' },
+    { jobs: [jobs[1]], next: null },
+  ];
+  const counter = new FailureCounter({ list: async () => pages.shift() } as unknown as JobEngine, 'mail');
+  expect(await counter.count(new AbortController().signal)).toBe(1);
+});

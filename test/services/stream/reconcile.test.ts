@@ -143,6 +143,7 @@ describe('a restore watch', () => {
     stored.mockResolvedValue({ ...info, id: 'dead' });
     void watch.poll(info, signal);
     await clock.run(50);
+    expect(table.claim).not.toHaveBeenCalled();
     table.read.mockResolvedValue(offsetsOf(2));
     await clock.run(100);
     expect(table.claim.mock.calls).toMatchObject([

@@ -1,4 +1,5 @@
-import { expect, it, vi } from 'vitest';
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/timeout.js';
 import type { LockTicket } from '../../../../src/services/coordination/recipes/grant.js';
 import { LockHolders } from '../../../../src/services/coordination/recipes/holders.js';
@@ -69,4 +70,15 @@ it('`exemptCaller` exempts all enclosing callbacks from draining, and no other',
   void hold(() => until(1200));
   void hold(() => hold(() => (holders.exemptCaller(), until(9000))));
   expect(await drain(5000)).toBe(1200);
+});
+
+it('context tracking is disabled only when the last lock callback of any app ends', async () => {
+  const [disable, released] = [vi.spyOn(AsyncLocalStorage.prototype, 'disable'), deferred()];
+  onTestFinished(() => disable.mockRestore());
+  const holding = setup().hold(() => released.promise);
+  await setup().hold(() => {});
+  expect(disable).not.toHaveBeenCalled();
+  released.resolve();
+  await holding;
+  expect(disable).toHaveBeenCalledOnce();
 });

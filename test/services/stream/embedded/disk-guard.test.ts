@@ -98,7 +98,7 @@ it.each([
   ['is down', 'stored'],
 ])('if a full member %s, the result of an append is %s', async (fault, result) => {
   const { spare, append, ask, reachable } = setup();
-  spare.b = 0;
+  spare.b = APPEND_BYTES - 1;
   await append();
   if (fault === 'is down') reachable.pop();
   else ask.mockRejectedValue(fault === 'is slow' ? new TimeoutError('b', 250) : new Error('unknown request'));
