@@ -86,3 +86,12 @@ it.each(['before', 'after'])('the invalidator does not retry a delete that fails
   await clock.run(5000);
   expect(sendDelete).toHaveBeenCalledOnce();
 });
+
+it('the invalidator sends a rejoining member the deletes that it missed, after 1,000 earlier deletes', () => {
+  const { deletes, sentKeys } = open();
+  for (let index = 0; index < 1000; index++) deletes.record(`old${index}`);
+  deletes.setMembers([]);
+  for (const key of ['x', 'y']) deletes.record(key);
+  deletes.setMembers(['b']);
+  expect(sentKeys()).toEqual([['x', 'y']]);
+});

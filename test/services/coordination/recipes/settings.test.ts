@@ -340,3 +340,15 @@ it.each([BigInt, (text: string) => ({ text, toJSON: () => '[secret]' })])(
     expect(await settings.history()).toMatchObject([{ value: '42' }]);
   },
 );
+
+it('a settings rollback preserves fields that `check` deletes in place', async () => {
+  await using store = memoryStore();
+  const newer = new Settings(store, 'shop', { initial: { limit: 0, isOpen: false } });
+  for (const limit of [1, 2]) await newer.set({ limit, isOpen: true });
+  const stripInPlace = (value: unknown): Shop => {
+    delete (value as { isOpen?: boolean }).isOpen;
+    return value as Shop;
+  };
+  await open(store, { check: stripInPlace }).rollback(1);
+  expect((await newer.get()).value).toEqual({ limit: 1, isOpen: true });
+});
