@@ -5,7 +5,7 @@ import { sleep } from '../../../src/base/waiting/index.js';
 import { RequestError } from '../../../src/io/requests/request.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import type { ServedCall } from '../../../src/traffic/rpc/call-context.js';
-import { StoredKeys, type IdempotencyStore } from '../../../src/traffic/rpc/middleware/stored-keys.js';
+import { resultNotKept, StoredKeys, type IdempotencyStore } from '../../../src/traffic/rpc/middleware/stored-keys.js';
 
 const TTL_MS = 60_000;
 const RECORDS = 'idempotency/keys/';
@@ -250,4 +250,34 @@ describe('the sweep of stored idempotency keys', () => {
     }
     expect([store.entries.size, report.mock.calls.length]).toEqual([0, reports]);
   });
+});
+
+it('the error `result-not-kept` has an unknown outcome', () => {
+  expect(resultNotKept('').outcome).toBe('unknown');
+});
+
+it("a response above the store's size limit is replaced by `result-not-kept`", async () => {
+  const { call } = open();
+  await call('x'.repeat(1000));
+  expect(await call('second')).toBe('result-not-kept');
+});
+
+it('a response with 60 levels of nesting is stored and replayed', async () => {
+  const { call } = open();
+  const output = Array.from({ length: 60 }).reduce<unknown>((a) => ({ a }), 1);
+  await call(output);
+  expect(await call('second')).toEqual(output);
+});
+
+it('the sweep deletes the index entry of a released idempotency key', async () => {
+  const { store, clock, call } = open();
+  await call(new RequestError('declined', 'no'));
+  await clock.run(2 * TTL_MS);
+  expect(store.entries.size).toBe(0);
+});
+
+it('a response is not delayed if the record of its idempotency key is gone', async () => {
+  const { store, call } = open();
+  vi.spyOn(store, 'get').mockResolvedValue(null);
+  expect(await call('first')).toBe('first');
 });

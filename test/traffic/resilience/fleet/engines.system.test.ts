@@ -90,9 +90,11 @@ describe.runIf(isInstalled('redis'))('RedisRateLimiter', () => {
 
     it('does not pass its usage on to other keys of the batch', async () => {
       await make({ keyPrefix: 'quorate:' }).consume('limit:batch c', 5);
+      await make().consume('batch d');
       const store = new UnnamedRedisStore({ ...RULE, redis: open() }, { ...RULE, burst: RULE.limit });
       const charges = [...'bcd'].map((key) => ({ key: `batch ${key}`, cost: 1, times: 1 }));
-      expect((await store.charge(charges, 1000 * RULE.windowMs)).map(Math.sign)).toEqual([0, 1, 0]);
+      const debtsUs = await store.charge(charges, 1000 * RULE.windowMs);
+      expect(debtsUs.map((us) => Math.round(us / 3600e6))).toEqual([0, 5, 1]);
     });
 
     it('is ignored if it holds the usage of a longer window', async () => {
