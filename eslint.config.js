@@ -51,7 +51,7 @@ const platformFiles = [
   ...nodeFiles,
   'src/io/{transport,storage}/**/*.ts',
   'src/io/requests/traced.ts',
-  'src/io/sql/url-tls.ts',
+  'src/io/sql/url-{security,tls}.ts',
   'src/tools/inspect/**/*.ts',
   'src/base/{core/{system,report},waiting/process-hold}.ts',
   'src/services/coordination/requests/{,tls-}fetch.ts',

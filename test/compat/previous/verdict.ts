@@ -2,7 +2,7 @@ import { relative } from 'node:path';
 import { failedOutside, type Report } from '../../../scripts/test-report.js';
 import type { AcceptedFailure, TestName } from './accepted.js';
 
-export const formatTest = ({ file, name }: TestName): string => `${file} > ${name}`;
+const formatTest = ({ file, name }: TestName): string => `${file} > ${name}`;
 
 function failedTests({ testResults }: Report, testFolder: string) {
   return testResults.flatMap((result) =>

@@ -1,6 +1,7 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import { Postgres3Pool, type PooledClient } from '../../../src/io/sql/postgres3-pool.js';
+
+const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
 
 function poolOf(size: number) {
   const [unsafe, end] = [vi.fn(async () => {}), vi.fn(async () => {})];

@@ -198,3 +198,24 @@ it('`LeaderRoute` never evicts the local member from its member list', () => {
   route.addMembers(Array.from({ length: 256 }, (_, i) => `m${i}`));
   expect(route.members.slice(0, 2)).toEqual(['client', 'm0']);
 });
+
+describe('sibling routes', () => {
+  function startSiblings() {
+    const { clock, route } = start(() => 'c', { a: null, b: null, c: null });
+    const transport = new MemoryNetwork({ clock }).transport('client');
+    const requests = openRequests(transport.channel('other'), { clock });
+    return { clock, route, sibling: new LeaderRoute({ transport, requests, members: ['a'], sibling: route }) };
+  }
+
+  it('follow the leader that one of them has confirmed', async () => {
+    const { clock, route, sibling } = startSiblings();
+    await settled(clock, route.propose(new Uint8Array(1)));
+    expect(sibling.knownLeader).toBe('c');
+  });
+
+  it('share the members that one of them has discovered', async () => {
+    const { clock, route, sibling } = startSiblings();
+    await settled(clock, route.propose(new Uint8Array(1)));
+    expect(sibling.members).toEqual(['a', 'b', 'c']);
+  });
+});

@@ -58,3 +58,21 @@ it('the check of a journal closes its connections to the cluster', async () => {
   await mayDiscard(waiting, { b });
   expect(new Set(connect.mock.contexts.map((socket) => (socket as Socket).writable))).toEqual(new Set([false]));
 });
+
+it('a non-member that waits for admission keeps its journal when it restarts without `join`', async () => {
+  const own = { ...shared, id: 'b', directory: mkdtempSync(join(tmpdir(), 'quorate-join-')) };
+  onTestFinished(() => rmSync(own.directory, { recursive: true }));
+  await (await openMember({ ...own, members: { a, b } })).close();
+  await using restarted = await openMember({ ...own, members: { b } });
+  expect(restarted.node.status().addresses).toEqual({ a, b });
+});
+
+it('`join` does not discard a journal that holds data of another group', async () => {
+  const own = { ...shared, id: 'b', directory: mkdtempSync(join(tmpdir(), 'quorate-join-')) };
+  onTestFinished(() => rmSync(own.directory, { recursive: true }));
+  const first = await openMember({ ...own, members: { a, b } });
+  const records = [1, 2].map((index) => encodeRecord('other', { type: 'configuration', index, term: 0, data }));
+  await first.journal.append(records).finally(() => first.close());
+  await using joined = await openMember({ ...own, members: { b }, join: true });
+  expect(await joined.journal.read('other', 1, 2)).toHaveLength(2);
+});

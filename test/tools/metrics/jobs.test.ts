@@ -187,3 +187,14 @@ describe('job spans', () => {
     expect(traces.paths('process mail')).toEqual(['process mail']);
   });
 });
+
+it('`quorate_jobs_starved_seconds` reports the wait of a due job behind a delayed job of its key', async () => {
+  const { clock } = new QueuesFixture();
+  await using jobs = memoryJobs({ clock });
+  await jobs.queue('mail').addMany([1e9, 0].map((delayMs) => ({ input: 1, key: 'k', delayMs })));
+  await clock.run(3000);
+  const metrics = new Metrics();
+  metrics.add(jobMetrics(jobs, { clock }));
+  await clock.run(0);
+  expect(linesOf(metrics)).toContain('quorate_jobs_starved_seconds{queue="mail"} 3');
+});

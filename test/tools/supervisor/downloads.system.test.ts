@@ -121,3 +121,10 @@ it('retries a download after status 503', async () => {
   await agent.fetch('2', source);
   expect(readdirSync(versions)).toEqual(['2']);
 });
+
+it('gives up a download after three attempts, and leaves no files', async () => {
+  const { agent, versions, serve, source } = await open();
+  serve.mockImplementation((response) => response.writeHead(503).end());
+  await expect(agent.fetch('2', source)).rejects.toMatchObject({ code: 'no-such-version' });
+  expect([serve.mock.calls.length, readdirSync(versions)]).toEqual([3, []]);
+});

@@ -95,3 +95,21 @@ it('the invalidator sends a rejoining member the deletes that it missed, after 1
   deletes.setMembers(['b']);
   expect(sentKeys()).toEqual([['x', 'y']]);
 });
+
+it('the invalidator sends deletes to only the 100 newest unlisted peers', () => {
+  const { deletes, tell } = open();
+  const peers = Array.from({ length: 101 }, (_, at) => `peer-${at}`);
+  for (const id of [...peers, 'b']) deletes.markSeen(id);
+  deletes.record('key');
+  expect(tell.mock.calls.map(([id]) => id)).toEqual(peers.slice(1));
+});
+
+it('the invalidator resends all recent deletes to a former member once 100 others have left after it', () => {
+  const { deletes, sentKeys } = open();
+  deletes.setMembers(['b', ...Array.from({ length: 100 }, (_, at) => `peer-${at}`)]);
+  deletes.record('before');
+  deletes.setMembers([]);
+  deletes.record('after');
+  deletes.setMembers(['b', 'peer-0']);
+  expect(sentKeys()).toEqual([['before', 'after'], ['after']]);
+});

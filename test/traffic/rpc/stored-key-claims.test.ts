@@ -5,7 +5,12 @@ import { sleep } from '../../../src/base/waiting/index.js';
 import { RequestError } from '../../../src/io/requests/request.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import type { ServedCall } from '../../../src/traffic/rpc/call-context.js';
-import { resultNotKept, StoredKeys, type IdempotencyStore } from '../../../src/traffic/rpc/middleware/stored-keys.js';
+import {
+  keyReused,
+  resultNotKept,
+  StoredKeys,
+  type IdempotencyStore,
+} from '../../../src/traffic/rpc/middleware/stored-keys.js';
 
 const TTL_MS = 60_000;
 const RECORDS = 'idempotency/keys/';
@@ -56,7 +61,7 @@ function open() {
   const list = vi.spyOn(store, 'list');
   const same = (value: unknown) => value;
   /** Starts a call whose handler returns or throws `output` after `ms`. Its `result` is an output or an error code. */
-  function start(output: unknown, { ms = 0, name = 'k', begins = true, fields = {} } = {}) {
+  function start(output: unknown, { ms = 0, name = 'k', begins = true, inputSum = 0, fields = {} } = {}) {
     const context = { result: 'pending' as unknown, hasBegun: false, report, asSent: same, causeOf: same, ...fields };
     const run = async () => {
       context.hasBegun = begins;
@@ -64,7 +69,7 @@ function open() {
       if (output instanceof Error) throw output;
       return output;
     };
-    keys.once({ name, inputSum: 0, context: context as unknown as ServedCall, run }).then(
+    keys.once({ name, inputSum, context: context as unknown as ServedCall, run }).then(
       (value) => (context.result = value),
       ({ code }: RequestError) => (context.result = code),
     );
@@ -280,4 +285,20 @@ it('a response is not delayed if the record of its idempotency key is gone', asy
   const { store, call } = open();
   vi.spyOn(store, 'get').mockResolvedValue(null);
   expect(await call('first')).toBe('first');
+});
+
+it('a stored key is refused for a call with another input', async () => {
+  const { call } = open();
+  await call('first');
+  expect(await call('second', { inputSum: 1 })).toBe(keyReused().code);
+});
+
+it.each([
+  ['failed', 'second'],
+  ['unknown', 'conflict'],
+  [undefined, 'conflict'],
+] as const)("after a handler's error with the outcome %s, a retry gets %s", async (outcome, expected) => {
+  const { call } = open();
+  await call(new RequestError('conflict', 'sold out', outcome && { outcome }));
+  expect(await call('second')).toBe(expected);
 });

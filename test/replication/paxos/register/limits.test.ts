@@ -64,3 +64,15 @@ it.each(['recover', 'read'] as const)('replies to a %s fit into a message with t
   expect(largest).toBeLessThanOrEqual(50_000);
   expect(largest).toBeGreaterThan(35_000);
 });
+
+it.each([
+  ['must leave space for the records of 100 clients', 8000, { type: 'failed', reason: 'too-large' }],
+  ['may displace the records of further clients', 7000, { type: 'done' }],
+])('a large register value %s', (_, length, output) => {
+  const node = new ScriptedNode();
+  const applied = Object.fromEntries(Array.from({ length: 200 }, (_item, at) => [`client ${100 + at}`, 1]));
+  node.command({ type: 'limit', peer: 'b', maxBytes: 10_000 });
+  node.change('k', 'set', 'x'.repeat(length));
+  node.completeAccept(node.completePrepare({ accepted: ballot(1, 'A'), value: 1, applied }));
+  expect(node.takeOutputs()).toMatchObject([output]);
+});

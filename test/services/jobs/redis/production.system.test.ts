@@ -306,3 +306,16 @@ describe.runIf(isInstalled('redis'))('the Redis job engine', () => {
     expect(await jobs.queue('q').counts()).toMatchObject({ done: 4 });
   });
 });
+
+describe.runIf(isInstalled('redis'))('eviction of cancelled jobs from Redis', () => {
+  it('keeps the failed jobs of the same queue', async () => {
+    const { server, jobs, queue } = await start();
+    await queue.addMany(['failed', 'cancelled'].map((id) => ({ id, input: 0 })));
+    await queue.cancel('cancelled');
+    await claim(jobs, { id: 'c' });
+    await jobs.engine.settle('q', [{ id: 'failed', claim: 'c', type: 'dead' }]);
+    await server.call('CONFIG', 'SET', 'maxmemory', '1');
+    await expect(queue.add(1)).rejects.toMatchObject({ code: 'queue-full' });
+    expect(await jobs.engine.states('q', ['failed', 'cancelled'])).toEqual(['dead', null]);
+  });
+});
