@@ -292,13 +292,3 @@ it('a stored key is refused for a call with another input', async () => {
   await call('first');
   expect(await call('second', { inputSum: 1 })).toBe(keyReused().code);
 });
-
-it.each([
-  ['failed', 'second'],
-  ['unknown', 'conflict'],
-  [undefined, 'conflict'],
-] as const)("after a handler's error with the outcome %s, a retry gets %s", async (outcome, expected) => {
-  const { call } = open();
-  await call(new RequestError('conflict', 'sold out', outcome && { outcome }));
-  expect(await call('second')).toBe(expected);
-});

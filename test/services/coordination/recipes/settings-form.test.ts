@@ -17,6 +17,15 @@ it.each<[string, z.ZodType, unknown]>([
   ['a date', z.coerce.date().default(() => new Date(++generated)), undefined],
   ['a URL', z.string().transform((url) => new URL(url)), 'https://example.com'],
   ['a set', z.array(z.string()).transform((names) => new Set(names)), ['a']],
+  ['a null', z.null(), null],
+  [
+    'a generated URL',
+    z
+      .string()
+      .default(() => `https://example.com/${++generated}`)
+      .transform((url) => new URL(url)),
+    undefined,
+  ],
   ['a bigint', z.coerce.bigint(), '7'],
   ['a date that cannot be read from JSON', z.date().default(new Date(0)), undefined],
   ['a converted number', seconds, 5],
@@ -54,3 +63,18 @@ it.each([[new Date(0)], [new URL('https://example.com')], [new Set(['a'])]])(
     expect((await setAndRead(merge, {})).read).toEqual({ other, nested: { salt: expect.any(Number), other } });
   },
 );
+
+it('plain settings are stored as `check` returned them', async () => {
+  const schema = z.object({ name: z.string().trim(), limit: z.number().default(3) });
+  expect((await setAndRead(schema, { name: ' a ' })).stored).toEqual({ name: 'a', limit: 3 });
+});
+
+it('a date that `check` shifts is shifted only once', async () => {
+  const until = z.coerce.date().transform((date) => new Date(date.getTime() + 1000));
+  expect((await setAndRead(z.object({ until }), { until: 0 })).read).toEqual({ until: new Date(1000) });
+});
+
+it('of two generated defaults, only the one that readers leave unchanged is stored', async () => {
+  const delay = salt.transform((count) => count * 1000);
+  expect((await setAndRead(z.object({ salt, delay }), {})).stored).toEqual({ salt: expect.any(Number) });
+});
