@@ -489,3 +489,12 @@ describe('requests over TCP', () => {
 function bind(clock: VirtualClock): { now(): number; wall(): number } {
   return { now: () => clock.now(), wall: () => clock.wall() };
 }
+
+it('the default `maxServing` rises to a `maxServingPerPeer` above 4096', async () => {
+  const { clock, server, client } = await setUp(never, { maxServingPerPeer: 4100, maxPending: 4100 });
+  for (let batch = 0; batch < 10; batch++) {
+    for (let index = 0; index < 410; index++) watch(client.request('server', index));
+    await clock.run(2);
+  }
+  expect(server.status()).toMatchObject({ serving: 4100, overloaded: 0 });
+});

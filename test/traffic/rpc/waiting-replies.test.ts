@@ -76,3 +76,12 @@ describe('a response that waits for the send queue', () => {
     expect(results).toEqual(['queue-full', 'queue-full', null]);
   });
 });
+
+it('a waiting response is still sent when sending the previous response to its peer throws', async () => {
+  const replies = new WaitingReplies(new VirtualClock());
+  const failed = replies.add('a', 1, () => {
+    throw new Error('not encodable');
+  });
+  const results = await Promise.allSettled([failed, replies.add('a', 2, () => null)]);
+  expect(results).toMatchObject([{ status: 'rejected' }, { status: 'fulfilled', value: null }]);
+});

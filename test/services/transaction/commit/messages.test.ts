@@ -295,3 +295,10 @@ it('a sole participant does not refuse a retry while its earlier attempt may sti
   participant.receive('c', 'prepare', { participants: ['a'] });
   expect(participant.receive('c', 'prepare', { participants: ['a'], attempt: 3 })).toEqual([]);
 });
+
+it('a three-phase participant that is polled before the vote request arrives refuses to prepare, even after a restart', () => {
+  const participant = machineOf(threePhaseCommit(), 'a');
+  expect(participant.receive('b', 'poll', { standing: 'prepared' })).toContain('b: standing aborted durably');
+  participant.restart();
+  expect(participant.receive('c', 'prepare')).toEqual(['c: standing aborted']);
+});

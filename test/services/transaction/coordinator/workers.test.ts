@@ -139,3 +139,17 @@ describe('a saga listed in the `transactions` option', () => {
     expect(await scene.settle(scene.open([returning('old')]).run(returning('new'), 'o1'))).toBe('new');
   });
 });
+
+it('closing a saga worker does not interrupt a step of another worker on the same coordinator', async () => {
+  const scene = new Scene();
+  const sagas = scene.open([]);
+  const pay = vi.fn(() => new Promise((end) => scene.clock.after(20_000, () => end('paid'))));
+  const refund = saga('refund', (step) => step('pay', pay));
+  const worker = sagas.work([returning('shipped')]);
+  sagas.work([refund]);
+  await sagas.start(refund, 'r1');
+  await scene.settle(worker.close(), 15_000);
+  await scene.clock.run(25_000);
+  expect(pay).toHaveBeenCalledOnce();
+  expect(await scene.settle(sagas.result('r1'))).toBe('paid');
+});

@@ -1,0 +1,14 @@
+import pg from 'pg';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { drivers } from '../../../src/services/app/node/databases.js';
+
+it('a PostgreSQL pool whose search path a pooler rejects is closed when it is replaced', async () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  const connect = vi.spyOn(pg.Pool.prototype, 'connect');
+  connect.mockRejectedValue(new Error('unsupported startup parameter in options: search_path'));
+  const source = { name: 'the URL', error: (message: string) => new Error(message) };
+  const open = drivers['postgres:']!['pg']!;
+  const opened = await open('postgres://db.invalid/shop?schema=sales', { source, maxConnections: 2, creates: false });
+  onTestFinished(() => opened.close());
+  expect(connect.mock.contexts.map((pool) => (pool as pg.Pool).ended)).toEqual([true]);
+});
