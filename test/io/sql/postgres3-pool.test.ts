@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { Postgres3Pool, type PooledClient } from '../../../src/io/sql/postgres3-pool.js';
 
-const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
+const nextTurn = () => new Promise<void>((resolve) => setImmediate(resolve));
 
 function poolOf(size: number) {
   const [unsafe, end] = [vi.fn(async () => {}), vi.fn(async () => {})];
