@@ -7,6 +7,7 @@ import { VirtualClock } from 'quorate/testing';
 import { createRestartBackoff } from '../../src/tools/supervisor/restarts/restart-backoff.js';
 import { parseName } from '../../src/traffic/tcp/node/options.js';
 import { ServerPool } from '../../src/traffic/http/server-pool.js';
+import { resolveOptions as resolveSessionOptions } from '../../src/replication/sessions/session-options.js';
 
 describe('an explicit option that conflicts with the default of another option', () => {
   it.each(['Retry', 'retrying'])('%s honours a `backoffMs` above the default maximum', async (name) => {
@@ -48,4 +49,20 @@ describe('an explicit option that conflicts with the default of another option',
       90_000, 70,
     ]);
   });
+});
+
+it('the default probe timeout of `CircuitBreaker` rises to `slowCallMs`', async () => {
+  const clock = new VirtualClock();
+  const breaker = new CircuitBreaker({ slowCallMs: 30_000, openMs: 100, minCalls: 1, clock });
+  breaker.leave(breaker.enter(), 'failed');
+  clock.advance(1000);
+  await breaker.run(() => {
+    clock.advance(20_000);
+    breaker.enter(); // a further call checks whether the probe has timed out
+  });
+  expect(breaker.status().state).toBe('closed');
+});
+
+it('the default `maxPauseMs` of a session rises to `minPauseMs`', () => {
+  expect(resolveSessionOptions({ minPauseMs: 5000 }).rules.maxPauseMs).toBe(5000);
 });

@@ -148,3 +148,14 @@ it('checkReporting drops an `onError` that is not a function', () => {
   catchWarnings();
   expect(checkReporting({ onError: 'ignore' as never })).toEqual({});
 });
+
+it('nested `redirectWarnings` calls fall back to the outer owner', () => {
+  const [outer, inner] = [vi.fn(), vi.fn()];
+  const emit = (): void => warnOnce('kind', 'odd', () => 'text');
+  redirectWarnings(outer, () => {
+    redirectWarnings(inner, emit);
+    redirectWarnings(warnOnce, emit);
+    emit();
+  });
+  expect([outer.mock.calls.length, inner.mock.calls.length]).toEqual([2, 1]);
+});

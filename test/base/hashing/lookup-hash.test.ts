@@ -9,3 +9,16 @@ it.each([42, 42n])('a string-only hash function receives the key %o as a string,
 it('`lookupHash` passes numeric keys unchanged to a hash function that ignores low digits', () => {
   expect(lookupHash((key: unknown) => (typeof key === 'number' ? Math.floor(key / 1e9) : 0))(7e9)).toBe(7);
 });
+
+it('a custom hash gets a number as a string only if it throws for that number', () => {
+  const hash = lookupHash((key: unknown) => {
+    if (key === -1) throw new RangeError('negative');
+    return typeof key === 'number' ? key : 99;
+  });
+  expect([0, 5, -1].map((key) => hash(key))).toEqual([0, 5, 99]);
+});
+
+it('a custom hash that accepts numbers but ignores bigints gets bigints as strings', () => {
+  const hash = lookupHash((key: unknown) => (typeof key === 'bigint' ? 0 : Number(key)));
+  expect([hash(5), hash(7n)]).toEqual([5, 7]);
+});

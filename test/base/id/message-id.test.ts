@@ -97,3 +97,12 @@ function badCounters(): string[] {
     (counter) => `10.0.0.7:1:2:3/${counter}`,
   );
 }
+
+it('generators share no counter if only the pid or the start time is that of this process', () => {
+  const own = localGpid({ port: 3 });
+  const others = [
+    { ...own, pid: own.pid + 1 },
+    { ...own, startTimeUs: 1 },
+  ];
+  expect([...others, ...others].map((gpid) => parseMessageId(messageIds(gpid).next()).counter)).toEqual([1, 1, 1, 1]);
+});

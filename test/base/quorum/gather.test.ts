@@ -538,3 +538,9 @@ it('`stopRest` aborts the body of a rejected response, but not of an accepted on
   await gather(request, three, { accepts: ({ ok }) => ok, stopRest: true, clock: new VirtualClock() });
   expect(signals.map(({ aborted }) => aborted)).toEqual([true, false, false]);
 });
+
+it('`gather` rejects an empty majority even beside an empty `and`', async () => {
+  await expect(
+    gather(async () => 1, and(and(), majority([])), { timeoutMs: 100, clock: new VirtualClock() }),
+  ).rejects.toBeInstanceOf(QuorumNotReachedError);
+});

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { checkSignal, onAbort } from '../../../src/base/waiting/index.js';
-import { linkAbortToBody } from '../../../src/base/waiting/signals.js';
+import { linkAbortToBody, hasStreamingBody } from '../../../src/base/waiting/signals.js';
 
 it('onAbort runs every callback that is still registered, using one listener per signal', () => {
   const controller = new AbortController();
@@ -58,4 +58,15 @@ it('linkAbortToBody aborts only a streaming result if the signal is already abor
     return controller.signal.reason;
   });
   expect(reasons).toEqual(['gone', undefined]);
+});
+
+it('a stream reader counts as a streaming body, even beside plain values in a list', () => {
+  const reader = new ReadableStream().getReader();
+  expect([reader, [200, reader], [200, null]].map(hasStreamingBody)).toEqual([true, true, false]);
+});
+
+it('looking for a streaming body runs no getter of the result', () => {
+  const get = vi.fn();
+  hasStreamingBody(Object.defineProperty({}, 'body', { get, enumerable: true }));
+  expect(get).not.toHaveBeenCalled();
 });

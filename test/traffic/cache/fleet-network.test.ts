@@ -1,4 +1,4 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { FleetCache, type FleetCacheOptions } from 'quorate/cache/fleet';
 import { openRequests } from 'quorate/host';
 import { sleepInBackground } from '../../../src/base/waiting/index.js';
@@ -123,4 +123,63 @@ it('clear() removes a value that a member copied before the owner was cleared', 
   await scene.clock.run(10);
   const [, during] = await scene.settled(Promise.all([a.clear(), a.fetch(key)]));
   expect([during, await scene.settled(a.fetch(key))]).toEqual(['old', 'new']);
+});
+
+/** A cache on an ordered network, whose peer answers pings and never answers fetches. */
+async function withHangingOwner() {
+  const scene = new Scene();
+  const cache = new FleetCache({
+    members: ['a', 'b'],
+    load: () => 'local',
+    clock: scene.clock,
+    transport: scene.transport('a'),
+    onError() {},
+  });
+  const [fetches, ping] = [[] as AbortSignal[], vi.fn((): unknown => null)];
+  const owner = openRequests(scene.transport('b').channel('cache'), {
+    clock: scene.clock,
+    handler: (body, { signal }) =>
+      (body as { type: string }).type === 'fetch' ? new Promise(() => void fetches.push(signal)) : ping(),
+  });
+  onTestFinished(async () => void (await Promise.all([cache.close(), owner.close()])));
+  await scene.clock.run(10);
+  return { scene, cache, fetches, ping };
+}
+
+it('FleetCache pings a slow owner on an ordered channel without repeating the fetch', async () => {
+  const { scene, cache, fetches, ping } = await withHangingOwner();
+  cache.fetch(key).catch(() => {});
+  await scene.clock.run(3500);
+  expect([fetches.length, ping.mock.calls.length]).toEqual([1, 3]);
+});
+
+it('FleetCache cancels its request to an owner that stops answering pings', async () => {
+  const { scene, cache, fetches, ping } = await withHangingOwner();
+  ping.mockReturnValue(new Promise(() => {}));
+  const [value] = await Promise.all([cache.fetch(key), scene.clock.run(3000)]);
+  expect([value, fetches[0]!.aborted]).toEqual(['local', true]);
+});
+
+it('FleetCache cancels its request to the owner when the only caller aborts', async () => {
+  const { scene, cache, fetches, ping } = await withHangingOwner();
+  const caller = new AbortController();
+  scene.clock.after(100, () => caller.abort());
+  await scene.rejection(cache.fetch(key, { signal: caller.signal }));
+  await scene.clock.run(3000);
+  expect([fetches[0]!.aborted, ping.mock.calls.length]).toEqual([true, 0]);
+});
+
+it('FleetCache uses an id as an address only if it looks like one and the transport has none', () => {
+  const scene = new Scene();
+  const transport = scene.transport('a');
+  const setAddress = vi.spyOn(transport, 'setAddress').mockReturnValue();
+  vi.spyOn(transport, 'status').mockReturnValue({ peers: [{ id: 'known:1', address: 'proxy:1' }] } as never);
+  const cache = new FleetCache({
+    transport,
+    members: ['a', 'b', 'known:1', 'new:1'],
+    load: () => 1,
+    clock: scene.clock,
+  });
+  onTestFinished(() => cache.close());
+  expect(setAddress.mock.calls).toEqual([['new:1', 'new:1']]);
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkRequest, hasBrokenBody, readRequest } from '../../../src/traffic/http/request.js';
+import { checkRequest, hasBrokenBody, readRequest, withReplayableBody } from '../../../src/traffic/http/request.js';
 
 const ORIGIN = 'http://shop.test';
 const read = (input: string | URL | Request, init?: RequestInit) => readRequest(input, init, ORIGIN, true);
@@ -51,4 +51,34 @@ it('a request URL with a different origin is rejected, even if the origins are e
 
 it('a GET with a null body passes checkRequest()', () => {
   expect(() => checkRequest(ORIGIN, read('/', { body: null }), new Error('reset'))).not.toThrow();
+});
+
+it('`readRequest` copies headers given as pairs or as a Headers object', () => {
+  const pair: [string, string] = ['user', 'ann'];
+  const object = new Headers([pair]);
+  const requests = [[pair], object].map((headers) => readRequest('/', { headers }, undefined, false));
+  pair[1] = 'bob';
+  object.set('user', 'bob');
+  expect(requests.map(({ init }) => new Headers(init!.headers).get('user'))).toEqual(['ann', 'ann']);
+});
+
+it('`readRequest` copies a body given as an ArrayBuffer or a DataView', async () => {
+  const bytes = Uint8Array.of(97, 98, 99);
+  const requests = [bytes.buffer, new DataView(bytes.buffer, 1)].map((body) =>
+    readRequest('/', { body }, undefined, false),
+  );
+  bytes.fill(0);
+  expect(await Promise.all(requests.map(({ init }) => new Response(init!.body).text()))).toEqual(['abc', 'bc']);
+});
+
+it('`readRequest` keeps repeated form fields', () => {
+  const body = new FormData();
+  for (const tag of 'ab') body.append('tag', tag);
+  expect((readRequest('/', { body }, undefined, false).init!.body as FormData).getAll('tag')).toEqual(['a', 'b']);
+});
+
+it('a request with a replayable body is repeatable only if a retry is safe', () => {
+  const post = () =>
+    readRequest(new Request('http://a.test/', { method: 'POST', body: 'tea' }), undefined, 'http://a.test', false);
+  expect([true, false].map((isSafe) => withReplayableBody(post(), () => isSafe).canRepeat)).toEqual([true, false]);
 });

@@ -4,6 +4,7 @@ import { VirtualClock } from 'quorate/testing';
 import { HttpAttempts } from '../../../src/traffic/http/attempts.js';
 import type { ServersOptions } from '../../../src/traffic/http/server-options.js';
 import { ServerPool } from '../../../src/traffic/http/server-pool.js';
+import { ConnectionLimits } from 'quorate/balancer/layers';
 
 const GET = { url: '/', method: 'GET', headers: {}, canRepeat: true };
 
@@ -170,4 +171,45 @@ describe('ejection from a pool', () => {
     await pool.drain('b');
     expect(() => pool.pick(GET)).toThrow(expect.objectContaining({ code: 'no-server' }));
   });
+});
+
+it('`autoDrainMs` spares the requests of a server that becomes healthy again in time', async () => {
+  const clock = new VirtualClock();
+  const checks = {
+    isHealthy: (url: string) => url === 'http://a' && clock.now() > 1000,
+    intervalMs: 100,
+    onError() {},
+  };
+  const pool = new ServerPool(
+    { servers: ['a', 'b'], clock, autoDrainMs: 2000, log() {} },
+    { name: 'the pool', checks, stickyKey: undefined },
+  );
+  const leases = [pool.pick(GET), pool.pick(GET)];
+  await clock.run(4000);
+  expect(pool.status().map(({ inFlight }) => inFlight)).toEqual([1, 0]);
+  for (const lease of leases) lease.done();
+  await pool.close();
+});
+
+it('a request that a drain aborts does not count as a failure of its server', async () => {
+  const { pool, clock, begin } = poolWith();
+  const lease = begin();
+  lease.abort.mockImplementation(() => lease.done({ failed: true }));
+  await Promise.all([pool.drain('a', { timeoutMs: 100 }), clock.run(200)]);
+  expect(pool.status()).toMatchObject([{ inFlight: 0, failures: 0 }]);
+});
+
+it('a pool without available servers readmits only an ejected server with a weight', async () => {
+  const { pool, fail, states } = poolWith({ servers: [...'abcd'] });
+  fail('ab');
+  pool.setServers([{ url: 'a', weight: 0 }, ...'bcd']);
+  await Promise.all([pool.drain('c'), pool.drain('d')]);
+  pool.pick(GET).done();
+  pool.setServers([...'abcd']);
+  expect(states()).toEqual(['ejected', 'up', 'draining', 'draining']);
+});
+
+it('the default timeout of a pool rises to the queue timeout of its balancer', () => {
+  const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, queueTimeoutMs: 90_000 });
+  expect(poolWith({ balancer }).pool.timeoutMs).toBe(90_000);
 });

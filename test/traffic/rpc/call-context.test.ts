@@ -173,3 +173,32 @@ describe("a handler's grace period", () => {
     expect(signal.aborted).toBe(false);
   });
 });
+
+it('a closing server lets a call with a grace period run until its deadline, and no longer', () => {
+  const { clock, call } = setUp();
+  call.outlastCaller(1000, 'after-timeout');
+  call.serverCloses();
+  clock.advance(69);
+  expect(call.signal.aborted).toBe(false);
+  clock.advance(3);
+  expect(call.signal.aborted).toBe(true);
+});
+
+it('a signal that was read before a grace period was granted still aborts', () => {
+  const { caller, call } = setUp();
+  const { signal } = call;
+  call.outlastCaller(1000, 'after-timeout');
+  caller.abort();
+  expect(signal.aborted).toBe(true);
+  call.end('ok', undefined);
+});
+
+it('a signal first read during the grace period is aborted when the server has closed', () => {
+  const { caller, signals, call } = setUp();
+  call.outlastCaller(1000, 'always');
+  caller.abort();
+  const { signal } = call;
+  signals.close((open) => open.abort('closed'));
+  expect(signal.reason).toBe('closed');
+  call.end('ok', undefined);
+});

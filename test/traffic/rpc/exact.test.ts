@@ -14,6 +14,8 @@ import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
 import { httpHandler } from '../../../src/entries/rpc/http.js';
 import { TRANSPORTS, type ConnectedRpcClient } from './promises/transports.js';
 import { Scene } from './scene.js';
+import { serviceClient } from '../../../src/traffic/rpc/service-client.js';
+import { mapItems } from '../../../src/traffic/rpc/streams/send-each.js';
 
 async function connect(way: string, server: RpcServer): Promise<ConnectedRpcClient['client']> {
   if (way !== 'gRPC') return (await TRANSPORTS[way]!.connect([server], {})).client;
@@ -149,4 +151,19 @@ it("an exact service closes the handler's generator when the caller stops readin
   };
   await Promise.all([read(), scene.clock.run(100)]);
   expect(isClosed).toBe(true);
+});
+
+it('an exact stream that middleware retries unwraps each item only once', async () => {
+  const service = defineService('s', { list: method({ output: type<unknown>(), stream: 'server' }) }, { exact: true });
+  const item = { 'quorate-exact': [1] };
+  let attempts = 0;
+  const client = serviceClient(service, {
+    timeoutMs: 1000,
+    middleware: [(next) => (input, call) => Promise.resolve(next(input, call)).catch(() => next(input, call))],
+    async send(_, call) {
+      if (attempts++ === 0) throw new Error('refused');
+      call.reader!.onItems(mapItems([item], (one) => ({ 'quorate-exact': [one] })));
+    },
+  });
+  expect(await all(client.list())).toEqual([item]);
 });

@@ -470,3 +470,15 @@ describe('ejection of failing RPC servers', () => {
     expect(inUse()).toBe('acde');
   });
 });
+
+it('a client with a custom balancer ejects no failing server', () => {
+  const balancer = new RoundRobin();
+  const list = new RpcServerList(
+    { servers: ['a', 'b'], balancer },
+    { check: (_, id) => id as string, replace() {} },
+    balancer,
+    new Scene().clock,
+  );
+  for (let i = 0; i < 5; i++) list.failed('a');
+  expect([balancer.pick().node, balancer.pick().node].sort()).toEqual(['a', 'b']);
+});

@@ -175,3 +175,8 @@ it('`Rebalancer` starts a move between idle nodes while an earlier move waits fo
   const moves = map.shards.map(({ id, nodes }) => ({ shard: id, from: nodes[0]!, to: `new${id}` }));
   expect(new Rebalancer(map, moves).next().map(({ shard }) => shard)).toEqual([0, 1, 3]);
 });
+
+it('the default `maxConcurrentMoves` rises to `maxMovesPerNode`', () => {
+  const moves = Array.from({ length: 16 }, (_, shard) => ({ shard, from: 'a', to: 'b' }));
+  expect(new Rebalancer(onNodes(moves.map(() => ['a'])), moves, { maxMovesPerNode: 12 }).next()).toHaveLength(12);
+});

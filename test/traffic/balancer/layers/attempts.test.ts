@@ -139,3 +139,18 @@ describe('retries after unreachable servers', () => {
     expect(spent).toEqual([0, 1]);
   });
 });
+
+it('an explicit `maxAttempts` also counts unreachable servers', async () => {
+  const send = vi.fn((hostname: string) =>
+    Promise.reject(Object.assign(new Error('no'), { code: 'ENOTFOUND', hostname })),
+  );
+  await expect(retrying(new RoundRobin([...'abcde']), send, { idempotent: true, maxAttempts: 2 })).rejects.toThrow();
+  expect(send).toHaveBeenCalledTimes(2);
+});
+
+it('an extra attempt that finds no server costs no retry budget', () => {
+  const rules = newRules();
+  const before = rules.budget.balance;
+  new AttemptTracker(new RoundRobin(['a']), undefined, rules).tryExtraAttempt(() => undefined);
+  expect(rules.budget.balance).toBe(before);
+});

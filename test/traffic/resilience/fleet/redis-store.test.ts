@@ -68,3 +68,9 @@ describe('Redis rate limit store', () => {
     await expect(setUp({}, [new Error('no answer'), 0, 0]).charge('a')).rejects.toThrow('no answer');
   });
 });
+
+it('a named store charges each key separately, and once, after Redis Cluster refuses a batch', async () => {
+  const { scripts, charge } = setUp({ name: 'n' }, [new Error('CROSSSLOT'), 4, 5, 6, 7]);
+  expect([...(await charge('a', 'b')), ...(await charge('a', 'b'))]).toEqual([4, 5, 6, 7]);
+  expect(scripts.map(({ keys }) => keys.length)).toEqual([2, 1, 1, 1, 1]);
+});
