@@ -185,3 +185,12 @@ it('a connection whose BEGIN times out is closed, and gets no further statement'
   expect(await settle(database.transaction(running('a')))).toMatchObject({ code: 'database-unavailable' });
   expect(new Set(log.filter((text) => !text.startsWith('BEGIN')))).toEqual(new Set(['closed']));
 });
+
+it('`beginTimeoutMs` does not limit a transaction with custom bounds', async () => {
+  const { database, settle } = mockDatabase('postgres');
+  database.beginTimeoutMs = 100;
+  const begin = () => new Promise<void>((resolve) => database.clock.after(500, resolve));
+  expect(await settle(database.transaction(async () => 'done', { begin, async end() {}, async undo() {} }))).toBe(
+    'done',
+  );
+});

@@ -146,3 +146,40 @@ it('a table on a custom MySQL pool follows the session only if another database 
     (await locate(mockDatabase('mysql').database, async () => names.map((name) => ({ name })), 'jobs')).followsSession;
   expect([await follows('own'), await follows('own', 'tenant')]).toEqual([undefined, true]);
 });
+
+it('`locate` keeps using a table that the search path inherits from another schema', async () => {
+  const row = { first: 'own', writable: true, visible: 'public', other: 'public', inherited: 'public' };
+  expect(await locate(mockDatabase('postgres').database, async () => [row], 'jobs')).toEqual({
+    qualifier: '"public".',
+    mayVary: false,
+  });
+});
+
+it('a MySQL table follows the session only if the session has left the configured database', async () => {
+  catchWarnings();
+  const pool = {
+    getConnection: () => expect.unreachable(),
+    pool: { config: { connectionConfig: { database: 'shop' } } },
+  };
+  const follows = async (name: string) =>
+    (await locate(mysqlDatabase(pool), async () => [{ name }], 'jobs')).followsSession;
+  expect([await follows('shop'), await follows('tenant')]).toEqual([undefined, true]);
+});
+
+it('`TableAccess` still follows the session after `createTables`, to schemas that have the tables', async () => {
+  const current = [[], [{ name: 'b' }], []];
+  const { database } = mockDatabase('postgres', (text) => {
+    if (text.includes('search_path')) return [{ first: 'a', visible: 'a', writable: true, switched: true }];
+    if (text.includes('schemaname::text')) return current.shift();
+    return text.includes('format >') ? [] : [{ value: 'UTF8' }];
+  });
+  const tables = { what: 'queue', schema: ['CREATE TABLE IF NOT EXISTS q_a (id)'], lastTable: 'q_a' };
+  const access = new TableAccess<string>(
+    { database, listen: undefined },
+    { ...tables, sessionOf: (_, qualifier) => qualifier },
+  );
+  const used = () => access.read(undefined, async (qualifier) => qualifier);
+  await used();
+  await access.createTables();
+  expect([await used(), await used()]).toEqual(['"b".', '"a".']);
+});

@@ -9,6 +9,7 @@ import { borrowConnections } from '../../../src/io/sql/table-access.js';
 import { resetWarnings } from '../../../src/base/core/report.js';
 import { detectEscaper } from '../../../src/io/sql/old-drivers.js';
 import { catchWarnings } from '../../support/warnings.js';
+import { knownPoolOf, poolOf, registerPool, sharedPool } from '../../../src/io/sql/pools.js';
 
 describe('pg pool', () => {
   it('adds one error listener to the pool, and one to a client while it is checked out', async () => {
@@ -223,3 +224,10 @@ it.each(['pg', 'mysql2'])(
     }
   },
 );
+
+it('a proxy of a database has its pool, but no direct access to the connections', () => {
+  const [pool, known] = [{}, sharedPool(5, () => expect.unreachable())];
+  const database = registerPool(pool, mockDatabase('postgres').database, known);
+  const proxy = new Proxy(database, {});
+  expect([poolOf(proxy) === pool, knownPoolOf(database), knownPoolOf(proxy)]).toEqual([true, known, undefined]);
+});

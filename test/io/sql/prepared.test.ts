@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { postgresDatabase } from '../../../src/io/sql/drivers.js';
-import { markPrepared, Preparer, queryPg } from '../../../src/io/sql/prepared.js';
+import { markPrepared, Preparer, queryPg, withoutPreparing } from '../../../src/io/sql/prepared.js';
 
 function open(traits: object = { connectionParameters: {} }) {
   const query = vi.fn(async (_statement: string | { name: string }, _values: unknown[]) => ({ rows: [] }));
@@ -73,4 +73,12 @@ it('a `postgres` pool prepares nothing behind a pooler, even if the first detect
   unsafe.mockRejectedValueOnce(new Error('lost'));
   await expect(isPrepared(0)).rejects.toThrow();
   expect([await isPrepared(0), await isPrepared(0)]).toEqual([false, false]);
+});
+
+it('`withoutPreparing` covers templates, `unsafe` and `file`, and leaves shared options unchanged', () => {
+  const options = { prepare: true, simple: false };
+  const query = () => ({ options });
+  const sql = withoutPreparing(Object.assign(() => query(), { unsafe: query, file: query }));
+  for (const sent of [sql(), sql.unsafe(), sql.file()]) expect(sent.options).toEqual({ prepare: false, simple: false });
+  expect(options.prepare).toBe(true);
 });

@@ -4,6 +4,7 @@ import { Database, type SqlDialect } from '../../../src/io/sql/database.js';
 import type { DriverQuery } from '../../../src/io/sql/query.js';
 import { statement } from '../../../src/io/sql/statement.js';
 import { fail, mockDatabase } from './mock-database.js';
+import { inAppSchema } from '../../../src/io/sql/table.js';
 
 const LIMITS = { bytes: 16 * 1024 ** 2, most: 2 ** 31 - 1 };
 const tables = {
@@ -189,4 +190,16 @@ it.each([
     server_encoding: () => Promise.reject(Object.assign(new Error(message), { code: '08P01' })),
   });
   await expect(access.createTables()).rejects.toMatchObject({ code });
+});
+
+it('the schema of an app qualifies only table names without a schema', () => {
+  const { database } = mockDatabase('postgres');
+  database.qualifier = '"app".';
+  expect(['outbox', 'own.outbox'].map((name) => inAppSchema(database, name))).toEqual(['"app".outbox', 'own.outbox']);
+});
+
+it('a connection lost while creating tables is reported as `unavailable`', async () => {
+  await expect(setUp({ 'CREATE TABLE': () => fail('EPIPE') }).access.createTables()).rejects.toMatchObject({
+    code: 'unavailable',
+  });
 });

@@ -90,3 +90,9 @@ it.each<[string, object]>([
 it("a secret's trailing newline is trimmed only if at least 16 bytes remain", () => {
   expect([15, 16].map((length) => trimSecret(Buffer.from(`${'x'.repeat(length)}\r\n`)).length)).toEqual([17, 16]);
 });
+
+it('the default `reconnectMinMs` falls to a smaller `reconnectMaxMs`, and does not rise', () => {
+  const minimumFor = (reconnectMaxMs: number) =>
+    checkStreamOptions({ id: 'a', cluster: 'test', reconnectMaxMs }, checkUrl).reconnectMinMs;
+  expect([10, 5000].map(minimumFor)).toEqual([10, 50]);
+});

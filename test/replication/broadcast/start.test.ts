@@ -126,3 +126,23 @@ it('a new member skips no values of a sender that is down for less than `giveUpA
   group.settle();
   expect(group.values('c')).toEqual(['early']);
 });
+
+it('a repeated handshake does not skip values that a restarted member is still fetching', () => {
+  const group = new Group([]);
+  group.start('c', members);
+  const offer = { ...late, seen: { a: 1 }, first: 2 };
+  const value = { type: 'value', sender: 'a', number: 1, after: {}, value: 'kept' } as const;
+  group.step('c', { type: 'message', from: 'b', message: late });
+  for (const message of [offer, offer, value]) group.step('c', { type: 'message', from: 'a', message });
+  expect(group.values('c')).toEqual(['kept']);
+});
+
+it('later reports of peers do not extend the wait for a silent sender', () => {
+  const group = new Group([]);
+  group.start('c', members);
+  for (let report = 0; report < 2; report++) {
+    group.step('c', { type: 'message', from: 'b', message: late });
+    group.settle(6000);
+  }
+  expect(group.values('c')).toEqual(['resumed a']);
+});

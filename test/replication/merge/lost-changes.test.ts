@@ -8,6 +8,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { resetWarnings } from '../../../src/base/core/report.js';
 import { catchWarnings } from '../../support/warnings.js';
+import { Group } from './group.js';
 
 beforeEach(resetWarnings);
 
@@ -195,4 +196,33 @@ describe('a replica that cannot send', () => {
     }
     expect(onError.mock.calls).toMatchObject([[{ code: 'closed' }], [{ code: 'closed' }]]);
   });
+});
+
+it('`ready()` rejects if the replica closes before it has caught up', async () => {
+  const group = new Group();
+  const replica = await group.open('a', ['a', 'b']);
+  const [ready] = await group.settled(Promise.allSettled([replica.ready(), replica.close()]));
+  expect(ready).toMatchObject({ reason: { code: 'closed' } });
+});
+
+it('the delay before an unlisted peer is reported starts again once it was listed', async () => {
+  const [group, onError] = [new Group(), vi.fn()];
+  const a = await group.open('a', ['a'], { onError });
+  await group.open('b', ['a', 'b']);
+  await group.clock.run(40_000);
+  a.setMembers({ a: null, b: null });
+  a.setMembers({ a: null });
+  await group.clock.run(40_000);
+  expect(onError).not.toHaveBeenCalled();
+});
+
+it('the delay before an unlisted peer is reported starts again when it restarts', async () => {
+  const [group, onError] = [new Group(), vi.fn()];
+  await group.open('a', ['a'], { onError });
+  for (let run = 0; run < 2; run++) {
+    await group.open('b', ['a', 'b']);
+    await group.clock.run(30_000);
+    await group.settled(group.close('b'));
+  }
+  expect(onError).not.toHaveBeenCalled();
 });

@@ -251,3 +251,20 @@ it('`SessionReplica` lets a session drop an omitted shard only if the response c
   session.receive((await sessions.run(session.token, () => {})).token);
   expect(session.token).toBe('1:needed=0.3;s=0.5');
 });
+
+it('`SessionReplica` does not repeat a covered marker of the request token', async () => {
+  const position = { epoch: 0, index: 5 };
+  const omitted = { old: { ...position, isCovered: true } };
+  const { sessions } = new Shard(position, {
+    positions: (shards) => ({ s: position, ...(shards.length > 0 && omitted) }),
+  });
+  expect((await sessions.run('1:old=00.3', () => {})).token).toBe('1:s=0.5');
+});
+
+it('`SessionReplica` rejects a session whose write is lost, instead of waiting for it', async () => {
+  const [clock, position] = [new VirtualClock(), { epoch: 0, index: 2, isLost: true }];
+  const { sessions } = new Shard(position, { positions: () => ({ s: position }), clock });
+  await expect(Promise.all([sessions.run('1:s=0.3', () => {}), clock.run(10_000)])).rejects.toMatchObject({
+    code: 'session-lost',
+  });
+});

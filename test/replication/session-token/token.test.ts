@@ -10,6 +10,7 @@ import {
   type SessionToken,
 } from '../../../src/entries/session-token.js';
 import { at } from './token-setup.js';
+import { withRetired } from '../../../src/replication/session-token/token.js';
 
 const position = fc.record({ epoch: fc.nat(3), index: fc.nat(9) });
 const tokens = fc.dictionary(fc.constantFrom('a', 'b c', 'ü=;', '__proto__', 'constructor'), position);
@@ -126,4 +127,17 @@ it('a session at the shard limit accepts a new shard if the same response covers
   session.seen = Object.fromEntries(Array.from({ length: 1000 }, (_, n) => [`s${n}`, at(0, 1)]));
   session.receive('1:new=0.1;s0=00.1');
   expect(['new', 's0', 's1'].map((shard) => shard in session.seen)).toEqual([true, false, true]);
+});
+
+it('a session keeps a shard that it has seen beyond the position that a response covers', () => {
+  const session = new Session();
+  for (const text of ['1:s=0.6;t=0.5;u=0.4', '1:s=00.5;t=00.5;u=00.5']) session.receive(text);
+  expect(session.token).toBe('1:s=0.6');
+});
+
+it('markers of covered shards stop at the byte limit and the shard limit of a token', () => {
+  const covered = { x: at(0, 1), y: at(0, 2) };
+  const long = `1:${Array.from({ length: 999 }, (_, n) => `s${n}=0.1`).join(';')}`;
+  expect(withRetired('1:s=0.1', [], 14, covered)).toBe('1:s=0.1;x=00.1');
+  expect(withRetired(long, [], Infinity, covered)).toBe(`${long};x=00.1`);
 });

@@ -157,3 +157,21 @@ describe('a DNS seed with several addresses', () => {
     expect(new Set(identify.mock.calls.map(([address]) => address))).toEqual(new Set(dead));
   });
 });
+
+/** Joins a DNS seed whose record `alias` leads to the member `seed`, and lets a minute pass. */
+async function refreshed(records: readonly string[]) {
+  const scene = new SeedScenario();
+  const [web, seed] = [scene.start('web'), scene.start('seed')];
+  for (const { crash } of [web, seed]) onTestFinished(crash);
+  const join = vi.spyOn(web.membership, 'join');
+  const identify = async (address: string) => (address === 'alias' ? 'seed' : address);
+  const transport = { id: 'web', identify, resolverOf: () => async () => records };
+  const seeds = new Seeds(web.membership, transport, ['peers:1'], { clock: scene.clock, random: () => 0.5 });
+  await scene.settled(seeds.ready(100));
+  await scene.clock.run(65_000);
+  return join;
+}
+
+it('a DNS seed does not join a live member again through its second address', async () => {
+  expect(await refreshed(['seed', 'alias'])).toHaveBeenCalledOnce();
+});

@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { RegisterItems } from '../../../../src/entries/paxos/core.js';
 import { compareBallots } from '../../../../src/replication/paxos/ballot.js';
 import { ballot, ScriptedNode } from './script.js';
+import { ClientTable } from '../../../../src/replication/paxos/register/once.js';
+import { resolveRegisterOptions } from '../../../../src/replication/paxos/register/options.js';
 
 /** Proposes adding 1 to an empty register. One acceptor refuses, so the outcome is unknown. */
 function refusedProposal(): { node: ScriptedNode; id: number; round: number } {
@@ -286,4 +288,54 @@ it('a large register value evicts no client within an explicit `maxClients`', ()
   const applied = Object.fromEntries(Array.from({ length: 150 }, (_, n) => [`client c${n}`, 1]));
   node.change('k', 'set', 'x'.repeat(8000));
   expect(node.completePrepare({ accepted: ballot(0, 'b'), value: 1, applied }).applied).toMatchObject(applied);
+});
+
+/** A client table in which each client has made one change, with the given result. */
+function tableWith(results: Record<string, unknown>, limits: { minClients?: number; maxClients?: number } = {}) {
+  const options = resolveRegisterOptions({ id: 'a', members: ['a'], changes: {}, ...limits });
+  const table = new ClientTable({ value: null, applied: {} }, options);
+  for (const [client, value] of Object.entries(results))
+    table.remember({ client, sequence: 1 }, { value, failure: null, cause: null });
+  return table;
+}
+
+it('an old change is not applied again after a later change of its client was rejected', () => {
+  const table = tableWith({ x: 1 });
+  table.remember({ client: 'x', sequence: 2 }, { value: 1, failure: 'rejected', cause: null });
+  expect([1, 2, 3].map((sequence) => table.earlierResult({ client: 'x', sequence })?.failure)).toEqual([
+    'superseded',
+    'rejected',
+    undefined,
+  ]);
+});
+
+it('a rejected change frees the cached result of its client only', () => {
+  const table = tableWith({ x: 1, y: 2 });
+  table.remember({ client: 'y', sequence: 2 }, { value: 2, failure: 'rejected', cause: null });
+  expect(table.contentWith(2, 10_000).replies).toEqual([{ client: 'x', value: 1 }]);
+});
+
+it('an evicted client leaves no cached result', () => {
+  expect(tableWith({ x: 1, y: 2, z: 3 }, { maxClients: 2 }).contentWith(3, 10_000).replies).toEqual([
+    { client: 'y', value: 2 },
+    { client: 'z' },
+  ]);
+});
+
+it('a full message keeps only the latest of several results that equal the value', () => {
+  expect(tableWith({ x: 1, y: 1 }).contentWith(1, 0).replies).toEqual([{ client: 'y' }]);
+});
+
+it('a register reserves space for at most `minClients` clients', () => {
+  const reserved = (results: Record<string, number>) => tableWith(results, { minClients: 2 }).reservedBytes;
+  expect(reserved({ x: 1, y: 2 })).toBeGreaterThan(reserved({ x: 1 }));
+  expect(reserved({ x: 1, y: 2, z: 3 })).toBe(reserved({ x: 1, y: 2 }));
+});
+
+it('the cached results of an older ballot do not bring its value back', () => {
+  const record = { type: 'accepted', key: 'k', accepted: ballot(0, 'c'), next: null, value: 10, applied: {} } as const;
+  const node = new ScriptedNode({ records: [{ type: 'admitted' }, record] });
+  const older = { accepted: ballot(0, 'b'), value: 1, applied: { 'client x': 1 }, replies: [{ client: 'x' }] };
+  node.change('k', 'add', 1);
+  expect(node.completePrepare(older).value).toBe(11);
 });

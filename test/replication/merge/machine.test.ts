@@ -1,0 +1,106 @@
+import { expect, it } from 'vitest';
+import { emptyContext, encodeContext } from '../../../src/base/clock/context.js';
+import { seedRandom } from '../../../src/base/core/random.js';
+import { encodeDelta } from '../../../src/replication/merge/delta-codec.js';
+import { beginComparison } from '../../../src/replication/merge/ranges/compare.js';
+import { RangeSet } from '../../../src/replication/merge/ranges/range-set.js';
+import { initialMergeState, MergeMachine, type MergeCommand } from '../../../src/replication/merge/replica/machine.js';
+import type { MergeMessage } from '../../../src/replication/merge/replica/messages.js';
+import { isFreshRecord, recordsOf } from '../../../src/replication/merge/replica/records.js';
+import { MergeStore } from '../../../src/replication/merge/store.js';
+
+const run = 'b~00000001';
+const delta = { context: { vector: { [run]: 1 }, beyond: {} }, entries: [] };
+const [nothing, ahead] = [encodeContext(emptyContext()), encodeContext(delta.context)];
+const ranges = beginComparison(new RangeSet(), { maxBytes: 10_000 });
+const compare = { type: 'compare', context: nothing, ranges, run, members: 'a b', fetches: true } as const;
+
+/** The machine of a new replica whose only peer is `b`. */
+function setUp() {
+  const options = { store: new MergeStore(), compareEveryMs: 1000, maxMessageBytes: 10_000, maxIncomingBytes: 10_000 };
+  const state = { ...initialMergeState('a~00000001', seedRandom(1)), peers: ['b'], isFresh: true };
+  const machine = new MergeMachine(options, state);
+  const effects = () => {
+    const { messages, outputs } = machine.take();
+    return { sent: messages.map(({ message }) => message), outputs: outputs.map(({ output }) => output) };
+  };
+  const receive = (message: MergeMessage, from = 'b') => (
+    machine.step({ type: 'message', from, message }, 0),
+    effects()
+  );
+  const send = (command: MergeCommand) => (machine.step({ type: 'command', command }, 0), effects());
+  return { state, store: options.store, receive, send };
+}
+
+it('a comparison counts as a report only with the same members and no missing events', () => {
+  const isReport = (message: MergeMessage) =>
+    setUp()
+      .receive(message)
+      .outputs.some(({ type }) => type === 'reported');
+  expect([compare, { ...compare, members: 'a b c' }, { ...compare, context: ahead }].map(isReport)).toEqual([
+    true,
+    false,
+    false,
+  ]);
+});
+
+it('a comparison with a peer that is ahead does not count as catching up', () => {
+  expect(setUp().receive({ ...compare, context: ahead }).outputs).toMatchObject([
+    { type: 'compared', isCaughtUp: false },
+  ]);
+});
+
+it('a transfer that depends on missing events is not merged, and does not count as catching up', () => {
+  const { receive, store } = setUp();
+  const { outputs } = receive({
+    type: 'part',
+    transfer: 't',
+    number: 0,
+    isLast: true,
+    delta: encodeDelta(delta),
+    after: ahead,
+  });
+  expect(outputs).toMatchObject([{ type: 'compared', isCaughtUp: false }]);
+  expect(store.context).toEqual(emptyContext());
+});
+
+it('a comparison is answered with another only on request, and the answer requests none', () => {
+  const replies = (message: MergeMessage) =>
+    setUp()
+      .receive(message)
+      .sent.flatMap((reply) => (reply.type === 'compare' ? [reply.wantsReply === true] : []));
+  expect([replies(compare), replies({ ...compare, wantsReply: true })]).toEqual([[], [false]]);
+});
+
+it('an unlisted replica gets an answer only to a comparison, and only while it starts', () => {
+  const messages: MergeMessage[] = [
+    { ...compare, phase: 'starting' },
+    compare,
+    { type: 'ask', events: nothing, phase: 'starting' },
+  ];
+  expect(messages.map((message) => setUp().receive(message, 'x').sent.length)).toEqual([1, 0, 0]);
+});
+
+it('a replica stays fresh until a listed peer that is not fresh contacts it', () => {
+  const { receive, state } = setUp();
+  receive({ ...compare, isFresh: true });
+  receive(compare, 'x');
+  expect(state.isFresh).toBe(true);
+  receive(compare);
+  receive({ ...compare, isFresh: true });
+  expect(state.isFresh).toBe(false);
+});
+
+it('the questions of peers are forgotten only if the member list really changes', () => {
+  const { receive, send, state } = setUp();
+  receive({ ...compare, question: 7 });
+  send({ type: 'peers', peers: ['b'] });
+  expect(state.questions).toEqual({ b: [run, 7] });
+  send({ type: 'peers', peers: ['b', 'c'] });
+  expect(state.questions).toEqual({});
+});
+
+it('only a record with a whole change says whether its replica was fresh', () => {
+  const records = [recordsOf([delta], true), recordsOf([delta]), recordsOf([delta, delta, delta], true)].flat();
+  expect(records.map(isFreshRecord)).toEqual([true, false, undefined, undefined, undefined]);
+});
