@@ -66,4 +66,55 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     await fixture.finish(await fixture.claimOnly(['child']));
     expect((await fixture.claim()).jobs).toMatchObject([{ id: 'parent' }]);
   });
+
+  it('makes a failed parent with a key wait for the child when it is retried too', async () => {
+    await addFamily('k', 'other');
+    await fixture.finish([await fixture.claimNext('parent')], 'dead');
+    await retryChild();
+    await fixture.engine.retry('q', ['parent']);
+    await fixture.finish(await fixture.claimOnly(['child']));
+    expect((await fixture.claim()).jobs).toMatchObject([{ id: 'parent' }]);
+  });
+
+  it('does not revive a cancelled parent with the same key', async () => {
+    await addFamily('k');
+    await fixture.engine.cancel!('q', ['parent'], 'dead');
+    await retryChild();
+    expect(await fixture.engine.states('q', ['parent', 'child'])).toEqual(['dead', 'waiting']);
+  });
+
+  it("does not block a new job that has reused its parent's id", async () => {
+    await addFamily();
+    await fixture.engine.remove('q', ['parent']);
+    await fixture.add('parent');
+    await retryChild();
+    expect((await fixture.claim()).jobs).toHaveLength(2);
+  });
+
+  it("keeps its sibling's outcome when another parent's child is retried in the same call", async () => {
+    await addFamily();
+    await fixture.add({ id: 'aunt', children: { group: 'h', jobs: fixture.jobs('cousin') } });
+    await fixture.engine.cancel!('q', ['cousin'], 'dead');
+    await fixture.engine.retry('q', ['child', 'cousin']);
+    for (const job of await fixture.claimOnly(['child', 'cousin']))
+      await fixture.settle(job, { type: 'done', outcome: 'fixed' });
+    expect(await outcomes()).toEqual(['good', 'fixed']);
+  });
+
+  it('does not block the grandparent if the parent is done', async () => {
+    const jobs = fixture.jobs({ id: 'parent', children: { group: 'g', jobs: fixture.jobs('child') } });
+    await fixture.add({ id: 'root', children: { group: 'h', jobs } });
+    await fixture.finish([await fixture.claimNext('child')], 'dead');
+    await fixture.finish([await fixture.claimNext('parent')]);
+    await retryChild();
+    expect((await fixture.claim()).jobs).toMatchObject([{ id: 'root' }, { id: 'child' }]);
+  });
+
+  it('starts the child at once if it was cancelled during its backoff', async () => {
+    await fixture.add({ id: 'parent', children: { group: 'g', jobs: fixture.jobs('child') } });
+    await fixture.settle(await fixture.claimNext('child'), { type: 'retry', delayMs: 9000 });
+    await fixture.engine.cancel!('q', ['child'], 'dead');
+    await retryChild();
+    expect((await fixture.claim()).jobs).toMatchObject([{ id: 'child' }]);
+  });
 });

@@ -101,4 +101,54 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     await clock.run(0);
     expect(woken).toEqual(new Set(['a', 'b', 'c']));
   });
+
+  describe('after `keyConcurrency` is lowered', () => {
+    /** Starts three jobs of each key, with leases of 5 ms. */
+    async function startThree(...keys: string[]) {
+      await fixture.add(...keys.flatMap((key) => numbers(3).map((n) => ({ id: key + n, key }))));
+      return fixture.take(3 * keys.length, { ttlMs: 5, limits: { keyConcurrency: 3 } });
+    }
+
+    it('reclaims up to the new limit of each key as soon as the leases expire', async () => {
+      await startThree('j', 'k');
+      clock.advance(5);
+      const { jobs } = await fixture.claim({ limits: { keyConcurrency: 2 } });
+      expect(jobs.map(({ key }) => key).sort()).toEqual([...'jjkk']);
+    });
+
+    it('does not count a job in backoff as running', async () => {
+      for (const job of await startThree('k'))
+        await fixture.settle(job, { type: 'retry', delayMs: job.id === 'k2' ? 0 : 9000 });
+      expect(await claimIds()).toBe('k2');
+    });
+
+    it.each(['retry', 'renew'] as const)(
+      'asks for another claim in 500 ms if jobs exceed the limit after a %s',
+      async (type) => {
+        const settlement = { type, delayMs: 0, ttlMs: 1 };
+        for (const job of await startThree('k')) await fixture.settle(job, settlement);
+        clock.advance(10);
+        await claimIds();
+        expect(await fixture.claim()).toEqual({ jobs: [], nextInMs: 500 });
+      },
+    );
+  });
+
+  it('delays a ready job again if it is replaced within its `maxDelayMs`', async () => {
+    await fixture.add({ id: 'a', key: 'k' });
+    clock.advance(10);
+    const [job] = fixture.jobs({ id: 'b', key: 'k', delayMs: 100 });
+    await fixture.engine.upsert!('q', [{ ...job!, ifWaiting: 'replace', maxDelayMs: 70 }]);
+    expect(await fixture.claim()).toEqual({ jobs: [], nextInMs: 60 });
+  });
+
+  it('reports neither failed jobs nor retained jobs as cancelled in a sweep', async () => {
+    await fixture.add(...'abcde');
+    await fixture.finish(await fixture.take(1), 'dead');
+    for (const id of 'bcde') await clock.run(1).then(() => fixture.engine.cancel!('q', [id], 'dead'));
+    let cancelled = 0;
+    const rule = { state: 'dead', maxAgeMs: 9000, maxCount: 2 } as const;
+    const removed = await fixture.engine.sweep('q', rule, { onCancelled: (count) => void (cancelled += count) });
+    expect([removed, cancelled]).toEqual([3, 2]);
+  });
 });

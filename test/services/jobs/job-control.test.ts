@@ -517,3 +517,160 @@ it.each([{ maxAgeMs: 60_000 }, { maxCount: 5 }])(
     await expect(queue.add(0)).rejects.toMatchObject({ code: 'queue-full' });
   },
 );
+
+it('`remove` waits for the full timeout when a handler removes a later job with its own id', async () => {
+  const { queue, engine, clock, add, start, inputs } = open();
+  await add('a', 'k');
+  const worker = queue.work(() => sleepInBackground(clock, 500).then(() => queue.remove('a')));
+  await clock.run(100);
+  void worker.close();
+  await engine.remove('q', ['a']);
+  await add('a', 'k');
+  await start();
+  await clock.run(14_000);
+  expect(await inputs('running')).toEqual(['a']);
+});
+
+it('`remove` does not warn about a handler that removes its own job', async () => {
+  const { queue, clock, add, log } = open();
+  await add('a', 'k');
+  queue.work(({ id }) => queue.remove(id));
+  await clock.run(2000);
+  expect([await queue.get('a'), log.mock.calls]).toEqual([null, []]);
+});
+
+it('`retry` does not wait for a running job that is being removed', async () => {
+  const { queue, engine, clock, add, start } = open();
+  await add('a', 'k');
+  await start();
+  await engine.cancel!('q', ['a'], 'removed');
+  expect(await drive(clock, queue.retry('a'), 1000)).toBe(0);
+  expect(clock.now()).toBeLessThan(5000);
+});
+
+it('`retry` rejects without a warning if it is aborted while it waits for a handler', async () => {
+  const { queue, clock, add, start, log } = open();
+  await add('a');
+  await start();
+  await queue.cancel('a');
+  const caller = new AbortController();
+  clock.after(500, () => caller.abort());
+  await expect(drive(clock, queue.retry('a', { signal: caller.signal }), 100)).rejects.toBeInstanceOf(Error);
+  expect(log).not.toHaveBeenCalled();
+});
+
+it('`retryDead` retries a job that failed with only the message of a cancellation', async () => {
+  const { queue, clock, add, inputs } = open({ maxAttempts: 1 });
+  await add('ab');
+  await queue.cancel('a');
+  const { message } = (await queue.get('a'))!.error!;
+  queue.work(() => Promise.reject(new Error(message)));
+  await clock.run(100);
+  await queue.pause();
+  expect([await retryDead(queue), await inputs()]).toEqual([1, ['b']]);
+});
+
+it.each([undefined, 'keep'] as const)(
+  '`maxDelayMs` does not shorten a delay with `ifWaiting: %s`',
+  async (ifWaiting) => {
+    const { queue } = open();
+    const { id } = await queue.add(0, { key: 'k', delayMs: 1000, maxDelayMs: 5, ifWaiting });
+    expect(await queue.get(id)).toMatchObject({ runAt: NOW + 1000 });
+  },
+);
+
+it('`maxDelayMs: 0` makes a debounced job due at once', async () => {
+  const { queue } = open();
+  const { id } = await queue.add(0, { key: 'k', delayMs: 1000, maxDelayMs: 0, ifWaiting: 'replace' });
+  expect(await queue.get(id)).toMatchObject({ runAt: NOW });
+});
+
+describe('`health` reports no starved job', () => {
+  it.each([
+    [undefined, undefined],
+    ['j', 'k'],
+  ])('for a delayed job with the key %s and a due job with the key %s', async (delayed, due) => {
+    const { queue, clock, add } = open();
+    await queue.add(0, { id: 'a', key: delayed, delayMs: 9000 });
+    await add('b', due);
+    await clock.run(100);
+    expect((await queue.health()).starved).toBeUndefined();
+  });
+
+  it('behind a job in backoff', async () => {
+    const { queue, clock, add, start, end } = open();
+    await add('ab', 'k');
+    await start();
+    await end('a', 'retry');
+    await clock.run(100);
+    expect((await queue.health()).starved).toBeUndefined();
+  });
+
+  it('for a parent that waits for a delayed child of its key', async () => {
+    const { queue } = open();
+    await queue.add(0, { key: 'k', children: [queue.child(1, { key: 'k', delayMs: 9000 })] });
+    expect((await queue.health()).starved).toBeUndefined();
+  });
+
+  it('for a replaceable job with a distant `runAt`', async () => {
+    const { queue, clock } = open();
+    await queue.add(0, { key: 'k', runAt: NOW + 9000, ifWaiting: 'replace' });
+    await clock.run(100);
+    expect((await queue.health()).starved).toBeUndefined();
+  });
+
+  it('during the first postponement of a job from a backlog', async () => {
+    const { queue, clock, add } = open();
+    await add('a');
+    await clock.run(5000);
+    queue.work(() => Promise.reject(new RetryLaterError({ delayMs: 9000 })));
+    await clock.run(100);
+    expect((await queue.health()).starved).toBeUndefined();
+  });
+
+  it('beyond the tenth page', async () => {
+    const { queue, engine, clock, add, changes } = open();
+    changes.list = (name, page) => engine.list(name, { ...page, limit: 1 });
+    await queue.addMany(range(10).map((input) => ({ input, key: 'k', delayMs: 9000 })));
+    await add('a', 'k');
+    await clock.run(100);
+    expect((await queue.health()).starved).toBeUndefined();
+  });
+});
+
+it('`whyWaiting` blames the key only for the second queued job while the key has a free slot', async () => {
+  const { queue, add, start } = open({ limits: { keyConcurrency: 2 } });
+  await add('abc', 'k');
+  await start();
+  expect(await queue.whyWaiting((await queue.list('waiting')).jobs)).toEqual(['worker', 'key']);
+});
+
+it('`whyWaiting` does not blame the key for a postponed job ahead of more than 1,000 jobs', async () => {
+  const { queue, engine, clock, add, start } = open();
+  await add('a', 'k');
+  await start();
+  await engine.settle('q', [{ id: 'a', claim: 'c', type: 'retry', delayMs: 0, isUncounted: true }]);
+  await clock.run(1);
+  await queue.addMany(range(1001).map((input) => ({ input, key: 'k' })));
+  expect(await queue.whyWaiting([(await queue.get('a'))!])).toEqual(['worker']);
+});
+
+it('a worker reports a failed job that its sweep removes together with cancelled jobs', async () => {
+  const { queue, clock, add, start, end } = open({ keep: { dead: { maxAgeMs: 100 } } });
+  const onError = vi.fn();
+  await add('abc');
+  await start();
+  await end('a', 'dead');
+  await queue.cancel(['b', 'c']);
+  queue.work(() => {}, { onError });
+  await clock.run(120_000);
+  expect(onError.mock.calls).toMatchObject([[{ code: 'job-failed' }]]);
+});
+
+it.each([null, 0, false])('`get` returns the falsy result %s', async (result) => {
+  const { queue, clock, add } = open();
+  await add('a');
+  queue.work(() => result);
+  await clock.run(100);
+  expect(await queue.get('a')).toMatchObject({ result });
+});

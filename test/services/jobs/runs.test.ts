@@ -247,3 +247,25 @@ describe('settling a job', () => {
     expect(claims[1]![1]).toEqual({ ...exchanges[0]![2], isRepeat: true });
   });
 });
+
+it.each([
+  [{ timeoutMs: 1000, maxStuckMs: 3000 }, 5000],
+  [{ timeoutMs: 100_000 }, 1_101_000],
+])('with %j, a stuck job is retried after %i ms, without waiting for a lease', async (options, ms) => {
+  const world = new EmbeddedWorld();
+  const queue = world.open().queue('q', { ...options, backoffMs: 0 });
+  await queue.add(1, { id: 'a', key: 'k' });
+  queue.work(({ attempt }) => (attempt === 1 ? never() : world.clock.now()), { ttlMs: 3_600_000 });
+  await world.run(ms + 100, ms);
+  expect(await queue.get('a')).toMatchObject({ result: ms });
+});
+
+it('a job with a key is due at once if its handler obeys the abort of a closing worker', async () => {
+  const world = new EmbeddedWorld();
+  const queue = world.open().queue('q');
+  await queue.addMany(SAME_KEY_JOBS);
+  const worker = queue.work(({ signal }) => world.sleep(Infinity, signal), { drainMs: 0 });
+  await world.run();
+  await world.end(worker.close());
+  expect((await queue.get('a'))!.runAt).toBeLessThanOrEqual(world.clock.wall());
+});

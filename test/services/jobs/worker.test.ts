@@ -594,3 +594,72 @@ it.each([false, true])('a drained worker resumes unless it was closed meanwhile 
   await world.run(100);
   expect(worker.status().done).toBe(isClosed ? 0 : 1);
 });
+
+describe('resuming a worker', () => {
+  function start() {
+    const world = new World();
+    const watches = new Set<object>();
+    const watch = () => {
+      const handle = {};
+      watches.add(handle);
+      return () => void watches.delete(handle);
+    };
+    const jobs = world.open({ watch, watchControl: watch });
+    const worker = jobs.queue('q').work(() => {});
+    const workers = () => workOf([jobs.engine]).filter(({ kind }) => kind === 'handlers');
+    return { world, watches, worker, workers, work: workers()[0]! };
+  }
+
+  it('starts nothing if the worker was not drained', async () => {
+    const { world, watches, work } = start();
+    await world.run();
+    const { size } = watches;
+    work.resume!();
+    expect(watches.size).toBe(size);
+  });
+
+  it('changes its state from `draining` back to `working`', async () => {
+    const { world, worker, work } = start();
+    await world.end(work.drain());
+    expect(worker.status().state).toBe('draining');
+    work.resume!();
+    expect(worker.status().state).toBe('working');
+  });
+
+  it('leaves no watch and no registration behind after `close`', async () => {
+    const { world, watches, worker, workers, work } = start();
+    await world.end(work.drain());
+    work.resume!();
+    await world.end(worker.close());
+    expect([watches.size, workers().length]).toEqual([0, 0]);
+  });
+});
+
+describe('the crash count of a job', () => {
+  /** Adds a job with a stored outcome and an expired lease, under the default attempt limit of an app. */
+  async function lostWith(outcome: object) {
+    const world = new World();
+    const jobs = world.open();
+    jobs.setDefaultAttempts(25);
+    const queue = jobs.queue('q', { backoffMs: 1, maxBackoffMs: 1 });
+    await queue.add(1, { id: 'a' });
+    await world.model.claim('q', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 1, limits: {} });
+    await world.model.settle('q', [{ id: 'a', claim: 'c', type: 'renew', ttlMs: 1, outcome: JSON.stringify(outcome) }]);
+    return { world, queue };
+  }
+
+  it('is stored without erasing the last error', async () => {
+    const error = { name: 'RangeError', message: 'bad' };
+    const { world, queue } = await lostWith({ error });
+    queue.work(sleepingHandler(world, 1000).handler);
+    await world.run(100);
+    expect(await queue.get('a')).toMatchObject({ attempts: 2, error });
+  });
+
+  it('does not limit ordinary failures', async () => {
+    const { world, queue } = await lostWith({ crashes: 3 });
+    queue.work(({ attempt }) => attempt < 9 && Promise.reject(new Error('again')));
+    await world.run(500);
+    expect(await queue.get('a')).toMatchObject({ state: 'done', attempts: 9 });
+  });
+});

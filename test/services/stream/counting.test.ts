@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
 import { countBetween } from '../../../src/services/stream/count.js';
 import { countStreams } from '../../../src/services/stream/operate.js';
 import { unavailable } from '../jobs/world.js';
@@ -43,5 +44,11 @@ describe('countStreams', () => {
     const { bounds, count } = await threeStreams();
     bounds.mockRejectedValueOnce(unavailable());
     await expect(count()).rejects.toMatchObject({ code: 'unavailable' });
+  });
+
+  it('omits only the stream that is deleted during the count', async () => {
+    const { bounds, count } = await threeStreams();
+    bounds.mockRejectedValueOnce(new QuorateError('stream-deleted', 'gone'));
+    expect(await count()).toMatchObject([{ name: 'b' }, { name: 'c' }]);
   });
 });

@@ -4,6 +4,7 @@ import { QuorateError } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { PartitionRun } from '../../../src/services/stream/groups/partition-run.js';
 import { unavailable, range } from '../jobs/world.js';
+import { infoOf, recordOf } from './samples.js';
 
 function open(until = Infinity) {
   const clock = new VirtualClock();
@@ -90,4 +91,19 @@ it('`serverHas` is false for a moved or out-of-range record, and rejects during 
     .mockRejectedValueOnce(unavailable());
   expect([await has(), await has(), await has()]).toEqual([false, false, false]);
   await expect(has()).rejects.toThrow('no route');
+});
+
+it.each([
+  [{ reusesOffsets: true }, 2],
+  [{ reusesOffsets: true, transactions: true }, 1],
+  [{}, 1],
+])('on an engine with %j, two different records at one offset get %i dead letter ids', async (caps, count) => {
+  const { log, run } = open();
+  const ids = new Set<string>();
+  log.link.engine.caps = caps;
+  Object.assign(run.source, { opened: { info: infoOf() }, originalOf: vi.fn() });
+  Object.assign(run.processor, { deadLetter: async (id: string) => ids.add(id) });
+  for (const id of 'aba')
+    await run.deadLetter({ ...recordOf(id), data: id, offset: 3, time: 0, version: null }, {} as never);
+  expect(ids.size).toBe(count);
 });

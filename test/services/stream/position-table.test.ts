@@ -1,7 +1,9 @@
 import Sqlite from 'libsql';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
 import { sqliteDatabase } from '../../../src/entries/sql.js';
 import { PositionTable } from '../../../src/services/stream/groups/position-table.js';
+import { createPositionTable, namedSchemas } from '../../../src/services/stream/groups/rules.js';
 
 const NEW = { offset: null, isCopy: false, seek: null, requireValid() {} };
 const CLAIM = { name: 'p', owner: 'a' };
@@ -98,4 +100,34 @@ it("a group does not start over in the app's schema when the search for its posi
   vi.spyOn(table.database, 'connection').mockResolvedValueOnce([]).mockRejectedValueOnce(error);
   await expect(table.prepare('s/old/0')).rejects.toBe(error);
   expect(await table.claim({ ...CLAIM, name: 's/old/0' }, NEW, async () => 0)).toMatchObject({ offset: 7 });
+});
+
+it("a group with positions in both schemas uses the app's schema", async () => {
+  const table = await openInSchema();
+  const claim = { ...CLAIM, name: 's/old/0' };
+  await new PositionTable(table.database, 'app.positions').claim(claim, NEW, async () => 20);
+  expect(await table.claim(claim, NEW, first)).toMatchObject({ offset: 20 });
+});
+
+it("a group uses the app's schema if it may not read the default schema", async () => {
+  const table = await openInSchema();
+  vi.spyOn(table.database, 'connection')
+    .mockResolvedValueOnce([])
+    .mockRejectedValueOnce(new QuorateError('no-permission', 'denied'));
+  await table.prepare('s/new/0');
+  expect(table.name).toBe('app.positions');
+});
+
+it("a position table in the app's schema keeps its name when it is prepared again", async () => {
+  const table = await openInSchema();
+  for (const row of ['s/new/0', 's/new/1']) await table.prepare(row);
+  expect(table.name).toBe('app.positions');
+});
+
+it("the app's schema applies only to position tables in the app's database", async () => {
+  const [engine, { database }] = [{}, await openInSchema()];
+  namedSchemas.set(engine, { database, qualifier: 'app.' });
+  const tables = [database, open().database].map((database) => createPositionTable({ database, table: 't' }, engine)!);
+  for (const table of tables) await table.prepare('s/g/0');
+  expect(tables.map(({ name }) => name)).toEqual(['app.t', 't']);
 });

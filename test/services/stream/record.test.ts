@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { unescapeValues } from '../../../src/services/stream/bytes.js';
 import { checkHeaders, toNewRecord, toRecord } from '../../../src/services/stream/record.js';
 import { recordOf } from './samples.js';
 
@@ -19,4 +20,8 @@ it('record validation accepts headers up to 8 KiB, including overhead', () => {
 it('the error for a record with invalid JSON includes the position to resume from', () => {
   const stored = { ...recordOf('1'), data: '{', offset: 6, time: 0, version: null };
   expect(() => toRecord(stored, 2, 'i:2.')).toThrow('read from position i:2.7');
+});
+
+it('a header value that only looks like escaped bytes is read as text', () => {
+  expect(unescapeValues('base64:not valid!')).toEqual(['base64:not valid!']);
 });

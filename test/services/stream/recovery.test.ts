@@ -430,3 +430,92 @@ it('a consumer closes cleanly after `replayDead` has failed', async () => {
   await world.end(consumer.close());
   expect(consumer.status().state).toBe('closed');
 });
+
+describe('resuming a consumer', () => {
+  async function start() {
+    const { world } = await numberStream(0, 1);
+    const join = vi.spyOn(world.engine.groups, 'join');
+    const streams = world.open();
+    const consumer = streams.stream('s').consume('g', () => {});
+    await world.run(10);
+    const consumers = () => workOf([streams.engine]).filter(({ kind }) => kind === 'handlers');
+    return { world, join, consumer, consumers, work: consumers()[0]! };
+  }
+
+  it('does not join the group again if the consumer was not drained', async () => {
+    const { world, join, work } = await start();
+    work.resume!();
+    await world.run(10);
+    expect(join).toHaveBeenCalledOnce();
+  });
+
+  it('changes its state from `draining` back to `consuming`', async () => {
+    const { world, consumer, work } = await start();
+    await world.end(work.drain());
+    expect(consumer.status().state).toBe('draining');
+    work.resume!();
+    expect(consumer.status().state).toBe('consuming');
+  });
+
+  it('leaves no registration behind after `close`', async () => {
+    const { world, consumer, consumers, work } = await start();
+    await world.end(work.drain());
+    work.resume!();
+    await world.end(consumer.close());
+    expect(consumers()).toHaveLength(0);
+  });
+});
+
+it('closing a consumer waits for the handler of a replayed dead letter', async () => {
+  const { world, consume, caughtUp, seen } = await numberStream(1, 1);
+  const handler = vi.fn(() => world.sleep(3000)).mockRejectedValueOnce(new Error('a bug'));
+  const consumer = consume(handler, { maxAttempts: 1 });
+  await caughtUp();
+  void Promise.allSettled([consumer.replayDead()]);
+  await world.run(1000);
+  await world.end(consumer.close());
+  expect(seen).toEqual([0]);
+});
+
+it.each([
+  [false, 4100],
+  [true, 1100],
+])('with `maxStuckMs: 3000` and database %s, a stuck record is retried after %i ms', async (hasDatabase, ms) => {
+  const { world, stream, options } = await setUpLedger();
+  const starts: number[] = [];
+  const limits = { timeoutMs: 100, maxStuckMs: 3000, backoffMs: 1 };
+  stream.consume('g', () => starts.push(world.clock.now()) === 1 && never(), {
+    ...limits,
+    ...(hasDatabase ? options : {}),
+  });
+  await world.run(5000);
+  expect(starts[1]! - starts[0]!).toBeCloseTo(ms, -3);
+});
+
+it.each([false, true])('the crash limit does not apply to ordinary failures (database: %s)', async (hasDatabase) => {
+  const { world, stream, group, options, caughtUp } = await setUpLedger();
+  const handle = ({ data }: { data: number }) => data === 0 && Promise.reject(new Error('a bug'));
+  stream.consume('g', handle, { backoffMs: 1, maxBackoffMs: 1, ...(hasDatabase ? options : {}) });
+  await caughtUp();
+  expect(await world.end(group.deadLetters())).toMatchObject([{ attempts: 10 }]);
+});
+
+it('the search for a record that crashes its process ends after 30 s, even if the offset is unchanged', async () => {
+  const { clock } = new World();
+  const crashes = new CrashDetector({ clock } as never, { crashes: 2 }, async () => {});
+  crashes.advance(0);
+  await crashes.begin({ records: [{ time: 0 }], end: 9 } as never);
+  expect(crashes.isSuspect(5)).toBe(true);
+  clock.advance(30_000);
+  crashes.advance(0);
+  expect(crashes.isSuspect(5)).toBe(false);
+});
+
+it('a consumer updates its stored unfinished records when the oldest of them succeeds', async () => {
+  const { world, stream, consume } = await numberStream(3, 3);
+  consume((n, signal) => n < 2 && world.sleep(n === 0 ? 3000 : Infinity, signal), { drainMs: 0 });
+  await world.run(6000);
+  const { id } = await world.end(stream.status());
+  const stored = await world.end(world.store.get(`stream/${id}/positions/g/0`));
+  expect(JSON.parse(stored!.text)).toMatchObject({ offset: 1, passed: { offset: 2, open: [1] } });
+});

@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { Claim } from '../../../../src/entries/jobs.js';
 import { valueOf } from '../../../../src/replication/state/call-result.js';
 import type { Usage } from '../../../../src/replication/state/capacity.js';
-import { claimOf, newJob } from './job-builders.js';
+import { CANCELLED_OUTCOME } from '../../../../src/services/jobs/engine.js';
+import { claimOf, newJob, newJobs } from './job-builders.js';
 import { open } from './open.js';
 
 /** The size of a job with a one-letter id and no payload. */
@@ -84,3 +85,82 @@ describe('the reported usage of an embedded engine', () => {
     expect(used()).toBe(0);
   });
 });
+
+it.each([
+  [{ maxAgeMs: 9000, maxCount: 9 }, 1],
+  [{ maxAgeMs: 250, maxCount: 9 }, 0.25],
+  [{ maxAgeMs: 9000, maxCount: 3 }, 0.75],
+])('with `keep.done` %j, the usage includes a share of %d of the cancelled jobs', async (keepDone, share) => {
+  const { clock, used, finish } = setUp();
+  for (const id of 'abcd') await finish(id, 'cancelled', { keepDone });
+  clock.advance(1000);
+  expect(used()).toBe(4 * share * (JOB_BYTES + CANCELLED_OUTCOME.length));
+});
+
+it('the usage includes waiting jobs after a done job is removed', async () => {
+  const { engine, used, finish } = setUp();
+  for (const id of 'ab') await finish(id, 'done');
+  await engine.add([newJob('c')]);
+  await engine.remove('q', ['a']);
+  expect(used()).toBe(JOB_BYTES);
+});
+
+describe('the reserve for small queues', () => {
+  it('is closed to a replacement that enlarges a job of a large queue', async () => {
+    const { engine } = setUp(32_000);
+    const put = (length: number) =>
+      engine.upsert('q', [{ ...newJob(`${length}`, { key: 'k', input: 'x'.repeat(length) }), ifWaiting: 'replace' }]);
+    await put(31_600);
+    await expect(put(31_800)).rejects.toMatchObject(FULL);
+  });
+
+  it('is closed to a queue that is large only by its number of jobs', async () => {
+    const { engine } = setUp(1000 * (JOB_BYTES + 3));
+    await engine.add(newJobs(1000, (at) => ({ id: `${1000 + at}` })));
+    await expect(engine.add([newJob('z')])).rejects.toMatchObject(FULL);
+  });
+
+  it('is closed to a batch that also adds to a large queue', async () => {
+    const { engine } = setUp(320_000);
+    await engine.add([newJob('a', { input: 'x'.repeat(319_600) })]);
+    await expect(engine.add([newJob('b', { queue: 'small' }), newJob('b')])).rejects.toMatchObject(FULL);
+  });
+
+  it.each([
+    ["stops a large queue from evicting another queue's jobs while it is in use", 'q', 12_000, 'done'],
+    ["lets a small queue evict another queue's jobs while it is in use", 'small', 12_000, null],
+    ["lets a large queue evict another queue's jobs if only done jobs occupy it", 'q', 0, null],
+  ])('%s', async (_, queue, bytes, state) => {
+    const { engine } = setUp(320_000);
+    await engine.add([newJob('a', { input: 'x'.repeat(319_000) }), newJob('d', { queue: 'other' })]);
+    for (const name of ['q', 'other']) await engine.claim(name, claimOf('c'));
+    await engine.settle('q', [{ id: 'a', claim: 'c', type: 'dead', outcome: 'x'.repeat(bytes) }]);
+    await engine.settle('other', [{ id: 'd', claim: 'c', type: 'done', outcome: 'x'.repeat(12_000) }]);
+    await Promise.allSettled([engine.add([newJob('b', { queue })])]);
+    expect(await engine.states('other', ['d'])).toEqual([state]);
+  });
+});
+
+it.each([3, 300])(
+  'the usage excludes %i done and cancelled jobs each that version 0.3 did not measure',
+  async (count) => {
+    const { engine, store, clock } = open();
+    await engine.add(newJobs(2 * count + 1, (at) => ({ id: `${1000 + at}` })));
+    await engine.cancel(
+      'q',
+      Array.from({ length: count }, (_, at) => `${1000 + at}`),
+      'dead',
+    );
+    const { jobs } = await engine.claim('q', claimOf('c', { maxJobs: count }));
+    await engine.settle(
+      'q',
+      jobs.map(({ id }) => ({ id, claim: 'c', type: 'done' })),
+    );
+    const queues = store.collection('queues', 'orderedMap');
+    queues.redo!('q', { ...(queues.current('q') as object), history: undefined });
+    await engine.remove('q', ['1000', jobs[0]!.id]);
+    expect(valueOf(store.query({ name: 'usage', args: [] }, { time: clock.wall() }))).toMatchObject({
+      used: JOB_BYTES + 3,
+    });
+  },
+);

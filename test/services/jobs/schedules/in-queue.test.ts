@@ -560,3 +560,27 @@ it.each([
   await clock.run(3500);
   expect(slots).toEqual(expected);
 });
+
+it('a process that redefines its schedule defends the new definition against an older replica', async () => {
+  const { replica, info, clock, errors } = world();
+  const queue = replica();
+  for (const each of [replica(), queue]) await each.schedule('s', { cron: '@yearly', input: 'old' });
+  await queue.schedule('s', { cron: '@yearly', input: 'new' });
+  await replica().schedule('s', { cron: '@yearly', input: 'old' });
+  await clock.run(5 * MINUTE);
+  expect([(await info()).definition!.input, errors]).toEqual(['new', []]);
+});
+
+it('an outage does not count toward the time in which a definition must be defended', async () => {
+  const { replica, info, clock, engine } = world();
+  for (const input of ['old', 'new']) await (await replica().schedule('s', { cron: '@yearly', input })).close();
+  await replica().schedule('s', { cron: '@yearly', input: 'old' });
+  await clock.run(MINUTE);
+  const read = vi.spyOn(engine, 'schedules').mockRejectedValue(new QuorateError('unavailable', 'no route'));
+  await clock.run(2 * MINUTE);
+  read.mockRestore();
+  for (const input of ['new', 'old']) {
+    await clock.run(1.5 * MINUTE);
+    expect((await info()).definition!.input).toBe(input);
+  }
+});

@@ -249,3 +249,13 @@ it('`openSchedule` rejects `runBy: "workers"`', async () => {
   await using store = memoryStore();
   await expect(openSchedule(store, 's', { everyMs: 10, runBy: 'workers' }, () => {})).rejects.toThrow('no workers');
 });
+
+it.each([
+  ['wait', 5000],
+  ['allow', 3000],
+] as const)('with `overlap: %s` and `maxStuckMs: 2000`, the slot after a stuck run is %i', async (overlap, next) => {
+  const { owners, replica, slots } = world({ everyMs: 1000, overlap, maxBacklog: 1 }, 60_000);
+  await replica({ timeoutMs: 100, maxStuckMs: 2000 });
+  await owners.run(next + 500, 50);
+  expect(slots()).toEqual([1000, next]);
+});

@@ -43,4 +43,24 @@ describe('a job that is moved into an SQL engine', () => {
     const [second] = (await engine.claim('q', claimOf('d'))).jobs;
     expect(second!.token).toBeGreaterThan(first!.token);
   });
+
+  it.each([
+    [true, 1],
+    [false, 0],
+  ])('with `holdsKey: %s`, counts as %i started jobs of its key', async (holdsKey, started) => {
+    const engine = await openWith({ holdsKey }, 'k');
+    expect(await engine.listKey!('q', { key: 'k', after: null, limit: 9 })).toMatchObject({ started });
+  });
+
+  it('is reclaimed as lost, with its checkpoint and attempts, if it was running', async () => {
+    const engine = await openWith({ state: 'running', attempts: 2, checkpoint: '7', holdsKey: true }, 'k');
+    expect((await engine.claim('q', claimOf('c'))).jobs).toMatchObject([
+      { wasLost: true, attempts: 3, checkpoint: '7' },
+    ]);
+  });
+
+  it('continues from its old token if that is ahead of the clock', async () => {
+    const engine = await openWith({ token: 900_000_000 });
+    expect((await engine.claim('q', claimOf('c'))).jobs).toMatchObject([{ token: 900_000_001 }]);
+  });
 });

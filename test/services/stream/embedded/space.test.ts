@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { DiskGuard } from '../../../../src/services/stream/embedded/disk-guard.js';
-import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.js';
+import { RECLAIM_MS, StreamsService } from '../../../../src/services/stream/embedded/service.js';
 import { bareMember } from './bare-member.js';
 
 const MB = 1e6;
@@ -95,4 +95,74 @@ it('a stream with `maxAgeMs` still starts a new segment file at the size limit',
   stamp.segmentBytes = 100;
   for (const key of 'abc') await append(1, key, '1'.repeat(100));
   expect(machine.state.segments().size).toBe(3);
+});
+
+it('appends count toward the size of the log, but not toward the growth of the snapshot', async () => {
+  const { append, machine } = await bareMember();
+  await append(0, 'k', '1'.repeat(5000));
+  expect(machine.sizes.log).toBeGreaterThan(5000);
+  expect(machine.sizes.growth).toBe(0);
+});
+
+it('a snapshot records its size, and keeps only the growth since it began', async () => {
+  const { machine } = await bareMember();
+  machine.sizes.growth = 500;
+  const expected = { snapshot: 0, log: 0, growth: 0 };
+  for await (const { length } of machine.snapshot()) {
+    expected.snapshot += length;
+    for (const sizes of [machine.sizes, expected]) for (const name of ['log', 'growth'] as const) sizes[name] += 7;
+  }
+  expect(machine.sizes).toEqual(expected);
+});
+
+it('an abandoned snapshot leaves the estimated snapshot size unchanged', async () => {
+  const { machine } = await bareMember();
+  Object.assign(machine.sizes, { snapshot: 9000, growth: 500 });
+  const chunks = machine.snapshot()[Symbol.asyncIterator]();
+  await chunks.next();
+  await chunks.return!();
+  expect(machine.sizes).toMatchObject({ snapshot: 9000, growth: 500 });
+});
+
+it.each([
+  ['is postponed if the state has grown large', false, false, 0],
+  ['is not postponed if the disk is low', true, false, 1],
+  ['is taken if the log must be compacted', false, true, 1],
+])('the snapshot after a small trim %s', async (_, isLow, shouldCompact, count) => {
+  const member = await bareMember();
+  const { append, engine, info, machine, clock, node, stamp } = member;
+  await append(1);
+  machine.sizes.growth = 300_000;
+  const guard = { isLow: () => isLow, shouldCompact: () => shouldCompact } as DiskGuard;
+  const service = new StreamsService({ ...member, node: node as never, stamp: () => stamp, guard });
+  await engine.trim(info, 1, 1);
+  await clock.run(RECLAIM_MS);
+  service.close();
+  expect(node.snapshot).toHaveBeenCalledTimes(count);
+});
+
+it('a stream member stores no records that its disk guard rejects', async () => {
+  const member = await bareMember();
+  const error = new Error('full');
+  const guard = { peers: {}, admit: () => Promise.reject(error), shouldCompact: () => false } as never;
+  const service = new StreamsService({ ...member, node: member.node as never, stamp: () => member.stamp, guard });
+  await member.append(0);
+  await expect(service.answer(member.ask.mock.lastCall![0], undefined)).rejects.toBe(error);
+});
+
+it.each([
+  [null, 1],
+  [8, 2],
+])('with `maxAgeMs: %s`, appends over 15 s fill %i segment files', async (maxAgeMs, count) => {
+  const { append, stamp, machine } = await bareMember({ maxAgeMs });
+  for (; stamp.time <= 15_000; stamp.time += 3000) await append(1);
+  expect(machine.state.segments().size).toBe(count);
+});
+
+it('an old segment of an idle partition does not split the segments of other partitions', async () => {
+  const { append, stamp, machine } = await bareMember({ maxAgeMs: 800_000 });
+  await append(1);
+  stamp.time += 200_000;
+  for (const key of 'abc') await append(2, key);
+  expect(machine.state.segments().size).toBe(2);
 });

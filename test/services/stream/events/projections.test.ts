@@ -1,5 +1,5 @@
 import Sqlite from 'libsql';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { sqliteDatabase } from '../../../../src/entries/sql.js';
 import { FinalError, openMemoryProjection, Projection, type StreamEngine } from '../../../../src/entries/stream.js';
@@ -265,5 +265,83 @@ describe('a durable projection', () => {
     const reported = deferred<unknown>();
     await world.end(totals.run(1, () => {}, { onError: reported.resolve }));
     expect([await world.end(reported.promise), world.reports]).toMatchObject([{ code: 'timeout' }, []]);
+  });
+});
+
+describe('a projection with several stopped versions', () => {
+  /** Stores a ready version for each list of offsets by partition, starting with version 1. */
+  async function stoppedAt(...versions: number[][]) {
+    const world = new World();
+    const stream = world.open().stream('s', { partitions: 2 });
+    await world.end(stream.append(ones(70)));
+    const info = await world.end(stream.status());
+    const marks = world.open().stream('quorate.projections');
+    const mark = (data: object) => world.end(marks.append({ key: `${info.id}/p`, data }));
+    const seek = (version: number, offsets: number[]) =>
+      world.end(world.engine.groups.seek(info, `p-v${version}`, new Map(offsets.entries())));
+    for (const [at, offsets] of versions.entries()) {
+      await seek(at + 1, offsets);
+      await mark({ mark: 'ready', version: at + 1 });
+    }
+    const projection = new Projection(stream, 'p');
+    /** Runs a version that makes no progress. */
+    const run = (version: number) =>
+      world.end(projection.run(version, (_, { signal }) => world.sleep(Infinity, signal), { drainMs: 0 }));
+    const isReady = async (version: number) => (await world.end(projection.status())).versions[version - 1]!.isReady;
+    return { world, mark, seek, run, isReady, current: () => world.end(projection.current()) };
+  }
+
+  it('chooses the version that has handled the most records over all partitions', async () => {
+    expect(await (await stoppedAt([5, 0], [3, 3], [0, 5])).current()).toBe(2);
+  });
+
+  it('chooses the highest version if all have made the same progress', async () => {
+    expect(await (await stoppedAt([3], [3], [3])).current()).toBe(3);
+  });
+
+  it('falls back to an older version on each call, until the newest is marked as restored', async () => {
+    const { mark, current } = await stoppedAt([5], [3]);
+    await mark({ mark: 'behind', version: 2, wasStopped: true });
+    expect([await current(), await current()]).toEqual([1, 1]);
+    await mark({ mark: 'behind', version: 2 });
+    expect(await current()).toBeNull();
+  });
+
+  it('keeps a restarted version ready if no other version has passed it', async () => {
+    const { run, isReady } = await stoppedAt([3], [3]);
+    await run(2);
+    expect(await isReady(2)).toBe(true);
+  });
+
+  it('marks a restarted version as not ready if only one of two others has passed it', async () => {
+    const { run, isReady } = await stoppedAt([1], [5], [3]);
+    await run(3);
+    expect(await isReady(3)).toBe(false);
+  });
+
+  it('keeps a restarted version ready if it was passed only by a version that is not ready', async () => {
+    const { mark, run, isReady } = await stoppedAt([5], [3]);
+    await mark({ mark: 'behind', version: 1 });
+    await run(2);
+    expect(await isReady(2)).toBe(true);
+  });
+
+  it('keeps a running version ready when a second projector joins while it lags', async () => {
+    const { seek, run, isReady } = await stoppedAt([1], [3]);
+    await run(2);
+    await seek(1, [5]);
+    await run(2);
+    expect(await isReady(2)).toBe(true);
+  });
+
+  it('counts a local projector as running from before it joins its group until it closes', async () => {
+    const { world, run, current } = await stoppedAt([3], [3]);
+    vi.spyOn(world.engine.groups, 'join').mockImplementation(() => {
+      throw unavailable();
+    });
+    const projector = await run(1);
+    expect(await current()).toBe(1);
+    await world.end(projector.close());
+    expect(await current()).toBe(2);
   });
 });

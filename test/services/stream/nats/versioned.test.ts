@@ -176,3 +176,13 @@ describe('opening a versioned stream', () => {
     expect(warn.mock.calls).toEqual([[expect.any(String), 'stream-deleted']]);
   });
 });
+
+it('two keys in one batch both store a shared id when `expected` is set', async () => {
+  const { engine, stream } = await withKey('');
+  const appends = ['j', 'k', 'j'].map((key) => ({
+    partition: 0,
+    expected: 0,
+    records: [{ id: 'a', key, data: '0', headers: {} }],
+  }));
+  expect(await engine.append(stream, appends)).toMatchObject([1, 1, 0].map((added) => ({ added, version: 1 })));
+});
