@@ -34,3 +34,29 @@ it('after a protocol change, a node aborts prepared work that no protocol has re
   await cluster.clock.run(10);
   expect(cluster.ledgers['a']!.calls.at(-1)).toBe('abort t');
 });
+
+it('a node resumes its prepared transaction even if an earlier protocol used the same name', async () => {
+  const cluster = new Cluster();
+  const openAll = (protocol: (typeof PROTOCOLS)[number]) =>
+    Promise.all([...'abc'].map((id) => cluster.open(id, { protocol })));
+  const old = await openAll(threePhaseCommit());
+  await cluster.within(100, old[2]!.commit('t', ['a', 'b']));
+  for (const node of old) await cluster.crash(node);
+  for (const id of 'ab') delete cluster.ledgers[id];
+  const [a, , c] = await openAll(twoPhaseCommit());
+  c!.commit('t', ['a', 'b']).catch(() => {});
+  await cluster.clock.run(2.5);
+  await cluster.crash(a!);
+  await cluster.open('a');
+  await cluster.clock.run(9000);
+  expect(cluster.ledgers['a']!.calls).toEqual(['prepare t', 'commit t']);
+});
+
+it('a node with its own group ignores the records of the default groups', async () => {
+  const cluster = new Cluster();
+  const [a, , c] = await Promise.all([...'abc'].map((id) => cluster.open(id)));
+  c!.commit('t', ['a', 'b']).catch(() => {});
+  await cluster.clock.run(2.5);
+  await cluster.crash(a!);
+  await expect(cluster.open('a', { group: 'billing' })).resolves.toBeDefined();
+});

@@ -100,3 +100,39 @@ it('a coordinator that once used a decision log still aborts an unknown attempt 
   );
   expect(machine.take().messages).toMatchObject([{ message: { decision: 'aborted' } }]);
 });
+
+it('a coordinator holds back messages until its first use of a decision log is on disk', () => {
+  const decisions: DecisionLog = { record: async (one) => one, forget: async () => {}, unfinished: async () => [] };
+  const state = protocol.initialState('c');
+  protocol.create('c', state, 7);
+  const machine = twoPhaseCommit({ decisions, coordinators: ['c'] }).create('c', state, 7);
+  machine.step(COMMIT, 0);
+  expect(machine.take().messages[0]!.after).toBe(1);
+});
+
+it('a coordinator that once used a decision log still reports a commit that its journal holds', () => {
+  const state = protocol.initialState('c');
+  const first = protocol.create('c', state);
+  first.step(COMMIT, 0);
+  const about = { transaction: 't', attempt: 5 };
+  for (const from of 'ab') first.step({ type: 'message', from, message: { type: 'vote', ...about, vote: 'yes' } }, 0);
+  const machine = twoPhaseCommit({ coordinators: ['c'] }).create('c', state, 7);
+  machine.step({ type: 'message', from: 'x', message: { type: 'ask', ...about, coordinator: 'c' } }, 0);
+  expect(machine.take().messages.filter(({ to }) => to === 'x')).toMatchObject([
+    { message: { decision: 'committed' } },
+  ]);
+});
+
+it('a participant does not ask other coordinators about an attempt that carries a journal id', () => {
+  const state = protocol.initialState('a');
+  protocol.replay(state, {
+    type: 'prepared',
+    transaction: 't',
+    attempt: 2 ** 32 + 5,
+    coordinator: 'c',
+    participants: ['a', 'b'],
+  });
+  const machine = twoPhaseCommit({ coordinators: ['c', 'd'] }).create('a', state);
+  for (let now = 0; now < 60_000; now += 1000) machine.step({ type: 'wake' }, now);
+  expect(new Set(machine.take().messages.map(({ to }) => to))).toEqual(new Set('bc'));
+});

@@ -4,6 +4,7 @@ import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { seededRandom, TimeoutError } from '../../../../src/entries/core.js';
 import { saga, type Coordinator, type StepContext, type VersionedStep } from '../../../../src/entries/transaction.js';
 import { inSlot, keyOf, slotName } from '../../../../src/services/transaction/coordinator/events.js';
+import { firstCalls } from '../../../../src/services/transaction/branch.js';
 import { seedsFor } from '../../../support/budget.js';
 import { catchWarnings } from '../../../support/warnings.js';
 import { dyingStore, Scene } from './scene.js';
@@ -619,4 +620,158 @@ it('`continueAsNew` forgets only the oldest event id beyond 1000', async () => {
   await scene.store.update('t', (await advance(0)).token, { steps });
   for (const id of ['new', 'new', '1', '0']) await coordinator.send('t', 'mail', id, { id }).then(() => advance(HOUR));
   expect(scene.log).toEqual(['new', '0']);
+});
+
+it('only the first attempt of a step with a timeout counts as a first call', async () => {
+  const isFirst: boolean[] = [];
+  await start((step) =>
+    step('pay', (context) => isFirst.push(firstCalls.has(context)) === 1 && failTemporarily(), { timeoutMs: HOUR }),
+  );
+  await advance(1000);
+  expect(isFirst).toEqual([true, false]);
+});
+
+it('a step is not attempted again if its deadline passed while no worker ran', async () => {
+  const pay = vi.fn(failTemporarily);
+  const run: Run = (step) => step('pay', pay, { timeoutMs: HOUR, undo() {} });
+  await (await start(run, { firstPauseMs: DAY })).close();
+  await advance(2 * HOUR);
+  await start(run);
+  expect([(await advance(1000)).state, pay.mock.calls.length]).toEqual(['aborted', 1]);
+});
+
+it("a retry of a step gets only the rest of the step's timeout", async () => {
+  const pay = vi.fn(delay(DAY)).mockImplementationOnce(() => delay(8000)().then(failTemporarily));
+  await start((step) => step('pay', pay, { timeoutMs: 10_000, undo() {} }));
+  expect((await advance(10_100)).state).toBe('aborted');
+});
+
+it('a step times out during a long backoff while a parallel step is running', async () => {
+  await start(
+    (step) =>
+      Promise.all([
+        step('pay', failTemporarily, { timeoutMs: 5000 }).catch(scene.logAction('late')),
+        step('slow', delay(HOUR)),
+      ]),
+    { firstPauseMs: DAY },
+  );
+  await advance(5100);
+  expect(scene.log).toEqual(['late']);
+});
+
+it('a lone step with a timeout releases its claim during a long backoff', async () => {
+  await start((step) => step('pay', failTemporarily, { timeoutMs: DAY }), { firstPauseMs: HOUR });
+  expect((await advance(1000)).owner).toBeNull();
+});
+
+it('a step whose attempts all had no effect times out with the outcome `failed`', async () => {
+  const pay = () => Promise.reject(new TimeoutError('the pool', 1, { outcome: 'failed' }));
+  await start((step) =>
+    step('pay', pay, { timeoutMs: 500 }).catch(({ outcome }: TimeoutError) => logStep(step, outcome)),
+  );
+  await advance(HOUR);
+  expect(scene.log).toEqual(['failed']);
+});
+
+it('the timeout of a step is stored before the step is undone for a repeat', async () => {
+  const undo = async () => scene.log.push(...(await scene.store.get('t'))!.steps.map(({ name }) => name));
+  await start(async (step) => {
+    for (const run of [delay(DAY), delay(0)]) await step('pay', run, { timeoutMs: 500, undo }).catch(() => {});
+  });
+  await advance(1000);
+  expect(scene.log).toContain('pay');
+});
+
+it('a step with a timeout is not undone between its retries', async () => {
+  const pay = vi.fn(delay(0)).mockImplementationOnce(failTemporarily);
+  await start((step) => step('pay', pay, { timeoutMs: DAY, undo: scene.logAction('undo') }), { firstPauseMs: HOUR });
+  expect([(await advance(DAY)).state, scene.log]).toEqual(['committed', []]);
+});
+
+it('a sleeping saga is not woken by the deadline of a step that has succeeded', async () => {
+  await start((step) => step('pay', () => {}, { timeoutMs: HOUR }).then(() => step.sleep('rest', DAY)));
+  expect((await advance(0)).dueInMs).toBeGreaterThan(DAY - HOUR);
+});
+
+it('a waiting saga needs attention if the undo of a timed-out step keeps failing', async () => {
+  await start(
+    (step) => step('pay', delay(DAY), { timeoutMs: 500, undo: failTemporarily }).catch(() => step.event('card')),
+    { attentionAfter: 3 },
+  );
+  expect((await advance(60_000)).problem).not.toBeNull();
+});
+
+it('a saga is due at once if its coordinator closes while undoing a timed-out step', async () => {
+  const undo = () => delay(2000)().then(failTemporarily);
+  const coordinator = await start((step) =>
+    step('pay', delay(DAY), { timeoutMs: 500, undo }).catch(() => step.event('card')),
+  );
+  await advance(1000);
+  await scene.settle(coordinator.close());
+  expect((await advance(0)).dueInMs).toBeLessThanOrEqual(0);
+});
+
+it('a saga is due at once if its coordinator closes while confirming a step before a wait', async () => {
+  const coordinator = await start(async (step) => {
+    await step('room', { run() {}, confirm: () => delay(2000)().then(failTemporarily) });
+    await step('pay', () => {}, { pivot: true });
+    await step.event('review');
+  });
+  await scene.settle(coordinator.close());
+  expect((await advance(0)).dueInMs).toBeLessThanOrEqual(0);
+});
+
+it('a confirmation is not repeated if the coordinator closes while it runs before a wait', async () => {
+  const confirm = vi.fn(delay(2000));
+  const run: Run = async (step) => {
+    await step('room', { run() {}, confirm });
+    await step('pay', () => {}, { pivot: true });
+    await step.sleep('rest', HOUR);
+  };
+  await scene.settle((await start(run)).close());
+  await start(run);
+  expect([(await advance(DAY)).state, confirm.mock.calls.length]).toEqual(['committed', 1]);
+});
+
+it('an early undo is not repeated while the saga function keeps throwing after the pivot', async () => {
+  await start(async (step) => {
+    await step('card', delay(DAY), { timeoutMs: 500, undo: scene.logAction('undo') }).catch(() => {});
+    await step('pay', () => {}, { pivot: true });
+    throw new Error('bug');
+  });
+  await advance(200_000);
+  expect(scene.log).toEqual(['undo']);
+});
+
+it('a rejected pivot aborts a later run of a saga without needing attention', async () => {
+  const refuse = () => new Response(null, { status: 402 });
+  await start((step, round) => (round < 2 ? step.continueAsNew(round + 1) : step('pay', refuse, { pivot: true })));
+  expect([(await advance(1000)).state, scene.problems]).toEqual(['aborted', []]);
+});
+
+it('`continueAsNew` keeps the input of its first call', async () => {
+  await start((step, round) =>
+    round > 0 ? logStep(step, round) : Promise.all([step.continueAsNew(1), step.continueAsNew(2)]),
+  );
+  await advance(1000);
+  expect(scene.log).toEqual(['1']);
+});
+
+it('a saga can do brief async work after a step while an event wait is pending', async () => {
+  await start((step) =>
+    Promise.all([
+      step.event('paid'),
+      step('read', () => {})
+        .then(delay(500))
+        .then(() => logStep(step, 'mail')),
+    ]),
+  );
+  await advance(1000);
+  expect(scene.log).toEqual(['mail']);
+});
+
+it("the operator's view of a continued saga omits the record of its run", async () => {
+  const { operator } = await start((step, round) => (round === 0 ? step.continueAsNew(1) : step.event('paid')));
+  await advance(1000);
+  expect((await operator.get('t'))!.steps).toEqual([]);
 });

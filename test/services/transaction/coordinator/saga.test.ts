@@ -315,3 +315,8 @@ it.each([
   expect(scene.log).toEqual(['undo', 'undo']);
   await scene.settle(coordinator.close());
 });
+
+it('each default backoff limit of a saga adapts to the other limit', () => {
+  expect(saga('a', () => {}, { maxPauseMs: 20 }).options.firstPauseMs).toBe(20);
+  expect(saga('a', () => {}, { firstPauseMs: 90_000 }).options.maxPauseMs).toBe(90_000);
+});

@@ -225,3 +225,25 @@ it('an error is not restored as an unrelated class that has taken its index in `
   const stored = codecFor([Rooted]).store(new Rooted('no'));
   expect(codecFor([Masked]).restore(stored) instanceof Masked).toBe(false);
 });
+
+it('a saga that reuses the options of another saga keeps the keys of its error classes', () => {
+  const { options } = saga('first', () => null, { errors: { declined: Rooted } });
+  const stored = StepErrorCodec.of(saga('second', () => null, options)).store(new Rooted('no'));
+  expect(codecFor({ declined: Masked }).restore(stored) instanceof Masked).toBe(true);
+});
+
+it('an error stored before its class was listed is restored by the key of that name', () => {
+  const stored = codecFor([]).store(new (errorClassNamed('SoldOut'))());
+  const SoldOut = errorClassNamed('a');
+  expect(codecFor({ SoldOut }).restore(stored)).toBeInstanceOf(SoldOut);
+});
+
+it('an aggregate error whose inner error holds a bigint is marked as partial for older releases', () => {
+  const inner = Object.assign(new Error('no'), { due: 4n });
+  expect(defaultCodec.store(new AggregateError([inner], 'all'))).toMatchObject({ isPartial: true, isWhole: true });
+});
+
+it('a listed error keeps a message of more than 10,000 characters', () => {
+  const codec = codecFor({ FinalError });
+  expect((codec.restore(codec.store(new FinalError('x'.repeat(10_001)))) as Error).message.length).toBe(10_001);
+});

@@ -153,3 +153,71 @@ it('closing a saga worker does not interrupt a step of another worker on the sam
   expect(pay).toHaveBeenCalledOnce();
   expect(await scene.settle(sagas.result('r1'))).toBe('paid');
 });
+
+it('a saga worker that closes during a claim releases the transaction without running it', async () => {
+  const scene = new Scene();
+  const order = saga('order', (step) => step('ship', scene.logAction('ship')));
+  const sagas = scene.open([]);
+  await sagas.start(order, 'o1');
+  await scene.clock.run(10);
+  vi.spyOn(scene.store, 'claim').mockImplementationOnce((options) =>
+    scene.store.claim(options).finally(() => worker.close()),
+  );
+  const worker = sagas.work([order]);
+  await scene.clock.run(100);
+  expect([scene.log, await scene.store.get('o1')]).toMatchObject([[], { token: 2, owner: null }]);
+});
+
+it('a new saga worker claims waiting transactions before the next poll', async () => {
+  const scene = new Scene();
+  const sagas = scene.open([], { pollMs: 5000 });
+  await sagas.start(returning(''), 'o1');
+  await scene.clock.run(10);
+  sagas.work([returning('')]);
+  await scene.clock.run(10);
+  expect((await scene.store.get('o1'))!.state).toBe('committed');
+});
+
+it('a repeated `start` on a coordinator without workers does not release the claim of a running saga', async () => {
+  const scene = new Scene();
+  const order = saga('order', (step) => step('ship', () => new Promise(() => {})));
+  await scene.open([order]).start(order, 'o1');
+  await scene.open([]).start(order, 'o1');
+  expect((await scene.store.get('o1'))!.owner).not.toBeNull();
+});
+
+it('a `start` that the store rejects frees its slot', async () => {
+  const scene = new Scene();
+  const sagas = scene.open([returning('')], { maxRunning: 1 });
+  await scene.clock.run(10);
+  vi.spyOn(scene.store, 'create').mockRejectedValueOnce(new Error('away'));
+  await expect(sagas.start(returning(''), 'o1')).rejects.toThrow();
+  expect(await scene.settle(sagas.run(returning('done'), 'o2'), 5000)).toBe('done');
+});
+
+it('a listed saga that throws at startup before a recorded step is retried, whatever the error', async () => {
+  const scene = new Scene();
+  let isReady = true;
+  const order = saga('order', async (step) => {
+    if (!isReady) throw new Error('no connection yet');
+    await step('pay', () => {});
+    await step.sleep('rest', 2000);
+    return 'done';
+  });
+  const first = scene.open([order]);
+  await first.start(order, 'o1');
+  await scene.clock.run(100);
+  await first.close();
+  isReady = false;
+  scene.clock.after(5000, () => (isReady = true));
+  expect(await scene.settle(scene.open([order]).result('o1'), 60_000)).toBe('done');
+});
+
+it('a listed saga that throws its own error at startup aborts at once if no run got further', async () => {
+  const scene = new Scene();
+  const order = saga('order', () => fail(new Error('empty cart')));
+  await scene.open([]).start(order, 'o1');
+  scene.open([order]);
+  await scene.clock.run(1000);
+  expect((await scene.store.get('o1'))!.state).toBe('aborted');
+});

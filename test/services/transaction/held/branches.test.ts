@@ -203,3 +203,21 @@ it('two queued calls of the same held branch keep only one slot', async () => {
   await queued;
   expect(await branch.run(contextOf('d'))).toBe(7);
 });
+
+it('a `maxHoldMs` below the default `askAfterMs` rolls a branch back on time', async () => {
+  const held = open({ maxHoldMs: 100 });
+  await held.branch(() => 7).run(contextOf('a'));
+  await server.clock.run(101);
+  expect(held.size).toBe(0);
+});
+
+it('the default `maxHoldMs` rises to a longer `askAfterMs`', () => {
+  expect(() => open({ askAfterMs: 90_000 })).not.toThrow();
+});
+
+it('a held branch follows a commit decision that it reads just as `maxHoldMs` ends', async () => {
+  const held = open({ store: storeInState('committing'), askAfterMs: 100, maxHoldMs: 100 });
+  await held.branch(server.insertMarker('a')).run(contextOf('a'));
+  await server.clock.run(101);
+  expect([server.markers, errors]).toEqual([['a'], []]);
+});

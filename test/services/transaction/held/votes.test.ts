@@ -8,6 +8,7 @@ import {
   saga,
   type SagaStep,
 } from '../../../../src/entries/transaction.js';
+import { HeldTransaction } from '../../../../src/services/transaction/held/transaction.js';
 import { connectionReset } from '../intercept.js';
 import { MockServer } from '../mock-server.js';
 
@@ -152,4 +153,35 @@ it('a held branch commits after the pivot even if the saga function then throws'
     1000,
   );
   expect(server.markers).toEqual(['debit']);
+});
+
+it('a held branch commits without delay when its saga waits after the pivot', async () => {
+  await run(
+    async (step) => {
+      await step('debit', book('debit'));
+      await step('pay', () => {}, { pivot: true });
+      await step.event('review');
+    },
+    1,
+    2000,
+  );
+  expect(server.markers).toEqual(['debit']);
+});
+
+it('a second pivot needs no vote from a held branch that has already committed', async () => {
+  const states = await run(async (step) => {
+    await step('debit', book('debit'));
+    await step('pay', () => {}, { pivot: true });
+    await step.sleep('rest', 20_000);
+    await step('ship', () => {}, { pivot: true });
+  });
+  expect(states).toEqual(['committed']);
+});
+
+it('a saga aborts if a held branch does not answer its vote within `maxHoldMs`', async () => {
+  const vote = vi
+    .spyOn(HeldTransaction.prototype, 'vote')
+    .mockImplementationOnce(() => sleep(server.clock, 100_000).then(() => true));
+  const states = await run((step) => step('debit', book('debit'))).finally(() => vote.mockRestore());
+  expect([states, server.markers]).toEqual([['aborted'], []]);
 });

@@ -378,3 +378,14 @@ it('a Retry-After header delays a message by at most an hour', async () => {
   await relay.idle();
   expect(await outbox.failing()).toMatchObject([{ nextAt: clock.wall() + 3_600_000 }]);
 });
+
+it('a notification whose send ignores its timeout is retried without waiting for that send', async () => {
+  const notifications = new Notifications(outbox.database);
+  await notifications.createTable();
+  await outbox.database.transaction((query) => notifications.add(query, { to: 'shop', about: 'a', body: 1 }));
+  const options = { timeoutMs: 1000, pausesMs: [100], onError() {}, log() {} };
+  const relay = notifications.relay((notice) => (notice.attempt === 1 ? never() : send(notice)), options);
+  await advance(5000);
+  expect(sent).toEqual([1]);
+  await relay.close();
+});

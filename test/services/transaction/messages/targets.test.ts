@@ -51,3 +51,11 @@ it('relays without a target do not conflict, even if named with a version 0.3 ch
   const rivals = new TargetGuard({ name: 'outbox' } as never, { name: 'mail', adapter: undefined });
   expect(rivals.objection(['relay 7', 'relay 8 by 1f'], false)).toBeUndefined();
 });
+
+it('of two running relays with different targets, only the relay with the greater name stops', () => {
+  const guard = new TargetGuard({ name: 'outbox' } as never, { name: 'mail', adapter: undefined });
+  const objections = (hasJoined: boolean) =>
+    ['bills', 'mail', 'texts'].map((name) => guard.objection([`relay 7 to ${name}`], hasJoined) !== undefined);
+  expect(objections(true)).toEqual([true, false, false]);
+  expect(objections(false)).toEqual([true, false, true]);
+});

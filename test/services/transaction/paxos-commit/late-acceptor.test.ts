@@ -38,3 +38,21 @@ it('a leader that has counted the votes for an abort returns `aborted` after a r
   after.step({ type: 'command', command }, 0);
   expect(after.take().outputs).toMatchObject([{ output: { type: 'decided', decision: 'aborted' } }]);
 });
+
+it('a node does not remember the abort of a transaction that another node leads', () => {
+  const machine = protocol.create('y', protocol.initialState('y'));
+  machine.step(end('aborted'), 0);
+  expect([...protocol.recordsOf(machine.state())]).toEqual([]);
+});
+
+it('a late abort does not replace a commit that the leader is still announcing', () => {
+  const command = { type: 'commit', transaction: 't', attempt: 0, participants: ['a'] } as const;
+  const machine = protocol.create('c', protocol.initialState('c'));
+  machine.step({ type: 'command', command }, 0);
+  const message = protocol.parseMessage({ type: 'accepted', transaction: 't', roles, ballot: null, votes: ['yes'] })!;
+  for (const from of 'yz') machine.step({ type: 'message', from, message }, 0);
+  machine.step(end('aborted'), 0);
+  machine.take();
+  machine.step({ type: 'command', command }, 0);
+  expect(machine.take().outputs).toMatchObject([{ output: { type: 'decided', decision: 'committed' } }]);
+});
