@@ -109,3 +109,23 @@ it('`close()` stops waiting for a stream append that the engine never answers', 
     .catch(() => {});
   expect(await secondsToClose()).toBe(8);
 });
+
+it('a closed app does not start a saga coordinator', async () => {
+  const { app, secondsToClose } = await open();
+  await secondsToClose();
+  expect(() => app.sagas).toThrow(expect.objectContaining({ code: 'closed' }));
+});
+
+it('job handlers and lock callbacks share one deadline when the app closes', async () => {
+  const { app, clock, mutex, secondsToClose } = await open();
+  app.jobs.queue('orders').work(() => pause(clock, 5000));
+  void app.jobs.queue('orders').add(1);
+  void mutex.run(() => pause(clock, 1e6));
+  expect(await secondsToClose()).toBe(9);
+});
+
+it('`close()` stops waiting for a saga coordinator that never closes', async () => {
+  const { app, secondsToClose } = await open();
+  vi.spyOn(app.sagas, 'close').mockReturnValue(new Promise(() => {}));
+  expect(await secondsToClose()).toBeLessThan(10);
+});

@@ -138,3 +138,10 @@ it('a component inherits `onError` from its client unless it has its own `log`',
   const link = new Link('Jobs', open().engine, { onError });
   expect([{}, { log() {} }].map((options) => link.reportingOf(options).onError)).toEqual([onError, undefined]);
 });
+
+it("an outage is logged to each component's own `log`", () => {
+  const { link } = open();
+  const logs = [vi.fn(), vi.fn()];
+  for (const log of logs) link.reporter({ log }, 'a part failed')(unavailable('failed'));
+  expect(logs.map((log) => log.mock.calls.length)).toEqual([1, 1]);
+});

@@ -333,3 +333,8 @@ describe.each(['all', 'rest'] as const)('after the strategy %s has given up', (s
     expect(trial.crash('b')).toContain('+b');
   });
 });
+
+it('each default restart delay limit adapts to the other limit', () => {
+  expect(waitsOf({ maxMs: 200 }, 3)).toEqual([0, 200, 200]);
+  expect(waitsOf({ firstMs: 90_000 }, 3)).toEqual([0, 90_000, 90_000]);
+});

@@ -184,3 +184,18 @@ describe('a new deploy during the watch period', () => {
     expect(phaseAfter([{}], '3', { phase: 'back' })).toBe('back');
   });
 });
+
+it('ending the watch period assigns the new version to programs that are no longer members', () => {
+  const record = withRollout({ versions: { a: '2', gone: '1' }, rollout: null }, '2', { a: '1' }, false);
+  const member = {
+    name: 'a',
+    version: '2',
+    isReady: true,
+    isLeader: false,
+    isFinished: false,
+    isAway: false,
+    ends: 0,
+    group: '',
+  };
+  expect(endWatchPeriod(record, '3', [member], null)).toMatchObject({ versions: { a: '2', gone: '2' }, deployed: '2' });
+});

@@ -208,3 +208,67 @@ describe('the rate limit quota', () => {
     expect([charge('a', { from: 509 }), charge('a', { from: 509 })]).toEqual([[0], [1_000_000]]);
   });
 });
+
+it('the input of a finished saga without steps counts as freeable only once', () => {
+  const { clock, run, used } = open(sagasState(10_000));
+  run('create', { id: 'open', name: 'order', input: 'x'.repeat(3000), dueInMs: 1e6 });
+  const growth = [...'abc'].map((id) => {
+    const before = used();
+    clock.advance(1);
+    run('create', { id, name: 'order', input: 'x'.repeat(500), dueInMs: 1e6 });
+    run('update', id, 1, { state: 'committed' });
+    return used() - before;
+  });
+  expect(new Set(growth).size).toBe(1);
+});
+
+it('compaction keeps the failure of a step only if its saga has committed', () => {
+  const { run, query } = open(sagasState(10_000));
+  const states = ['committed', 'aborted'];
+  const steps = [{ name: 'pay', value: '{"error":{"code":"final"}}' }];
+  for (const state of states) {
+    run('create', { id: state, name: 'order', input: 'x'.repeat(6000), dueInMs: 1e6 });
+    run('update', state, 1, { state, steps });
+  }
+  run('create', { id: 'next', name: 'order', input: '', dueInMs: 1e6 });
+  expect(query('get', states)).toMatchObject([{ steps }, { steps: [] }]);
+});
+
+it('restarting a saga returns the bytes of its old history to the quota', () => {
+  const { run, used } = open(sagasState(10_000));
+  run('create', { id: 'a', name: 'order', input: '', dueInMs: 1e6 });
+  const before = used();
+  run('update', 'a', 1, { output: 'x'.repeat(500), steps: [{ name: 'pay', value: 'x'.repeat(500) }] });
+  expect([run('restart', 'a', 1, { name: 'order', steps: [], stepCount: 1 }), used()]).toEqual([true, before]);
+});
+
+it('a saga type can use the reserve again once its sagas are deleted', () => {
+  const { run } = open(sagasState(10_000));
+  const create = (name: string, bytes: number) =>
+    run('create', { id: name, name, input: 'x'.repeat(bytes), dueInMs: 1e6 });
+  create('refund', 2000);
+  run('update', 'refund', 1, { state: 'committed' });
+  run('clean', 0, 9);
+  create('order', 10_000);
+  expect(create('refund', 0)).toBe(true);
+});
+
+it('the usage estimate for more than 200 sagas of version 0.3 samples both old and new sagas', () => {
+  const [estimated, exact] = ['oldUpdate', 'update'].map((update) => {
+    const { clock, run, used } = open(sagasState(2 ** 30), { oldUpdate: transactionState.commands.update });
+    for (let id = 0; id < 300; id++) {
+      run('create', { id: `${id}`, name: 'order', input: 'x'.repeat(id < 200 ? 0 : 500), dueInMs: 1e6 });
+      run(update, `${id}`, 1, { state: 'committed' });
+      clock.advance(1);
+    }
+    return used();
+  });
+  expect(estimated! / exact!).toBeCloseTo(1, 1);
+});
+
+it('rate limit keys that contain slashes get no reserve of their own', () => {
+  const { run } = open(limitsState(10_000));
+  const charge = (key: string) => run('charge', [{ key, cost: 1e6, times: 1 }], 1e9);
+  charge('api/'.padEnd(9800, 'x'));
+  expect(() => charge('api/users/7')).toThrow(FULL);
+});

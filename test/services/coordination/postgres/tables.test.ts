@@ -86,3 +86,23 @@ it("new tables take their initial revision from the server's clock", async () =>
   const { query } = await open(() => ({ is_there: false }));
   expect(query.mock.calls.map(([text]) => text).join()).toMatch(/store VALUES \(1, .*statement_timestamp/);
 });
+
+it('only the first write to each server incarnation raises the revision to the clock', async () => {
+  let incarnation = '1';
+  const { tables, query } = await open(() => ({ incarnation }));
+  const raises: boolean[] = [];
+  for (incarnation of '12')
+    for (const kind of ['read', 'write', 'write'] as const) {
+      await tables.select(kind, 'SELECT 1', []);
+      raises.push(query.mock.lastCall![0].includes('FROM raised'));
+    }
+  expect(raises).toEqual([false, true, false, false, true, false]);
+});
+
+it('the next write raises the revision to the clock if the first write failed', async () => {
+  const { query, write } = await open();
+  query.mockRejectedValueOnce(failure('23514'));
+  await expect(write()).rejects.toThrow();
+  await write();
+  expect(query.mock.lastCall![0]).toContain('FROM raised');
+});

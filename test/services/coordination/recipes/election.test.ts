@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Election, type Holder } from '../../../../src/entries/coordination.js';
 import { pause, QuorateError } from '../../../../src/entries/core.js';
+import { QueueLock } from '../../../../src/services/coordination/recipes/queue-lock.js';
 import { Owners } from '../owners.js';
 import { collect } from './collect.js';
 
@@ -223,4 +224,28 @@ it('`run` campaigns again after it loses the leadership', async () => {
   paused.resume();
   await owners.clock.run(3000);
   expect(new Set(tokens).size).toBe(2);
+});
+
+it('`run` reports a temporary failure of its campaign, and campaigns again', async () => {
+  const [owners, onError, work] = [new Owners(), vi.fn(), vi.fn()];
+  const lock = vi.spyOn(QueueLock.prototype, 'lock').mockRejectedValueOnce(new QuorateError('unavailable', 'away'));
+  new Election(owners.open(), 'a', { onError }).run(work).catch(() => {});
+  await owners.clock.run(3000);
+  lock.mockRestore();
+  expect([onError.mock.calls.length, work.mock.calls.length]).toEqual([1, 1]);
+});
+
+it('`run` starts no work after a `resign` that races with being elected', async () => {
+  const late: number[] = [];
+  for (let turns = 0; turns < 100; turns++) {
+    const owners = new Owners();
+    const election = candidate(owners, 'a');
+    let hasResigned = false;
+    void election.run(() => hasResigned && late.push(turns));
+    for (let turn = 0; turn < turns; turn++) await Promise.resolve();
+    hasResigned = true;
+    void election.resign();
+    await owners.clock.run(1);
+  }
+  expect(late).toEqual([]);
 });

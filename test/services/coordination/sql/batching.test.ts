@@ -6,6 +6,7 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { markAsMaintenance, isMaintenance } from '../../../../src/io/client/engine-calls.js';
 import { SqlStoreEngine } from '../../../../src/services/coordination/sql/engine.js';
 import { sendBatch } from '../../../../src/services/coordination/sql/send-batch.js';
+import { QuorateError } from '../../../../src/entries/core.js';
 
 function open() {
   const handle = new Sqlite(':memory:');
@@ -132,4 +133,29 @@ it('a rejected batch is split, and applies the other calls once and in order', a
     return keys;
   });
   expect([applied.join(''), (await results).join('')]).toEqual(['acde', 'a-cde']);
+});
+
+it('a batch is split if its error has a permanent database error as its cause', async () => {
+  const calls = [0, 1].map(() => ({ signal: new AbortController().signal, result: deferred<string>() }));
+  const outcomes = outcomesOf(calls.map(({ result }) => result.promise));
+  const cause = Object.assign(new Error('check violation'), { code: '23514' });
+  await sendBatch(
+    calls,
+    vi.fn(async () => ['ok']).mockRejectedValueOnce(new QuorateError('unavailable', 'no', { cause })),
+  );
+  expect(await outcomes).toEqual(['ok', 'ok']);
+});
+
+it('a batch sends nothing if all its callers have already aborted', async () => {
+  const request = vi.fn(async () => []);
+  await sendBatch([{ signal: AbortSignal.abort(), result: deferred() }], request);
+  expect(request).not.toHaveBeenCalled();
+});
+
+it('a finished batch stops listening to the signals of its callers', async () => {
+  const callers = [new AbortController(), new AbortController()];
+  const calls = callers.map(({ signal }) => ({ signal, result: deferred<AbortSignal>() }));
+  await sendBatch(calls, async (_, signal) => [signal, signal]);
+  for (const caller of callers) caller.abort();
+  expect((await calls[0]!.result.promise).aborted).toBe(false);
 });

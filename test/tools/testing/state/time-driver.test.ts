@@ -37,3 +37,26 @@ it('closing the time driver rejects all pending calls', async () => {
   driver.close();
   expect(await ended).toMatchObject(Array(3).fill({ reason: { code: 'closed' } }));
 });
+
+it('a halted time driver advances the clock for neither earlier nor later calls', async () => {
+  const { clock, driver, never } = setUp();
+  void driver.advance(5);
+  driver.halt();
+  void driver.advance(7);
+  void driver.follow(never);
+  const other = setUp().driver;
+  for (let turn = 0; turn < 5; turn++) await other.advance(1); // lets the event loop turn
+  expect(clock.now()).toBe(0);
+});
+
+it('the time driver does not advance the clock until the work given to `pauseUntil` has ended', async () => {
+  const { clock, driver } = setUp();
+  let end = (): void => {};
+  driver.pauseUntil(new Promise<void>((resolve) => (end = resolve)));
+  const advancing = driver.advance(5);
+  const other = setUp().driver;
+  for (let turn = 0; turn < 5; turn++) await other.advance(1); // lets the event loop turn
+  expect(clock.now()).toBe(0);
+  end();
+  await advancing;
+});

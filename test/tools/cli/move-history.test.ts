@@ -1,0 +1,94 @@
+import Sqlite from 'libsql';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { openApp } from '../../../src/entries/app.js';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
+import { sqliteDatabase } from '../../../src/entries/sql.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { moveJobs } from '../../../src/tools/cli/move/jobs.js';
+
+/** Opens a source on which the job `a` with the key `ann` is running, and a target that imports history. */
+async function open() {
+  const clock = new VirtualClock();
+  const from = memoryJobs({ clock });
+  const app = await openApp(sqliteDatabase(new Sqlite(':memory:')));
+  onTestFinished(async () => void (await Promise.all([from.close(), app.close()])));
+  await from.queue('mail').add(1, { id: 'a', key: 'ann' });
+  await from.engine.claim('mail', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 10, limits: {} });
+  const add = vi.spyOn(app.jobs.engine, 'add');
+  return {
+    clock,
+    from,
+    to: app.jobs,
+    retry: () => from.engine.settle('mail', [{ id: 'a', claim: 'c', type: 'retry', delayMs: 0, checkpoint: '7' }]),
+    move: () =>
+      moveJobs(from.engine, app.jobs.engine, ['mail'], { unsafe: false, signal: new AbortController().signal }).next(),
+    keyHolders: () =>
+      add.mock.calls.flatMap(([jobs]) => jobs.flatMap(({ id, history }) => (history?.holdsKey ? id : []))),
+  };
+}
+
+it('a moved job keeps its checkpoint and its attempt count', async () => {
+  const { to, retry, move } = await open();
+  await retry();
+  await move();
+  expect(await to.engine.get('mail', 'a')).toMatchObject({ checkpoint: '7', attempts: 1 });
+});
+
+it('a moved waiting job holds its key only if it has already started', async () => {
+  const { from, retry, move, keyHolders } = await open();
+  await retry();
+  await from.queue('mail').add(1, { key: 'bob' });
+  await move();
+  expect(keyHolders()).toEqual(['a']);
+});
+
+it('a moved job does not take a key that is in use on the target', async () => {
+  const { to, retry, move, keyHolders } = await open();
+  await retry();
+  await to.queue('mail').add(1, { key: 'ann' });
+  await move();
+  expect([await to.engine.states('mail', ['a']), keyHolders()]).toEqual([['waiting'], []]);
+});
+
+it('a moved job whose lease has expired still holds its key', async () => {
+  const { clock, move, keyHolders } = await open();
+  await clock.run(100);
+  await move();
+  expect(keyHolders()).toEqual(['a']);
+});
+
+it('a dead job is moved without holding its key', async () => {
+  const { from, to, move, keyHolders } = await open();
+  await from.engine.settle('mail', [{ id: 'a', claim: 'c', type: 'dead' }]);
+  await move();
+  expect([await to.engine.states('mail', ['a']), keyHolders()]).toEqual([['dead'], []]);
+});
+
+it('only the first of two moved jobs that have both started holds their key', async () => {
+  const { from, move, keyHolders } = await open();
+  await from.engine.settle('mail', [{ id: 'a', claim: 'c', type: 'dead' }]);
+  await from.queue('mail').add(1, { id: 'b', key: 'ann' });
+  await from.engine.claim('mail', { id: 'd', isRepeat: false, maxJobs: 1, ttlMs: 10, limits: {} });
+  await from.engine.settle('mail', [{ id: 'b', claim: 'd', type: 'retry', delayMs: 0 }]);
+  await from.engine.retry('mail', ['a']);
+  await move();
+  expect(keyHolders()).toEqual(['b']);
+});
+
+it('a child job stays on the engine of its parent', async () => {
+  const { from, move } = await open();
+  await from.queue('batch').add(1, { children: [from.queue('mail').child(1)] });
+  await move();
+  expect(await from.queue('mail').counts()).toMatchObject({ waiting: 1 });
+});
+
+it('a repeated move removes an expired job from the source if only its copy uses its key', async () => {
+  const { clock, from, move } = await open();
+  await clock.run(100);
+  vi.spyOn(from.engine, 'remove').mockRejectedValueOnce(new Error('broken'));
+  await expect(move()).rejects.toThrow();
+  await from.queue('mail').resume();
+  await clock.run(100);
+  await move();
+  expect(await from.engine.get('mail', 'a')).toBeNull();
+});
