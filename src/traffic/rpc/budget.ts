@@ -27,6 +27,9 @@ const OVERDRAFT_FACTOR = 4;
 const STALL_SECONDS = { receiving: 5, sending: 60, overdrawn: 5 };
 const PROGRESS_BYTES = 16 << 10;
 
+/** Where responses can wait for memory, `STALL_SECONDS.overdrawn` applies only once some have waited this long. */
+const MAX_DELAY_SECONDS = 15;
+
 /**
  * Handlers that waited for memory are started gradually: one for each call that finishes, plus this many per second.
  * The fixed rate ensures progress when the running calls are long polls, which rarely finish.
@@ -64,6 +67,8 @@ export class Budget {
    * total, so that one connection that is over its share cannot block the others.
    */
   #sharedBytes = 0;
+  /** For how many consecutive stall checks `#delayed` has not been empty. */
+  #delayedSeconds = 0;
   #cancelCheck: Cancel | undefined;
 
   constructor(direction: 'receiving' | 'sending', clock: Clock, maxBytes = BUDGET_BYTES) {
@@ -96,6 +101,7 @@ export class Budget {
 
   /** Waits until `mayExceed` is true, and then reserves bytes. `release` also ends the wait. */
   untilMayExceed(call: BudgetHolder, bytes: number): Promise<void> {
+    if (this.#delayed.size === 0) this.#delayedSeconds = 0;
     this.#delayed.add(call);
     this.#countDelayed(call, bytes);
     return new Promise((resolve) => this.#waiting.set(call, { bytes, resolve }));
@@ -194,7 +200,8 @@ export class Budget {
   }
 
   #shouldEvict(call: BudgetHolder, idleSeconds: number): boolean {
-    if (this.#bytes > MAX_CONNECTION_SHARE * OVERDRAFT_FACTOR * this.maxBytes)
+    const isUrgent = call.path === undefined || this.#delayedSeconds > MAX_DELAY_SECONDS;
+    if (isUrgent && this.#bytes > MAX_CONNECTION_SHARE * OVERDRAFT_FACTOR * this.maxBytes)
       return idleSeconds > STALL_SECONDS.overdrawn;
     if (idleSeconds <= this.#stallSeconds) return false;
     return [...this.#waiting.keys()].some(({ connection }) => connection !== call.connection);
@@ -209,6 +216,7 @@ export class Budget {
       this.#cancelCheck = undefined;
       this.#scheduleCheck();
       this.#serveWaiting(STARTS_PER_SECOND);
+      this.#delayedSeconds = this.#delayed.size === 0 ? 0 : this.#delayedSeconds + 1;
       for (const [call, reservation] of [...this.#reservations]) {
         if (reservation.bytes === 0 || this.#waiting.has(call) || !this.#shouldEvict(call, ++reservation.idleSeconds))
           continue;

@@ -71,3 +71,9 @@ it('balancedFetch sends a Request whose body was read only if init has another b
   await api.fetch(input, { body: 'tea' });
   expect(sent).toMatchObject([{ body: 'tea' }, { body: 'tea' }]);
 });
+
+it('balancedFetch passes on the options of a platform that are not in the standard', async () => {
+  const fetch = vi.fn<Fetch>(async () => new Response(null));
+  await balancedFetch({ servers: ['http://a.test'], fetch }).fetch('/', { next: { revalidate: 5 } } as RequestInit);
+  expect(fetch.mock.lastCall![1]).toMatchObject({ next: { revalidate: 5 } });
+});

@@ -140,6 +140,17 @@ describe.each([
     expect(await read(send('one', 3))).toBe('"x"');
   });
 
+  it('drops no unread response while none waits, or until others have waited for 15 seconds', async () => {
+    const { report, send, pass } = setUp(Call);
+    await Promise.all(times(16, () => send('one', LARGE)));
+    await pass(30_000);
+    const delayed = send('one', LARGE);
+    await pass(15_000);
+    expect(report).not.toHaveBeenCalled();
+    await pass(1000);
+    expect(await read(delayed)).toHaveLength(LARGE);
+  });
+
   it('drops a delayed response whose value the handler has since reused', async () => {
     const { one, send, pass } = setUp(Call);
     const unread = await Promise.all(times(16, () => send('one', LARGE)));

@@ -173,7 +173,7 @@ describe('unary responses', () => {
   it('are buffered up to four times the memory budget, and dropped if clients stop reading', async () => {
     const calls = await openMany(17, (more) => server.open('get').sendAll(LARGE + more));
     expect([begun(calls.slice(-2)), begun(await ask(1, 65_536))]).toEqual(['10', '1']);
-    await advance(6000);
+    await advance(16_000);
     expect(begun(calls.slice(-1))).toBe('1');
     expect(server.codes.filter((code) => code === 'overloaded')).toHaveLength(6);
   });
