@@ -22,7 +22,11 @@ it('the memory budget evicts a stalled call, but not a call that is idle because
 function setUp(direction: 'receiving' | 'sending' = 'receiving') {
   const clock = new VirtualClock();
   const budget = new Budget(direction, clock, 100);
-  const call = (connection = {}, path = 's/m') => ({ connection, path, stalled: vi.fn() });
+  const call = (connection = {}, path?: string) => ({
+    connection,
+    ...(path !== undefined && { path }),
+    stalled: vi.fn(),
+  });
   const holding = (bytes: number, connection = {}) => {
     const holder = call(connection);
     budget.take(holder, bytes);

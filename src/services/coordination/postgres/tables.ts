@@ -167,8 +167,7 @@ export class StoreTables {
     // New tables start their revision at the current time, so the revision alone does not reveal the loss.
     const isReplaced = isMissing || (cluster !== undefined && this.cluster !== undefined && cluster !== this.cluster);
     this.#mayRecordGaps = store['may_record'] === true;
-    const revision = BigInt(store['revision'] as string);
-    if (highestSeen > 0n && (isReplaced || revision < highestSeen || (await this.#isInGap(send, highestSeen)))) {
+    if (highestSeen > 0n && (isReplaced || (await this.#isLost(send, highestSeen, store)))) {
       await this.#skipAhead(send, highestSeen);
       // Move out of the gap, so that the next check does not report the same loss.
       this.recordRevision((await this.#readStore(send))['revision']);
@@ -179,7 +178,9 @@ export class StoreTables {
     this.#incarnation = store['incarnation'] as string;
   }
 
-  async #isInGap(send: Send, revision: bigint): Promise<boolean> {
+  /** Whether the server has not reached a revision, or has skipped it. */
+  async #isLost(send: Send, revision: bigint, store: PostgresRow): Promise<boolean> {
+    if (BigInt(store['revision'] as string) < revision) return true;
     const [row] = await send(isInGapSql(this.#settings.schema, revision));
     return row!['is_in_gap'] === true;
   }

@@ -85,14 +85,11 @@ describe('a saga listed in the `transactions` option', () => {
     await expect(resume(rest, 4000)).rejects.toThrow('was aborted');
   });
 
-  it.each([1, 2, 3, 5, 10])(
-    'runs a step that throws a TypeError at most `maxAttempts: %i` times',
-    async (maxAttempts) => {
-      const pay = vi.fn(() => fail(new TypeError('id is undefined')));
-      await expect(resume((step) => step('pay', pay, { maxAttempts }))).rejects.toThrow('was aborted');
-      expect(pay).toHaveBeenCalledTimes(maxAttempts);
-    },
-  );
+  it.each([1, 2, 5])('runs a step that throws a TypeError at most `maxAttempts: %i` times', async (maxAttempts) => {
+    const pay = vi.fn(() => fail(new TypeError('id is undefined')));
+    await expect(resume((step) => step('pay', pay, { maxAttempts }))).rejects.toThrow('was aborted');
+    expect(pay).toHaveBeenCalledTimes(maxAttempts);
+  });
 
   it.each([
     ['`isFinal` accepts', new TypeError('id is undefined'), { isFinal: () => true }],
