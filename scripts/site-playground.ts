@@ -19,6 +19,7 @@ export async function buildPlayground(folder: string): Promise<void> {
     minify: true,
     silent: true,
   });
-  for (const file of ['index.html', 'playground.css']) copyFileSync(join(SOURCES, file), join(folder, file));
+  await build({ entry: [join(SOURCES, 'playground.css')], outDir: folder, config: false, minify: true, silent: true });
+  copyFileSync(join(SOURCES, 'index.html'), join(folder, 'index.html'));
   copyFileSync('docs/pictures/logo.svg', join(folder, 'logo.svg'));
 }

@@ -23,6 +23,7 @@ const withoutProgram = [
   'how-it-is-tested.md',
   'production.md',
   'requirements.md',
+  'stability.md',
   'upgrading.md',
 ];
 const files = [...readdirSync(guides), '../../README.md'].filter(
