@@ -20,11 +20,11 @@ function unpack(commit: string, folder: string, ...paths: string[]): void {
   rmSync(archive);
 }
 
-/** Unpacks a commit into `folder`, with today's source and dependencies in place of its own. */
+/** Unpacks a commit into `folder`, with today's source, loader and dependencies in place of its own. */
 export function checkOut(commit: string, folder: string): void {
   unpack(commit, folder);
   rmSync(join(folder, 'src'), { recursive: true });
-  cpSync('src', join(folder, 'src'), { recursive: true });
+  for (const path of ['src', 'test/support/loader']) cpSync(path, join(folder, path), { recursive: true });
   const manifestOf = (root: string) =>
     JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { scripts: object };
   writeFileSync(

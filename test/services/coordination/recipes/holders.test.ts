@@ -5,8 +5,8 @@ import type { LockTicket } from '../../../../src/services/coordination/recipes/g
 import { LockHolders } from '../../../../src/services/coordination/recipes/holders.js';
 import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
 
-function setup() {
-  const [clock, holders] = [new VirtualClock(1000), new LockHolders()];
+function setup(Holders = LockHolders) {
+  const [clock, holders] = [new VirtualClock(1000), new Holders()];
   const hold = <Result>(action: () => Result | Promise<Result>, interrupt = () => {}) =>
     holders.run({ interrupt } as unknown as LockTicket, action);
   const until = (time: number) => new Promise<void>((resolve) => clock.after(time - clock.now(), resolve));
@@ -73,10 +73,13 @@ it('`exemptCaller` exempts all enclosing callbacks from draining, and no other',
 });
 
 it('context tracking is disabled only when the last lock callback of any app ends', async () => {
+  // The module counts the callbacks of the whole process, and other test files leave some running.
+  const url = new URL('../../../../src/services/coordination/recipes/holders.ts?copy', import.meta.url);
+  const copy = (await import(url.href)) as { LockHolders: typeof LockHolders };
   const [disable, released] = [vi.spyOn(AsyncLocalStorage.prototype, 'disable'), deferred()];
   onTestFinished(() => disable.mockRestore());
-  const holding = setup().hold(() => released.promise);
-  await setup().hold(() => {});
+  const holding = setup(copy.LockHolders).hold(() => released.promise);
+  await setup(copy.LockHolders).hold(() => {});
   expect(disable).not.toHaveBeenCalled();
   released.resolve();
   await holding;
