@@ -91,3 +91,9 @@ it('replicaRouterMetrics reports roles, lags and routes', async () => {
     ]),
   );
 });
+
+it('the router opens while a former primary still takes writes', async () => {
+  const { b, open, write } = await openRouterFixture();
+  b.promote();
+  expect(await write(undefined, await open())).toBe('b');
+});

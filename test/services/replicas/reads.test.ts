@@ -270,3 +270,10 @@ it('each outage of a replica is reported once', async () => {
   }
   expect(errors).toHaveLength(2);
 });
+
+it('two primaries on one timeline are each reported once, and the replica is not', async () => {
+  const { b, errors, polled } = await openRouterFixture();
+  b.promote(1);
+  await polled();
+  expect(errors).toMatchObject([{ code: 'no-primary' }, { code: 'no-primary' }]);
+});

@@ -95,3 +95,27 @@ it.each([
 ])('`cluster status` falls back to the v0.1 protocol only for an older server (error: %s)', async (failure, code) => {
   expect((await cluster('status', new QuorateError(failure, 'no'), STATUS)).code).toBe(code);
 });
+
+const usageOf = (member: string, resource: string, used: number, isNearlyFull: boolean) => ({
+  member,
+  resource,
+  used,
+  limit: 100,
+  isNearlyFull,
+  remedy: '',
+});
+
+it('`cluster status` succeeds when no resource is nearly full', async () => {
+  const capacity = [usageOf('a', 'disk', 50, false)];
+  expect((await cluster('status --group jobs', { ...STATUS, capacity })).code).toBe(0);
+});
+
+it('`cluster status` reports a nearly full member even if a healthy member uses a larger share', async () => {
+  const capacity = [usageOf('a', 'disk', 95, false), usageOf('b', 'disk', 85, true)];
+  expect((await cluster('status --group jobs', { ...STATUS, capacity })).out).toContain('PROBLEM b');
+});
+
+it('`cluster status` reports each nearly full resource', async () => {
+  const capacity = [usageOf('a', 'disk', 95, true), usageOf('a', 'heap', 85, true)];
+  expect((await cluster('status --group jobs', { ...STATUS, capacity })).out.match(/PROBLEM/g)).toHaveLength(2);
+});

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { secretOf } from '../../../src/tools/cli/store/connect.js';
 import { readConfig } from '../../../src/tools/cli/supervise/config.js';
 import { Agents } from '../supervisor/agents.js';
+import { secretFileOf } from '../../../src/tools/cli/store/choice.js';
 
 const agents = new Agents();
 
@@ -74,4 +75,9 @@ describe('secretOf', () => {
       secret: 'A\0\ufffd\rB',
     });
   });
+});
+
+it('a repeated `--secret-file` yields all secrets in order', async () => {
+  const secretFile = secretFileOf({ 'secret-file': [fileWith('new\n'), fileWith('old\n')] });
+  expect(await secretOf({ secretFile })).toEqual({ secret: ['new', 'old'] });
 });

@@ -255,3 +255,53 @@ it('`readConfig` prefers a `cwd` beside the config file to the same path inside 
   for (const cwd of ['api', 'releases/1/api']) mkdirSync(join(folder, cwd), { recursive: true });
   expect((await readConfig(path, () => {})).options.programs).toEqual({ a: { cwd: join(folder, 'api') } });
 });
+
+describe('a relative `cwd` in a configuration with `versions`', () => {
+  async function readWith(...folders: string[]) {
+    const { folder, path } = configWith({ versions: 'releases', programs: { a: { cwd: 'web' } } });
+    for (const name of folders) mkdirSync(join(folder, name), { recursive: true });
+    return { folder, programs: (await readConfig(path, () => {})).options.programs };
+  }
+
+  it('stays relative if only one of the versions contains it', async () => {
+    expect((await readWith('releases/1', 'releases/2/web')).programs).toEqual({ a: { cwd: 'web' } });
+  });
+
+  it('prefers a folder beside the config file to a folder in a version', async () => {
+    const { folder, programs } = await readWith('web', 'releases/1/web');
+    expect(programs).toEqual({ a: { cwd: join(folder, 'web') } });
+  });
+
+  it('resolves against the config file if no version contains it', async () => {
+    const { folder, programs } = await readWith('releases/1');
+    expect(programs).toEqual({ a: { cwd: join(folder, 'web') } });
+  });
+});
+
+/** Writes a configuration whose directory looks like an agent's, and returns its path. */
+function agentConfig(): string {
+  const { folder, path } = configWith({ programs: {} });
+  mkdirSync(join(folder, 'state'));
+  writeFileSync(join(folder, 'state/status.json'), '');
+  return path;
+}
+
+it('`quorate deploy` fails if a redeployment of the running version is rolled back', async () => {
+  const path = agentConfig();
+  const rollout = { to: '7', from: { a: '7' }, phase: 'reverted' };
+  vi.spyOn(AgentClient.prototype, 'status').mockReturnValue({ programs: [], problem: null, rollout } as never);
+  vi.spyOn(AgentClient.prototype, 'deploy').mockResolvedValue();
+  expect(await quorate('deploy', '7', '--config', path)).toMatchObject({ code: 1, error: '' });
+});
+
+it('`quorate deploy abort` fails if the upgrade completed and another one followed', async () => {
+  const path = agentConfig();
+  const forward = { to: '7', from: { a: '6' }, phase: 'forward' };
+  const status = vi.spyOn(AgentClient.prototype, 'status');
+  for (const rollout of [forward, forward, { to: '8', from: { a: '7' }, phase: 'done' }])
+    status.mockReturnValueOnce({ programs: [], problem: null, rollout } as never);
+  vi.spyOn(AgentClient.prototype, 'abort').mockResolvedValue();
+  const { after } = systemClock;
+  vi.spyOn(systemClock, 'after').mockImplementation((_, callback) => after(0, callback));
+  expect(await quorate('deploy', 'abort', '--config', path)).toMatchObject({ code: 1, error: '' });
+});

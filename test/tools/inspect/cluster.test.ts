@@ -262,3 +262,14 @@ it.each([
   const own = memberStatus('a', 'a', { problems, quorums: flexible({ phase2 }) });
   expect(clusterViewOf('log', own, [])).toMatchObject({ level, mayFail });
 });
+
+it.each([
+  [true, 'warning'],
+  [false, 'well'],
+])('if the disk of a follower has `isNearlyFull: %s`, the cluster level is %s', (isNearlyFull, level) => {
+  const capacity = [
+    { member: 'c', remedy: 'trim', resource: 'disk', unit: 'bytes', used: 90, limit: 100, isNearlyFull },
+  ];
+  const others = [memberStatus('b', 'a'), memberStatus('c', 'a', { capacity })];
+  expect(clusterViewOf('log', memberStatus('a', 'a'), others)).toMatchObject({ level });
+});

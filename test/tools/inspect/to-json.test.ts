@@ -43,3 +43,8 @@ it('`toJson` truncates an array after 100,000 values', () => {
 it("`toJson` omits an object's remaining keys after 100,000 values", () => {
   expect(Object.keys(toJson({ large: Array(100_000).fill(0), late: 1 })!)).toEqual(['large']);
 });
+
+it('`toJson` keeps only the first 100,000 bytes of a byte array', () => {
+  const bytes = Buffer.from(toJson(new Uint8Array(100_010).fill(1, 100_000)) as string, 'base64');
+  expect([bytes.length, bytes.includes(1)]).toEqual([100_000, false]);
+});

@@ -1,5 +1,5 @@
 import * as api from '@opentelemetry/api';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { sleep } from '../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../src/entries/core.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
@@ -197,4 +197,16 @@ it('`quorate_jobs_starved_seconds` reports the wait of a due job behind a delaye
   metrics.add(jobMetrics(jobs, { clock }));
   await clock.run(0);
   expect(linesOf(metrics)).toContain('quorate_jobs_starved_seconds{queue="mail"} 3');
+});
+
+it('`jobMetrics` does not reread old pages of dead jobs at each count', async () => {
+  const { clock } = new QueuesFixture();
+  await using jobs = memoryJobs({ clock });
+  const ids = Array.from({ length: 150 }, (_, at) => `${at}`);
+  await jobs.queue('mail').addMany(ids.map((id) => ({ id, input: 1 })));
+  await jobs.queue('mail').cancel(ids);
+  const list = vi.spyOn(jobs.engine, 'list');
+  new Metrics().add(jobMetrics(jobs, { clock }));
+  await clock.run(25_000);
+  expect(list.mock.calls.filter(([, { state, after }]) => state === 'dead' && after !== null)).toHaveLength(1);
 });

@@ -1,10 +1,11 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { rpcClient, rpcServer } from 'quorate/rpc';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import type { RequestContext } from '../../../src/io/requests/serve.js';
 import { Endpoint } from '../../../src/traffic/rpc/endpoint.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 import { math, services } from './math-service.js';
+import { QuorateError } from '../../../src/entries/core.js';
 
 it('a closing server waits for a high-latency client even after hundreds of other callers', async () => {
   const time = new VirtualTime();
@@ -25,4 +26,32 @@ it('a closing server waits for a high-latency client even after hundreds of othe
   await clock.run(200);
   expect(await time.settled(client.echo(2))).toBe(2);
   await time.settled(closed);
+});
+
+/** Closes a server with one caller, and counts the notices. The notices fail with `code`, if it is given. */
+async function countNotices(code: string | undefined): Promise<number> {
+  const time = new VirtualTime();
+  const { clock } = time;
+  const network = new MemoryNetwork({ clock });
+  const transport = network.transport('server');
+  const server = rpcServer({ services, clock });
+  server.listen(transport);
+  const client = rpcClient({ transport: network.transport('client'), servers: ['server'], clock }).service(math);
+  await time.settled(client.echo(1));
+  const request = vi.spyOn(Endpoint.of(transport, clock).requests, 'request');
+  if (code !== undefined) request.mockRejectedValue(new QuorateError(code, 'no'));
+  await time.settled(server.close());
+  return request.mock.calls.length;
+}
+
+it('a closing server repeats its notice to a caller that acknowledged it', async () => {
+  expect(await countNotices(undefined)).toBe(2);
+});
+
+it('a closing server repeats a notice that a full send queue refused', async () => {
+  expect(await countNotices('overloaded')).toBe(2);
+});
+
+it('a closing server does not repeat a notice that timed out', async () => {
+  expect(await countNotices('timeout')).toBe(1);
 });

@@ -482,3 +482,13 @@ it('a client with a custom balancer ejects no failing server', () => {
   for (let i = 0; i < 5; i++) list.failed('a');
   expect([balancer.pick().node, balancer.pick().node].sort()).toEqual(['a', 'b']);
 });
+
+it('failures that arrive after a client has closed start no ejection timer', () => {
+  const { clock } = new Scene();
+  const addresses = { check: (_: string, id: unknown) => id as string, replace() {} };
+  const list = new RpcServerList({ servers: ['a', 'b'] }, addresses, new RoundRobin(), clock);
+  const after = vi.spyOn(clock, 'after');
+  list.close();
+  for (let i = 0; i < 5; i++) list.failed('a');
+  expect(after).not.toHaveBeenCalled();
+});

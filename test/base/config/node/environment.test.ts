@@ -172,3 +172,27 @@ it('a config warns about a variable that separates nested names with `_` instead
   });
   expect(logged).toEqual([expect.stringContaining('did you mean database.host?')]);
 });
+
+it('a variable keeps its resolved references before an unclosed reference', async () => {
+  const variables = { SHOP_PORT: '80', SHOP_DATABASE__URL: 'db:${port}/a${b' };
+  expect(await read(environment({ prefix: 'SHOP_', variables }))).toMatchObject({ database: { url: 'db:80/a${b' } });
+});
+
+it('an unclosed reference in another source is rejected when a variable refers to it', async () => {
+  const variables = { SHOP_DATABASE__URL: '${database.pool_name}' };
+  const base = defaults({ database: { url: '', pool_name: 'a${b' } });
+  await expect(read(base, environment({ prefix: 'SHOP_', variables }))).rejects.toHaveProperty('problems');
+});
+
+it('the search for a misspelled variable ends if the schema returns a circular value', async () => {
+  const value: Record<string, unknown> = { port: 1 };
+  value['self'] = value;
+  const logged: string[] = [];
+  const config = await openConfig({
+    schema: z.object({ port: z.number().optional() }).transform(() => value),
+    sources: [environment({ prefix: 'SHOP_', variables: { SHOP_PROT: '2' } })],
+    log: (_level, message) => logged.push(message),
+  });
+  await config.close();
+  expect(logged).toHaveLength(1);
+});

@@ -62,3 +62,9 @@ it('a session is lost at the first renewal that returns 404', async () => {
   await time.until(() => signal.aborted || time.clock.now() > 14_000);
   expect(sentTo('session/renew/s')).toHaveLength(3);
 });
+
+it('no node is registered when a session is refused for another reason', async () => {
+  const { store, sentTo } = await open([500, "Invalid Session TTL '15000000000', must be between [1m0s=24h0m0s]"]);
+  await store.openSession();
+  expect(sentTo('txn')).toEqual([]);
+});

@@ -102,3 +102,26 @@ it.each([
   withdraw();
   expect(published()).toEqual([]);
 });
+
+it('the only member of a cluster lists the host that the caller used', async () => {
+  const status = () => ({ id: 'a', addresses: { a: 'a:1' }, learners: [] });
+  const store = {
+    clock: new VirtualClock(),
+    transport: { id: 'a' },
+    node: { status },
+    contents: () => ({ revision: 1 }),
+  };
+  const clientUrls = new ClientUrls({ others: [], ask: async () => [] });
+  const member = new EtcdMember(store as never, 'shop', { scheme: 'http', advertised: undefined, clientUrls });
+  member.publish({ host: '0.0.0.0', port: 2 });
+  const list = await member.list({ host: 'mapped:9', mayBePeerHost: true });
+  expect(list).toHaveProperty('members.0.clientURLs', ['http://mapped:9']);
+});
+
+it('`advertiseUrl` takes precedence over the host of a peer in the member list', async () => {
+  const { member } = memberAt('a:1', 'https://given');
+  member.publish({ host: '0.0.0.0', port: 2 });
+  expect(await member.list({ host: 'b:2', mayBePeerHost: true })).toHaveProperty('members.0.clientURLs', [
+    'https://given',
+  ]);
+});

@@ -119,3 +119,19 @@ describe('a bucket whose consumers cannot be read', () => {
     await expect(open('unavailable').read('1', 0)).rejects.toThrow('refused');
   });
 });
+
+describe('a failed removal of a message', () => {
+  function removeWith(error: Error) {
+    const bucket = bucketOn({ manager: { streams: { deleteMessage: () => Promise.reject(error) } } });
+    return bucket.remove(signal, { key: 'k', sequence: 7 }, { max_msgs_per_subject: 1 } as never);
+  }
+
+  it.each(['message not found', 'stream store EOF'])('returns false if its cause is "%s"', async (text) => {
+    expect(await removeWith(new QuorateError('unavailable', 'failed', { cause: new Error(text) }))).toBe(false);
+  });
+
+  it('rejects if the words "not found" do not come from NATS', async () => {
+    const error = new QuorateError('unavailable', 'host not found');
+    await expect(removeWith(error)).rejects.toBe(error);
+  });
+});

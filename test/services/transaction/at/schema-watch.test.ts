@@ -155,3 +155,23 @@ it('a failure to reinstall the triggers of one table does not skip the other tab
   await run();
   expect([installer.update.mock.calls.length, installer.warnInexact.mock.calls.length]).toEqual([3, 1]);
 });
+
+it.each([
+  { where: 'PL/pgSQL function quorate_undo_x() line 3' },
+  { where: 'PL/pgSQL function "quorate_undo_X"() line 3' },
+  { message: 'too long for `new_c`' },
+])('work on an outdated table is retried if the cause of its error has %j', async (fields) => {
+  const { outdated, watch } = start();
+  outdated.add('x');
+  const cause = Object.assign(new Error('too long'), fields);
+  const work = vi.fn(async () => 'done').mockRejectedValueOnce(new Error('query failed', { cause }));
+  expect(await watch.withCurrentTables(work)).toBe('done');
+});
+
+it('a lock timeout inside an undo trigger reinstalls no table', async () => {
+  const { outdated, installer, watch } = start();
+  outdated.add('x');
+  const error = Object.assign(driverError(1205), { where: 'quorate_undo_x()' });
+  await expect(watch.withCurrentTables(() => Promise.reject(error))).rejects.toBe(error);
+  expect(installer.update).not.toHaveBeenCalled();
+});

@@ -365,3 +365,30 @@ it.each([
 ])('`grpcClient` throws on the invalid option %o', (options) => {
   expect(() => grpcClient({ servers: [], ...(options as object) })).toThrow(`${Object.keys(options)[0]} is`);
 });
+
+describe('a gRPC client with its default balancer', () => {
+  async function withFailingServer() {
+    const failing = await serveRawHttp2((stream) => reply(stream, [], { 'grpc-status': '13' }));
+    const healthy = await serveRawHttp2(echo);
+    const { source, set } = sourceOf([failing.address, healthy.address]);
+    const clock = new VirtualClock();
+    let draws = 0;
+    const { write } = clientOf(source, { clock, codecs: [jsonCodec()], random: () => (draws++ * 0.618) % 1 });
+    await clock.run(0);
+    for (let i = 0; i < 30; i++) await failureOf(write(1));
+    return { failing, set, clock, write };
+  }
+
+  it('ejects a server after five consecutive internal errors', async () => {
+    expect((await withFailingServer()).failing.heads).toHaveLength(5);
+  });
+
+  it('uses an ejected server again when no other server is left', async () => {
+    const { failing, set, clock, write } = await withFailingServer();
+    const before = failing.heads.length;
+    set([failing.address]);
+    await clock.run(0);
+    await Promise.all([failureOf(write(1)), clock.run(1000)]);
+    expect(failing.heads).toHaveLength(before + 1);
+  });
+});
