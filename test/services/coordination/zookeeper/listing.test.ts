@@ -41,3 +41,8 @@ it.each([
   await list(`${name}/`);
   expect(nodes.remove.mock.calls).toEqual([[`/r/+${name}/+a`, version]]);
 });
+
+it('a listing decodes reserved URI characters in the names of keys and folders', async () => {
+  const { list } = open([['+user%3A1']], [['=a%40b%3F']]);
+  expect((await list('')).entries).toMatchObject([{ key: 'user:1/a@b?' }]);
+});

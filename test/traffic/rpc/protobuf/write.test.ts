@@ -134,3 +134,9 @@ it('a oneof field set to 0 is encoded even if another field of the oneof is name
   const { input } = codecsOf('oneof by { int32 a = 1; string to_string = 2; }');
   expect(input.decode(input.encode({ a: 0 }))).toEqual({ a: 0 });
 });
+
+it.each(['float', 'double'])('a %s field keeps the fraction of a numeric string', (type) => {
+  catchWarnings();
+  const { input } = codecsOf(`${type} price = 1;`);
+  expect(input.decode(input.encode({ price: '1.5' }))).toEqual({ price: 1.5 });
+});
