@@ -59,3 +59,32 @@ it.each([
 ])('accepts the addition of %s', (_, before, now) => {
   expect(breaksBetween(before, now)).toEqual([]);
 });
+
+const OVERLOADS = 'a(b: { c: 1 }): 1; a(b: string, d?: (e: 1) => void): 2';
+const breaksOfOverloads = (now: string) => breaksBetween(`interface T { ${OVERLOADS} }`, `interface T { ${now} }`);
+
+it.each([
+  ['takes no old call', 'a(b: number): 3'],
+  ['gives old calls the same result', 'a(b: "x", d?: (e: 1) => void): 2'],
+  ['has a conditional parameter', 'a<S>(b: [S] extends [never] ? never : string, d?: (e: 1) => void): 2'],
+])('accepts a new first overload that %s', (_, added) => {
+  expect(breaksOfOverloads(`${added}; ${OVERLOADS}`)).toEqual([]);
+});
+
+it.each([
+  ['a(b: "x"): 3', 'T.a() was 2, is 3 now'],
+  ['a(b: { c?: 1 }): 3', 'T.a() was 1, is 3 now'],
+  ['a<B>(b: B): 1', 'T.a() was 2, is 1 now'],
+  ['a(...b: string[]): 1', 'T.a() was 2, is 1 now'],
+  ['a(b: "x", d?: (e: 3) => void): 2', 'T.a(d)(e) was 1, is 3 now'],
+])('reports the new first overload %s, which captures old calls and changes them', (added, expected) => {
+  expect(breaksOfOverloads(`${added}; ${OVERLOADS}`)).toContain(expected);
+});
+
+it.each([
+  ['result', OVERLOADS.replace('2', '4')],
+  ['parameter', OVERLOADS.replace('string', '"x"')],
+  ['position', OVERLOADS.split(';').reverse().join(';')],
+])('reports an old overload whose %s changes when another is added', (_, changed) => {
+  expect(breaksOfOverloads(`a(b: number): 3; ${changed}`)).not.toEqual([]);
+});

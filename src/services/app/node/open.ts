@@ -11,6 +11,14 @@ import { locationIn, readAppUrl, type AppLocation, type DatabaseLocation, type S
 import '../embedded/add-job-type.js';
 
 /**
+ * Opens an application with a `state` on the engine that a URL names. This is the last signature again, so that a URL of
+ * type `any` is not taken for a database.
+ */
+export function openApp<State extends AnyState = never>(
+  url: [State] extends [never] ? never : string | undefined,
+  options?: AppOptions<State>,
+): Promise<App<State>>;
+/**
  * Opens all parts of an application on your own pool or SQLite handle, and creates missing tables. Closing the app
  * leaves the database open.
  *
