@@ -69,7 +69,8 @@ export interface NewJob extends JobFields {
   readonly children: { readonly group: string; readonly jobs: readonly NewJob[] } | null;
   /**
    * For `quorate jobs move`, on an engine with `takesHistory`: the job's past on another engine. It is added in that
-   * state, and a running job with an expired lease. With `holdsKey` it counts as a started job of its key.
+   * state, and a running job with an expired lease under the claim `moved`. With `holdsKey` it counts as a started job
+   * of its key.
    *
    * @internal
    */

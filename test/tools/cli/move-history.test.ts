@@ -92,3 +92,43 @@ it('a repeated move removes an expired job from the source if only its copy uses
   await move();
   expect(await from.engine.get('mail', 'a')).toBeNull();
 });
+
+/** Like `open`, after a move that copied the expired job `a` but failed to remove it. */
+async function openAfterFailedMove() {
+  const opened = await open();
+  await opened.clock.run(100);
+  vi.spyOn(opened.from.engine, 'remove').mockRejectedValueOnce(new Error('broken'));
+  await expect(opened.move()).rejects.toThrow();
+  await opened.clock.run(100);
+  return opened;
+}
+
+const LIVE_CLAIM = { id: 'live', isRepeat: false, maxJobs: 1, ttlMs: 60_000, limits: {} };
+
+it('a repeated move removes a copied expired job from a source that stayed paused', async () => {
+  const { from, to, move } = await openAfterFailedMove();
+  await move();
+  expect(await from.engine.get('mail', 'a')).toBeNull();
+  expect(await to.engine.get('mail', 'a')).toMatchObject({ state: 'running', attempts: 1 });
+});
+
+it('a repeated move leaves a copied job that a worker of the source has claimed since', async () => {
+  const { from, move } = await openAfterFailedMove();
+  await from.queue('mail').resume();
+  await from.engine.claim('mail', LIVE_CLAIM);
+  await from.queue('mail').pause();
+  await move();
+  expect(await from.engine.states('mail', ['a'])).toEqual(['running']);
+});
+
+it('a move leaves a job that workers of both engines hold with the same token', async () => {
+  const { from, to, move } = await open();
+  for (const jobs of [from, to]) {
+    await jobs.queue('mail').add(1, { id: 'b' });
+    await jobs.engine.claim('mail', LIVE_CLAIM);
+  }
+  vi.spyOn(to.engine, 'get').mockResolvedValue(await from.engine.get('mail', 'b'));
+  await from.queue('mail').pause();
+  await move();
+  expect(await from.engine.states('mail', ['b'])).toEqual(['running']);
+});

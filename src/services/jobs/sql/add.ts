@@ -170,6 +170,7 @@ function rowOf({ job, path, parent }: Addition, now: number): Columns {
   return {
     ...row,
     ...{ attempts, token: movedToken(token), finished_at: finishedAt, progress, checkpoint, outcome, standing: LATER },
+    claim: state === 'running' ? 'moved' : null,
     ...(holdsKey && { ...positionOf({ priority, runAt }, now, now), standing: STARTED }),
     ...(state === 'running' && { stage: RUNNING, tier: 0, moment: now }),
     ...(finishedAt !== null && { stage: DEAD, tier: 0, moment: 1000 * finishedAt, line: null }),

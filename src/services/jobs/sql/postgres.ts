@@ -20,7 +20,7 @@ const NEW_JOB_COLUMNS = `queue text, path text, job_key text, line text, stage s
 /**
  * The columns of a job that is migrated from another engine. `standing` records whether it has started under its key.
  */
-const MOVED_JOB_COLUMNS = `${NEW_JOB_COLUMNS}, standing smallint, attempts integer, token integer, finished_at bigint, progress text, checkpoint text, outcome text`;
+const MOVED_JOB_COLUMNS = `${NEW_JOB_COLUMNS}, standing smallint, attempts integer, token integer, finished_at bigint, progress text, checkpoint text, outcome text, claim text`;
 const columnsOf = (typed: string) => ({ typed: raw(typed), names: raw(typed.replace(/(\w+) \w+/g, '$1')) });
 const COLUMNS = { added: columnsOf(NEW_JOB_COLUMNS), moved: columnsOf(MOVED_JOB_COLUMNS) };
 /** The select list for new jobs, with their relative times added to the server's clock. */

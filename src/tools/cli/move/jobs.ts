@@ -20,6 +20,7 @@ import { JobsLink } from '../../../services/jobs/link.js';
 import { MAX_MS } from '../../../services/jobs/rules.js';
 import { readRecord } from '../../../services/jobs/schedules/record.js';
 import { changeOf } from '../../../services/jobs/schedules/stored.js';
+import { movedToken } from '../../../services/jobs/sql/tokens.js';
 import { ItemsByReason, sameEngineError, tokenRollbackError, type MoveReport } from './report.js';
 
 const DRAIN_ADVICE = 'let a worker of the old engine finish it, and move again';
@@ -206,7 +207,8 @@ class QueueMove {
   ): Promise<string | null> {
     const { id, key, state } = job;
     const isRelated = job.children > 0 || job.isChild === true;
-    if (state === 'running' && !expired?.has(id)) return expired === null ? MAYBE_RUNNING : RUNNING;
+    if (state === 'running' && !expired?.has(id) && !(existsOnTarget && (await this.#isUnclaimedSinceCopy(job))))
+      return expired === null ? MAYBE_RUNNING : RUNNING;
     if (state === 'dead' && (isRelated || !this.#canImportHistory)) return DEAD;
     if (isRelated) return RELATED;
     if (job.checkpoint !== null && !this.#canImportHistory) return HAS_CHECKPOINT;
@@ -224,6 +226,19 @@ class QueueMove {
   async #isIdTaken({ queue, id, key, input }: StoredJob): Promise<boolean> {
     const existing = await this.#target((engine, options) => engine.get(queue, id, options));
     return existing !== null && (existing.input !== input || existing.key !== key);
+  }
+
+  /**
+   * Whether an earlier move copied this running job, and no worker of either engine has claimed it since. That move
+   * took over the job's expired lease, so no worker holds the job.
+   */
+  async #isUnclaimedSinceCopy({ queue, id, attempts, token }: StoredJob): Promise<boolean> {
+    const copy = await this.#target((engine, options) => engine.get(queue, id, options));
+    if (copy?.attempts !== attempts || ![token, movedToken(token)].includes(copy.token)) return false;
+    // One claim on each engine could also leave the counters equal. Only an unclaimed copy accepts this renewal.
+    const renewal = { id, claim: 'moved', type: 'renew', ttlMs: 1 } as const;
+    const [isAccepted] = await this.#target((engine, options) => engine.settle(queue, [renewal], options));
+    return isAccepted === true;
   }
 
   async #moveAll(movable: ReadonlySet<string>): Promise<number> {
