@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs';
+import { createInterface } from 'node:readline';
 import { describe, expect, it } from 'vitest';
 import { parseOptions } from '../../../examples/rpc-shop/options.js';
 import { exampleForTests } from '../process/example.js';
@@ -32,6 +33,10 @@ function sum(events: readonly Event[], field: 'paid' | 'unpaid' | 'limited' | 'f
   return events.filter(({ event }) => event === 'second').reduce((total, counts) => total + counts[field], 0);
 }
 
+function showsFailedPayment({ event, story }: Event): boolean {
+  return event === 'off' && /^ {2}front\/order .*\n(.*\n)* {4}payment\/pay .* failed/m.test(story.join('\n'));
+}
+
 describe('the rpc-shop example', () => {
   it('keeps selling while processes are killed and stopped', { timeout: TIMEOUT_MS }, async () => {
     const events = await runWithFaults('crash', 'deploy', 'store');
@@ -42,10 +47,20 @@ describe('the rpc-shop example', () => {
     'defers payments while the payment service is slow, and prints a trace of the slow call',
     { timeout: TIMEOUT_MS },
     async () => {
-      const events = await runWithFaults('slow');
+      // A payment times out after 200 ms, so on a busy machine any other order can be the slowest of a round.
+      const { child, ended, temporary } = start('--json', '--seconds', '1', '--faults', Array(25).fill('slow').join());
+      const events: Event[] = [];
+      createInterface({ input: child.stdout! }).on('line', (line) => {
+        if (child.killed) return; // orders fail during the shutdown
+        events.push(JSON.parse(line) as Event);
+        const isCounted = events.at(-1)!.event === 'second';
+        if (isCounted && sum(events, 'unpaid') > 10 && events.some(showsFailedPayment)) child.kill('SIGINT');
+      });
+      const { code, stderr } = await ended;
       expect(sum(events, 'unpaid')).toBeGreaterThan(10);
-      const { story } = events.find(({ event }) => event === 'off')!;
-      expect(story.join('\n')).toMatch(/^ {2}front\/order .*\n(.*\n)* {4}payment\/pay .* failed/m);
+      expect(events.some(showsFailedPayment)).toBe(true);
+      expect({ code, stderr, failed: sum(events, 'failed') }).toEqual({ code: 130, stderr: '', failed: 0 });
+      expect(readdirSync(temporary)).toEqual([]);
     },
   );
 
