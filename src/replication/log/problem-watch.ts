@@ -23,10 +23,13 @@ const STUCK_CHECKS = 5;
  */
 const MIN_INTERVAL_MS = 1000;
 
+/** A follower counts as outpaced once it has needed this many of the leader's snapshots in a row. */
+const OUTPACED_SNAPSHOTS = 3;
+
 interface WatchedNode {
   readonly clock: Clock;
   readonly transport: Transport;
-  readonly machine: { state(): AdmissionState };
+  readonly machine: { state(): AdmissionState & { readonly log: { readonly snapshotIndex: number } } };
   readonly electionTimeoutMs: number;
   readonly stalledWriteMs: number;
   readonly currentMembers: () => readonly Member[];
@@ -48,6 +51,8 @@ export class ProblemWatch {
   /** The position of each lagging follower, and the number of checks in which it responded but made no progress. */
   #lagging = new Map<NodeId, FollowerPosition & { readonly checks: number }>();
   #checkedAt = -Infinity;
+  /** The responsive followers that have needed each of the leader's latest snapshots, newest first. */
+  #snapshots: { readonly index: number; readonly neededBy: Set<NodeId> }[] = [];
 
   constructor(node: WatchedNode, report: Report) {
     this.#node = node;
@@ -60,6 +65,7 @@ export class ProblemWatch {
     if (clock.now() - this.#checkedAt < Math.max(electionTimeoutMs, MIN_INTERVAL_MS)) return;
     this.#checkedAt = clock.now();
     const { behind = [], silent } = diagnostics(electionTimeoutMs);
+    this.#trackSnapshots(behind.filter(({ id, needsSnapshot }) => needsSnapshot === true && !silent.includes(id)));
     const before = this.#lagging;
     this.#lagging = new Map();
     for (const position of behind) {
@@ -74,15 +80,28 @@ export class ProblemWatch {
     }
   }
 
+  #trackSnapshots(needing: readonly FollowerPosition[]): void {
+    const index = this.#node.machine.state().log.snapshotIndex;
+    if (this.#snapshots[0]?.index !== index)
+      this.#snapshots = [{ index, neededBy: new Set<NodeId>() }, ...this.#snapshots].slice(0, OUTPACED_SNAPSHOTS);
+    for (const { id } of needing) this.#snapshots[0]!.neededBy.add(id);
+  }
+
+  #isOutpaced({ id, needsSnapshot }: FollowerPosition): boolean {
+    const needed = this.#snapshots.filter(({ neededBy }) => neededBy.has(id));
+    return needsSnapshot === true && needed.length === OUTPACED_SNAPSHOTS;
+  }
+
   /**
    * Returns the node's current problems. `diskSilentMs` is how long pending writes have waited without any completing.
    */
   find(diskSilentMs: number): MemberProblem[] {
     const { transport, machine, currentMembers, stalledWriteMs, electionTimeoutMs } = this.#node;
     const diagnostics = this.#node.diagnostics(electionTimeoutMs);
-    const stuck = (diagnostics.behind ?? []).filter((position) => {
+    const stuck = (diagnostics.behind ?? []).flatMap((position) => {
       const previous = this.#lagging.get(position.id);
-      return previous && isSamePosition(previous, position) && previous.checks >= STUCK_CHECKS;
+      if (previous && isSamePosition(previous, position) && previous.checks >= STUCK_CHECKS) return position;
+      return this.#isOutpaced(position) ? { ...position, isOutpaced: true } : [];
     });
     return findProblems({
       ...diagnostics,

@@ -82,6 +82,9 @@ export interface FollowerPosition {
   readonly index: number;
   /** The bytes that the follower has received of a snapshot in transfer. */
   readonly snapshotBytes: number;
+  readonly needsSnapshot?: boolean;
+  /** Set if the follower has needed several snapshots in a row, because the log grows faster than it catches up. */
+  readonly isOutpaced?: boolean;
 }
 
 /** The facts about a node and its peers from which {@link findProblems} diagnoses problems. */
@@ -225,7 +228,12 @@ function connectedProblem(
 }
 
 /** The problem of a follower that responds but makes no progress. */
-export function stuckProblem({ id, index, snapshotBytes }: FollowerPosition): MemberProblem {
+export function stuckProblem({ id, index, snapshotBytes, isOutpaced }: FollowerPosition): MemberProblem {
+  if (isOutpaced === true) {
+    const message = `${id} does not catch up: the leader keeps compacting its log before that member has received it`;
+    const remedy = 'raise snapshotEveryBytes and maxTrailingEntries, write less for a while, or give it more bandwidth';
+    return { member: id, reason: 'not-answering', message, remedy, isRunning: true };
+  }
   const position = snapshotBytes > 0 ? `byte ${snapshotBytes} of a snapshot` : `entry ${index}`;
   const message = `${id} answers heartbeats, but does not advance beyond ${position}`;
   const remedy =

@@ -1,6 +1,7 @@
 import { addEffect, NOTHING } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { PendingEffects } from '../turn.js';
+import type { WindowOf } from '../send-window.js';
 import type { LeaderLogOutput } from './commands.js';
 import type { Entry, HardState, LeaderLogRecord } from './entry.js';
 import { appendEntry } from './log.js';
@@ -21,6 +22,8 @@ export interface Server<State extends LeaderLogState = LeaderLogState, Options =
   readonly turn: TurnState;
   /** The time of the current step. */
   now: number;
+  /** The flow control of a node. A bare machine has none, and takes any sign of a loss for a loss. */
+  windowOf?: WindowOf;
 }
 
 /**

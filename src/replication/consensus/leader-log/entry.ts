@@ -125,3 +125,10 @@ export function areConsecutive(entries: readonly Entry[], prevLogIndex: number, 
     return fits;
   });
 }
+
+/** The total size of entries, as byte limits count it. */
+export function entriesBytes(entries: readonly Entry[]): number {
+  let bytes = 0;
+  for (let i = 0; i < entries.length; i++) bytes += entryBytes(entries[i]!);
+  return bytes;
+}

@@ -1,5 +1,6 @@
 import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
 import { takeEffects, dispatchInput, type TurnRules } from '../turn.js';
+import type { WindowOf } from '../send-window.js';
 import type { LeaderLogCommand, LeaderLogOutput } from './commands.js';
 import { newTurn, output, type Server } from './context.js';
 import { handleStored } from './durability.js';
@@ -40,6 +41,12 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
   protected constructor(protocol: Protocol, options: ResolvedLeaderLogOptions, state: State) {
     this.#server = { protocol, options, state, turn: newTurn(), now: 0 };
     this.#lastRole = roleOutput(state);
+  }
+
+  /** @internal */
+  useWindows(windowOf: WindowOf): this {
+    this.#server.windowOf = windowOf;
+    return this;
   }
 
   /** The next deadline. */

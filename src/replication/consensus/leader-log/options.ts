@@ -5,6 +5,7 @@ import {
   type OptionRanges,
   type LogMachineOptions,
 } from '../../log/log-machine-options.js';
+import { MAX_INFLIGHT_BYTES } from '../send-window.js';
 
 /** The options that the machines of Raft, Zab and primary-backup share. */
 export interface LeaderLogOptions extends LogMachineOptions {
@@ -73,7 +74,7 @@ export function resolveLeaderLogOptions<Options extends LeaderLogOptions>(
     electionPriority: 1,
     maxAppendBytes: 256 * 1024,
     maxInflightAppends: 32,
-    maxInflightBytes: 8 * 1024 * 1024,
+    maxInflightBytes: MAX_INFLIGHT_BYTES,
     maxUncommittedBytes: 16 * 1024 * 1024,
     snapshotChunkBytes: 256 * 1024,
   };

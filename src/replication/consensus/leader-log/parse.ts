@@ -5,13 +5,15 @@ import { parseMembers } from '../../../io/driver/members.js';
 import { bytes, count, identity, parseKind, parseList, bool, type ParsersByType } from '../fields.js';
 import { parseMembership } from '../../log/membership.js';
 import { areConsecutive, type Configuration, type Entry } from './entry.js';
-import type { AppendEntries, AppendEntriesReply, LeaderLogMessage } from './messages.js';
+import type { AppendEntries, AppendEntriesReply, InstallSnapshotReply, LeaderLogMessage } from './messages.js';
 
 /** The most entries that one message may carry. This library's senders stay far below the limit. */
 const MAX_ENTRIES = 1 << 20;
 
 type RawObject = Readonly<Record<string, unknown>>;
-type InfrequentMessage = Exclude<LeaderLogMessage, AppendEntries | AppendEntriesReply>;
+type InfrequentMessage =
+  | Exclude<LeaderLogMessage, AppendEntries | AppendEntriesReply | InstallSnapshotReply>
+  | Omit<InstallSnapshotReply, 'pipelined'>;
 
 /**
  * The fields of the less frequent messages. AppendEntries and its reply have dedicated parsers, for speed. An
@@ -50,6 +52,7 @@ export function parseLogMessage<ProtocolMessage extends { readonly type: string 
   if (raw.type === 'appendEntries') return parseAppendEntries(raw);
   if (raw.type === 'appendEntriesReply') return parseAppendEntriesReply(raw);
   const message = parseKind<InfrequentMessage>(value, PARSERS);
+  if (message?.type === 'installSnapshotReply' && raw.pipelined === true) return { ...message, pipelined: true };
   if (message?.type !== 'installSnapshot') return message ?? parseKind<ProtocolMessage>(value, protocolParsers);
   return message.lastIncludedIndex > 0 && message.lastIncludedTerm <= message.term ? message : undefined;
 }

@@ -5,11 +5,12 @@
  */
 import { entriesThatFit, payloadBytes } from '../entry-size.js';
 import { trackRound } from '../lease.js';
+import { CATCH_UP_MESSAGES } from '../send-window.js';
 import { addToBacklog, settleBacklog } from './backlog.js';
 import type { LeaderLogCommand } from './commands.js';
 import { appendToLog, output, send, type Server } from './context.js';
 import { diskStalled } from './durability.js';
-import { entryBytes, type Entry } from './entry.js';
+import { entriesBytes, entryBytes, type Entry } from './entry.js';
 import { lastIndexOfTerm, firstIndexInMemory, sliceEntries, termAt } from './log.js';
 import type { AppendAccepted, AppendEntriesReply, AppendRejected } from './messages.js';
 import { clearInflight, canSendAppend, freeInflight, reachedByQuorum, startProbing } from './progress.js';
@@ -71,7 +72,8 @@ export function heartbeat(server: Server): void {
   if (diskStalled(server)) return becomeFollower(server, state.currentTerm, null);
   state.timers.heartbeat = server.now + options.heartbeatIntervalMs;
   for (const peer of state.peers) {
-    if (peer.flow === 'probe') clearInflight(peer); // a probe that is still unanswered counts as lost
+    if (peer.flow === 'probe' && server.windowOf?.(peer).detectLoss(server.now, peer.round) !== false)
+      clearInflight(peer);
     if (peer.flow === 'snapshot') continueSnapshot(server, peer);
   }
   startRound(server);
@@ -109,6 +111,7 @@ function sendEntries(server: Server, peer: PeerState): void {
       return beginSnapshot(server, peer);
     }
     if (peer.nextIndex === peer.lacks) return awaitSnapshot(server, peer);
+    if (isCatchUpPaused(server, peer)) return;
     if (peer.nextIndex < firstIndexInMemory(log)) return readLog(server, peer);
     sendWithinLimit(server, peer, entriesToSend(server, peer.nextIndex));
   }
@@ -136,12 +139,17 @@ function entriesToSend(server: Server, from: number): readonly Entry[] {
 }
 
 /**
- * Reads entries that are no longer in memory from the journal. Only a few batches may be in flight, so that a lagging
- * follower does not take the disk and the network from the other followers. With a single batch in flight, the follower
- * would never catch up over a link with high latency.
+ * A lagging follower gets a few batches at a time, and more only while they do not queue, so that it does not take the
+ * disk and the network from the other followers.
  */
+function isCatchUpPaused({ state, windowOf }: Server, peer: PeerState): boolean {
+  if (peer.inflight.length < CATCH_UP_MESSAGES || peer.nextIndex > state.commitIndex) return false;
+  return windowOf === undefined ? peer.nextIndex < firstIndexInMemory(state.log) : !windowOf(peer).hasBulkRoom;
+}
+
+/** Reads entries that are no longer in memory from the journal. */
 function readLog(server: Server, peer: PeerState): void {
-  if (peer.readingLog || peer.inflight.length > 3) return;
+  if (peer.readingLog) return;
   peer.readingLog = true;
   const to = firstIndexInMemory(server.state.log) - 1;
   const maxBytes = Math.min(server.options.maxAppendBytes, Math.max(peer.maxBytes ?? Infinity, 1));
@@ -170,8 +178,10 @@ function sendAppend(server: Server, peer: PeerState, entries: readonly Entry[], 
   peer.toldCommit = state.commitIndex;
   if (entries.length > 0) {
     const last = entries[entries.length - 1]!.index;
+    const bytes = entriesBytes(entries);
     peer.inflight.push(last);
-    peer.inflightBytes.push(bytesOf(entries));
+    peer.inflightBytes.push(bytes);
+    server.windowOf?.(peer).sent(prevLogIndex, last, bytes, server.now, state.round);
     if (peer.flow === 'replicate') peer.nextIndex = last + 1;
   }
   send(server, peer.id, {
@@ -183,12 +193,6 @@ function sendAppend(server: Server, peer: PeerState, entries: readonly Entry[], 
     leaderCommit: state.commitIndex,
     round,
   });
-}
-
-function bytesOf(entries: readonly Entry[]): number {
-  let bytes = 0;
-  for (let i = 0; i < entries.length; i++) bytes += entryBytes(entries[i]!);
-  return bytes;
 }
 
 /** Handles a follower's reply, which has either its match index or a hint for the next probe (section 5.3). */
@@ -205,13 +209,17 @@ export function handleAppendEntriesReply(server: Server, peer: PeerState, messag
 function handleAccepted(server: Server, peer: PeerState, message: AppendAccepted): void {
   const { matchIndex } = message;
   if (matchIndex > server.state.log.lastIndex) return; // no follower can have more of this leader's log than the leader
+  const window = server.windowOf?.(peer);
+  window?.acknowledge(matchIndex, server.now);
   if (matchIndex > peer.matchIndex) {
     peer.matchIndex = matchIndex;
     server.turn.matchChanged = true;
     freeInflight(peer, matchIndex);
   }
   if (peer.flow === 'snapshot' && matchIndex + 1 >= server.state.log.firstIndex) startProbing(peer);
-  if (peer.flow === 'probe' && matchIndex >= peer.nextIndex - 1) {
+  // A heartbeat may overtake the probe, whose answer shows how many later appends the follower has kept.
+  const awaitsProbe = window !== undefined && peer.inflight.length > 0;
+  if (peer.flow === 'probe' && matchIndex >= peer.nextIndex - 1 && !awaitsProbe) {
     peer.flow = 'replicate';
     clearInflight(peer); // Forget any unanswered probe, whose in-flight slot would leak. Its entries are resent.
     peer.nextIndex = matchIndex + 1;
@@ -233,6 +241,7 @@ function handleRejected(server: Server, peer: PeerState, message: AppendRejected
   // The follower rejected an entry that it had acknowledged, so `nextIndex` cannot move back. An immediate retry would
   // loop, so wait for the next heartbeat.
   if (nextIndex > prevLogIndex) return;
+  if (peer.flow === 'replicate' && server.windowOf?.(peer).detectLossAtGap(server.now) === false) return;
   startProbing(peer);
   peer.nextIndex = nextIndex;
 }

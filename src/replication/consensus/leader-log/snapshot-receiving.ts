@@ -114,5 +114,6 @@ export function sendSnapshotReply(
   const { state } = server;
   const after = installed ? durableAfter(state, lastIncludedIndex) : 0;
   const term = state.currentTerm;
-  send(server, to, { type: 'installSnapshotReply', term, lastIncludedIndex, offset, installed }, after);
+  const reply = { type: 'installSnapshotReply', term, lastIncludedIndex, offset, installed } as const;
+  send(server, to, server.windowOf && !installed ? { ...reply, pipelined: true } : reply, after);
 }

@@ -1,7 +1,8 @@
 /**
- * The leader's side of a snapshot transfer. One chunk is in flight at a time, and it is resent if no reply arrives
- * within the adaptive timeout `patienceMs`.
+ * The leader's side of a snapshot transfer. A node keeps a window of chunks in flight. A bare machine sends one chunk at
+ * a time, and resends it if no reply arrives within the adaptive timeout `patienceMs`.
  */
+import type { SendWindow } from '../send-window.js';
 import type { LeaderLogCommand } from './commands.js';
 import { output, send, type Server } from './context.js';
 import { configurationBytes } from './entry.js';
@@ -31,7 +32,8 @@ export function continueSnapshot(server: Server, peer: PeerState): void {
   const snapshot = peer.snapshot!;
   if (snapshot.step === 'reading') return;
   if (snapshot.step === 'sent') {
-    if (server.now - snapshot.sentAt < snapshot.patienceMs) return;
+    const isLate = server.now - snapshot.sentAt >= snapshot.patienceMs;
+    if (!(server.windowOf?.(snapshot).detectLoss(server.now, peer.round) ?? isLate)) return;
     snapshot.patienceMs *= 2; // back off: on a slow link, each resent chunk delays the next chunk
   }
   readChunk(server, peer);
@@ -56,9 +58,17 @@ export function handleSnapshotFailed(peer: PeerState | undefined): void {
   if (peer?.snapshot?.step === 'sent') peer.snapshot.step = 'idle';
 }
 
-function readChunk(server: Server, peer: PeerState): void {
-  const { index, offset, configuration } = peer.snapshot!;
-  peer.snapshot!.step = 'reading';
+/** Reads the chunk after those in flight, if the window has room. */
+function readAhead(server: Server, peer: PeerState): void {
+  const { step, next = Infinity, size = Infinity } = peer.snapshot!;
+  if (step === 'sent' && next < size && server.windowOf?.(peer.snapshot!).hasBulkRoom) readChunk(server, peer, next);
+}
+
+function readChunk(server: Server, peer: PeerState, offset = peer.snapshot!.offset): void {
+  const snapshot = peer.snapshot!;
+  const { index, configuration } = snapshot;
+  snapshot.step = 'reading';
+  if (snapshot.next !== undefined) snapshot.next = offset;
   const limit = Math.min(server.options.snapshotChunkBytes, Math.max(peer.batchBytes ?? peer.maxBytes ?? Infinity, 1));
   // Leave space for the configuration, which is sent in the same message as the chunk.
   const maxBytes = Math.max(Math.ceil(limit / 2), limit - configurationBytes(configuration));
@@ -73,8 +83,9 @@ export function handleSnapshotRead(
 ): void {
   const { state } = server;
   const { snapshot } = peer;
-  if (snapshot?.step !== 'reading' || snapshot.index !== command.index || snapshot.offset !== command.offset) return;
-  const { index, term, configuration, offset } = snapshot;
+  if (snapshot?.step !== 'reading' || snapshot.index !== command.index) return;
+  const { index, term, configuration, next: offset = snapshot.offset } = snapshot;
+  if (offset !== command.offset) return;
   if (command.data === null) {
     if (state.log.snapshotIndex > index) beginSnapshot(server, peer);
     else snapshot.step = 'idle';
@@ -82,7 +93,10 @@ export function handleSnapshotRead(
   }
   snapshot.step = 'sent';
   snapshot.sentAt = server.now;
-  if (command.done) snapshot.size = offset + command.data.length;
+  const end = offset + command.data.length;
+  if (command.done) snapshot.size = end;
+  if (snapshot.next !== undefined) snapshot.next = end;
+  server.windowOf?.(snapshot).sent(offset, end, end - offset, server.now, state.round);
   send(server, peer.id, {
     type: 'installSnapshot',
     term: state.currentTerm,
@@ -93,16 +107,20 @@ export function handleSnapshotRead(
     data: command.data,
     done: command.done,
   });
+  readAhead(server, peer);
 }
 
 /** Continues the snapshot at the follower's offset, or resumes log replication once the snapshot is installed. */
 export function handleInstallSnapshotReply(server: Server, peer: PeerState, message: InstallSnapshotReply): void {
   const { snapshot } = peer;
   if (snapshot === null || snapshot.index !== message.lastIncludedIndex) return;
+  const window = server.windowOf?.(snapshot);
   if (message.installed) {
     peer.matchIndex = Math.max(peer.matchIndex, snapshot.index);
     server.turn.matchChanged = true;
     startProbing(peer);
+  } else if (window !== undefined) {
+    slideWindow(server, peer, window, message);
   } else if (snapshot.step === 'sent' && snapshot.offset !== message.offset) {
     // A reply with an unchanged offset answers a duplicate chunk, and is ignored. A quick reply halves the chunk
     // timeout, because it shows that an earlier timeout came from a lost chunk, not from a slow link.
@@ -111,4 +129,17 @@ export function handleInstallSnapshotReply(server: Server, peer: PeerState, mess
     snapshot.offset = message.offset;
     readChunk(server, peer);
   }
+}
+
+function slideWindow(server: Server, peer: PeerState, window: SendWindow, reply: InstallSnapshotReply): void {
+  const snapshot = peer.snapshot!;
+  const { offset } = reply;
+  // A lower offset is usually an overtaken reply. As the answer to a repeat, it means that the follower starts over.
+  const startsOver = offset < snapshot.offset && window.isRecovering;
+  if (offset <= snapshot.offset && !startsOver) return;
+  snapshot.offset = offset;
+  window.acknowledge(offset, server.now);
+  if (offset < (snapshot.next ?? 0) && !startsOver) return readAhead(server, peer);
+  snapshot.next = reply.pipelined && offset;
+  readChunk(server, peer);
 }

@@ -1,14 +1,14 @@
 /**
  * Snapshot transfer for Multi-Paxos. A lagging member pulls another member's checkpoint (its stored snapshot), by
- * requesting one chunk at a time.
+ * requesting its chunks.
  */
-import { isBytes } from '../../../base/core/bytes.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import type { CheckpointPiece } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkpoint, chunksOf } from '../../../io/driver/checkpoint.js';
 import { advisedPayloadBytes } from '../../../io/driver/group.js';
 import { openRequests, type Requests } from '../../../io/requests/request.js';
+import { CheckpointDownload } from './checkpoint-download.js';
 import type { MultiPaxosOutput, SnapshotHeader } from './commands.js';
 import type { ResolvedNodeOptions } from './node-options.js';
 import { encodeRecords, snapshotHeader } from './record-codec.js';
@@ -23,6 +23,7 @@ const MAX_FETCHES = 1024;
 interface FetchProgress {
   /** The offset of the member's latest request. */
   readonly offset: number;
+  readonly requestedAt: number;
   /** When the final chunk was sent; `-Infinity` before that. */
   readonly endedAt: number;
   /** Whether the member is assumed to have all chunks. */
@@ -36,11 +37,14 @@ const RETRY_WINDOW_MS = 15_000;
 export class CheckpointTransfers {
   readonly #options: ResolvedNodeOptions<unknown>;
   readonly #requests: Requests;
+  #download: CheckpointDownload | null = null;
+  readonly #leader: () => NodeId | null;
   /** When another member last requested a chunk. */
   #requestedAt = -Infinity;
   readonly #fetches = new Map<NodeId, FetchProgress>();
 
-  constructor(options: ResolvedNodeOptions<unknown>) {
+  constructor(options: ResolvedNodeOptions<unknown>, leader: () => NodeId | null = () => null) {
+    this.#leader = leader;
     this.#options = options;
     const { transport, group, clock, journal, onError, log } = options;
     const channel = transport.channel(`${group}/checkpoints`);
@@ -52,7 +56,7 @@ export class CheckpointTransfers {
         if (!Number.isSafeInteger(offset))
           throw new MalformedError('a request for a piece of a checkpoint needs an offset');
         this.#requestedAt = clock.now();
-        const maxBytes = Math.min(CHUNK_BYTES, advisedPayloadBytes(channel, from));
+        const maxBytes = this.#chunkBytesFor(from);
         const chunk = await journal.readCheckpoint(group, offset as number, maxBytes);
         if (chunk !== null) this.#recordSent(from, chunk);
         return chunk;
@@ -70,7 +74,17 @@ export class CheckpointTransfers {
     const isLast = offset + data.length === size;
     const isComplete = isLast && now - lastEndedAt > RETRY_WINDOW_MS;
     if (this.#fetches.size === MAX_FETCHES) this.#fetches.clear();
-    this.#fetches.set(member, { offset, endedAt: isLast ? now : lastEndedAt, isComplete });
+    this.#fetches.set(member, { offset, requestedAt: now, endedAt: isLast ? now : lastEndedAt, isComplete });
+  }
+
+  /** A lower `maxAcceptBytes`, as a slow link needs, also makes the chunks smaller. */
+  #chunkBytesFor(member: NodeId): number {
+    const { channel, paxos } = this.#options;
+    return Math.min(
+      CHUNK_BYTES,
+      Math.max(paxos.maxAcceptBytes, CHUNK_BYTES / 16),
+      advisedPayloadBytes(channel, member),
+    );
   }
 
   /** How many bytes of the checkpoint a member received in its latest fetch. */
@@ -82,7 +96,10 @@ export class CheckpointTransfers {
   /** Whether another member is fetching this node's checkpoint. */
   isSending(): boolean {
     const { clock, paxos } = this.#options;
-    return clock.now() - this.#requestedAt < paxos.electionTimeoutMs;
+    // On a slow or lossy link, the requests of an unfinished fetch may be far apart.
+    const isUnfinished = ({ requestedAt, endedAt }: FetchProgress): boolean =>
+      requestedAt - endedAt > RETRY_WINDOW_MS && clock.now() - requestedAt < RETRY_WINDOW_MS;
+    return clock.now() - this.#requestedAt < paxos.electionTimeoutMs || [...this.#fetches.values()].some(isUnfinished);
   }
 
   /**
@@ -94,22 +111,30 @@ export class CheckpointTransfers {
     output: MultiPaxosOutput & { type: 'fetchCheckpoint' },
     check: (header: SnapshotHeader) => void,
   ): Promise<SnapshotHeader> {
-    const { journal, group } = this.#options;
-    const { keepFrom, carry: retainedRecords } = output;
+    const { journal, group, clock, paxos, windowOf } = this.#options;
+    const { from, keepFrom, carry: retainedRecords } = output;
+    const download = new CheckpointDownload(
+      { ...paxos, from, clock, requests: this.#requests, window: windowOf(output), leader: this.#leader },
+      this.#chunkBytesFor(from),
+    );
+    this.#download = download;
     let header!: SnapshotHeader;
-    const chunks = this.#remoteChunks(output, (localHeader) => check((header = localHeader)));
-    await checkpoint(journal, group, chunks, { keepFrom, carry: encodeRecords(group, retainedRecords) });
+    const chunks = this.#remoteChunks(output, download, (localHeader) => check((header = localHeader)));
+    try {
+      await checkpoint(journal, group, chunks, { keepFrom, carry: encodeRecords(group, retainedRecords) });
+    } finally {
+      download.cancel();
+    }
     return header;
   }
 
   /** Yields another member's checkpoint, with the header rewritten for this node's journal. */
   async *#remoteChunks(
     { from, index: minIndex, keepFrom }: MultiPaxosOutput & { type: 'fetchCheckpoint' },
+    download: CheckpointDownload,
     onHeader: (header: SnapshotHeader) => void,
   ): AsyncGenerator<Uint8Array> {
-    const { header: remoteHeader, rest } = await snapshotHeader.open(
-      chunksOf((offset) => this.#fetchChunk(from, offset)),
-    );
+    const { header: remoteHeader, rest } = await snapshotHeader.open(chunksOf((offset) => download.read(offset)));
     const { index } = remoteHeader;
     if (index < minIndex) throw new MalformedError(`the checkpoint of ${from} ends at ${index}, before ${minIndex}`);
     const header = { ...remoteHeader, firstIndex: index + 1, voteCount: keepFrom - 1 };
@@ -118,20 +143,9 @@ export class CheckpointTransfers {
     yield* rest;
   }
 
-  async #fetchChunk(from: NodeId, offset: number): Promise<CheckpointPiece | null> {
-    const answer = await this.#requests.request(from, offset);
-    if (answer === null) return null;
-    const { sequence, size, data } = Object(answer) as Record<string, unknown>;
-    // Without a valid total size, or with empty chunks, the transfer would never end.
-    const isChunk = Number.isSafeInteger(sequence) && Number.isSafeInteger(size) && isBytes(data);
-    if (!isChunk || (data.length === 0 && offset < (size as number))) {
-      throw new MalformedError(`${from} answered with something other than a piece of a checkpoint`);
-    }
-    return { sequence: sequence as number, offset, data, size: size as number };
-  }
-
   /** Stops sending and serving requests. Called when the node stops. */
   close(): void {
+    this.#download?.cancel();
     void this.#requests.close();
   }
 }

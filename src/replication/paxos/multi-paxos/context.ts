@@ -8,6 +8,7 @@ import type { FlexibleSystem } from '../../../base/quorum/pairs.js';
 import { idsOf } from '../../../io/driver/members.js';
 import type { PendingEffects } from '../../consensus/turn.js';
 import type { Membership } from '../../log/membership.js';
+import type { WindowOf } from '../../consensus/send-window.js';
 import type { MultiPaxosOutput, MultiPaxosRefusal } from './commands.js';
 import { entryBytes, type LogEntry, type MultiPaxosRecord } from './entry.js';
 import type { MultiPaxosMessage } from './messages.js';
@@ -34,6 +35,8 @@ export interface Node {
   readonly turn: TurnState;
   /** The time of the current step. */
   now: number;
+  /** The flow control of a node. A bare machine has none, and takes any sign of a loss for a loss. */
+  windowOf?: WindowOf;
 }
 
 /**

@@ -94,3 +94,10 @@ export type MultiPaxosRecord = VoteRecord | BallotsRecord | FoundingRecord | Int
 export function entryBytes(entry: LogEntry): number {
   return entry.type === 'command' ? payloadBytes(entry.data) : ENTRY_OVERHEAD_BYTES;
 }
+
+/** The total size of entries, as byte limits count it. */
+export function entriesBytes(entries: readonly LogEntry[]): number {
+  let bytes = 0;
+  for (let i = 0; i < entries.length; i++) bytes += entryBytes(entries[i]!);
+  return bytes;
+}

@@ -1,6 +1,7 @@
 import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
 import { idsOf } from '../../../io/driver/members.js';
 import { takeEffects, dispatchInput, type TurnRules } from '../../consensus/turn.js';
+import type { WindowOf } from '../../consensus/send-window.js';
 import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole } from './commands.js';
 import { newTurn, output, quorumsOf, handleStored, type Node } from './context.js';
 import type { MultiPaxosRecord } from './entry.js';
@@ -52,6 +53,12 @@ export class MultiPaxosMachine implements Machine<
     this.#node = { options: resolved, state, quorums, voters: idsOf(membership.voters), turn: newTurn(), now: 0 };
     this.#lastRole = this.#role();
     this.#lastLeader = state.leader;
+  }
+
+  /** @internal */
+  useWindows(windowOf: WindowOf): this {
+    this.#node.windowOf = windowOf;
+    return this;
   }
 
   /** The next deadline. */

@@ -12,6 +12,7 @@ import {
   type ResolvedLogNodeOptions,
 } from '../../log/log-options.js';
 import type { AnyStateMachine, StateMachine } from '../../log/state-machine.js';
+import { createWindows, MAX_INFLIGHT_BYTES, type WindowOf } from '../../consensus/send-window.js';
 import { multiPaxosCodec } from './message-codec.js';
 import { resolveOptions, type MultiPaxosOptions, type ResolvedMultiPaxosOptions } from './options.js';
 
@@ -31,6 +32,7 @@ const OPTION_KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} quorums maxAcceptBytes 
 export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Result> {
   readonly paxos: ResolvedMultiPaxosOptions;
   readonly channel: Channel;
+  readonly windowOf: WindowOf;
 }
 
 /**
@@ -52,7 +54,8 @@ export function resolveNodeOptions<Result>(
   });
   const channel = options.transport.channel(node.group, { codec: multiPaxosCodec() });
   const maxAcceptBytes = resolveSizeOption('maxAcceptBytes', options, paxos, maxPayloadBytes(channel));
-  return { ...node, paxos: { ...paxos, maxAcceptBytes }, channel };
+  const windowOf = createWindows({ ...paxos, ordered: channel.supports.ordered, maxInflightBytes: MAX_INFLIGHT_BYTES });
+  return { ...node, paxos: { ...paxos, maxAcceptBytes }, channel, windowOf };
 }
 
 type Quorums = ResolvedMultiPaxosOptions['quorums'];

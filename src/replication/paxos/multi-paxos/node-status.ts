@@ -126,7 +126,9 @@ export function diagnosticsOf(
       .filter(({ acceptedIndex }) => acceptedIndex < state.acceptedIndex)
       .flatMap(({ id, acceptedIndex: index }) => {
         const snapshotBytes = index < state.log.snapshotIndex ? bytesFetchedBy(id) : 0;
-        return snapshotBytes === 'all' ? [] : { id, index, snapshotBytes };
+        return snapshotBytes === 'all'
+          ? []
+          : { id, index, snapshotBytes, needsSnapshot: index + 1 < state.log.firstIndex };
       }),
   };
 }

@@ -103,7 +103,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     this.#state = state;
     const { voters } = currentMembership(state).data;
     this.#announcer = new IdentityAnnouncer({ id: options.paxos.id, channel: options.channel, state, voters });
-    this.#transfers = new CheckpointTransfers(options);
+    this.#transfers = new CheckpointTransfers(options, () => state.leader);
     try {
       this.#host = this.#openHost();
     } catch (error) {
@@ -127,7 +127,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     return new LogHost({
       ...options,
       ...paxos,
-      machine: new MultiPaxosMachine(paxos, state),
+      machine: new MultiPaxosMachine(paxos, state).useWindows(options.windowOf),
       parse: parseMultiPaxosMessage,
       encode: encodeRecords,
       decodeEntry,

@@ -6,6 +6,7 @@ import { committedIndex, isQuorum } from '../../../base/quorum/decide.js';
 import type { QuorumSystem } from '../../../base/quorum/system.js';
 import { payloadBytes } from '../../consensus/entry-size.js';
 import { trackRound } from '../../consensus/lease.js';
+import { CATCH_UP_MESSAGES } from '../../consensus/send-window.js';
 import {
   castVote,
   trackUnstoredVotes,
@@ -19,7 +20,7 @@ import {
   send,
   type Node,
 } from './context.js';
-import { entryBytes, type LogEntry } from './entry.js';
+import { entriesBytes, entryBytes, type LogEntry } from './entry.js';
 import type { Accepted } from './messages.js';
 import { becomeFollower } from './roles.js';
 import { currentMembership, storedIndex, type PeerState } from './state.js';
@@ -91,18 +92,23 @@ export function replicate(node: Node): void {
   }
 }
 
-/** How many messages with already chosen entries may be in flight to a lagging member. */
+/** How many messages with already chosen entries a bare machine keeps in flight to a lagging member. */
 const MAX_CATCHING_UP = 8;
 
 /**
- * Flow control: whether a member may be sent another message. Undecided entries are sent at once, because
- * `maxOpenBytes` limits them. Only a lagging member needs chosen entries. That member gets a few messages at a time, so
- * that it leaves bandwidth for the others.
+ * Whether a member may be sent another message. Only a lagging member needs chosen entries. That member gets a few
+ * messages at a time, and more only while they do not queue, so that it leaves bandwidth for the others.
  */
-function canSendAccept({ state }: Node, peer: PeerState): boolean {
+function canSendAccept({ state, windowOf }: Node, peer: PeerState): boolean {
   const noneInFlight = peer.acceptedIndex === peer.nextIndex - 1;
   if (noneInFlight || !peer.known) return noneInFlight;
-  return peer.nextIndex > state.chosenIndex || (peer.catchingUp?.length ?? 0) < MAX_CATCHING_UP;
+  const window = windowOf?.(peer);
+  if (window?.hasRoom === false) return false;
+  if (window?.hasBulkRoom === true) return true;
+  return (
+    peer.nextIndex > state.chosenIndex ||
+    (peer.catchingUp?.length ?? 0) < (window === undefined ? MAX_CATCHING_UP : CATCH_UP_MESSAGES)
+  );
 }
 
 function readLog(node: Node, peer: PeerState): void {
@@ -126,6 +132,7 @@ function sendEntries(node: Node, peer: PeerState, batch: readonly LogEntry[]): v
   }
   const last = entries[entries.length - 1]!.index;
   if (peer.nextIndex <= node.state.chosenIndex) (peer.catchingUp ??= []).push(last);
+  node.windowOf?.(peer).sent(peer.nextIndex - 1, last, entriesBytes(entries), node.now, node.state.round);
   peer.nextIndex = last + 1;
   sendAccept(node, peer, entries, 0);
 }
@@ -138,8 +145,7 @@ function sendAccept(node: Node, peer: PeerState, entries: readonly LogEntry[], r
 
 /**
  * On leaders: sends each member a numbered heartbeat. A quorum of replies confirms that this node was leader when it
- * sent the heartbeat. Entries are resent to a member that has made no progress since the previous heartbeat
- * (`acceptedBefore`).
+ * sent the heartbeat. Lost entries are sent again.
  */
 export function heartbeat(node: Node): void {
   const { state, options, now } = node;
@@ -147,7 +153,8 @@ export function heartbeat(node: Node): void {
   state.timers.heartbeat = now + options.heartbeatIntervalMs;
   state.chosenBefore = state.chosenIndex;
   for (const peer of state.peers) {
-    if (peer.acceptedIndex === peer.acceptedBefore) resetInflight(peer);
+    const isStalled = peer.acceptedIndex === peer.acceptedBefore;
+    if (isStalled && node.windowOf?.(peer).detectLoss(now, peer.round) !== false) resetInflight(peer);
     peer.acceptedBefore = peer.acceptedIndex;
     if (peer.known && (peer.nextIndex < firstIndex || (awaitsCheckpoint(peer) && peer.nextIndex <= snapshotIndex))) {
       send(node, peer.id, { type: 'truncated', ballot: state.ballot!, snapshotIndex });
@@ -184,6 +191,7 @@ export function handleAccepted(node: Node, peer: PeerState, message: Accepted): 
   // index.
   peer.acceptedIndex = round > peer.round ? acceptedIndex : Math.max(peer.acceptedIndex, acceptedIndex);
   peer.round = Math.max(peer.round, round);
+  node.windowOf?.(peer).acknowledge(acceptedIndex, node.now);
   while (peer.catchingUp !== undefined && peer.catchingUp[0]! <= peer.acceptedIndex) peer.catchingUp.shift();
   if (!peer.known || peer.nextIndex <= peer.acceptedIndex) resetInflight(peer);
   peer.known = true;

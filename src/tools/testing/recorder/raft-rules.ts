@@ -59,6 +59,10 @@ function followerRules(name: string, electionTypes: readonly string[], skippedTy
  */
 function toComparable(message: RaftMessage, electionTypes: readonly string[]): unknown {
   if (electionTypes.includes(message.type) || message.type === 'introduction') return undefined;
+  if (message.type === 'installSnapshotReply' && !message.installed) {
+    const { type, term, lastIncludedIndex, offset, installed } = message; // version 0.4 has only these fields
+    return { type, term, lastIncludedIndex, offset, installed };
+  }
   if (message.type !== 'appendEntriesReply' || message.round === 0) return message;
   const { type, term, round } = message; // its other fields depend on disk timing
   return { type, term, round };

@@ -11,6 +11,9 @@ import type { Entry, LeaderLogRecord } from '../entry.js';
 import { neverHadCommands } from '../log.js';
 import { canReach } from '../membership.js';
 import { isReplication, type LeaderLogMessage } from '../messages.js';
+import type { LeaderLogMachine } from '../machine.js';
+import { createWindows } from '../../send-window.js';
+import { ReorderBuffer } from './reorder-buffer.js';
 import { divergenceChecksOf } from './divergence-checks.js';
 import type { ResolvedNodeOptions } from './options.js';
 import { sendSample } from './samples.js';
@@ -48,12 +51,15 @@ export type HostOptions<Result> = LogHostOptions<
  */
 export function hostOptionsOf<Result>(
   options: ResolvedNodeOptions<Result>,
-  state: LeaderLogState,
-): Omit<HostOptions<Result>, 'machine' | 'parse' | 'diagnostics' | 'events' | 'deliver'> {
-  const { tuning, clock, protocol } = options;
+  machine: LeaderLogMachine<unknown, unknown, unknown, LeaderLogState>,
+): Omit<HostOptions<Result>, 'parse' | 'diagnostics' | 'events' | 'deliver'> {
+  const { tuning, clock, protocol, channel } = options;
+  const state = machine.state();
+  machine.useWindows(createWindows({ ...tuning, ordered: channel.supports.ordered }));
   return {
     ...options,
     ...tuning,
+    machine: new ReorderBuffer(machine as HostOptions<Result>['machine']),
     encode: (group, records) => encodeRecords(group, records, protocol),
     decodeEntry,
     maxProposedBytes: tuning.maxUncommittedBytes,

@@ -52,7 +52,7 @@ export interface LeaderLogEvents<Role extends string = string> extends LogNodeEv
 
 /** The protocol-specific parts of a node. The node does not inspect the protocol's own messages and outputs. */
 export interface NodeProtocol {
-  readonly machine: Pick<LeaderLogMachine<unknown, unknown, unknown, LeaderLogState>, 'state' | 'take' | 'wakeAt'>;
+  readonly machine: LeaderLogMachine<unknown, unknown, unknown, LeaderLogState>;
   readonly parse: (value: unknown) => unknown;
   /** Overrides the data that explains why the node makes no progress. For protocols without majority quorums. */
   readonly diagnostics?: () => Partial<ProtocolDiagnostics>;
@@ -136,8 +136,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       (command) => this.#host.driver.command(command),
     );
     return new LogHost({
-      ...hostOptionsOf(this.#options, this.#state),
-      ...({ machine, parse } as Pick<HostOptions<Result>, 'machine' | 'parse'>),
+      ...hostOptionsOf(this.#options, machine),
+      parse: parse as HostOptions<Result>['parse'],
       ...(canReach && { canReach }),
       ...(divergenceChecks && { divergenceChecks }),
       ignores,

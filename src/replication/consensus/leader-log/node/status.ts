@@ -120,7 +120,12 @@ export function diagnosticsOf(id: NodeId, state: LeaderLogState, silentSince: nu
         ({ matchIndex, snapshot }) =>
           matchIndex < state.log.lastIndex && (snapshot === null || snapshot.offset !== snapshot.size),
       )
-      .map((peer) => ({ id: peer.id, index: peer.matchIndex, snapshotBytes: peer.snapshot?.offset ?? 0 })),
+      .map((peer) => ({
+        id: peer.id,
+        index: peer.matchIndex,
+        snapshotBytes: peer.snapshot?.offset ?? 0,
+        ...(peer.snapshot !== null && { needsSnapshot: true }),
+      })),
   };
 }
 

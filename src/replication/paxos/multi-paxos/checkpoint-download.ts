@@ -1,0 +1,111 @@
+import { isBytes } from '../../../base/core/bytes.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { ClosedError, isQuorateError, MalformedError, TimeoutError } from '../../../base/core/errors.js';
+import type { CheckpointPiece } from '../../../base/core/journal.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/timeout.js';
+import type { Requests } from '../../../io/requests/request.js';
+import type { SendWindow } from '../../consensus/send-window.js';
+
+/** After how many election timeouts without a chunk a download fails, unless another member leads by then. */
+const MAX_SILENT_TIMEOUTS = 30;
+
+/** The errors after which the same request may succeed. */
+const LOST_REQUEST = ['timeout', 'unreachable', 'connection-lost', 'overloaded', 'reply-dropped'];
+
+export interface DownloadOptions {
+  readonly from: NodeId;
+  readonly requests: Requests;
+  readonly window: SendWindow;
+  readonly clock: Clock;
+  readonly electionTimeoutMs: number;
+  readonly leader: () => NodeId | null;
+}
+
+interface RequestedChunk extends Deferred<CheckpointPiece | null> {
+  /** Aborted once the chunk has arrived or is not needed, which cancels its other requests. */
+  readonly signal: AbortSignal;
+}
+
+/** Reads another member's checkpoint in order. Requests chunks ahead of the reader, and repeats a lost request. */
+export class CheckpointDownload {
+  readonly #options: DownloadOptions;
+  /** By offset. */
+  readonly #requested = new Map<number, RequestedChunk>();
+  /** The offset of the next chunk to request. The sender chooses the size of chunks, so this assumes the last size. */
+  #next = 0;
+  #chunkBytes: number;
+  #size = 0;
+
+  constructor(options: DownloadOptions, expectedChunkBytes: number) {
+    this.#options = options;
+    this.#chunkBytes = expectedChunkBytes;
+  }
+
+  /** Returns the chunk at `offset`, or `null` if the member has no checkpoint. */
+  async read(offset: number): Promise<CheckpointPiece | null> {
+    const { window, clock } = this.#options;
+    if (!this.#requested.has(offset)) this.cancel();
+    if (this.#requested.size === 0 || this.#next <= offset) this.#requestAt(offset);
+    while (this.#next < this.#size && window.hasBulkRoom) this.#requestAt(this.#next);
+    const chunk = await this.#awaitChunk(offset);
+    window.acknowledge(offset + this.#chunkBytes, clock.now());
+    this.#requested.delete(offset);
+    this.#chunkBytes = chunk?.data.length ?? 0;
+    this.#size = chunk?.size ?? 0;
+    return chunk;
+  }
+
+  /** Cancels all requests. */
+  cancel(): void {
+    for (const { reject } of this.#requested.values()) reject(new ClosedError('the download of a checkpoint'));
+    this.#requested.clear();
+  }
+
+  async #awaitChunk(offset: number): Promise<CheckpointPiece | null> {
+    const { from, window, clock, electionTimeoutMs, leader } = this.#options;
+    const requested = this.#requested.get(offset)!;
+    const start = clock.now();
+    for (;;) {
+      const timeoutMs = window.timeoutMs + electionTimeoutMs / 10;
+      const chunk = await waitAtMost({ clock, timeoutMs }, requested.promise);
+      if (chunk !== undefined) return chunk;
+      const silentMs = clock.now() - start;
+      const timeouts = (leader() ?? from) === from ? MAX_SILENT_TIMEOUTS : 2;
+      if (silentMs >= timeouts * electionTimeoutMs) throw new TimeoutError(`the request to ${from}`, silentMs);
+      window.markLost();
+      this.#requestAt(offset);
+    }
+  }
+
+  /** Counts a chunk as in flight, and requests it unless it has arrived. Earlier requests stay open. */
+  #requestAt(offset: number): void {
+    const { from, requests, window, clock, electionTimeoutMs } = this.#options;
+    this.#next = offset + this.#chunkBytes;
+    window.sent(offset, this.#next, this.#chunkBytes, clock.now());
+    if (!this.#requested.has(offset)) this.#requested.set(offset, newRequestedChunk());
+    const { resolve, reject, signal } = this.#requested.get(offset)!;
+    if (signal.aborted) return;
+    requests
+      .request(from, offset, { signal, timeoutMs: MAX_SILENT_TIMEOUTS * electionTimeoutMs })
+      .then((answer) => resolve(parseChunk(answer, offset, from)))
+      .catch((error: unknown) => (isQuorateError(error) && LOST_REQUEST.includes(error.code)) || reject(error));
+  }
+}
+
+function newRequestedChunk(): RequestedChunk {
+  const [chunk, controller] = [deferred<CheckpointPiece | null>(), new AbortController()];
+  void Promise.allSettled([chunk.promise]).then(() => controller.abort());
+  return { ...chunk, signal: controller.signal };
+}
+
+function parseChunk(answer: unknown, offset: number, from: NodeId): CheckpointPiece | null {
+  if (answer === null) return null;
+  const { sequence, size, data } = Object(answer) as Record<string, unknown>;
+  // Without a valid total size, or with empty chunks, the transfer would never end.
+  const isChunk = Number.isSafeInteger(sequence) && Number.isSafeInteger(size) && isBytes(data);
+  if (!isChunk || (data.length === 0 && offset < (size as number))) {
+    throw new MalformedError(`${from} answered with something other than a piece of a checkpoint`);
+  }
+  return { sequence: sequence as number, offset, data, size: size as number };
+}
