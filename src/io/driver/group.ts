@@ -21,6 +21,14 @@ export function checkGroup(group: unknown): string {
   throw new InvalidOptionError('group', group, '1 to 64 printable ASCII characters without spaces');
 }
 
+/** The name of a further channel of a group. A name that exceeds the limit of 64 is shortened with a checksum. */
+export function groupChannelName(group: string, purpose: string): string {
+  const name = `${group}/${purpose}`;
+  if (name.length <= 64) return name;
+  const suffix = `~${checksumOf(checkGroup(group))}/${purpose}`;
+  return group.slice(0, 64 - suffix.length) + suffix;
+}
+
 /**
  * Returns a new, unique journal identity: 96 random bits.
  *

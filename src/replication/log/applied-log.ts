@@ -86,6 +86,8 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   readonly reads: PendingReads;
   /** The pending membership changes, and other pending requests to the protocol. */
   readonly requests: PendingRequests<Command>;
+  /** Called with each applied batch, and the results of the commands in it. @internal */
+  onResults?(entries: readonly Entry[], results: readonly Result[]): void;
   readonly #options: AppliedLogOptions<Command, Entry, Result>;
   readonly #jobs: SerialQueue;
   readonly #maxCommandBytes: number;
@@ -146,10 +148,16 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   }
 
   /** Proposes a command, which is checked first; resolves with what the state machine returned for it. */
-  propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
+  propose(
+    command: Uint8Array,
+    options?: CallOptions,
+    onAppended?: (index: number, term: number) => void,
+  ): Promise<Result> {
     this.checkCommand(command);
-    if (traced.proposal?.hasSubscribers !== true) return this.proposals.propose(command, options);
-    return trace(traced.proposal, { bytes: command.length }, () => this.proposals.propose(command, options));
+    if (traced.proposal?.hasSubscribers !== true) return this.proposals.propose(command, options, onAppended);
+    return trace(traced.proposal, { bytes: command.length }, () =>
+      this.proposals.propose(command, options, onAppended),
+    );
   }
 
   /** Reports that the machine refused the request with this id. */
@@ -236,6 +244,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
       if (entry.type !== 'command') this.proposals.applied(entry.index, null, undefined, now);
       else this.proposals.applied(entry.index, this.#options.termOf(entry), results[next++], now);
     }
+    this.onResults?.(entries, results);
     this.#index = entries.at(-1)!.index;
     this.#hasCommands ||= commands.length > 0;
     this.reads.applied(this.#index);

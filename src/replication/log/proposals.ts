@@ -7,6 +7,9 @@ import { openCall, OpenCalls, type OpenCall } from '../../io/requests/open-calls
 import { lostError, replacedError } from './log-errors.js';
 import { LATENCY_BUCKETS_SECONDS } from './round-trips.js';
 
+/** Receives the position of a proposal's entry, which is not committed yet. @internal */
+export type OnAppended = (index: number, term: number) => void;
+
 interface Proposal<Result> extends OpenCall<Result> {
   /**
    * The term or ballot round of the proposal's entry. It distinguishes the entry from another leader's at the same
@@ -14,6 +17,7 @@ interface Proposal<Result> extends OpenCall<Result> {
    */
   term: number;
   bytes: number;
+  onAppended: OnAppended | undefined;
 }
 
 /** Proposals of one turn of the event loop. */
@@ -77,13 +81,17 @@ export class Proposals<Result> {
     return this.#startedCount - this.open - this.seconds.status().count;
   }
 
-  /** Proposes a payload. */
-  propose(payload: Uint8Array, options?: CallOptions): Promise<Result> {
-    const add = (call: OpenCall<Result>): void => this.#addToBatch(payload, call as Proposal<Result>);
+  /** Proposes a payload. `onAppended` receives the position of its entry. */
+  propose(
+    payload: Uint8Array,
+    options?: CallOptions,
+    onAppended?: (index: number, term: number) => void,
+  ): Promise<Result> {
+    const add = (call: OpenCall<Result>): void => this.#addToBatch(payload, call as Proposal<Result>, onAppended);
     return openCall(this.#waiting.deadline(), options, add, this.#options.clock);
   }
 
-  #addToBatch(payload: Uint8Array, proposal: Proposal<Result>): void {
+  #addToBatch(payload: Uint8Array, proposal: Proposal<Result>, onAppended?: OnAppended): void {
     this.#startedCount++;
     const batch = this.#openBatch ?? this.#startBatch();
     const bytes = batch.bytes + this.#options.bytesOf(payload);
@@ -92,6 +100,7 @@ export class Proposals<Result> {
     batch.payloads.push(copyBytes(payload)); // copied, because the log keeps it for lagging followers
     proposal.term = 0;
     proposal.bytes = payload.length;
+    proposal.onAppended = onAppended;
     batch.proposals.push(proposal);
   }
 
@@ -118,6 +127,7 @@ export class Proposals<Result> {
       this.#waiting.take(index + i)?.reject(lostError());
       proposal.term = term;
       this.#waiting.add(index + i, proposal);
+      proposal.onAppended?.(index + i, term);
     });
   }
 

@@ -7,7 +7,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { MalformedError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';
-import { maxPayloadBytes } from '../../io/driver/group.js';
+import { groupChannelName, maxPayloadBytes } from '../../io/driver/group.js';
 import { applyRedirect } from '../../io/driver/member-addresses.js';
 import { ChannelRequests, type RequestsOptions } from '../../io/requests/request.js';
 import type { RequestContext } from '../../io/requests/serve.js';
@@ -65,7 +65,7 @@ const MAX_REQUESTS = 131_072;
 
 /** Opens the request channel that the members and clients of a group use. */
 export function openStateRequests(transport: Transport, group: string, settings: RequestsOptions): ChannelRequests {
-  const channel = transport.channel(`${group}/calls`);
+  const channel = transport.channel(groupChannelName(group, 'calls'));
   return new ChannelRequests(channel, { ...settings, maxPending: MAX_REQUESTS, maxServing: MAX_REQUESTS });
 }
 
@@ -73,7 +73,7 @@ export function openStateRequests(transport: Transport, group: string, settings:
  * How many bytes fit into a request or answer on that channel: at least 1, and finite, so that any codec can send it.
  */
 export function payloadLimitOf(transport: Transport, group: string): number {
-  return Math.max(1, Math.min(maxPayloadBytes(transport.channel(`${group}/calls`)), 2 ** 30));
+  return Math.max(1, Math.min(maxPayloadBytes(transport.channel(groupChannelName(group, 'calls'))), 2 ** 30));
 }
 
 /** Serves the requests of clients, of other members, and of this member itself. */

@@ -282,7 +282,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     const settle = async <Value>(call: () => Value | Promise<Value>): Promise<Value> => {
       const before = this.#proposalsAsBackup;
       const value = await call();
-      // The result of a forwarded command may arrive before this member has applied its entry.
+      // With a primary of an older version, a forwarded command may resolve before this member has applied it.
       if (this.#settings.forwardProposals && this.#proposalsAsBackup !== before)
         await this.read().catch((cause: unknown) => Promise.reject(noTokenError(cause)));
       return value;

@@ -9,7 +9,7 @@ export const nodeMutants: readonly Mutant[] = [
   {
     name: 'a proposal that the network delivers twice counts as failed',
     suite: queues,
-    file: 'replication/consensus/leader-log/forwarding.ts',
+    file: 'replication/consensus/leader-log/duplicate-filter.ts',
     find: "'the network delivered this proposal twice', { outcome: 'unknown' }",
     replace: "'the network delivered this proposal twice'",
   },
@@ -23,21 +23,22 @@ export const nodeMutants: readonly Mutant[] = [
   {
     name: 'a member that is started with its removal in the log never emits removed',
     suite: members,
-    file: 'replication/consensus/leader-log/node/node.ts',
+    file: 'replication/consensus/leader-log/node/removal-watch.ts',
     find: 'configurationAt(state, state.lastApplied)',
-    replace: 'currentConfiguration(state)',
+    replace: 'configurationAt(state, state.log.lastIndex)',
   },
   {
     name: 'a stopping leader accepts forwarded proposals',
     suite: 'test/replication/raft/node-handover.test.ts',
     file: 'replication/consensus/leader-log/node/node.ts',
-    find: '  async #proposeLocally(command: Uint8Array, options?: CallOptions): Promise<Result> {\n    this.#requireAccepting();\n',
-    replace: '  async #proposeLocally(command: Uint8Array, options?: CallOptions): Promise<Result> {\n',
+    find: '  async #proposeLocally(command: Uint8Array, options?: CallOptions, onAppended?: OnAppended): Promise<Result> {\n    this.#requireAccepting();\n',
+    replace:
+      '  async #proposeLocally(command: Uint8Array, options?: CallOptions, onAppended?: OnAppended): Promise<Result> {\n',
   },
   {
     name: 'a member removed a second time does not emit removed',
     suite: members,
-    file: 'replication/consensus/leader-log/node/node.ts',
+    file: 'replication/consensus/leader-log/node/removal-watch.ts',
     find: '    if (isMember) this.#isRemoved = false;\n',
     replace: '',
   },
@@ -58,14 +59,14 @@ export const nodeMutants: readonly Mutant[] = [
   {
     name: "a forwarded proposal's id is evicted too early to detect a duplicate",
     suite: 'test/replication/raft/forwarding.',
-    file: 'replication/consensus/leader-log/forwarding.ts',
+    file: 'replication/consensus/leader-log/duplicate-filter.ts',
     find: ' || this.#older.has(key)',
     replace: '',
   },
   {
     name: 'never evicts the ids of forwarded proposals',
     suite: 'test/replication/raft/forwarding.',
-    file: 'replication/consensus/leader-log/forwarding.ts',
+    file: 'replication/consensus/leader-log/duplicate-filter.ts',
     find: 'this.#recent.size === DEDUP_WINDOW',
     replace: 'this.#recent.size === Infinity',
   },

@@ -1,18 +1,22 @@
 import { isBytes } from '../../../base/core/bytes.js';
-import { isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { isQuorateError, MalformedError, type QuorateError } from '../../../base/core/errors.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { groupChannelName } from '../../../io/driver/group.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { openRequests, RequestError, type Requests } from '../../../io/requests/request.js';
 import type { RequestContext } from '../../../io/requests/serve.js';
 import { keepInCluster } from '../../log/cluster-requests.js';
 import { NotLeaderError } from '../../log/log-errors.js';
+import type { OnAppended } from '../../log/proposals.js';
+import { DuplicateFilter } from './duplicate-filter.js';
+import { PositionedBody, withPositions } from './forwarding-channel.js';
 import type { BlockedCallers } from './node/blocked-callers.js';
 import type { ResolvedNodeOptions } from './node/options.js';
 
 /** The node's methods that {@link Forwarding} calls on behalf of other servers. */
 export interface ForwardingHost {
   /** Proposes a command on this server. Fails if this server is not the leader: a command travels at most one hop. */
-  propose(command: Uint8Array, options: CallOptions): Promise<unknown>;
+  propose(command: Uint8Array, options: CallOptions, onAppended?: OnAppended): Promise<unknown>;
   /** Resolves when a proposal that this server refused as `overloaded` is worth retrying. */
   drained(options: CallOptions): Promise<void>;
 }
@@ -23,44 +27,59 @@ export interface ForwardingHost {
  */
 const WAIT_FOR_CAPACITY = null;
 
-/**
- * The minimum number of recent proposals tracked to detect duplicates. Duplicates are assumed to arrive within this
- * window.
- */
-const DEDUP_WINDOW = 16_384;
+/** The limit on a follower's unanswered proposals: as many entries as fit into the default `maxUncommittedBytes`. */
+export const MAX_FORWARDED = 262_144;
+
+/** The limit on open {@link WAIT_FOR_CAPACITY} requests. Further requests are answered at once. */
+const MAX_LONG_POLLS = 4096;
 
 /**
  * Forwards proposals from followers to the leader, and proposes the commands that other servers forward. A proposal is
  * never resent: the first copy may have arrived, and only the caller knows whether the command may be applied twice.
  */
 export class Forwarding {
+  readonly duplicates = new DuplicateFilter();
+  readonly #host: ForwardingHost;
   readonly #requests: Requests;
   readonly #timeoutMs: number;
   readonly #blocked: BlockedCallers;
   /** The leader that refused a proposal as `overloaded`, until it accepts proposals again. */
   #overloadedLeader: NodeId | null = null;
-  /** The keys of recently received proposals, to detect duplicates. When full, this set replaces `#older`. */
-  #recent = new Set<string>();
-  #older = new Set<string>();
+  #longPolls = 0;
 
   /** @param blocked - the local callers that were refused as `overloaded` */
   constructor(options: ResolvedNodeOptions<unknown>, blocked: BlockedCallers, host: ForwardingHost) {
     const { transport, group, clock, callTimeoutMs, onError, log } = options;
     this.#timeoutMs = callTimeoutMs;
     this.#blocked = blocked;
-    this.#requests = openRequests(transport.channel(`${group}/forward`), {
+    this.#host = host;
+    this.#requests = openRequests(withPositions(transport.channel(groupChannelName(group, 'forward'))), {
       clock,
       onError,
       log,
-      handler: (body, context) => {
-        if (isBytes(body)) {
-          this.#rejectDuplicate(context);
-          return host.propose(body, context);
-        }
-        if (body === WAIT_FOR_CAPACITY) return host.drained(context).then(() => null);
-        throw new MalformedError('a proposal must be bytes');
-      },
+      maxPending: MAX_FORWARDED,
+      // `maxUncommittedBytes` is the limit instead. A refusal here would bypass the duplicate filter, so one copy of a
+      // proposal could be reported as failed while another is applied.
+      maxServing: Number.MAX_SAFE_INTEGER,
+      handler: (body, context) => this.#serve(body, context),
     });
+  }
+
+  #serve(request: unknown, context: RequestContext): Promise<unknown> {
+    if (request === WAIT_FOR_CAPACITY) return this.#serveLongPoll(context);
+    const { body, term } = request instanceof PositionedBody ? request : { body: request, term: undefined };
+    if (!isBytes(body)) throw new MalformedError('a proposal must be bytes');
+    this.duplicates.accept(context, term);
+    if (term === undefined) return this.#host.propose(body, context); // an older follower expects the result
+    let reply: PositionedBody;
+    const onAppended: OnAppended = (index, entryTerm) => (reply = new PositionedBody(null, entryTerm, index));
+    return this.#host.propose(body, context, onAppended).then(() => reply);
+  }
+
+  async #serveLongPoll(context: RequestContext): Promise<void> {
+    if (this.#longPolls === MAX_LONG_POLLS) return;
+    this.#longPolls++;
+    await this.#host.drained(context).finally(() => this.#longPolls--);
   }
 
   /** Restricts forwarding to members of the same cluster as `node`. */
@@ -68,31 +87,14 @@ export class Forwarding {
     keepInCluster(this.#requests, node);
   }
 
-  /** Forwards a command to the leader, and resolves with the result from the leader's state machine. */
-  async propose(leader: NodeId, command: Uint8Array, options: CallOptions = {}): Promise<unknown> {
+  /** Forwards a command to the leader, and resolves with the reply that the leader sends once it has applied it. */
+  async propose(leader: NodeId, command: PositionedBody | Uint8Array, options: CallOptions = {}): Promise<unknown> {
     try {
       return await this.#requests.request(leader, command, { signal: options.signal, timeoutMs: this.#timeoutMs });
     } catch (error) {
       if (isQuorateError(error, 'overloaded')) void this.#awaitDrained(leader);
       throw asNotLeader(error) ?? error;
     }
-  }
-
-  /**
-   * Refuses a duplicate: the channel may deliver a proposal again after it was answered.
-   *
-   * @throws QuorateError `proposal-lost`
-   */
-  #rejectDuplicate({ from, run: incarnation, id }: RequestContext): void {
-    const key = `${from} ${incarnation} ${id}`;
-    if (this.#recent.has(key) || this.#older.has(key)) {
-      throw new QuorateError('proposal-lost', 'the network delivered this proposal twice', { outcome: 'unknown' });
-    }
-    if (this.#recent.size === DEDUP_WINDOW) {
-      this.#older = this.#recent;
-      this.#recent = new Set();
-    }
-    this.#recent.add(key);
   }
 
   /** Whether `leader` is known to refuse proposals as `overloaded`. */

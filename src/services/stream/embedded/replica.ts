@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { reporter } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { advisedPayloadBytes } from '../../../io/driver/group.js';
+import { groupChannelName, advisedPayloadBytes } from '../../../io/driver/group.js';
 import { ChannelRequests } from '../../../io/requests/request.js';
 import { keepInCluster } from '../../../replication/log/cluster-requests.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
@@ -234,7 +234,7 @@ export class StreamsHost {
     const { random = systemRandom } = this.#options;
     const clock = checkClock(parts.clock);
     const report = reporter({ ...pickOptions(parts, 'onError log'), clock }, 'the files of the streams need attention');
-    const channel = transport.channel(`${group}/files`);
+    const channel = transport.channel(groupChannelName(group, 'files'));
     const requests = new ChannelRequests(channel, pickOptions(parts, 'clock onError log'));
     const { files, cryptography } = this.#platform;
     const sources: Omit<FileSources, 'signal'> = {

@@ -5,6 +5,7 @@ import { checkOptionKeys, pickOptions } from '../../../base/core/options.js';
 import { systemClock } from '../../../base/core/system.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
 import { retryTemporary } from '../../../base/waiting/index.js';
+import { groupChannelName } from '../../../io/driver/group.js';
 import { openRequests, type Requests } from '../../../io/requests/request.js';
 import type { ResolvedCommitNodeOptions } from './node-options.js';
 import type { CommitNode, CommitNodeStatus } from './node.js';
@@ -38,7 +39,8 @@ export const MAX_SHOWN = 500;
 /** The backoff between requests to a node that is not connected yet. */
 const BACK_OFF = { backoffMs: 50, maxBackoffMs: 200 };
 
-const channelOf = (transport: Transport, group: string): Channel => transport.channel(`${group}/operator`);
+const channelOf = (transport: Transport, group: string): Channel =>
+  transport.channel(groupChannelName(group, 'operator'));
 
 /**
  * Serves the report and settle requests of a {@link CommitOperator}. Any peer that may take part in the protocol may

@@ -1,3 +1,4 @@
+import { groupChannelName } from '../../../io/driver/group.js';
 import { raftCodec } from '../../../replication/raft/message-codec.js';
 import type { RaftMessage } from '../../../replication/raft/messages.js';
 import type { ReplayRules } from './rules.js';
@@ -30,7 +31,7 @@ export function raftReplayRules(group = 'raft'): ReplayRules {
  */
 export function zabReplayRules(group = 'zab'): ReplayRules {
   const election = ['notification', 'followerInfo', 'observerInfo'];
-  return followerRules(`${group}/zab`, [...election, 'leaderInfo'], [...election, 'ackEpoch']);
+  return followerRules(groupChannelName(group, 'zab'), [...election, 'leaderInfo'], [...election, 'ackEpoch']);
 }
 
 /**

@@ -1,16 +1,16 @@
-import { copyBytes } from '../../../../base/core/bytes.js';
 import { ClosedError } from '../../../../base/core/errors.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { checkSignal, watchTimeout, holdProcessUntil } from '../../../../base/waiting/index.js';
 import { Emitter, type NodeEmitter } from '../../../../io/driver/emitter.js';
 import { callListeners } from '../../../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../../../io/requests/call-options.js';
-import { existedAtJoin, type Position } from '../../joining.js';
+import type { Position } from '../../joining.js';
 import { silentSuccessorError } from '../../../log/log-errors.js';
 import { LogHost } from '../../../log/log-host.js';
 import { IdentityAnnouncer } from '../../../log/identity-announcer.js';
 import type { ProtocolMembers } from '../../../log/member-changes.js';
 import type { ProtocolDiagnostics } from '../../../log/problems.js';
+import type { OnAppended } from '../../../log/proposals.js';
 import type { ReadyOptions } from '../../../log/ready.js';
 import type {
   ChangeMembersOptions,
@@ -22,19 +22,20 @@ import type { MembershipManager } from '../../../log/membership-manager.js';
 import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
 import { memberIdsIn, membersIn } from '../configuration.js';
 import type { Configuration, Entry, Member } from '../entry.js';
-import { Forwarding } from '../forwarding.js';
-import { termAt } from '../log.js';
+import { Forwarding, type ForwardingHost } from '../forwarding.js';
 import type { LeaderLogMachine } from '../machine.js';
 import { DroppedMessages } from './dropped-messages.js';
 import { runFailback } from './failback.js';
+import { ForwardedProposals } from './forwarded-proposals.js';
 import { handOver } from './handover.js';
 import { hostOptionsOf, type Host, type HostOptions } from './host.js';
 import { LeadershipManager, type Leadership } from './leadership.js';
 import { BlockedCallers } from './blocked-callers.js';
 import type { ResolvedNodeOptions } from './options.js';
+import { RemovalWatch } from './removal-watch.js';
 import { SnapshotTransfers } from './snapshots.js';
 import { machineStatus, diagnosticsOf, type LeaderLogStatus } from './status.js';
-import { configurationAt, currentConfiguration, type ConfigurationAt, type LeaderLogState } from '../state.js';
+import { currentConfiguration, type ConfigurationAt, type LeaderLogState } from '../state.js';
 
 /** The events of a node, with the arguments of their listeners. */
 export interface LeaderLogEvents<Role extends string = string> extends LogNodeEvents {
@@ -76,15 +77,13 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   readonly #host: Host<Result>;
   readonly #transfers: SnapshotTransfers;
   readonly #forwarding: Forwarding | null;
+  readonly #forwarded: ForwardedProposals<Result> | null = null;
   readonly #announcer: IdentityAnnouncer;
   readonly #leaderships: LeadershipManager<Result>;
   readonly #diagnostics: ProtocolMembers['diagnostics'];
   /** The callers that were refused as `overloaded`, by this server or by the leader that it forwards to. */
   readonly #blocked: BlockedCallers;
-  /** Whether this server is in the last applied configuration, which may be the snapshot's configuration. */
-  #isMember: boolean;
-  /** Whether `removed` was emitted, and this server has not been added again since. */
-  #isRemoved = false;
+  readonly #removal: RemovalWatch;
   /** Set by `stop`; settles when the graceful stop ends. Once the node has closed, `driver.over` holds the reason. */
   #stopping: Promise<void> | null = null;
 
@@ -99,7 +98,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       ...protocol.diagnostics?.(),
     });
     this.#leaderships = this.#openLeaderships();
-    this.#isMember = memberIdsIn(configurationAt(state, state.lastApplied)).includes(options.tuning.id);
+    this.#removal = new RemovalWatch(options.tuning.id, state, () => callListeners(() => this.#events.emit('removed')));
     const { voters } = currentConfiguration(state);
     this.#announcer = new IdentityAnnouncer({ id: options.tuning.id, channel: options.channel, state, voters });
     const command = (input: LeaderLogCommand): void => this.#host.driver.command(input);
@@ -115,9 +114,9 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       install: (index, configuration) => this.#host.install(index, () => this.#handleInstalled(index, configuration)),
       installFailed: (error) => this.#host.installFailed(error),
     });
-    const forwarded = {
-      propose: (payload: Uint8Array, input?: CallOptions) => this.#proposeLocally(payload, input),
-      drained: (input: CallOptions) => this.drained({ signal: input.signal }),
+    const forwarded: ForwardingHost = {
+      propose: (payload, input, onAppended) => this.#proposeLocally(payload, input, onAppended),
+      drained: (input) => this.drained({ signal: input.signal }),
     };
     this.#forwarding = options.forwardProposals ? new Forwarding(options, this.#blocked, forwarded) : null;
     try {
@@ -127,6 +126,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       this.#forwarding?.close();
       throw error;
     }
+    this.#forwarded = this.#forwarding && new ForwardedProposals(options, this.#forwarding, this.#host.log);
     void runFailback(this, this.#host, options);
   }
 
@@ -218,20 +218,19 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
    */
   async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
     checkCallOptions('propose', options, 'signal', this.#options);
-    const { role, leader } = this.#state;
+    const { role, leader, currentTerm } = this.#state;
     const hasRemoteLeader = role !== 'leader' && leader !== null && leader !== this.#options.tuning.id;
     this.#requireAccepting();
     this.#leaderships.requireNoTenure();
     // Awaited, since an async function that returns a promise takes three more turns of the microtask queue.
-    if (this.#forwarding === null || !hasRemoteLeader) return await this.#host.log.propose(command, options);
-    this.#host.log.checkCommand(command);
-    return (await this.#forwarding.propose(leader, copyBytes(command), options)) as Result;
+    if (this.#forwarded === null || !hasRemoteLeader) return await this.#host.log.propose(command, options);
+    return await this.#forwarded.propose(leader, currentTerm, command, options);
   }
 
-  async #proposeLocally(command: Uint8Array, options?: CallOptions): Promise<Result> {
+  async #proposeLocally(command: Uint8Array, options?: CallOptions, onAppended?: OnAppended): Promise<Result> {
     this.#requireAccepting();
     this.#leaderships.requireNoTenure();
-    return this.#host.log.propose(command, options);
+    return this.#host.log.propose(command, options, onAppended);
   }
 
   /**
@@ -356,8 +355,9 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
 
   /**
    * Stops the node gracefully. A leader refuses new proposals, finishes pending ones and transfers leadership, so that
-   * the others need not wait for an election timeout. Any other node closes at once. Calls still pending after two
-   * election timeouts reject with outcome `unknown`. A second call waits for the same stop; `close` cuts it short.
+   * the others need not wait for an election timeout. A follower finishes its forwarded proposals. Calls still pending
+   * after two election timeouts reject with outcome `unknown`. A second call waits for the same stop; `close` cuts it
+   * short.
    */
   async stop(): Promise<void> {
     return (this.#stopping ??= this.#stop());
@@ -371,6 +371,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     const cancel = watchTimeout({ clock, timeoutMs: 2 * tuning.electionTimeoutMs }, giveUp, giveUp);
     try {
       await Promise.resolve(); // lets the proposals of this tick reach the machine first
+      if (this.#forwarded !== null) await this.#forwarded.finish(deadline.signal);
       const parts = { node: this, host: this.#host, state: this.#state, tuning };
       if (this.#state.role === 'leader')
         await handOver(parts, () => this.#diagnostics(0).isQuorum([tuning.id]), deadline.signal);
@@ -399,6 +400,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     this.#transfers.abandon();
     this.#blocked.close(reason);
     this.#forwarding?.close();
+    this.#forwarded?.close(reason);
     this.#leaderships.close(reason);
   }
 
@@ -428,7 +430,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       case 'abandonSnapshot':
         return this.#transfers.abandon();
       case 'removed':
-        return this.#emitRemoved();
+        return this.#removal.emitOnce();
       default:
         if (this.deliverOwn?.(output) !== true) this.#host.deliver(output);
     }
@@ -443,6 +445,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
 
   #emitRole({ role, term, leader }: LeaderLogOutput & { type: 'role' }): void {
     this.#blocked.drained(); // an overload of an earlier term no longer applies
+    if (role === 'leader') this.#forwarding?.duplicates.leads(term);
     this.#leaderships.roleChanged();
     callListeners(() => this.#events.emit('role', { role, term, leader }));
     if (this.#host.updateLeader(leader)) callListeners(() => this.#events.emit('leader', leader, term));
@@ -457,29 +460,9 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   #membersApplied(index: number, configuration: Configuration): void {
     const later = this.#state.configurations.filter((item) => item.index > index);
     this.#pruneAddresses([{ configuration }, ...later]);
-    const isMember = memberIdsIn(configuration).includes(this.#options.tuning.id);
-    const removed = this.#isMember && !isMember;
-    this.#isMember = isMember;
     callListeners(() => this.#events.emit('members', configuration));
-    if (isMember) this.#isRemoved = false;
-    if (removed && !this.#isAboutFormerMember(index)) this.#emitRemoved();
+    this.#removal.applied(index, configuration, later);
     this.#announcer.votersChanged(configuration.voters);
-  }
-
-  /**
-   * Whether the configuration at `index` predates this server's joining, and so removed a former member with the same
-   * id.
-   */
-  #isAboutFormerMember(index: number): boolean {
-    const term = termAt(this.#state.log, index) ?? this.#state.currentTerm;
-    return existedAtJoin(this.#state, this.#options.tuning.id, { term, index });
-  }
-
-  /** Emits `removed` once, although the log and other members may each report the removal several times. */
-  #emitRemoved(): void {
-    if (this.#isRemoved) return;
-    this.#isRemoved = true;
-    callListeners(() => this.#events.emit('removed'));
   }
 
   /** Forgets the addresses of servers that are in none of these configurations, and so can no longer be members. */
@@ -488,6 +471,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   #handleInstalled(index: number, configuration: Configuration): void {
+    this.#forwarded?.overtaken(index);
     this.advanced?.({ term: this.#state.install!.term, index });
     this.#host.driver.command({ type: 'installed', index });
     this.#host.addresses.add(membersIn(configuration));

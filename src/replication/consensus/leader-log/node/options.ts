@@ -1,7 +1,7 @@
 import { checkBoolean, defaultUpTo } from '../../../../base/core/options.js';
 import { systemSeed } from '../../../../base/core/system.js';
 import type { Channel } from '../../../../base/core/transport.js';
-import { resolveSizeOption, maxPayloadBytes } from '../../../../io/driver/group.js';
+import { groupChannelName, resolveSizeOption, maxPayloadBytes } from '../../../../io/driver/group.js';
 import { resolveLogNodeOptions, type LogNodeOptions, type ResolvedLogNodeOptions } from '../../../log/log-options.js';
 import type { AnyStateMachine, StateMachine } from '../../../log/state-machine.js';
 import { leaderLogCodec } from '../message-codec.js';
@@ -21,8 +21,8 @@ export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<R
   readonly trailingEntries?: number;
   /**
    * Whether followers forward proposals to the leader. Must be the same on all members. Without forwarding, a follower
-   * refuses a proposal at once and names the leader. With forwarding, more proposals end with outcome `unknown`. The
-   * transport's codec must be able to encode the results.
+   * refuses a proposal at once and names the leader. With forwarding, more proposals end with outcome `unknown`. A
+   * forwarded proposal resolves once the follower has applied it, with the result from its own state machine.
    * @defaultValue `false`: callers learn the leader and then call it directly
    */
   readonly forwardProposals?: boolean;
@@ -74,7 +74,8 @@ export function resolveLeaderLogNodeOptions<
   } as LeaderLogOptions as Options);
   // The channel name includes the protocol, to keep out a member that is misconfigured with another protocol. Such a
   // member would understand the shared replication messages, but could not take part in elections.
-  const channelName = protocol === 'Raft' ? nodeOptions.group : `${nodeOptions.group}/${protocol.toLowerCase()}`;
+  const channelName =
+    protocol === 'Raft' ? nodeOptions.group : groupChannelName(nodeOptions.group, protocol.toLowerCase());
   const channel = options.transport.channel(channelName, { codec: leaderLogCodec() });
   const tuning = {
     ...machineOptions,

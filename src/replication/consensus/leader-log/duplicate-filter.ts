@@ -1,0 +1,57 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import type { RequestContext } from '../../../io/requests/serve.js';
+import { lostError } from '../../log/log-errors.js';
+
+/** The minimum number of recent proposals whose ids are tracked individually. */
+const DEDUP_WINDOW = 16_384;
+
+/** The number of senders whose evicted ids are tracked. Each restart of a member makes a new sender. */
+const MAX_SENDERS = 4096;
+
+/** Refuses forwarded proposals that this server may have received before: a channel may redeliver a message. */
+export class DuplicateFilter {
+  /** The keys of recently received proposals. When full, this set replaces `#older`. */
+  #recent = new Set<string>();
+  #older = new Set<string>();
+  /** For each sender, the highest id that it has sent, that has left `#recent`, and that has left `#older`. */
+  readonly #highestIds = new Map<string, { received: number; older: number; evicted: number }>();
+  /** The first term that this server has led since it was opened. */
+  #firstTerm = Infinity;
+
+  /** Records that this server is the leader of `term`. */
+  leads(term: number): void {
+    this.#firstTerm = Math.min(this.#firstTerm, term);
+  }
+
+  /**
+   * Records a proposal, unless it may be a duplicate.
+   *
+   * @param term - the term in which the sender saw this server lead. Older versions send none, and their duplicates are
+   * detected only within the window
+   * @throws QuorateError `proposal-lost`
+   */
+  accept({ from, run, id }: Pick<RequestContext, 'from' | 'run' | 'id'>, term?: number): void {
+    const sender = `${from} ${run}`;
+    const key = `${sender} ${id}`;
+    if (this.#recent.has(key) || this.#older.has(key)) {
+      throw new QuorateError('proposal-lost', 'the network delivered this proposal twice', { outcome: 'unknown' });
+    }
+    const highest = this.#highestIds.get(sender) ?? { received: 0, older: 0, evicted: 0 };
+    // A restart or an eviction may have erased the record of an earlier copy.
+    if (term !== undefined && (term < this.#firstTerm || id <= highest.evicted)) throw lostError();
+    if (this.#recent.size === DEDUP_WINDOW) this.#rotate();
+    this.#recent.add(key);
+    highest.received = Math.max(highest.received, id);
+    this.#highestIds.set(sender, highest);
+    if (this.#highestIds.size > MAX_SENDERS) this.#highestIds.delete(this.#highestIds.keys().next().value!);
+  }
+
+  #rotate(): void {
+    this.#older = this.#recent;
+    this.#recent = new Set();
+    for (const highest of this.#highestIds.values()) {
+      highest.evicted = highest.older;
+      highest.older = highest.received;
+    }
+  }
+}

@@ -1,0 +1,45 @@
+import { isCount } from '../../../base/core/parsing.js';
+import { trySend, type Channel } from '../../../base/core/transport.js';
+
+/** A body with a log position: the leader's term in a request, and the entry's term and index in a reply. */
+export class PositionedBody {
+  readonly body: unknown;
+  readonly term: number;
+  readonly index: number;
+
+  constructor(body: unknown, term: number, index = 0) {
+    this.body = body;
+    this.term = term;
+    this.index = index;
+  }
+}
+
+/**
+ * Lets requests and replies carry a {@link PositionedBody}. The position travels in extra fields of the envelope, which
+ * older versions ignore, so members need not negotiate a format.
+ */
+export function withPositions(channel: Channel): Channel {
+  return {
+    name: channel.name,
+    supports: channel.supports,
+    maxBytesTo: (to) => channel.maxBytesTo?.(to),
+    send: (to, message) => channel.send(to, flatten(message)),
+    trySend: (to, message) => trySend(channel, to, flatten(message)),
+    listen: (listener) =>
+      channel.listen({ ...listener, message: (from, message) => listener.message(from, unflatten(message)) }),
+  };
+}
+
+function flatten(message: unknown): unknown {
+  const envelope = message as Record<string, unknown>;
+  const { body } = envelope;
+  return body instanceof PositionedBody
+    ? { ...envelope, body: body.body, term: body.term, index: body.index }
+    : message;
+}
+
+function unflatten(message: unknown): unknown {
+  const envelope = (message ?? {}) as Record<string, unknown>;
+  const { body, term, index } = envelope;
+  return isCount(term) && isCount(index) ? { ...envelope, body: new PositionedBody(body, term, index) } : message;
+}

@@ -1,0 +1,122 @@
+import { copyBytes } from '../../../../base/core/bytes.js';
+import type { Clock } from '../../../../base/core/clock.js';
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { deferred, unlessAborted, type Deferred } from '../../../../base/waiting/index.js';
+import type { CallOptions } from '../../../../io/requests/call-options.js';
+import { openCall, OpenCalls, type OpenCall } from '../../../../io/requests/open-calls.js';
+import { lostError, replacedError } from '../../../log/log-errors.js';
+import type { Position } from '../../joining.js';
+import type { Entry } from '../entry.js';
+import { PositionedBody } from '../forwarding-channel.js';
+import { MAX_FORWARDED, type Forwarding } from '../forwarding.js';
+import type { Host } from './host.js';
+import type { ResolvedNodeOptions } from './options.js';
+
+interface Proposal<Result> extends OpenCall<Result> {
+  readonly term: number;
+}
+
+interface AppliedEntry<Result> {
+  readonly term: number;
+  readonly result: Result | undefined;
+}
+
+/**
+ * Settles a follower's proposals from its own state machine. The leader replies with the position of the entry. That
+ * reply may arrive after the entry was applied here, so results are kept while a reply is outstanding.
+ */
+export class ForwardedProposals<Result> {
+  readonly #clock: Clock;
+  readonly #forwarding: Forwarding;
+  readonly #log: Host<Result>['log'];
+  /** The requests without a reply, oldest first, each with the index that was applied when it was sent. */
+  readonly #unanswered = new Set<{ readonly appliedIndex: number }>();
+  /** The entries applied since the oldest unanswered request, by index. */
+  readonly #results = new Map<number, AppliedEntry<Result>>();
+  /** The answered proposals that are not applied here yet, by index. */
+  readonly #waiting: OpenCalls<number, Proposal<Result>>;
+  #pendingCount = 0;
+  #finished: Deferred | null = null;
+  #closeReason: Error | null = null;
+
+  constructor(options: ResolvedNodeOptions<Result>, forwarding: Forwarding, log: Host<Result>['log']) {
+    this.#clock = options.clock;
+    this.#forwarding = forwarding;
+    this.#log = log;
+    this.#waiting = new OpenCalls(options.clock, 'the proposal', options.callTimeoutMs);
+    log.onResults = (entries, results) => this.#applied(entries, results);
+  }
+
+  /** Forwards a command to the leader of `term`, and resolves with the result from the local state machine. */
+  async propose(leader: NodeId, term: number, command: Uint8Array, options?: CallOptions): Promise<Result> {
+    this.#log.checkCommand(command);
+    const deadline = this.#waiting.deadline();
+    const request = { appliedIndex: this.#log.index };
+    this.#unanswered.add(request);
+    this.#pendingCount++;
+    try {
+      const reply = await this.#forwarding.propose(leader, new PositionedBody(copyBytes(command), term), options);
+      this.#unanswered.delete(request);
+      if (this.#closeReason !== null) throw this.#closeReason;
+      if (reply instanceof PositionedBody) {
+        return await openCall<Result>(deadline, options, (call) => this.#awaitEntry(reply, call), this.#clock);
+      }
+      // An older leader replies with its result instead. The command is committed, even if the read fails.
+      await this.#log.reads.read(options).catch(() => options?.signal?.throwIfAborted());
+      return reply as Result;
+    } finally {
+      this.#unanswered.delete(request);
+      if (this.#unanswered.size === 0) this.#results.clear();
+      if (--this.#pendingCount === 0) this.#finished?.resolve();
+    }
+  }
+
+  #awaitEntry({ term, index }: Position, call: OpenCall<Result>): void {
+    const proposal = { ...call, term };
+    if (index <= this.#log.index) return settle(proposal, this.#results.get(index));
+    // A forced primary-backup failover can reuse the index of an acknowledged entry.
+    this.#waiting.take(index)?.reject(lostError());
+    this.#waiting.add(index, proposal);
+  }
+
+  #applied(entries: readonly Entry[], results: readonly Result[]): void {
+    if (this.#pendingCount === 0 && this.#waiting.size === 0) return;
+    let next = 0;
+    for (const { type, term, index } of entries) {
+      const entry = { term, result: type === 'command' ? results[next++] : undefined };
+      const proposal = this.#waiting.take(index);
+      if (proposal !== undefined) settle(proposal, entry);
+      else this.#results.set(index, entry);
+    }
+    const [oldest] = this.#unanswered;
+    for (const index of this.#results.keys()) {
+      if (oldest !== undefined && index > oldest.appliedIndex && this.#results.size <= MAX_FORWARDED) break;
+      this.#results.delete(index);
+    }
+  }
+
+  /** Reports that a snapshot replaced the log up to `index`. A snapshot contains no results. */
+  overtaken(index: number): void {
+    this.#waiting.rejectAll(lostError(), (waiting) => waiting <= index);
+  }
+
+  /** Resolves when no proposal is pending, or when the signal aborts. Called once, when the node stops. */
+  async finish(signal: AbortSignal): Promise<void> {
+    if (this.#pendingCount === 0) return;
+    this.#finished = deferred();
+    await unlessAborted(this.#finished.promise, signal).catch(() => {});
+  }
+
+  /** Rejects the answered proposals. Closing the {@link Forwarding} rejects the others. */
+  close(reason: Error): void {
+    this.#closeReason = reason;
+    this.#waiting.rejectAll(reason);
+    this.#waiting.close();
+  }
+}
+
+function settle<Result>(proposal: Proposal<Result>, entry: AppliedEntry<Result> | undefined): void {
+  if (entry === undefined) proposal.reject(lostError());
+  else if (entry.term !== proposal.term) proposal.reject(replacedError());
+  else proposal.resolve(entry.result as Result);
+}

@@ -1,0 +1,122 @@
+import { describe, expect, it, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.js';
+import { ZabNode } from '../../../src/entries/zab.js';
+import { intercept } from '../../io/requests/intercept.js';
+import { openOnStore } from '../../services/primary-backup/node-store.js';
+import {
+  line,
+  Notebook,
+  numberedLines,
+  startLogCluster,
+  write,
+  type MemberOptions,
+  type Open,
+} from '../log/log-cluster.js';
+
+type Options = RaftNodeOptions<string>;
+type OpenNode = Open<RaftNode<string>, Options>;
+
+const CHANNEL = 'log/forward';
+const raft: OpenNode = (options) => RaftNode.open(options);
+
+async function start(open: OpenNode, options: MemberOptions<Options> = {}) {
+  const cluster = await startLogCluster(open, { group: 'log', forwardProposals: true, ...options });
+  const leader = await cluster.leader();
+  await cluster.run(50);
+  const id = cluster.others(leader.id)[0]!;
+  return { cluster, leader, id, ...cluster.get(id) };
+}
+
+describe.each([
+  ['Raft', raft],
+  ['Zab', ((options: Options) => ZabNode.open(options)) as unknown as OpenNode],
+  ['primary-backup', openOnStore as unknown as OpenNode],
+])('a %s follower', (_, open) => {
+  it.each([
+    ['before', 0],
+    ['after', 60],
+  ])('resolves proposals with its own results if the replies arrive %s it applies them', async (_, delayMs) => {
+    const { cluster, leader, node, notebook } = await start(open);
+    intercept(leader.transport, CHANNEL, (_to, _message, send) => (cluster.clock.after(delayMs, send), null));
+    notebook.lines.push('only here');
+    notebook.beforeApply = () => new Promise((resolve) => cluster.clock.after(20, resolve));
+    const results = Promise.all([node.propose(line('x')), node.propose(line('y'))]);
+    expect(await cluster.settled(results)).toEqual(['2: x', '3: y']);
+  });
+
+  it('finishes its proposals when it is stopped', async () => {
+    const { cluster, node } = await start(open);
+    expect(await cluster.settled(Promise.all([node.propose(line('x')), node.stop()]))).toEqual(['1: x', undefined]);
+  });
+
+  it('forwards proposals if the group name has 64 characters', async () => {
+    const { cluster, node } = await start(open, { group: 'g'.repeat(64) });
+    expect(await cluster.settled(node.propose(line('x')))).toBe('1: x');
+  });
+
+  it('does not emit `removed` after a restart if it was added again', async () => {
+    const { cluster, leader, id } = await start(open);
+    await cluster.settled(leader.node.changeMembers({ type: 'remove', member: id }));
+    await cluster.settled(leader.node.changeMembers({ type: 'add', member: { id, address: null } }));
+    await cluster.stop(id);
+    const removed = vi.fn();
+    (await cluster.start(id)).node.on('removed', removed);
+    await cluster.run(200);
+    expect(removed).not.toHaveBeenCalled();
+  });
+});
+
+describe('a forwarded proposal', () => {
+  it.each([undefined, 1n, new Map()])('resolves with the result %s, which the codec cannot carry', async (result) => {
+    const stateMachine = Object.assign(new Notebook(), { apply: () => [result as never] });
+    const { cluster, node } = await start(raft, { stateMachine });
+    expect(await cluster.settled(node.propose(line('x')))).toBe(result);
+  });
+
+  it('is accepted in a burst of 2,100', async () => {
+    const { cluster, node } = await start(raft);
+    const results = await cluster.settled(Promise.all(numberedLines(2100).map((text) => node.propose(line(text)))));
+    expect(results.at(-1)).toBe('2100: line 2100');
+  });
+
+  it('is applied locally before it resolves if the leader ignores the term, as older versions do', async () => {
+    const { cluster, node, notebook, transport } = await start(raft);
+    intercept(transport, CHANNEL, (_to, message, send) => (delete (message as { term?: number }).term, send()));
+    notebook.beforeApply = () => new Promise((resolve) => cluster.clock.after(20, resolve));
+    expect(await cluster.settled(node.propose(line('x')))).toBe('1: x');
+    expect(notebook.lines).toEqual(['x']);
+  });
+
+  it('has an unknown outcome if it is delivered to a leader that has restarted', async () => {
+    const { cluster, leader, node, transport } = await start(raft);
+    let redeliver = (): unknown => null;
+    intercept(transport, CHANNEL, (_to, _message, send) => ((redeliver = send), null));
+    const proposal = node.propose(line('x'));
+    await leader.node.close();
+    const options = { transport: leader.transport, journal: leader.journal, stateMachine: leader.notebook };
+    await using _restarted = await raft({ ...options, clock: cluster.clock, group: 'log', forwardProposals: true });
+    redeliver();
+    expect(await cluster.failure(proposal)).toMatchObject({ code: 'proposal-lost', outcome: 'unknown' });
+  });
+
+  it.each([0, 150])('is lost if its entry arrives in a snapshot and its reply takes %i ms', async (delayMs) => {
+    const { cluster, leader, id, node } = await start(raft, { trailingEntries: 0, maxTrailingEntries: 0 });
+    let isCut = true;
+    intercept(leader.transport, 'log', (to, _message, send) => (isCut && to === id ? null : send()));
+    intercept(leader.transport, CHANNEL, (_to, _message, send) => (cluster.clock.after(delayMs, send), null));
+    const outcome = node.propose(line('x')).catch((error: unknown) => error);
+    await write(cluster, leader, 'y', 'z');
+    await cluster.settled(leader.node.snapshot());
+    isCut = false;
+    expect(await cluster.settled(outcome)).toMatchObject({ code: 'proposal-lost', outcome: 'unknown' });
+  });
+
+  it.each(['timeout', 'closed'])('rejects with `%s` while it waits for the local state machine', async (code) => {
+    const { cluster, node, notebook } = await start(raft, { callTimeoutMs: 300 });
+    notebook.beforeApply = () => deferred().promise;
+    const proposal = node.propose(line('x'));
+    if (code === 'closed') void node.stop();
+    expect(await cluster.failure(proposal)).toMatchObject({ code, outcome: 'unknown' });
+  });
+});
