@@ -151,13 +151,10 @@ export class SendWindow {
     if (oldest === undefined) return this.isRecovering || now - this.#waitingSince >= this.timeoutMs;
     if (answeredRound <= oldest.round) return false;
     this.#deadline ??= this.#waitingSince + this.timeoutMs;
-    if (this.#promptRepeats > 0 && !this.isRecovering) {
-      this.#promptRepeats--;
-      this.#goBack();
-      return true;
-    }
-    if (now < this.#deadline) return false;
-    this.#promptRepeats = this.#hasSeenDelay ? 0 : PROMPT_REPEATS;
+    if (this.#promptRepeats > 0 && !this.isRecovering) this.#promptRepeats--;
+    else if (now < this.#deadline) return false;
+    else if (!this.#hasSeenDelay && !this.#options.ordered && this.#baseDelayMs < Infinity)
+      this.#promptRepeats = PROMPT_REPEATS;
     this.markLost();
     return true;
   }

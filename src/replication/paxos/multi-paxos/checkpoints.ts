@@ -6,7 +6,7 @@ import { MalformedError } from '../../../base/core/errors.js';
 import type { CheckpointPiece } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkpoint, chunksOf } from '../../../io/driver/checkpoint.js';
-import { advisedPayloadBytes } from '../../../io/driver/group.js';
+import { advisedPayloadBytes, groupChannelName } from '../../../io/driver/group.js';
 import { openRequests, type Requests } from '../../../io/requests/request.js';
 import { CheckpointDownload } from './checkpoint-download.js';
 import type { MultiPaxosOutput, SnapshotHeader } from './commands.js';
@@ -47,7 +47,7 @@ export class CheckpointTransfers {
     this.#leader = leader;
     this.#options = options;
     const { transport, group, clock, journal, onError, log } = options;
-    const channel = transport.channel(`${group}/checkpoints`);
+    const channel = transport.channel(groupChannelName(group, 'checkpoints'));
     this.#requests = openRequests(channel, {
       clock,
       onError,

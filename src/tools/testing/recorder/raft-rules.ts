@@ -1,4 +1,5 @@
 import { groupChannelName } from '../../../io/driver/group.js';
+import type { AppendAccepted, InstallSnapshotReply } from '../../../replication/consensus/leader-log/messages.js';
 import { raftCodec } from '../../../replication/raft/message-codec.js';
 import type { RaftMessage } from '../../../replication/raft/messages.js';
 import type { ReplayRules } from './rules.js';
@@ -48,7 +49,7 @@ function followerRules(name: string, electionTypes: readonly string[], skippedTy
     codec: (channel) => (channel === name ? codec : undefined),
     normalise: (message, channel) => (channel === name ? toComparable(message as RaftMessage, electionTypes) : message),
     stream: (message, channel) => (channel === name ? kindOf(message as RaftMessage) : ''),
-    covers: (later, earlier) => isAcknowledgement(later) && isAcknowledgement(earlier) && isBeyond(later, earlier),
+    covers: (later, earlier) => isBeyond(Object(later) as Acknowledgement, Object(earlier) as Acknowledgement),
     plays: (message, channel) => channel !== name || !isReplyOrSkipped(message as RaftMessage, skippedTypes),
   };
 }
@@ -83,16 +84,12 @@ function kindOf(message: RaftMessage): string {
   return message.success ? 'acknowledgement' : 'rejection';
 }
 
-interface Acknowledgement {
-  readonly type: 'appendEntriesReply';
-  readonly term: number;
-  readonly matchIndex: number;
-}
-
-function isAcknowledgement(value: unknown): value is Acknowledgement {
-  return typeof value === 'object' && value !== null && 'matchIndex' in value;
-}
+/** The fields of an acknowledgement of entries or of snapshot chunks. Other messages lack them. */
+type Acknowledgement = Partial<Omit<AppendAccepted, 'type'> & Omit<InstallSnapshotReply, 'type'>>;
 
 function isBeyond(later: Acknowledgement, earlier: Acknowledgement): boolean {
-  return later.term === earlier.term && later.matchIndex > earlier.matchIndex;
+  const positionOf = ({ matchIndex, offset = NaN, installed }: Acknowledgement): number =>
+    installed === true ? Infinity : (matchIndex ?? offset);
+  const isSameTransfer = later.term === earlier.term && later.lastIncludedIndex === earlier.lastIncludedIndex;
+  return isSameTransfer && positionOf(later) > positionOf(earlier);
 }
