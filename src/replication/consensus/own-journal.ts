@@ -5,6 +5,7 @@
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 import { MalformedError, QuorateError } from '../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
+import { warn, type LogOptions } from '../../base/core/report.js';
 import { recoverLog, type RecoveryOptions } from '../log/snapshot-header.js';
 import { PROTOCOLS, type ProtocolName } from './leader-log/protocol.js';
 
@@ -31,7 +32,7 @@ export async function recoverOwnLog<Header>(protocol: LogProtocol, options: Reco
     const found = await writerOf(journal, group).catch(() => undefined); // the original error is more useful
     throw found === undefined || found === protocol ? error : otherProtocolError(group, found, protocol);
   }
-  if (isBlank && group === protocol.toLowerCase()) await rejectOtherProtocols(journal, protocol);
+  if (isBlank && group === protocol.toLowerCase()) await rejectOtherProtocols(options, protocol);
 }
 
 /** The error for a group of a journal that another protocol wrote. */
@@ -42,14 +43,23 @@ export function otherProtocolError(group: string, found: LogProtocol, expected: 
 
 /**
  * Throws if the journal has a log in another protocol's default group. Otherwise a program that changed its protocol
- * would start an empty log beside its data.
+ * would start an empty log beside its data. Raft and Multi-Paxos may share a journal, so they only warn.
  */
-async function rejectOtherProtocols(journal: Journal, expected: LogProtocol): Promise<void> {
+async function rejectOtherProtocols(
+  options: LogOptions & { readonly journal: Journal },
+  expected: LogProtocol,
+): Promise<void> {
+  const { journal } = options;
   for (const other of LOG_PROTOCOLS) {
     const group = other.toLowerCase();
-    if (other === expected || areRaftAndPaxos(other, expected) || (await writerOf(journal, group)) !== other) continue;
+    if (other === expected) continue;
+    const mayShare = areRaftAndPaxos(other, expected);
+    const writer = writerOf(journal, group);
+    if ((await (mayShare ? writer.catch(() => undefined) : writer)) !== other) continue;
     const remedy = 'give this node an empty journal, or choose another option group to keep a second log in this one';
-    throw new QuorateError('journal-mismatch', `${writtenBy(group, other, expected)}, ${remedy}`);
+    const message = `${writtenBy(group, other, expected)}, ${remedy}`;
+    if (!mayShare) throw new QuorateError('journal-mismatch', message);
+    warn(options, 'journal-mismatch', `this node starts with an empty log: ${message}`);
   }
 }
 

@@ -155,3 +155,15 @@ it.each(pairs)(
     expect(notebook.lines).toEqual([]);
   },
 );
+
+it.each<[Protocol, Protocol]>([
+  ['Raft', 'Multi-Paxos'],
+  ['Multi-Paxos', 'Raft'],
+])('a journal written by %s causes a warning when %s starts an empty log in it', async (writer, reader) => {
+  const logged: unknown[][] = [];
+  const node = await openAlone(reader, await writtenBy(writer), {
+    log: (...args: unknown[]) => void logged.push(args),
+  });
+  await node.close();
+  expect(logged).toContainEqual(['warn', expect.any(String), { code: 'journal-mismatch' }]);
+});
