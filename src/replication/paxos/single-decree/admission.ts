@@ -26,11 +26,17 @@ export function sendInquiry(paxos: PaxosContext, other: NodeId): void {
   if (identity !== null && chosen === null) sendDurably(paxos, other, { type: 'inquiry', identity });
 }
 
-/** Records the sender's journal identity at first contact. Replies with the recorded identity once that is durable. */
+/**
+ * Records the sender's journal identity at first contact. Replies with the recorded identity once that is durable. A
+ * sender that has just started missed this node's inquiry, and may stop before the next, so it gets an inquiry at once.
+ */
 export function handleInquiry(paxos: PaxosContext, from: NodeId, { identity }: Inquiry): void {
+  const { admitted, acquaintances, introductions } = paxos.state;
+  const missedInquiry = !admitted && !Object.hasOwn(acquaintances, from) && !Object.hasOwn(introductions, from);
   const persist = (): void => write(paxos, { type: 'introduced', member: from, identity });
   const known = registerIdentity(paxos.state, from, identity, persist);
   sendDurably(paxos, from, { type: 'inquiryReply', identity, known });
+  if (missedInquiry) sendInquiry(paxos, from);
 }
 
 /** Handles the reply to an inquiry. This node is denied if the sender has recorded a different journal for it. */

@@ -380,3 +380,29 @@ it('`PaxosNode.close` rejects all pending `learn` calls', async () => {
   await node.close();
   expect(await calls).toMatchObject(Array(3).fill({ reason: { code: 'closed' } }));
 });
+
+it('two PaxosNodes decide after the third was up for less than `inquiryMs`', async () => {
+  const members = new Members();
+  const transport = members.network.transport('c');
+  const [a] = await Promise.all([members.open('a'), members.open('b')]);
+  await members.after(50);
+  const c = await PaxosNode.open({ transport, journal: new MemoryJournal(), members: MEMBERS, clock: members.clock });
+  await members.after(50);
+  await c.close();
+  expect(await members.after(2000, a.propose(value(1)))).toEqual([value(1)]);
+});
+
+it('a PaxosNode moves its decision into one checkpoint of a file journal, and recovers from it', async () => {
+  const journal = await openForTest(await temporaryDirectory());
+  const open = () => PaxosNode.open({ ...memoryNodeOptions('a'), journal });
+  const node = await open();
+  await node.propose(value(1));
+  await node.close();
+  const checkpoint = await journal.readCheckpoint('paxos', 0, 1);
+  expect(checkpoint).not.toBeNull();
+  const again = await open();
+  await again.close();
+  const { chosen, promised, accepted, admitted } = node.status();
+  expect(again.status()).toMatchObject({ chosen, promised, accepted, admitted });
+  expect(await journal.readCheckpoint('paxos', 0, 1)).toEqual(checkpoint);
+});
