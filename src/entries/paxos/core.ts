@@ -45,6 +45,7 @@ export type {
   Truncated,
 } from '../../replication/paxos/multi-paxos/messages.js';
 export type { MultiPaxosOptions } from '../../replication/paxos/multi-paxos/options.js';
+export { parseMultiPaxosMessage } from '../../replication/paxos/multi-paxos/parse.js';
 export {
   initialState as initialMultiPaxosState,
   replay as replayMultiPaxos,

@@ -21,8 +21,8 @@ function withoutPeer<Node extends { close(): unknown }>(
 export default {
   'quorate/paxos': {
     plain: `ChangeRejectedError ballotAbove compareBallots isRegisterKey multiPaxosCodec parseBallot parseFastPaxosMessage
-      parsePaxosMessage parseRegisterMessage recordsOf replayMultiPaxos replayMultiPaxosSnapshot replayPaxos
-      replayRegister`,
+      parseMultiPaxosMessage parsePaxosMessage parseRegisterMessage recordsOf replayMultiPaxos
+      replayMultiPaxosSnapshot replayPaxos replayRegister`,
     rows: {
       MultiPaxosNode: logRow((options) => MultiPaxosNode.open(options)),
       PaxosNode: {

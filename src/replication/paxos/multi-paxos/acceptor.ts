@@ -8,9 +8,10 @@ import { compareBallots, type Ballot } from '../ballot.js';
 import { accept, learn, readVotes, saveChosen, send, write, type Node } from './context.js';
 import { entryBytes, type LogEntry, type Vote } from './entry.js';
 import type { Accept, Prepare, Promised } from './messages.js';
+import { isFarBehind, isPageInFlight, recordPage } from './promise-pages.js';
 import { becomeFollower, isVoter, resetElectionTimer } from './roles.js';
 import { currentMembership, enterBallot, storedIndex } from './state.js';
-import { entriesThatFitPeer } from './too-large.js';
+import { countVotesThatFit } from './too-large.js';
 import { ballotAt, entryAt, lastIndex } from './vote-log.js';
 
 const NO_ENTRIES: readonly LogEntry[] = [];
@@ -48,12 +49,32 @@ export function handlePrepare(node: Node, from: NodeId, message: Prepare): void 
   if (isHigher && from !== state.leader && leaderIsAlive(node)) return;
   if (message.from < firstIndex) return send(node, from, { type: 'truncated', ballot, snapshotIndex });
   if (isHigher && isRedundantCandidate(node, from, message)) return;
+  if (outranks(node, ballot) || isFarBehind(node, from, message)) return;
+  if (message.preVote === 'request') return answerPreVote(node, from, message);
   if (isHigher) {
     becomeFollower(node, from === state.leader ? from : null); // the current leader may start a new ballot
     promise(node, ballot);
   }
+  if (isPageInFlight(node, message.from)) return resetElectionTimer(node);
   if (message.from < memoryFrom) return readForCandidate(node, from, message);
   sendPromise(node, from, { type: 'promised', ballot, ...votesFrom(node, message.from) });
+}
+
+/**
+ * Whether this node is collecting promises for a higher ballot. It makes its own promise last, so without this check,
+ * two simultaneous candidates would each step down for the other.
+ */
+function outranks({ state }: Node, ballot: Ballot): boolean {
+  return state.role === 'candidate' && !state.preVotes && compareBallots(state.ballot, ballot) > 0;
+}
+
+/**
+ * Grants a pre-vote, unless another election is in progress. Otherwise two candidates that cannot hear each other could
+ * interrupt each other's elections forever. A non-voter always grants it, because its election timer is too slow to
+ * notice the end of an election.
+ */
+function answerPreVote(node: Node, to: NodeId, request: Prepare): void {
+  if (!node.state.reporting || !isVoter(node, node.options.id)) send(node, to, { ...request, preVote: 'granted' });
 }
 
 /**
@@ -101,11 +122,7 @@ function isRedundantCandidate(node: Node, candidate: NodeId, { from }: Prepare):
  */
 function sendPromise(node: Node, to: NodeId, { votes: allVotes, ...message }: Promised): void {
   const { snapshotIndex } = node.state.log;
-  const fittingCount = entriesThatFitPeer(
-    node,
-    to,
-    allVotes.map(({ entry }) => entry),
-  ).length;
+  const fittingCount = countVotesThatFit(node, to, allVotes);
   if (allVotes.length > 0 && fittingCount === 0) {
     if (allVotes[0]!.entry.index <= snapshotIndex)
       send(node, to, { type: 'truncated', ballot: message.ballot, snapshotIndex });
@@ -113,7 +130,9 @@ function sendPromise(node: Node, to: NodeId, { votes: allVotes, ...message }: Pr
   }
   resetElectionTimer(node); // the candidate is making progress
   const next = fittingCount < allVotes.length ? allVotes[fittingCount]!.entry.index : message.next;
-  send(node, to, { ...message, votes: allVotes.slice(0, fittingCount), next });
+  const page = { ...message, votes: allVotes.slice(0, fittingCount), next };
+  send(node, to, page);
+  recordPage(node, to, page);
 }
 
 /**
@@ -142,6 +161,7 @@ export function handleCandidateLogRead(node: Node, entries: readonly LogEntry[])
 export function promise({ state, turn }: Node, ballot: Ballot): void {
   if (compareBallots(ballot, state.promised) <= 0) return;
   state.promised = ballot;
+  state.reporting = null;
   turn.ballotsChanged = true;
 }
 
@@ -185,6 +205,8 @@ export function handleAccept(node: Node, from: NodeId, message: Accept): void {
   enterBallot(state, ballot);
   becomeFollower(node, from);
   state.leaderContact = node.now;
+  state.reporting = null;
+  state.measuredLag = null;
   resetElectionTimer(node);
   if (node.quorums === null && lastIndex(state.log) === 0) saveJoinPosition(node, message);
   const missing = isDiskBehind(node) ? NO_ENTRIES : missingEntries(node, entries);

@@ -10,19 +10,34 @@ import { accept, diskStalled, send, type Node } from './context.js';
 import { entryBytes, type LogEntry, type Vote } from './entry.js';
 import type { Promised, Refused } from './messages.js';
 import { propose } from './proposer.js';
-import { becomeFollower, endBallot, isVoter, otherMembers, otherVoters, resetElectionTimer } from './roles.js';
+import {
+  becomeFollower,
+  endBallot,
+  isVoter,
+  otherMembers,
+  otherVoters,
+  ownsLastBallot,
+  resetElectionTimer,
+} from './roles.js';
 import { currentMembership, enterBallot, type PeerState, type PromiseState } from './state.js';
 import { ballotAt, entryAt, lastIndex } from './vote-log.js';
 
 /** A candidate that lacks more entries than this gives up, because it would have to hold them all in memory. */
 const MAX_REPORTED = 1 << 20;
 
-/** Starts an election, if this node is able to lead. Called when no leader has been heard from. */
+/** How many more election timeouts a candidate waits for a page of votes once a quorum has answered it. */
+const PAGE_TIMEOUTS = 4;
+
+/**
+ * Starts an election, if this node is able to lead. Called when no leader has been heard from. A node whose last ballot
+ * has failed starts with a pre-vote, so a node that cannot win disturbs the others at most once.
+ */
 export function campaign(node: Node): void {
   resetElectionTimer(node);
   becomeFollower(node, null);
+  node.state.reporting = null;
   if (predatesJoin(node, node.state.chosenIndex)) return;
-  if (node.state.admitted && !node.state.installing && node.quorums !== null) prepare(node);
+  if (node.state.admitted && !node.state.installing && node.quorums !== null) prepare(node, ownsLastBallot(node));
 }
 
 /**
@@ -42,7 +57,7 @@ export function leadIfAlone(node: Node): void {
  * so that a partitioned candidate can still follow the current leader when the partition heals. A leader that moves to
  * a new ballot keeps its pending requests.
  */
-export function prepare(node: Node): void {
+export function prepare(node: Node, withPreVote = false): void {
   const { state, options } = node;
   if (state.timers.election === Infinity) resetElectionTimer(node); // only a leader has no running timer
   endBallot(node);
@@ -58,6 +73,7 @@ export function prepare(node: Node): void {
     if (entry !== null) recordVote(node, { ballot: ballotAt(state.log, index)!, entry });
   }
   state.promises = otherVoters(node).map((id): PromiseState => ({ id, next: from }));
+  state.preVotes = withPreVote ? [] : null;
   askForPromises(node);
   leadIfQuorum(node);
 }
@@ -71,8 +87,31 @@ export function askForPromises(node: Node): void {
   const end = state.chosenIndex + state.reported.length + 1;
   state.timers.heartbeat = now + options.heartbeatIntervalMs;
   for (const { id, next } of state.promises) {
-    send(node, id, { type: 'prepare', ballot: state.ballot!, from: next ?? end });
+    const request = { type: 'prepare', ballot: state.ballot!, from: next ?? end } as const;
+    send(node, id, state.preVotes ? { ...request, preVote: 'request' } : request);
   }
+}
+
+/** Counts an acceptor that would promise this ballot. Asks for the promises once a quorum would. */
+export function handlePreVote(node: Node, from: NodeId, ballot: Ballot): void {
+  const { state } = node;
+  if (!state.preVotes || !isCurrent(node, ballot) || state.preVotes.includes(from) || !isVoter(node, from)) return;
+  state.preVotes.push(from);
+  if (!isQuorumWith(node, state.preVotes)) return;
+  state.preVotes = null;
+  awaitPages(node, true);
+  askForPromises(node);
+}
+
+/** Restarts the election timer. A candidate that can win waits longer, because a page may be slow to arrive. */
+function awaitPages(node: Node, canWin: boolean): void {
+  resetElectionTimer(node);
+  if (canWin) node.state.timers.election += PAGE_TIMEOUTS * node.options.electionTimeoutMs;
+}
+
+/** Whether this node and `others` form a phase 1 quorum. */
+function isQuorumWith({ quorums, options }: Node, others: readonly NodeId[]): boolean {
+  return isQuorum(quorums!.phase1, [...others, options.id]);
 }
 
 /** Records a reported vote. For each log index, the vote with the highest ballot wins. */
@@ -99,15 +138,19 @@ export function handlePromised(node: Node, from: NodeId, message: Promised): voi
   }
   for (const vote of message.votes) recordVote(node, vote);
   promised.next = message.next;
-  if (message.next === null) return leadIfQuorum(node);
-  resetElectionTimer(node);
-  send(node, from, { type: 'prepare', ballot: message.ballot, from: message.next });
+  if (message.next === null) leadIfQuorum(node);
+  else {
+    const answered = state.promises.filter(({ next }) => next !== state.chosenIndex + 1).map(({ id }) => id);
+    awaitPages(node, isQuorumWith(node, answered));
+    send(node, from, { type: 'prepare', ballot: message.ballot, from: message.next });
+  }
+  handlePreVote(node, from, message.ballot); // an acceptor that does not know pre-votes has promised at once
 }
 
 function leadIfQuorum(node: Node): void {
   const { promises } = node.state;
   const promised = promises.filter(({ next }) => next === null).map(({ id }) => id);
-  if (isQuorum(node.quorums!.phase1, [...promised, node.options.id])) becomeLeader(node);
+  if (isQuorumWith(node, promised)) becomeLeader(node);
 }
 
 /**
@@ -128,6 +171,8 @@ function becomeLeader(node: Node): void {
   state.openBytes = recovered.reduce((sum, entry) => sum + entryBytes(entry), 0);
   state.round = 0;
   state.peers = otherMembers(node).map((id) => newPeer(id, state.chosenIndex + 1, now));
+  state.preVotes = null;
+  state.measuredLag = null;
   state.promises = [];
   state.reported = [];
   if (recovered.length > 0) accept(node, recovered);

@@ -27,7 +27,7 @@ export function changeMembers(node: Node, id: number, change: MembershipChange):
   const current = currentMembership(state).data;
   const target = targetOf(current, change);
   if (!isAllowed(node, current, target)) return refuse(node, id, 'invalidChange');
-  state.change = { id, ...target, begun: false };
+  state.change = { id, ...target, request: change, begun: false };
 }
 
 function isAllowed(node: Node, current: Membership, target: Membership): boolean {
@@ -74,6 +74,14 @@ export function advanceMembership(node: Node): void {
   const isSettled = change === null && isVoter(node, options.id);
   if (isSettled || isChangingMembers(node) || state.chosenIndex < state.startIndex || !isMembershipKnown(node)) return;
   const current = currentMembership(state);
+  if (change?.request !== undefined && !change.begun) {
+    // Entries that were open at the time of the request may have changed the members since.
+    Object.assign(change, targetOf(current.data, change.request));
+    if (!isAllowed(node, current.data, change)) {
+      state.change = null;
+      return refuse(node, change.id, 'invalidChange');
+    }
+  }
   const next = change === null ? 'reached' : nextMembers(current.data, change, (id) => hasCaughtUp(node, id));
   if (next === 'later') return;
   if (next !== 'reached') return proposeMembership(node, change!, next);

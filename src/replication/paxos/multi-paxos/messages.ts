@@ -14,6 +14,11 @@ export interface Prepare {
   readonly type: 'prepare';
   readonly ballot: Ballot;
   readonly from: number;
+  /**
+   * Makes this a pre-vote, which changes nothing on the acceptor. A `request` asks whether the acceptor would promise.
+   * If so, the acceptor sends the message back as `granted`. An acceptor that ignores this field promises at once.
+   */
+  readonly preVote?: 'request' | 'granted';
 }
 
 /** Phase 1b: the sender promises to accept nothing below this ballot, and reports its votes. @group Machine */

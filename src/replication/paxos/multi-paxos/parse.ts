@@ -6,7 +6,7 @@ import { parseOrigin } from '../../consensus/history.js';
 import { parseMembership } from '../../log/membership.js';
 import { compareBallots, parseBallot, type Ballot } from '../ballot.js';
 import type { LogEntry, Vote } from './entry.js';
-import type { Accept, Accepted, MultiPaxosMessage, Promised } from './messages.js';
+import type { Accept, Accepted, MultiPaxosMessage, Prepare, Promised } from './messages.js';
 
 /** The maximum number of entries or votes in one message. This library's senders stay far below the limit. */
 const MAX_ENTRIES = 1 << 20;
@@ -14,7 +14,7 @@ const MAX_ENTRIES = 1 << 20;
 type RawObject = Readonly<Record<string, unknown>>;
 
 /** The fields of each message type, except those of phase 2, which are frequent enough to have their own parsers. */
-const PARSERS: ParsersByType<Exclude<MultiPaxosMessage, Accept | Accepted>> = {
+const PARSERS: ParsersByType<Exclude<MultiPaxosMessage, Accept | Accepted | Prepare> | Omit<Prepare, 'preVote'>> = {
   introduction: { identity },
   introductionReply: { identity, known: identity },
   prepare: { ballot: parseBallot, from: logIndex },
@@ -35,12 +35,16 @@ const PARSERS: ParsersByType<Exclude<MultiPaxosMessage, Accept | Accepted>> = {
 /**
  * Parses an untrusted value into a new message object, without unknown fields. Returns `undefined` if it is not a valid
  * message.
+ *
+ * @group Machine
  */
 export function parseMultiPaxosMessage(value: unknown): MultiPaxosMessage | undefined {
   const raw = Object(value) as RawObject;
   if (raw.type === 'accept') return parseAccept(raw);
   if (raw.type === 'accepted') return parseAccepted(raw);
   const message = parseKind(value, PARSERS);
+  const { preVote } = raw;
+  if (message?.type === 'prepare' && (preVote === 'request' || preVote === 'granted')) return { ...message, preVote };
   if (message?.type === 'promised' && !isConsistent(message)) return undefined;
   if (message?.type === 'refused' && compareBallots(message.promised, message.ballot) <= 0) return undefined;
   return message;

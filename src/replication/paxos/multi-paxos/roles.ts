@@ -23,6 +23,11 @@ export function isVoter({ voters }: Node, id: NodeId): boolean {
   return voters.includes(id);
 }
 
+/** Whether this node has campaigned or led since it last followed a leader. */
+export function ownsLastBallot({ state, options }: Node): boolean {
+  return state.ballot?.proposer === options.id;
+}
+
 /** All members except this node, in ascending order of id. */
 export function otherMembers({ state, options }: Node): NodeId[] {
   const { voters, learners } = currentMembership(state).data;
@@ -54,6 +59,7 @@ export function becomeFollower(node: Node, leader: NodeId | null): void {
 
 /** On candidates and leaders: clears the state and timers of the current ballot. A leader may start a new ballot. */
 export function endBallot({ state }: Node): void {
+  state.preVotes = null;
   state.promises = [];
   state.reported = [];
   state.peers = [];

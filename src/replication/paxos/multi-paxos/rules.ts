@@ -17,7 +17,7 @@ import {
 } from './admission.js';
 import type { MultiPaxosCommand } from './commands.js';
 import { saveBallots, type Node } from './context.js';
-import { askForPromises, campaign, handlePromised, handleRefused, leadIfAlone } from './election.js';
+import { askForPromises, campaign, handlePreVote, handlePromised, handleRefused, leadIfAlone } from './election.js';
 import { applyRules } from './learner.js';
 import { advanceMembership, cancelChange, changeMembers, reelectIfMembersChanged } from './membership.js';
 import type { Accept, Accepted, Introduction, IntroductionReply, MultiPaxosMessage, Prepare } from './messages.js';
@@ -60,6 +60,7 @@ function dispatch(
 ): void {
   switch (message.type) {
     case 'prepare':
+      if (message.preVote === 'granted') return handlePreVote(node, from, message.ballot);
       return isProposer(from, message) ? handlePrepare(node, from, message) : undefined;
     case 'accept':
       if (!isProposer(from, message)) return;
@@ -148,6 +149,8 @@ export function runCommand(node: Node, command: MultiPaxosCommand): void {
  * may have changed.
  */
 export function peerChanged(node: Node, id: NodeId): void {
+  const { reporting, promised } = node.state;
+  if (reporting && promised?.proposer === id) reporting.repeats = null;
   delete node.state.limits?.[id];
   delete node.state.batchLimits?.[id];
   const peer = peerOf(node, id);

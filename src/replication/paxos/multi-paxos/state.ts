@@ -3,6 +3,7 @@ import { seedRandom, streamOf } from '../../../base/core/random.js';
 import { RECENT_BYTES } from '../../consensus/retention.js';
 import type { LogMachineState } from '../../consensus/state.js';
 import type { Membership } from '../../log/membership.js';
+import type { MembershipChange } from '../../log/replicated-log.js';
 import { compareBallots, type Ballot } from '../ballot.js';
 import type { MultiPaxosRole, SnapshotHeader } from './commands.js';
 import type { MultiPaxosRecord, Vote, VoteRecord } from './entry.js';
@@ -46,6 +47,23 @@ export interface MultiPaxosState extends LogMachineState {
 
   /** The pending answer to a phase 1 request, while its votes are read from the journal. */
   telling: { readonly to: NodeId; readonly ballot: Ballot; readonly from: number } | null;
+  /** The election in which this acceptor reports its votes, until a leader appears or the election timer fires. */
+  reporting?: {
+    /** The first log index that the candidate asked for. */
+    readonly start: number;
+    /** The bytes of chosen entries that were sent to the candidate. */
+    chosenBytes: number;
+    /** The log index at which the latest page of votes begins. */
+    from: number;
+    /** The size of that page's entries. */
+    bytes: number;
+    /** If that page is large: how often the candidate has asked for it again. Otherwise `null`. */
+    repeats: number | null;
+  } | null;
+  /** The chosen entries from `index` on have at least this many bytes, as measured for the candidate of `ballot`. */
+  measuredLag?: { readonly ballot: Ballot; readonly index: number; readonly bytes: number } | null;
+  /** On candidates, until a quorum has granted the pre-vote: the acceptors that have granted it. */
+  preVotes?: NodeId[] | null;
   /** On candidates: the promises received so far. */
   promises: PromiseState[];
   /** On candidates: the reported vote with the highest ballot, for each index from `chosenIndex + 1` on. */
@@ -106,6 +124,8 @@ export interface KnownMembership {
 /** A requested membership change. @group Machine */
 export interface PendingChange extends Membership {
   readonly id: number;
+  /** The request. Until the first step, the target members are computed from it again. */
+  readonly request?: MembershipChange;
   /** Whether a step of the change was proposed. */
   begun: boolean;
 }
@@ -183,6 +203,9 @@ export function initialState(options: MultiPaxosOptions): MultiPaxosState {
     acceptedIndex: 0,
     heardOf: null,
     telling: null,
+    reporting: null,
+    measuredLag: null,
+    preVotes: null,
     promises: [],
     reported: [],
     startIndex: 0,

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { isQuorum } from '../../../base/quorum/decide.js';
 import { entriesThatFit } from '../../consensus/entry-size.js';
 import { isRecentlyActive, output, type Node } from './context.js';
-import { entryBytes, type LogEntry } from './entry.js';
+import { entryBytes, type LogEntry, type Vote } from './entry.js';
 import { becomeFollower } from './roles.js';
 import type { PeerState } from './state.js';
 
@@ -16,6 +16,26 @@ import type { PeerState } from './state.js';
 /** The longest prefix of `entries` that fits into one message to a member. */
 export function entriesThatFitPeer(node: Node, to: NodeId, entries: readonly LogEntry[]): readonly LogEntry[] {
   return entriesThatFit(entries, node.state.limits?.[to] ?? Infinity, entryBytes, node.state.batchLimits?.[to]);
+}
+
+/** The most that MessagePack needs for a vote, apart from its data and the proposers' ids. */
+const VOTE_OVERHEAD_BYTES = 120;
+
+/** The size limits leave 4 KiB of each message for its envelope. A page of votes may use this much of it. */
+const SPARE_ENVELOPE_BYTES = 1024;
+
+/** How many of `votes` fit into one message to a member. A vote is larger than its entry in an `accept` message. */
+export function countVotesThatFit(node: Node, to: NodeId, votes: readonly Vote[]): number {
+  const { limits, batchLimits } = node.state;
+  const maxBytes = Math.min(node.options.maxAcceptBytes, batchLimits?.[to] ?? limits?.[to] ?? Infinity);
+  const entries = entriesThatFit(votes, Infinity, voteBytes, maxBytes + SPARE_ENVELOPE_BYTES).map(({ entry }) => entry);
+  return entriesThatFitPeer(node, to, entries).length;
+}
+
+/** An upper bound of a vote's encoded size. A character of an address takes at most three bytes. */
+function voteBytes({ ballot, entry }: Vote): number {
+  const dataBytes = entry.type === 'command' ? entry.data.length : 3 * JSON.stringify(entry.data).length;
+  return VOTE_OVERHEAD_BYTES + ballot.proposer.length + entry.ballot.proposer.length + dataBytes;
 }
 
 /** Whether a member waits for a checkpoint, because its next entry exceeds its message size limit. */

@@ -46,3 +46,19 @@ describe('Multi-Paxos member', () => {
     expect([outputsOfType(leader, 'lost'), leader.state.change?.id]).toEqual([[], 2]);
   });
 });
+
+it('a new leader applies a requested change to the members that its recovered entries choose', () => {
+  const old = { round: 1, proposer: 'Z' };
+  const votes = [
+    { ballot: old, entry: { type: 'membership', index: 1, ballot: old, data: votersOf('abcd') } },
+  ] as const;
+  const leader = new Member().campaign().flush();
+  const ballot = () => leader.state.ballot!;
+  leader.receive('b', { type: 'promised', ballot: ballot(), from: 1, votes, next: null }).flush();
+  leader.command({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
+  leader.receive('b', { type: 'accepted', ballot: ballot(), acceptedIndex: 1, round: 0 });
+  for (const id of 'bd') leader.receive(id, { type: 'promised', ballot: ballot(), from: 2, votes: [], next: null });
+  leader.flush().at(leader.state.timers.heartbeat);
+  for (const id of 'bd') leader.receive(id, { type: 'accepted', ballot: ballot(), acceptedIndex: 1, round: 1 });
+  expect(leader.state.log.entries[1]?.data).toEqual(votersOf('abd'));
+});

@@ -1,0 +1,77 @@
+/**
+ * Limits the votes that an acceptor sends to candidates: a large page is repeated only with backoff, and a candidate
+ * that is far behind must leave the election to the others.
+ */
+import type { NodeId } from '../../../base/core/node-id.js';
+import { ENTRY_OVERHEAD_BYTES } from '../../consensus/entry-size.js';
+import { compareBallots } from '../ballot.js';
+import type { Node } from './context.js';
+import { entryBytes } from './entry.js';
+import type { Prepare, Promised } from './messages.js';
+import { isVoter, ownsLastBallot } from './roles.js';
+
+/** A page of up to this size is cheap enough to send at every request. */
+const SMALL_PAGE_BYTES = 2048;
+
+/** How much a slow link is assumed to carry in an election timeout. */
+const BYTES_PER_TIMEOUT = 512 * 1024;
+
+/** If a candidate lacks more chosen entries than this, another election is quicker than sending them. */
+const MAX_LAG_BYTES = 1024 * 1024;
+
+/**
+ * How many bytes of chosen entries a candidate may lack. Once this voter's own campaign has failed, the candidate may
+ * be the only member that reaches a quorum. The limit is then the amount that a new leader can write at once.
+ */
+function allowedLag(node: Node, candidate: NodeId, hasCampaigned: boolean): number {
+  const { state, options } = node;
+  if (candidate === state.leader || !isVoter(node, options.id)) return Infinity;
+  return hasCampaigned ? Math.max(options.maxOpenBytes, MAX_LAG_BYTES) : MAX_LAG_BYTES;
+}
+
+/** Whether to ignore a candidate because it lacks too many chosen entries. */
+export function isFarBehind(node: Node, candidate: NodeId, { ballot, from }: Prepare): boolean {
+  const { chosenIndex, measuredLag } = node.state;
+  if (from > chosenIndex) return false;
+  if (measuredLag && compareBallots(ballot, measuredLag.ballot) === 0) return true;
+  const measuredBytes = measuredLag && from <= measuredLag.index ? measuredLag.bytes : 0;
+  const bytes = Math.max((chosenIndex + 1 - from) * ENTRY_OVERHEAD_BYTES, measuredBytes);
+  return bytes > allowedLag(node, candidate, ownsLastBallot(node));
+}
+
+/**
+ * Records a page that was sent. The size of entries in the journal is unknown until they are read, so the pages may
+ * reveal that the candidate is far behind. This node then campaigns at once.
+ */
+export function recordPage(node: Node, candidate: NodeId, { ballot, from, votes, next }: Promised): void {
+  const { state } = node;
+  const reporting = (state.reporting ??= { start: from, chosenBytes: 0, from: 0, bytes: 0, repeats: null });
+  if (from < reporting.from) return;
+  const isNew = from > reporting.from;
+  let bytes = 0;
+  for (const { entry } of votes) {
+    bytes += entryBytes(entry);
+    if (isNew && entry.index <= state.chosenIndex) reporting.chosenBytes += entryBytes(entry);
+  }
+  reporting.from = from;
+  reporting.bytes = bytes;
+  if (isNew) reporting.repeats = null;
+  if (bytes > SMALL_PAGE_BYTES) reporting.repeats ??= 0;
+  if (next === null || next > state.chosenIndex) return;
+  if (reporting.chosenBytes <= allowedLag(node, candidate, Boolean(state.measuredLag))) return;
+  state.measuredLag = { ballot, index: reporting.start, bytes: reporting.chosenBytes };
+  state.timers.election = node.now;
+}
+
+/**
+ * Counts a request for a page, and returns whether the answer may still be on its way. Candidates ask at every
+ * heartbeat interval. A large page is sent again after 1, 3, 7 and so on election timeouts, or up to four
+ * times later if it holds an entry of megabytes.
+ */
+export function isPageInFlight({ state: { reporting }, options }: Node, from: number): boolean {
+  if (!reporting || reporting.repeats === null || from > reporting.from) return false;
+  if (from < reporting.from) return true; // overtaken by the request for the next page
+  const waitMs = options.electionTimeoutMs * Math.min(Math.ceil(reporting.bytes / BYTES_PER_TIMEOUT), 4);
+  const waits = ++reporting.repeats / Math.ceil(waitMs / options.heartbeatIntervalMs);
+  return !Number.isInteger(Math.log2(waits + 1));
+}
