@@ -17,9 +17,10 @@ export interface Transport extends AsyncDisposable {
    * Sets the address of a node, in the transport's format (`host:port` for TCP); `null` removes it. A node without an
    * address can still get replies while it is connected. An address for the local node is validated, but has no effect.
    *
+   * @param options - `stored` marks an address from a replicated log, which may be outdated. A transport may ignore it
    * @throws InvalidOptionError if the node id or the address is invalid
    */
-  setAddress(id: NodeId, address: string | null): void;
+  setAddress(id: NodeId, address: string | null, options?: { readonly stored?: boolean }): void;
   /** Counters and queue sizes, as of now. */
   status(): TransportStatus;
   /** Stops listening, closes connections, frees the port. Closing twice is harmless. */

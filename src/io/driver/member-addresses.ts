@@ -41,9 +41,12 @@ export function applyRedirect(transport: Transport, stored: readonly Member[]): 
 export class MemberAddresses {
   readonly #transport: Transport;
   readonly #shared: SharedState;
+  readonly #isStored: boolean;
   #members = new Set<NodeId>();
 
-  constructor(transport: Transport) {
+  /** @param options - `stored` says that the addresses come from a log, and may be outdated */
+  constructor(transport: Transport, options?: { readonly stored?: boolean }) {
+    this.#isStored = options?.stored === true;
     this.#transport = transport;
     this.#shared = transports.get(transport) ?? { groups: new Set(), managedAddresses: new Map() };
     transports.set(transport, this.#shared);
@@ -60,7 +63,8 @@ export class MemberAddresses {
       this.#members.add(id);
       if (id === this.#transport.id || address === null) continue;
       try {
-        this.#transport.setAddress(id, address);
+        if (this.#isStored) this.#transport.setAddress(id, address, { stored: true });
+        else this.#transport.setAddress(id, address);
       } catch (error) {
         if (!isQuorateError(error, 'invalid-option')) throw error;
       }

@@ -148,7 +148,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       ended: (reason) => this.#onClosed(reason),
       failed: (error) => callListeners(() => events.emit('failed', error) || this.reportUnhandled(error)),
     });
-    this.addresses = new MemberAddresses(transport);
+    this.addresses = new MemberAddresses(transport, { stored: true });
     try {
       this.addresses.add(options.currentMembers());
       this.#offerFirstCommand();

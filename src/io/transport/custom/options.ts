@@ -48,7 +48,8 @@ export interface CustomTransportOptions extends ReportOptions {
    */
   readonly address?: string;
   /**
-   * The addresses of other nodes. A cluster node that uses this transport adds its members' addresses itself.
+   * The addresses of other nodes. A cluster node that uses this transport adds its members' addresses itself. If an
+   * address from its log is outdated, the transport falls back to this option, or else to the member's own `address`.
    *
    * @defaultValue none
    */

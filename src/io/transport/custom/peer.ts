@@ -4,6 +4,7 @@
  */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { PeerProblem } from '../../../base/core/transport.js';
+import type { AddressCheck } from './address-check.js';
 import { RECENT_PROBLEM_MS, PROBLEM_RETENTION_MS } from './dropped-packets.js';
 import type { SendFailure } from './send-failure.js';
 
@@ -31,6 +32,8 @@ export class Peer {
   readonly counts = { sent: 0, received: 0, dropped: 0, queuedBytes: 0 };
   /** The reply address in the peer's last packet. */
   replyTo = '';
+  /** Set while the peer's stored address differs from `replyTo`. */
+  addressCheck: AddressCheck | null = null;
   /** Whether the last send to the peer failed. */
   isDown = false;
   /** The most recent failed send. Its `bytes` is the smallest message size that has failed since the problem began. */

@@ -14,6 +14,7 @@ import { Channels } from '../channels.js';
 import { CodecPort } from '../codec-port.js';
 import { Counters } from '../counters.js';
 import type { Port, PortHost } from '../port.js';
+import { AddressCheck, ECHO_CHANNEL, PROBE_CHANNEL } from './address-check.js';
 import {
   damagedProblem,
   DroppedPackets,
@@ -23,7 +24,7 @@ import {
   type DropKind,
 } from './dropped-packets.js';
 import { checkAddress, type CheckedOptions } from './options.js';
-import { asByteArray, encodePacket, parsePacket } from './packet.js';
+import { asByteArray, encodePacket, parsePacket, type Packet } from './packet.js';
 import { Peer } from './peer.js';
 import { failureOfError, failureOfResult, type SendFailure } from './send-failure.js';
 
@@ -60,6 +61,8 @@ export class CustomNode implements CustomTransport, PortHost {
   readonly #refused = new Counters();
   readonly #dropped: DroppedPackets;
   readonly #addresses: Map<NodeId, string>;
+  /** The addresses that did not come from a log. A peer's `replyTo` never replaces them. */
+  readonly #userAddresses: Map<NodeId, string>;
   /** Known peers in LRU order, least recently used first. */
   readonly #peers = new LinkedMap<NodeId, Peer>();
   #closing: Promise<void> | null = null;
@@ -70,6 +73,7 @@ export class CustomNode implements CustomTransport, PortHost {
     this.#options = options;
     this.#dropped = new DroppedPackets(options.report);
     this.#addresses = new Map(options.addresses);
+    this.#userAddresses = new Map(options.addresses);
     const supports = { ordered: false, maxBytes: options.maxMessageBytes };
     this.channels = new Channels(this.#refused, (name) => new CodecPort(name, supports, this, options));
   }
@@ -84,11 +88,15 @@ export class CustomNode implements CustomTransport, PortHost {
     return port;
   }
 
-  setAddress(id: NodeId, address: string | null): void {
+  setAddress(id: NodeId, address: string | null, options?: { readonly stored?: boolean }): void {
     checkNodeId('id', id);
     if (address !== null) checkAddress('address', address);
     if (address === null || id === this.id) this.#addresses.delete(id);
     else this.#addresses.set(id, address);
+    if (address === null) this.#userAddresses.delete(id);
+    else if (options?.stored !== true) this.#userAddresses.set(id, address);
+    const peer = this.#peers.get(id);
+    if (peer !== undefined) this.#updateAddressCheck(peer);
   }
 
   receive(value: ArrayBufferLike | ArrayBufferView): void {
@@ -101,6 +109,8 @@ export class CustomNode implements CustomTransport, PortHost {
     if (!clusters.includes(packet.cluster ?? null))
       return this.#drop('cluster', otherClusterProblem(packet, clusters[0] ?? null));
     if (packet.body.length > maxMessageBytes) return this.#drop('too-large', oversizedProblem(packet, maxMessageBytes));
+    if (packet.channel === PROBE_CHANNEL) return this.#echo(packet);
+    if (packet.channel === ECHO_CHANNEL) return this.#peers.get(packet.from)?.addressCheck?.recordEcho(packet.body);
     const port = this.channels.listening(packet.channel);
     if (port === null) return;
     let message: unknown;
@@ -110,10 +120,54 @@ export class CustomNode implements CustomTransport, PortHost {
       return this.#drop('malformed', unreadableProblem(packet));
     }
     this.#dropped.recordAccepted();
-    const peer = this.#peer(packet.from);
+    const peer = this.#recordSender(packet);
     peer.counts.received++;
-    peer.replyTo = packet.replyTo;
+    peer.addressCheck?.recordPacket();
     port.deliver(packet.from, message);
+  }
+
+  #recordSender({ from, replyTo }: Packet): Peer {
+    const peer = this.#peer(from);
+    if (peer.replyTo === replyTo) return peer;
+    peer.replyTo = replyTo;
+    this.#updateAddressCheck(peer);
+    return peer;
+  }
+
+  #updateAddressCheck(peer: Peer): void {
+    const { id, replyTo, addressCheck } = peer;
+    const stored = this.#addresses.get(id) ?? replyTo;
+    const fallback = this.#userAddresses.get(id) ?? replyTo;
+    if (replyTo === '' || stored === replyTo || stored === fallback) peer.addressCheck = null;
+    else if (addressCheck?.stored !== stored || addressCheck.fallback !== fallback)
+      peer.addressCheck = new AddressCheck(
+        stored,
+        fallback,
+        (to, body) => void this.#sendControl(peer, to, PROBE_CHANNEL, body),
+      );
+  }
+
+  /** Answers a probe, also at the fallback address, since both nodes may have moved. */
+  #echo(probe: Packet): void {
+    const peer = this.#recordSender(probe);
+    for (const address of new Set([this.#addressOf(peer.id), peer.addressCheck?.fallback]))
+      if (address !== undefined) void this.#sendControl(peer, address, ECHO_CHANNEL, probe.body);
+  }
+
+  /** Sends a probe or an echo. Its failure says nothing about the address in use, so it is not reported. */
+  async #sendControl({ id, counts }: Peer, address: string, channel: string, body: Uint8Array): Promise<void> {
+    if (counts.queuedBytes >= this.#options.maxQueuedBytes || body.length > MIN_CHARGED_BYTES) return;
+    counts.queuedBytes += MIN_CHARGED_BYTES;
+    await Promise.resolve()
+      .then(() => this.#options.send(this.#encode(id, channel, body), { id, address }))
+      .then((result) => failureOfResult(result, id, body.length)) // releases the body of an error response
+      .catch(() => {});
+    counts.queuedBytes -= MIN_CHARGED_BYTES;
+  }
+
+  #encode(to: NodeId, channel: string, body: Uint8Array): Uint8Array<ArrayBuffer> {
+    const { clusters, address } = this.#options;
+    return encodePacket({ cluster: clusters[0] ?? null, from: this.id, replyTo: address ?? '', to, channel, body });
   }
 
   #drop(kind: DropKind, problem: PeerProblem): void {
@@ -173,7 +227,7 @@ export class CustomNode implements CustomTransport, PortHost {
     if (this.#closing !== null) return 'closed';
     const address = this.#addressOf(to);
     if (address === undefined) return 'unreachable';
-    const { clusters, maxMessageBytes, maxQueuedBytes } = this.#options;
+    const { maxMessageBytes, maxQueuedBytes } = this.#options;
     const body = (port as CodecPort).encode(message);
     const peer = this.#peer(to);
     const { counts } = peer;
@@ -182,8 +236,7 @@ export class CustomNode implements CustomTransport, PortHost {
       counts.dropped++;
       return isTooLarge ? 'too-large' : 'queue-full';
     }
-    const replyTo = this.#options.address ?? '';
-    const packet = encodePacket({ cluster: clusters[0] ?? null, from: this.id, replyTo, to, channel: port.name, body });
+    const packet = this.#encode(to, port.name, body);
     void this.#sendPacket(packet, body.length, peer, address);
     return null;
   }
@@ -209,7 +262,8 @@ export class CustomNode implements CustomTransport, PortHost {
   /** Returns the address to pass to `send`, or `undefined` if the node cannot be reached. */
   #addressOf(id: NodeId): string | undefined {
     if (id === this.id || !isNodeId(id)) return undefined;
-    const address = this.#addresses.get(id) ?? this.#peers.get(id)?.replyTo ?? '';
+    const peer = this.#peers.get(id);
+    const address = peer?.addressCheck?.address ?? this.#addresses.get(id) ?? peer?.replyTo ?? '';
     return address === '' && this.#options.address !== null ? undefined : address;
   }
 

@@ -82,8 +82,8 @@ export class RecordingTransport implements Transport {
     return channel;
   }
 
-  setAddress(id: NodeId, address: string | null): void {
-    this.#inner.setAddress(id, address);
+  setAddress(...args: Parameters<Transport['setAddress']>): void {
+    this.#inner.setAddress(...args);
   }
 
   status(): TransportStatus {
