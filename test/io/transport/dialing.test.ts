@@ -71,3 +71,20 @@ it('a closed node accepts no new addresses, messages or connections', async () =
   expect([node.status().peers, node.channel('c').trySend!('b', 1)]).toEqual([[], 'closed']);
   expect(late.destroy).toHaveBeenCalledOnce();
 });
+
+it('reconnects when dials have become much slower than the last successful dial', async () => {
+  const wire = new VirtualWire();
+  wire.node('b');
+  const a = wire.node('a', { addresses: { b: 'b' } });
+  await vi.advanceTimersByTimeAsync(100);
+  const dial = wire.dial.bind(wire);
+  vi.spyOn(wire, 'dial').mockImplementation((from, to) => {
+    const machine = `${from}${wire.flows.length}`;
+    wire.cut(machine); // the first SYN is lost, so the dial takes a second
+    setTimeout(() => wire.heal(), 5);
+    return dial(machine, to);
+  });
+  wire.flows[0]!.end(null);
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(a.status().peers).toMatchObject([{ connected: true }]);
+});

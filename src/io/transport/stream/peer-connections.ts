@@ -137,6 +137,10 @@ export class PeerConnections implements ConnectionOwner {
     if (dialed === null) return;
     const mismatch = findCertificateMismatch(dialed, connection.certificate);
     const peer = this.peers.get(dialed);
+    if (peer?.probe?.connection === connection) {
+      if (!peer.isResponsive) peer.connectMs = performance.now() - peer.probe.dialedAt;
+      return connection.destroy();
+    }
     if (peer?.attempt === connection && connection.pongCount === 0) peer.connectMs = performance.now() - peer.dialedAt;
     if (mismatch !== null) connection.refuse(mismatch.reason, mismatch.detail); // before sending any hello
     else if (!peer?.connection || peer.hasMoved || connection.pongCount >= PONGS_TO_REPLACE) {
@@ -210,6 +214,7 @@ export class PeerConnections implements ConnectionOwner {
   }
 
   #redial(peer: Peer): void {
+    peer.probe?.connection.destroy();
     peer.dialing?.abort();
     peer.dialing = null;
     this.#reconcile(peer);
@@ -242,14 +247,16 @@ export class PeerConnections implements ConnectionOwner {
     peer.attempt = connection;
     this.#connections.add(connection);
     const connectTimeoutMs = this.#connectTimeoutFor(peer);
+    let hasTimedOut = false;
     const cancelTimeout = onDeadline(systemClock, connectTimeoutMs, () => {
-      if (stream.isUnanswered === true)
-        connection.refuse('handshake-timeout', `no answer within ${connectTimeoutMs} ms`);
+      hasTimedOut = stream.isUnanswered === true;
+      if (hasTimedOut) connection.refuse('handshake-timeout', `no answer within ${connectTimeoutMs} ms`);
     });
     await untilClosed(connection, signal);
     cancelTimeout();
     if (!signal.aborted && !connection.wasConnected) this.#onUnreachable(peer, connection.error);
     if (peer.isResponsive) return 'stop';
+    if (hasTimedOut && !signal.aborted) this.#probeConnectTime(peer, peer.address);
     const why = connection.error === null ? '' : ` (${reasonOf(connection.error)})`;
     const message = `cannot connect to ${connection.remote}${why}; retrying`;
     const error = new QuorateError('dial-failed', message, { cause: connection.error ?? undefined });
@@ -259,6 +266,18 @@ export class PeerConnections implements ConnectionOwner {
     }
     if (performance.now() - startedAt >= Math.min(connectTimeoutMs, this.#options.reconnectMaxMs)) return 'again';
     throw error;
+  }
+
+  /**
+   * Keeps one dial with the full handshake timeout running beside the short attempts, which would all fail if the route
+   * or the name lookup has become slower. Longer attempts would instead delay reconnecting after a partition.
+   */
+  #probeConnectTime(peer: Peer, address: string): void {
+    if (peer.probe?.connection.ended === false) return;
+    if (this.#connectTimeoutFor(peer) === this.#options.handshakeTimeoutMs) return;
+    const connection = new Connection(this.#beginDial(address, peer.id), peer.id, this.#options, this);
+    peer.probe = { connection, dialedAt: performance.now() };
+    this.#connections.add(connection);
   }
 
   /**
@@ -330,6 +349,7 @@ export class PeerConnections implements ConnectionOwner {
     peer.standby = null;
     peer.connection = null;
     if (attempt !== connection) attempt?.destroy();
+    peer.probe?.connection.destroy();
     if (standby !== null && standby.connection !== connection) this.#refuseDuplicate(standby.connection);
     if (current !== null) this.#listener.notify(peer.id, false); // messages in flight on the old connection are lost
     current?.destroy();

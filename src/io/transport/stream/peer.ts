@@ -27,6 +27,8 @@ export class Peer {
   dialedAt = 0;
   /** How long the last successful dial took to connect; `null` if there was none. */
   connectMs: number | null = null;
+  /** A dial that only measures `connectMs`, and when it began. */
+  probe: { readonly connection: Connection; readonly dialedAt: number } | null = null;
   /** Aborts the running dial loop. */
   dialing: AbortController | null = null;
   /** The connection that this side is dialing and that is not open yet. */
