@@ -57,9 +57,14 @@ interface SecurityOptions extends LogOptions {
   readonly tls?: unknown;
 }
 
+/** Whether the option `secret` is present but `undefined`. */
+export function hasUnsetSecret(options: SecurityOptions): boolean {
+  return 'secret' in options && options.secret === undefined;
+}
+
 /** Warns of `secret: undefined`, as from an unset variable, if other machines can connect without a certificate. */
 export function warnOfUnsetSecret(options: SecurityOptions): void {
-  if (!('secret' in options) || options.secret !== undefined) return;
+  if (!hasUnsetSecret(options)) return;
   const { host } = Object(options.listen) as { readonly host?: unknown };
   const { ca, clientCertificates } = Object(options.tls) as Record<string, unknown>;
   if (typeof host !== 'string' || isLoopback(host) || (ca !== undefined && clientCertificates !== false)) return;

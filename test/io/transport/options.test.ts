@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { createServer } from 'node:http';
+import { expect, it, vi } from 'vitest';
 import { createTransport } from '../../../src/entries/transport/custom.js';
 import { openGossipTransport } from '../../../src/entries/transport/gossip.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
@@ -95,4 +96,19 @@ it('the default `reconnectMinMs` falls to a smaller `reconnectMaxMs`, and does n
   const minimumFor = (reconnectMaxMs: number) =>
     checkStreamOptions({ id: 'a', cluster: 'test', reconnectMaxMs }, checkUrl).reconnectMinMs;
   expect([10, 5000].map(minimumFor)).toEqual([10, 50]);
+});
+
+it.each([
+  ['::', 'before', 1],
+  ['0.0.0.0', 'after', 1],
+  ['127.0.0.1', 'after', 0],
+])('`secret: undefined` on a server that listens on %s %s opening gives %i warnings', async (address, when, count) => {
+  const warnings = catchWarnings();
+  const server = createServer();
+  const bind = () => vi.spyOn(server, 'address').mockReturnValue({ address, family: '', port: 1 });
+  if (when === 'before') bind();
+  await (await openWebSocketTransport({ ...options, listen: { server }, secret: undefined as never })).close();
+  bind();
+  server.emit('listening');
+  expect(warnings).toHaveLength(count);
 });

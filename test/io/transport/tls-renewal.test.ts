@@ -40,3 +40,14 @@ it("a transport does not renew the certificates of the user's server", async () 
   await using b = await openWebSocketTransport({ ...client, listen: { server: createServer() } });
   expect(() => b.renewTls({ ca: next.pem })).toThrow(expect.objectContaining({ code: 'server-not-owned' }));
 });
+
+it("a transport on the user's server dials with renewed certificates", async () => {
+  const tls = await next.identity('a');
+  await using a = await openWebSocketTransport({ id: 'a', cluster: 'test', listen: LOOPBACK, tls });
+  const listen = { server: createServer() };
+  await using b = await openWebSocketTransport({ ...client, listen, tls: await authority.identity('b') });
+  b.renewTls(await next.identity('b'));
+  b.setAddress('a', a.address);
+  await b.connected('a');
+  expect(b.status().peers).toMatchObject([{ connected: true }]);
+});

@@ -16,9 +16,7 @@ describe("WebSocket transport on a user's HTTPS server", () => {
     bench.open.push(a);
     const b = await bench.client('b', [a], wsOptions({ tls: await authority.identity('b') }));
     await b.connected('a');
-    expect(() => a.renewTls(renewed)).toThrow(
-      expect.objectContaining({ code: 'server-not-owned', message: expect.stringContaining('setSecureContext') }),
-    );
+    a.renewTls(renewed);
     expect(await servedFingerprint(a)).toBe(fingerprintOf(former));
     server.setSecureContext(renewed);
     expect(await servedFingerprint(a)).toBe(fingerprintOf(renewed));

@@ -1,4 +1,4 @@
-import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { createServer, isIP, type AddressInfo, type Server, type Socket } from 'node:net';
 import { connect as connectSecurely, createServer as createSecureServer, type Server as SecureServer } from 'node:tls';
 import { formatAddress, parseAddress, type HostPort } from '../../../base/core/address.js';
 import type { ByteStream } from '../stream/byte-stream.js';
@@ -14,6 +14,8 @@ import type { CheckedTls } from './tls-options.js';
 export class TcpConnector implements SecureConnector {
   readonly checkAddress = checkAddress;
   readonly #options: CheckedTcpOptions;
+  /** The addresses whose next dial omits the server name (SNI). */
+  readonly #withoutServerName = new Set<string>();
   #tls: CheckedTls | null;
   #server: Server | SecureServer | null = null;
 
@@ -49,11 +51,20 @@ export class TcpConnector implements SecureConnector {
     if (this.#tls === null) return SocketStream.dial(endpoint, keepAliveMs);
     // Skip the host name check: addresses change, so the handshake checks the certificate against the node id.
     const verifyOptions = { rejectUnauthorized: true, checkServerIdentity: () => undefined };
-    return new SocketStream(
-      connectSecurely({ ...endpoint, ...this.#tls.context, ...verifyOptions }),
-      keepAliveMs,
-      true,
-    );
+    const servername = endpoint.host.replace(/\.$/, ''); // RFC 6066 allows neither a trailing dot nor an IP address
+    const hasName = isIP(servername) === 0;
+    const nameOption = hasName && !this.#withoutServerName.has(address) && { servername };
+    const socket = connectSecurely({ ...endpoint, ...nameOption, ...this.#tls.context, ...verifyOptions });
+    if (hasName) this.#toggleServerNameOnFailure(socket, address);
+    return new SocketStream(socket, keepAliveMs, true);
+  }
+
+  /** Some routers need SNI, and others reject or misroute unknown names, so dials alternate until the peer responds. */
+  #toggleServerNameOnFailure(socket: Socket, address: string): void {
+    const toggle = (): void => {
+      if (!this.#withoutServerName.delete(address)) this.#withoutServerName.add(address);
+    };
+    socket.once('connect', () => socket.once('close', toggle).once('data', () => socket.off('close', toggle)));
   }
 
   listen(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {

@@ -3,7 +3,7 @@ import { Server as HttpsServer } from 'node:https';
 import type { HostPort } from '../../../../base/core/address.js';
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkList, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
-import { warnOfUnsetSecret } from '../../secrets.js';
+import { hasUnsetSecret, warnOfUnsetSecret } from '../../secrets.js';
 import { checkStreamOptions, checkMilliseconds, STREAM_KEYS, type CheckedStreamOptions } from '../../stream/options.js';
 import { checkListen } from '../../tcp/address.js';
 import { checkTls, type CheckedTls, type TlsOptions } from '../../tcp/tls-options.js';
@@ -82,6 +82,8 @@ export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): C
     throw new InvalidOptionError('WebSocket', WebSocket, 'left out when the option tls is set');
   }
   warnOfUnsetSecret(options);
+  const { server } = Object(listen) as { readonly server?: unknown };
+  if (isServer(server) && hasUnsetSecret(options)) warnWhenListening(server, options);
   return {
     stream: checkStreamOptions(options, checkAddress, PING_INTERVAL_MS),
     ...checkListenOption(listen),
@@ -90,6 +92,17 @@ export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): C
     keepAliveMs: checkMilliseconds('keepAliveMs', options.keepAliveMs ?? 10_000, 0),
     WebSocket: WebSocket ?? null,
   };
+}
+
+function isServer(server: unknown): server is HttpServer | HttpsServer {
+  return server instanceof HttpServer || server instanceof HttpsServer;
+}
+
+/** Warns of an unset secret once the host of the user's server is known. */
+function warnWhenListening(server: HttpServer | HttpsServer, options: WebSocketNodeTransportOptions): void {
+  const bound = server.address();
+  if (bound === null) server.once('listening', () => warnWhenListening(server, options));
+  else if (typeof bound !== 'string') warnOfUnsetSecret({ ...options, listen: { host: bound.address } });
 }
 
 /** As {@link checkUrl}, for nodes that speak TLS only. @throws InvalidOptionError */
@@ -110,7 +123,7 @@ function checkListenOption(listen: WebSocketListen | null): Pick<CheckedWebSocke
     return { listen: checkListen(listen, '{ host, port }, { server }, or null for a client that only dials'), path };
   }
   const server: unknown = listen.server;
-  if (server instanceof HttpServer || server instanceof HttpsServer) return { listen, path };
+  if (isServer(server)) return { listen, path };
   throw new InvalidOptionError('listen.server', server, 'a server of node:http or node:https');
 }
 

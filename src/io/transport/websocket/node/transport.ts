@@ -14,26 +14,27 @@ export interface WebSocketTransport extends SecureTransport {
    * Uses new certificates for future connections. Open connections and `clientCertificates` do not change. If it
    * throws, the old certificates stay in use.
    *
-   * If the transport listens on your own server, call `server.setSecureContext({ cert, key, ca })` instead. Such a
-   * transport keeps its certificates for outgoing connections until it is closed.
+   * If the transport listens on your own server, this applies only to outgoing connections, so also call
+   * `server.setSecureContext({ cert, key, ca })`.
    *
    * @throws InvalidOptionError if the new settings are invalid, or if the transport was opened without `tls`
-   * @throws QuorateError with code `server-not-owned` if the transport listens on your own server
+   * @throws QuorateError with code `server-not-owned` if the transport listens on your own server without `tls`
    */
   renewTls(tls: TlsOptions): void;
 }
 
-/** The WebSocket transport. It refuses to renew certificates if it listens on the user's server. */
+/** The WebSocket transport. It never changes the certificates of the user's server. */
 export class WebSocketNode extends SecureNode implements WebSocketTransport {
-  readonly #ownsServer: boolean;
+  readonly #hasOnlyServerCertificates: boolean;
 
   constructor(options: CheckedWebSocketOptions, connector: SecureConnector) {
-    super(options, connector);
-    this.#ownsServer = options.listen === null || !('server' in options.listen);
+    const sharesServer = options.listen !== null && 'server' in options.listen;
+    super(sharesServer ? { ...options, listen: null } : options, connector); // `tls` then only needs to suit dialing
+    this.#hasOnlyServerCertificates = sharesServer && options.tls === null;
   }
 
   override renewTls(tls: TlsOptions): void {
-    if (this.#ownsServer) return super.renewTls(tls);
+    if (!this.#hasOnlyServerCertificates) return super.renewTls(tls);
     const remedy = 'renew its certificates with server.setSecureContext({ cert, key, ca })';
     throw new QuorateError('server-not-owned', `this transport does not own listen.server; ${remedy}`);
   }
