@@ -32,6 +32,28 @@ export type Accepted = { readonly change: string; readonly tests: readonly Accep
 export const ACCEPTED: readonly Accepted[] = [
   {
     reason: 'accepts more',
+    change: "`renewTls` renews the outgoing certificates of a WebSocket transport on the user's server.",
+    tests: [
+      {
+        file: 'io/transport/websocket-https.system.test.ts',
+        name: "WebSocket transport on a user's HTTPS server certificates are renewed by the server, not by the transport",
+        failsWith: 'expected function to throw an error',
+      },
+    ],
+  },
+  {
+    reason: 'accepts more',
+    change: 'A file journal accepts appends after a checkpoint that did not fit on the disk.',
+    // The title depends on the machine, so only one of these runs.
+    tests: ['a real tmpfs of 1 MiB', 'an injected disk of 1 MiB, since mounting is not allowed'].map((disk) => ({
+      file: 'io/storage/file-journal-full.system.test.ts',
+      name: `a file journal on ${disk} fails when a checkpoint runs out of space, and keeps the previous state`,
+      failsWith: 'instead of rejecting',
+      mayPass: true,
+    })),
+  },
+  {
+    reason: 'accepts more',
     change: 'A large unary response waits for memory, instead of failing after its handler has run.',
     tests: [
       // These await the refusal while their clock is stopped. Vitest reports their timeout with this text.

@@ -57,16 +57,16 @@ describe(`a file journal on ${SMALL_DISK}`, () => {
     if (found !== 'journal-full') expect(found.length).toBeGreaterThanOrEqual(acknowledged);
   });
 
-  it('fails when a checkpoint runs out of space, and keeps the previous state', async () => {
+  it('discards a checkpoint that runs out of space, and stays usable', async () => {
     const disk = await smallDisk();
     await using journal = await openFileJournal(optionsOn(disk));
     await journal.append([entry('g', 1)]);
     const tooMuch = source('x'.repeat(500_000), 'x'.repeat(500_000), 'x'.repeat(500_000));
     const checkpoint = journal.checkpoint('g', tooMuch, { keepFrom: Infinity, carry: [] });
     await expect(checkpoint).rejects.toMatchObject({ code: 'journal-full' });
-    await expect(journal.append([entry('g', 2)])).rejects.toMatchObject({ code: 'journal-full' });
+    await journal.append([entry('g', 2)]);
     await journal.close();
-    expect(await withJournal(optionsOn(disk), replayed)).toEqual(['g1:g1']);
+    expect(await withJournal(optionsOn(disk), replayed)).toEqual(['g1:g1', 'g2:g2']);
   });
 });
 

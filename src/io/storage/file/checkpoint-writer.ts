@@ -13,6 +13,7 @@ import type { GroupState } from './group-state.js';
 import { METADATA_NAME, TEMPORARY_SUFFIX, writeMetadata } from './metadata.js';
 import { requestCheckpoints, reclaim } from './reclaim.js';
 import type { JournalState } from './store.js';
+import { checkpointSpaceError } from './system-failure.js';
 
 /** The checkpoint metadata that is fixed at the time of the call. */
 interface CheckpointPlan {
@@ -66,7 +67,7 @@ export class CheckpointWriter {
   async #write(plan: CheckpointPlan, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const store = this.#store;
     const path = checkpointPath(store.directory, plan.group.name, plan.sequence);
-    const file = await store.changeFiles(() => store.fileLayer.open(path + TEMPORARY_SUFFIX, 'create'));
+    const file = await this.#changeTemporaryFile(() => store.fileLayer.open(path + TEMPORARY_SUFFIX, 'create'));
     let old: CheckpointFile | undefined;
     try {
       const footer = await this.#writeFile(file, plan, chunks);
@@ -82,13 +83,24 @@ export class CheckpointWriter {
     requestCheckpoints(store, plan.group);
   }
 
+  /** Like `changeFiles`, but a lack of space fails only the checkpoint: no stored data depends on this file yet. */
+  async #changeTemporaryFile<T>(operation: () => Promise<T>): Promise<T> {
+    const store = this.#store;
+    if (store.failure !== undefined) throw store.failure;
+    try {
+      return await operation();
+    } catch (error) {
+      throw checkpointSpaceError(store.directory, error) ?? store.fail(error);
+    }
+  }
+
   /** Writes and syncs the whole file under its temporary name. */
   async #writeFile(file: OpenFile, plan: CheckpointPlan, chunks: AsyncIterable<Uint8Array>): Promise<CheckpointFooter> {
     const data = new CheckpointDataWriter(file);
     await this.#copy(chunks, data);
     // The footer describes all earlier appends as durable, so wait for them.
     await this.#batches.drained(plan.boundary);
-    return this.#store.changeFiles(async () => {
+    return this.#changeTemporaryFile(async () => {
       const footer = await data.finish(footerOf(plan), this.#store.metadata.format);
       await file.sync('checkpoint-file');
       return footer;
@@ -106,7 +118,7 @@ export class CheckpointWriter {
         const next = await source.wait(() => iterator.next());
         if (next.done === true) return;
         const chunk = checkBytes('a chunk', next.value);
-        await this.#store.changeFiles(() => data.write(chunk));
+        await this.#changeTemporaryFile(() => data.write(chunk));
       }
     } catch (error) {
       // Not awaited: if the source hangs, `return()` would hang too.

@@ -16,7 +16,8 @@ import { reasonOf } from '../../../base/core/reason.js';
  * - `journal-stalled`: the disk did not answer within the time that `close` waits
  * - `journal-read`: a read failed; the journal stays usable
  *
- * After a failed write, whatever its code, the journal rejects all calls until you open it again.
+ * After a failed write, whatever its code, the journal rejects all calls until you open it again. The exception is
+ * a checkpoint that does not fit on the disk: it is discarded, and the journal stays usable.
  */
 export type JournalErrorCode =
   | 'journal-corrupt'

@@ -83,6 +83,17 @@ export function writeFailure(path: string, cause: unknown): JournalError {
   return new JournalError(explanation.code, message, { path, cause, outcome: 'unknown' });
 }
 
+/** The error for a checkpoint that does not fit on the disk; `undefined` for any other cause. */
+export function checkpointSpaceError(path: string, cause: unknown): JournalError | undefined {
+  const { code, reason, remedy } = EXPLANATIONS[codeOf(cause)] ?? UNEXPLAINED;
+  if (code !== 'journal-full') return undefined;
+  const problem = `A checkpoint cannot be written to ${path}: ${reason} (${reasonOf(cause)})`;
+  return new JournalError(code, `${problem}. The journal grows until a checkpoint succeeds: ${remedy}`, {
+    path,
+    cause,
+  });
+}
+
 /** The error for a call that stored nothing, because the journal had already failed. */
 export function alreadyFailedError({ code, message, path, cause }: JournalError): JournalError {
   return new JournalError(code, `Nothing of this call was stored: the journal had already failed. ${message}`, {
