@@ -103,11 +103,11 @@ export class ReadRules<Node extends ReadContext> {
   }
 
   #ask(node: Node, leader: NodeId): void {
-    const { state, options } = node;
+    const { state } = node;
     const ask = ++state.askCount;
     for (const pending of state.asked) if (pending.ask === 0) pending.ask = ask;
     state.askedAt = node.now;
-    this.#protocol.ask(node, leader, { incarnation: options.incarnation, ask });
+    this.#protocol.ask(node, leader, { incarnation: incarnationOf(node), ask });
   }
 
   /** On a heartbeat: repeats a request that has had no reply for a heartbeat interval, since it may have been lost. */
@@ -122,10 +122,15 @@ export class ReadRules<Node extends ReadContext> {
     from: NodeId,
     { incarnation, ask, index }: ReadIndexRequest & { readonly index: number },
   ): void {
-    const { state, options } = node;
-    if (from !== state.leader || incarnation !== options.incarnation) return;
+    const { state } = node;
+    if (from !== state.leader || incarnation !== incarnationOf(node)) return;
     // The reads are in request order. Reads at the end may have no request yet (`ask` is 0).
     const answered = state.asked.findLastIndex((pending) => pending.ask > 0 && pending.ask <= ask) + 1;
     for (const { id } of state.asked.splice(0, answered)) this.#protocol.output(node, { type: 'readable', id, index });
   }
+}
+
+/** A machine has no source of randomness, so the default is the time of the first use, in microseconds. */
+function incarnationOf({ state, options, now }: ReadContext): number {
+  return options.incarnation || (state.defaultIncarnation ??= (now * 1000) >>> 0);
 }

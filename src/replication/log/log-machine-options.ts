@@ -75,7 +75,8 @@ export interface LogMachineOptions {
   readonly seed?: number;
   /**
    * A number that differs for each run of the member, so that answers to requests of an earlier run are recognized.
-   * @defaultValue 0, which is for tests; a node picks a random number
+   * @defaultValue 0: derived from `now` at the first read, which is unsafe if the clock repeats that value after a
+   * restart. A node picks a random number
    */
   readonly incarnation?: number;
 }

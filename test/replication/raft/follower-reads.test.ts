@@ -288,3 +288,12 @@ it("a new leader merges a follower's repeated `readIndex` requests until its fir
     { from: 'b', id: 1, incarnation: 6 },
   ]);
 });
+
+it('a follower with the default incarnation ignores the read index that an earlier run requested', () => {
+  const [earlier, later] = [follower({ incarnation: 0 }), follower({ incarnation: 0 })];
+  later.now += 0.5;
+  const request = (server: Server) => (read(server).messages[0]!.message as Message<'readIndex'>).incarnation;
+  const [old, current] = [request(earlier), request(later)];
+  expect(readable(answer(later, { incarnation: old }))).toEqual([]);
+  expect(readable(answer(later, { incarnation: current }))).toEqual([1]);
+});

@@ -373,7 +373,7 @@ export const raftMutants: readonly Mutant[] = [
     name: 'accepts a read reply meant for an earlier incarnation',
     suite: 'test/replication/raft/follower-reads.test.ts',
     file: 'replication/consensus/reads.ts',
-    find: ' || incarnation !== options.incarnation',
+    find: ' || incarnation !== incarnationOf(node)',
     replace: '',
   },
   {
