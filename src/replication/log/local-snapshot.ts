@@ -45,6 +45,8 @@ export class LocalSnapshot {
   readonly index: number;
   /** How many bytes the journal has consumed. */
   bytes = 0;
+  /** Whether the snapshot was aborted for lack of progress. */
+  hasStalled = false;
   readonly #options: LocalSnapshotOptions;
   readonly #source: ReturnType<typeof iteratorOf>;
   readonly #copier = new Interruptible();
@@ -114,9 +116,13 @@ export class LocalSnapshot {
       if (blockedMs > WARN_AFTER_MS) warn(`commands wait while a slow snapshot is read; ${REMEDY}`);
       if (pausesCommands || this.#blocksInstall) this.#stalledMs += CHECK_MS;
       if (this.#stalledMs <= stalledMs) return;
+      this.hasStalled = true;
       const problem = `a snapshot made no progress for ${stalledMs} ms while commands waited, so it is dropped and the log is kept`;
       this.#interrupt(
-        new QuorateError('state-machine', `${problem}; check what snapshot or the journal waits for; ${REMEDY}`),
+        new QuorateError(
+          'state-machine',
+          `${problem}; check what snapshot or the journal waits for, or raise callTimeoutMs; ${REMEDY}`,
+        ),
       );
     };
     this.#unwatch = onDeadline(clock, CHECK_MS, check);

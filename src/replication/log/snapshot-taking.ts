@@ -17,6 +17,9 @@ import type { StateMachine } from './state-machine.js';
  */
 const MIN_STALLED_MS = 5000;
 
+/** The stall timeout grows by at most this factor, because a snapshot that hangs blocks commands for all of it. */
+const MAX_STALL_FACTOR = 16;
+
 /** Options of {@link SnapshotTaking}. @group Inner */
 export interface SnapshotTakingOptions extends LogOptions {
   readonly stateMachine: StateMachine;
@@ -110,6 +113,8 @@ export class SnapshotTaking {
   #avgEntryBytes = 0;
   /** The index below which the journal had asked for compaction when the last snapshot began; 0 if it had not asked. */
   #keepFrom = 0;
+  /** Multiplies the stall timeout. It doubles after each stall, since the state machine may only be slow. */
+  #stallFactor = 1;
 
   constructor(options: SnapshotTakingOptions) {
     this.#options = options;
@@ -184,7 +189,7 @@ export class SnapshotTaking {
     try {
       this.#snapshot = new LocalSnapshot(index, snapshotToStore(stateMachine, this.#warnOnce), {
         clock,
-        stalledMs: Math.max(MIN_STALLED_MS, callTimeoutMs / 2),
+        stalledMs: this.#stallFactor * Math.max(MIN_STALLED_MS, callTimeoutMs / 2),
         hasBacklog: () => this.#options.hasBacklog?.() ?? true,
         warn: (message) => this.#warnOnce('slow snapshot', 'state-machine', () => message),
       });
@@ -245,6 +250,7 @@ export class SnapshotTaking {
    * Handles a failed snapshot. The log is kept and the node keeps running. The next snapshot is due at the usual time.
    */
   #handleFailure(error: unknown): void {
+    if (this.#snapshot?.hasStalled === true) this.#stallFactor = Math.min(2 * this.#stallFactor, MAX_STALL_FACTOR);
     this.#drop();
     this.#pending?.reject(error);
     this.#pending = null;

@@ -433,3 +433,21 @@ it('compaction keeps just the entries after the snapshot while the disk is low, 
     new Host(new MemoryJournal(), { isDiskLow: () => isLow }).taking.firstToKeep(10, 2);
   expect([true, false].map(firstKept)).toEqual([11, 2]);
 });
+
+it.each([
+  [8000, 1],
+  [70_000, 4],
+  [90_000, 6],
+])('doubles the stall timeout up to a limit: of six snapshots of %i ms, %i are dropped', async (ms, dropped) => {
+  const clock = new VirtualClock();
+  const host = new Host(undefined, { clock, log() {} });
+  host.snapshot = async function* () {
+    await new Promise<void>((resolve) => clock.after(ms, resolve));
+    yield Uint8Array.of(1);
+  };
+  for (let i = 0; i < 6; i++) {
+    await host.apply(10);
+    await clock.run(ms + 1);
+  }
+  expect([host.failures.length, host.stored.length]).toEqual([dropped, 6 - dropped]);
+});
