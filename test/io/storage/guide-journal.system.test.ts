@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { transformSync } from 'esbuild';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Journal } from '../../../src/base/core/journal.js';
 import { MemoryNetwork } from '../../../src/io/transport/memory.js';
 import { RaftNode } from '../../../src/replication/raft/node.js';
@@ -101,4 +101,13 @@ describe('the example journal in the storage guide', () => {
       expect(store.pairs.size).toBeLessThan(10);
     }
   });
+});
+
+it('the example journal writes waiting appends in one batch', async () => {
+  const store = new Store();
+  const batch = vi.spyOn(store, 'batch');
+  await using journal = await KeyValueJournal.open(store);
+  await Promise.all(entries('g', 1, 20).map((record) => journal.append([record])));
+  expect(batch.mock.calls.length).toBeLessThanOrEqual(2);
+  expect(store.pairs.size).toBe(20);
 });
