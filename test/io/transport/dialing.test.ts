@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { systemClock } from '../../../src/entries/core.js';
 import type { StreamConnector } from '../../../src/io/transport/stream/byte-stream.js';
 import { Connection } from '../../../src/io/transport/stream/connection.js';
 import { StreamNode } from '../../../src/io/transport/stream/node.js';
@@ -81,7 +82,7 @@ it('reconnects when dials have become much slower than the last successful dial'
   vi.spyOn(wire, 'dial').mockImplementation((from, to) => {
     const machine = `${from}${wire.flows.length}`;
     wire.cut(machine); // the first SYN is lost, so the dial takes a second
-    setTimeout(() => wire.heal(), 5);
+    systemClock.after(5, () => wire.heal());
     return dial(machine, to);
   });
   wire.flows[0]!.end(null);
