@@ -121,6 +121,7 @@ export class SendWindow {
 
   /** Records that the member has everything up to `position`. */
   acknowledge(position: number, now: number): void {
+    const bytesBefore = this.#bytes;
     let last: SentMessage | undefined;
     while (this.#inflight.length > 0 && this.#inflight[0]!.end <= position) {
       last = this.#inflight.shift()!;
@@ -128,7 +129,7 @@ export class SendWindow {
     }
     if (last === undefined && position <= this.#acknowledged) return;
     if (this.#presumedLost !== null) this.#measureAfterLoss(this.#presumedLost, now);
-    else if (last?.isRepeat === false) this.#measure(last, now);
+    else if (last?.isRepeat === false) this.#measure(last, bytesBefore - this.#bytes, now);
     if (this.#deadline !== null && !this.isRecovering) this.#hasSeenDelay = true;
     if (last !== undefined) this.isRecovering = false;
     this.#acknowledged = position;
@@ -174,7 +175,7 @@ export class SendWindow {
     this.#bulkLimit /= 2;
   }
 
-  #measure({ bytes, inflightBytes, at }: SentMessage, now: number): void {
+  #measure({ bytes, inflightBytes, at }: SentMessage, acknowledgedBytes: number, now: number): void {
     const { electionTimeoutMs } = this.#options;
     const delayMs = Math.max(now - at, 1);
     const rate = inflightBytes / delayMs;
@@ -183,7 +184,7 @@ export class SendWindow {
     if (inflightBytes === bytes || delayMs < this.#baseDelayMs) this.#baseDelayMs = delayMs;
     // As in TCP Vegas, the limit grows until messages queue. It at most doubles in a round trip.
     const queueMs = Math.min(Math.max(1.5 * this.#baseDelayMs, 0.1 * electionTimeoutMs), 0.4 * electionTimeoutMs);
-    this.#bulkLimit = Math.min(rate * (this.#baseDelayMs + queueMs), 2 * inflightBytes);
+    this.#bulkLimit = Math.min(rate * (this.#baseDelayMs + queueMs), this.#bulkLimit + acknowledgedBytes);
   }
 
   /** The message may only have been slow, so moves the estimates one step towards the delay of its first copy. */

@@ -81,6 +81,7 @@ export class ProblemWatch {
   }
 
   #trackSnapshots(needing: readonly FollowerPosition[]): void {
+    if (needing.length === 0 && this.#snapshots.length === 0) return;
     const index = this.#node.machine.state().log.snapshotIndex;
     if (this.#snapshots[0]?.index !== index)
       this.#snapshots = [{ index, neededBy: new Set<NodeId>() }, ...this.#snapshots].slice(0, OUTPACED_SNAPSHOTS);

@@ -72,11 +72,14 @@ export function heartbeat(server: Server): void {
   if (diskStalled(server)) return becomeFollower(server, state.currentTerm, null);
   state.timers.heartbeat = server.now + options.heartbeatIntervalMs;
   for (const peer of state.peers) {
-    if (peer.flow === 'probe' && server.windowOf?.(peer).detectLoss(server.now, peer.round) !== false)
-      clearInflight(peer);
+    repeatLostProbe(server, peer);
     if (peer.flow === 'snapshot') continueSnapshot(server, peer);
   }
   startRound(server);
+}
+
+function repeatLostProbe({ windowOf, now }: Server, peer: PeerState): void {
+  if (peer.flow === 'probe' && windowOf?.(peer).detectLoss(now, peer.round) !== false) clearInflight(peer);
 }
 
 /** Sends a numbered heartbeat to each follower. The replies confirm that this server led when the round was sent. */
@@ -143,8 +146,9 @@ function entriesToSend(server: Server, from: number): readonly Entry[] {
  * disk and the network from the other followers.
  */
 function isCatchUpPaused({ state, windowOf }: Server, peer: PeerState): boolean {
-  if (peer.inflight.length < CATCH_UP_MESSAGES || peer.nextIndex > state.commitIndex) return false;
-  return windowOf === undefined ? peer.nextIndex < firstIndexInMemory(state.log) : !windowOf(peer).hasBulkRoom;
+  if (peer.inflight.length < CATCH_UP_MESSAGES) return false;
+  if (windowOf === undefined) return peer.nextIndex < firstIndexInMemory(state.log);
+  return peer.nextIndex <= state.commitIndex && !windowOf(peer).hasBulkRoom;
 }
 
 /** Reads entries that are no longer in memory from the journal. */
@@ -217,9 +221,10 @@ function handleAccepted(server: Server, peer: PeerState, message: AppendAccepted
     freeInflight(peer, matchIndex);
   }
   if (peer.flow === 'snapshot' && matchIndex + 1 >= server.state.log.firstIndex) startProbing(peer);
-  // A heartbeat may overtake the probe, whose answer shows how many later appends the follower has kept.
-  const awaitsProbe = window !== undefined && peer.inflight.length > 0;
-  if (peer.flow === 'probe' && matchIndex >= peer.nextIndex - 1 && !awaitsProbe) {
+  if (window !== undefined && peer.inflight.length > 0) {
+    // A heartbeat may overtake the probe, whose answer shows how many later appends the follower has kept.
+    repeatLostProbe(server, peer);
+  } else if (peer.flow === 'probe' && matchIndex >= peer.nextIndex - 1) {
     peer.flow = 'replicate';
     clearInflight(peer); // Forget any unanswered probe, whose in-flight slot would leak. Its entries are resent.
     peer.nextIndex = matchIndex + 1;
