@@ -1,0 +1,88 @@
+import { describe, expect, it } from 'vitest';
+import { configurationOf, create, initialState } from '../../../src/entries/raft/core.js';
+import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.js';
+import { ReorderBuffer } from '../../../src/replication/consensus/leader-log/node/reorder-buffer.js';
+
+const configuration = configurationOf(['a', 'b']);
+
+function follower() {
+  const state = initialState({ id: 'b' });
+  const machine = new ReorderBuffer(create({ id: 'b' }, state) as never);
+  const receive = (message: LeaderLogMessage) => machine.step({ type: 'message', from: 'a', message }, 0);
+  /** Sends the entry at `index`, and returns the follower's last index. Without data, sends a heartbeat before it. */
+  function append(index: number, data: Uint8Array | null = new Uint8Array(), term = 1): number {
+    const entries = data === null ? [] : [{ type: 'command', index, term: 1, data } as const];
+    receive({
+      type: 'appendEntries',
+      term,
+      prevLogIndex: index - 1,
+      prevLogTerm: 1,
+      entries,
+      leaderCommit: 0,
+      round: 0,
+    });
+    return state.log.lastIndex;
+  }
+  /** The bytes that the host is asked to store. A dot follows the last chunk. */
+  const stored = () =>
+    machine
+      .take()
+      .outputs.map(({ output }) =>
+        output.type === 'receiveSnapshot' ? output.data.join('') + (output.done ? '.' : '') : '',
+      )
+      .join('');
+  /** Sends one byte of a snapshot of five. */
+  function chunk(offset: number, lastIncludedIndex = 9): string {
+    const header = { term: 1, lastIncludedIndex, lastIncludedTerm: 1, configuration };
+    receive({ type: 'installSnapshot', ...header, offset, data: Uint8Array.of(offset), done: offset === 4 });
+    return stored();
+  }
+  function consumed(offset: number, index = 9): string {
+    machine.step({ type: 'command', command: { type: 'snapshotReceived', index, offset } }, 0);
+    return stored();
+  }
+  append(1);
+  return { append, chunk, consumed };
+}
+
+describe('appends that arrive early', () => {
+  it('are appended up to the next gap', () => {
+    const { append } = follower();
+    append(3, null);
+    expect([6, 3, 4, 3, 2, 5].map((index) => append(index))).toEqual([1, 1, 1, 1, 4, 6]);
+  });
+
+  it('are dropped in a new term', () => {
+    const { append } = follower();
+    append(3);
+    expect(append(2, undefined, 2)).toBe(2);
+  });
+
+  it.each([
+    [0, 1024],
+    [1e6, 16],
+  ])('with %i bytes each, are limited to the %i that are needed first', (bytes, count) => {
+    const [{ append }, data] = [follower(), new Uint8Array(bytes)];
+    for (let index = count + 9; index > 2; index--) for (const _ of 'twice') append(index, data);
+    expect(append(2)).toBe(2 + count);
+  });
+});
+
+describe('snapshot chunks that arrive early', () => {
+  it('wait until the host has consumed the previous chunk', () => {
+    const { chunk, consumed } = follower();
+    expect([chunk(0), chunk(0), chunk(1), chunk(2), chunk(4), consumed(1)].join()).toBe('0,,,,,12');
+  });
+
+  it('are joined with the chunk that closes their gap', () => {
+    const { chunk, consumed } = follower();
+    expect([chunk(0), consumed(1), chunk(4), chunk(3), chunk(2), chunk(1)].join()).toBe('0,,,,,1234.');
+  });
+
+  it('are never joined with the chunks of another snapshot', () => {
+    const { chunk, consumed } = follower();
+    expect([chunk(0), consumed(1), chunk(2), chunk(1, 10), chunk(0, 10), consumed(1, 10), chunk(1, 10)].join()).toBe(
+      '0,,,,0,,1',
+    );
+  });
+});

@@ -1,0 +1,182 @@
+import { describe, expect, it } from 'vitest';
+import { createWindows, SendWindow } from '../../../src/replication/consensus/send-window.js';
+
+const OPTIONS = { ordered: false, electionTimeoutMs: 1000, maxInflightBytes: 8e6 };
+
+/** A window whose positions count messages. */
+function setUp(options: Partial<typeof OPTIONS> = {}) {
+  const window = new SendWindow({ ...OPTIONS, ...options });
+  let [now, sent, acknowledged] = [1000, 0, 0];
+  const send = (bytes = 0) => window.sent(sent, ++sent, bytes, now, 3);
+  const acknowledgeAfter = (ms: number, position = sent) => window.acknowledge((acknowledged = position), (now += ms));
+  /** Reports a gap each millisecond, and repeats the lost message. Returns how long the window waited. */
+  function lose(bytes = 0): number {
+    const start = now;
+    while (!window.detectLossAtGap(now) && now - start < 20_000) now++;
+    sent = acknowledged;
+    send(bytes);
+    return now - start;
+  }
+  /** Sends as many chunks as the window allows, and returns their number. */
+  function flight(delayOf: (chunks: number) => number): number {
+    do send(100_000);
+    while (window.hasBulkRoom && sent - acknowledged < 200);
+    const chunks = sent - acknowledged;
+    acknowledgeAfter(delayOf(chunks));
+    return chunks;
+  }
+  const trip = (bytes: number, ms: number) => (send(bytes), acknowledgeAfter(ms));
+  return { window, send, acknowledgeAfter, lose, flight, trip };
+}
+
+const times = <Value>(length: number, action: () => Value): Value[] => Array.from({ length }, action);
+
+describe('a send window', () => {
+  it('takes a message for lost only once a later heartbeat is answered', () => {
+    const { window, send } = setUp();
+    send();
+    expect([3, 4].map((round) => window.detectLoss(1e6, round))).toEqual([false, true]);
+  });
+
+  it.each([
+    [true, 0],
+    [false, 1005],
+  ])('with `ordered: %s`, waits %i ms for a megabyte after a gap', (ordered, ms) => {
+    const { send, lose } = setUp({ ordered });
+    send(1e6);
+    expect(lose()).toBe(ms);
+  });
+
+  it.each([
+    ['a round trip', 0, 100, 1205],
+    ['a slow link', 100_000, 200, 2505],
+    ['a very slow link', 100_000, 2000, 5000],
+    ['a fast link, with a small message', 10_000, 1, 132],
+  ])('adapts its timeout after measuring %s', (_, bytes, delayMs, timeoutMs) => {
+    const { send, lose, trip } = setUp();
+    trip(bytes, delayMs);
+    send(1e6);
+    expect(lose()).toBe(timeoutMs);
+  });
+
+  it('doubles its timeout with each repeat, up to ten election timeouts', () => {
+    const { send, lose } = setUp();
+    send(1e6);
+    expect(times(5, () => lose(1e6))).toEqual([1005, 2010, 4020, 8040, 10_000]);
+  });
+
+  it('restarts its timeout at progress, but not at a duplicate acknowledgement or another message', () => {
+    const { send, lose, acknowledgeAfter } = setUp();
+    times(2, send.bind(null, 0));
+    acknowledgeAfter(100, 1);
+    acknowledgeAfter(50, 1);
+    send();
+    expect(lose()).toBe(205 - 50);
+  });
+
+  it('does not postpone a repeat for bytes that are sent after the first sign of the loss', () => {
+    const { window, send, lose } = setUp();
+    send();
+    window.detectLossAtGap(1000);
+    send(1e6);
+    expect(lose()).toBe(5);
+  });
+
+  it('ignores an overtaken report of a gap when nothing is in flight', () => {
+    const { trip, lose } = setUp();
+    trip(0, 100);
+    expect(lose()).toBe(205);
+  });
+
+  it('has no room from a repeat until that repeat is acknowledged', () => {
+    const { window } = setUp();
+    for (const end of [1, 2]) window.sent(0, end, 10, 0);
+    expect([1, 2].map((position) => (window.acknowledge(position, 1), window.hasRoom))).toEqual([false, true]);
+  });
+
+  it.each([
+    [1e6, 8],
+    [1, 1024],
+  ])('has room for messages of %i bytes until %i are in flight', (bytes, count) => {
+    const { window, send } = setUp();
+    expect(times(count, () => (send(bytes), window.hasRoom)).indexOf(false)).toBe(count - 1);
+  });
+
+  it('repeats seven of eight losses at once on a link that never delays a message', () => {
+    const { send, lose, trip, acknowledgeAfter } = setUp();
+    trip(0, 100);
+    const waits = times(9, () => [send(), lose(), acknowledgeAfter(100)][1] as number);
+    expect(waits.map(Math.sign).join('')).toBe('100000001');
+  });
+
+  it('waits at every loss once a gap has closed by itself', () => {
+    const { window, send, lose, acknowledgeAfter } = setUp();
+    send();
+    window.detectLossAtGap(1000);
+    acknowledgeAfter(100);
+    expect(times(3, () => [send(), lose(), acknowledgeAfter(100)][1])).not.toContain(0);
+  });
+
+  it.each([
+    [1e6, 2005],
+    [0, 105],
+  ])('lengthens its timeout by one step after a repeat of %i bytes, however late the answer', (bytes, timeoutMs) => {
+    const { send, lose, acknowledgeAfter } = setUp();
+    send(bytes);
+    lose(bytes);
+    acknowledgeAfter(3_600_000);
+    send(bytes);
+    expect(lose()).toBe(timeoutMs);
+  });
+
+  it('does not measure the delay of repeats', () => {
+    const { window } = setUp();
+    times(2, () => window.sent(0, 1, 0, 0));
+    window.acknowledge(1, 100);
+    expect(window.timeoutMs).toBe(5);
+  });
+
+  it('measures again after the member has started over', () => {
+    const { window, trip } = setUp();
+    times(3, () => trip(0, 100));
+    window.sent(0, 1, 0, 0);
+    window.acknowledge(1, 500);
+    expect(window.timeoutMs).toBe(405);
+  });
+});
+
+describe('a bulk transfer', () => {
+  it('doubles in each round trip while nothing queues', () => {
+    const { flight } = setUp();
+    expect(times(9, () => flight(() => 100))).toEqual([1, 1, 2, 4, 8, 16, 32, 64, 80]);
+  });
+
+  it.each([
+    [0, 11],
+    [90, 16],
+    [490, 41],
+  ])('on a link with a round trip of %i ms and 10 ms a chunk, settles at %i chunks', (roundTripMs, expected) => {
+    const { flight } = setUp();
+    expect(times(30, () => flight((chunks) => roundTripMs + 10 * chunks)).at(-1)).toBeCloseTo(expected, -0.5);
+  });
+
+  it('grows again after the route has become longer', () => {
+    const { flight } = setUp();
+    times(5, () => flight(() => 1));
+    expect(times(15, () => flight(() => 300)).at(-1)).toBe(80);
+  });
+
+  it('halves after a loss', () => {
+    const { flight, send, lose, acknowledgeAfter } = setUp();
+    times(5, () => flight(() => 100));
+    send();
+    lose();
+    acknowledgeAfter(100);
+    expect(flight(() => 100)).toBe(8);
+  });
+});
+
+it('each transfer has a window of its own', () => {
+  const [windowOf, transfer] = [createWindows(OPTIONS), {}];
+  expect([windowOf(transfer), windowOf({})].map((window) => window === windowOf(transfer))).toEqual([true, false]);
+});

@@ -1,0 +1,71 @@
+import { expect, it } from 'vitest';
+import { QuorateError } from '../../../../src/base/core/errors.js';
+import { chunksOf } from '../../../../src/io/driver/checkpoint.js';
+import { SendWindow } from '../../../../src/replication/consensus/send-window.js';
+import { CheckpointDownload } from '../../../../src/replication/paxos/multi-paxos/checkpoint-download.js';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+
+const BYTES = [...Array(40).keys()];
+type Answer = { afterMs?: number; code?: string; length?: number } | false;
+
+/** Downloads 40 bytes, by default in chunks of 2 bytes that take 10 ms. */
+async function download(answerTo: (offset: number, attempt: number) => Answer, leader: string | null = 'a') {
+  const [clock, offsets, signals] = [new VirtualClock(), [] as number[], [] as AbortSignal[]];
+  async function request(_: string, offset: number, { signal }: { signal: AbortSignal }) {
+    const { afterMs = 10, code, length = 2 } = answerTo(offset, offsets.filter((at) => at === offset).length) || {};
+    offsets.push(offset);
+    signals.push(signal);
+    await new Promise<void>((resolve) => clock.after(afterMs, resolve));
+    if (code !== undefined) throw new QuorateError(code, 'no answer');
+    return { sequence: 1, size: 40, data: Uint8Array.from(BYTES.slice(offset, offset + length)) };
+  }
+  const tuning = { ordered: false, electionTimeoutMs: 1000, maxInflightBytes: 1000 };
+  const parts = { clock, requests: { request } as never, window: new SendWindow(tuning), leader: () => leader };
+  const reader = new CheckpointDownload({ ...tuning, ...parts, from: 'a' }, 2);
+  const result = { bytes: [] as number[], code: '', endedAt: Infinity, offsets, signals };
+  void (async () => {
+    for await (const chunk of chunksOf((offset) => reader.read(offset))) result.bytes.push(...chunk);
+  })()
+    .catch(({ code }: QuorateError) => (result.code = code))
+    .then(() => (result.endedAt = clock.now()));
+  await clock.run(60_000);
+  return result;
+}
+
+it('a download requests each chunk once, and several at a time', async () => {
+  const { bytes, offsets, endedAt } = await download(() => false);
+  expect([bytes, offsets.length, endedAt]).toEqual([BYTES, 20, 60]);
+});
+
+it.each([
+  { afterMs: Infinity },
+  ...['timeout', 'unreachable', 'connection-lost', 'overloaded', 'reply-dropped'].map((code) => ({ code })),
+])('a download repeats only the request that ended with %o', async (fault) => {
+  const { bytes, offsets } = await download((offset, attempt) => offset === 18 && attempt === 0 && fault);
+  expect([bytes, offsets.length]).toEqual([BYTES, 21]);
+});
+
+it('a download accepts a late answer, and repeats its request with backoff meanwhile', async () => {
+  const { bytes, offsets } = await download(
+    (offset, attempt) => offset === 18 && { afterMs: attempt ? Infinity : 9000 },
+  );
+  expect([bytes, offsets.length < 30]).toEqual([BYTES, true]);
+});
+
+it.each([1, 3])('a download continues, and leaves no request open, if chunks change to %i bytes', async (length) => {
+  const { bytes, signals } = await download((offset) => offset >= 10 && { length });
+  expect([bytes, signals.every(({ aborted }) => aborted)]).toEqual([BYTES, true]);
+});
+
+it('a download fails at an error that a repeat cannot cure', async () => {
+  expect(await download(() => ({ code: 'internal' }))).toMatchObject({ code: 'internal', endedAt: 10 });
+});
+
+it.each([
+  ['a', 30],
+  [null, 30],
+  ['b', 2],
+])('with the leader %s, a download from the silent member a fails after about %i s', async (leader, seconds) => {
+  const { code, endedAt } = await download(() => ({ afterMs: Infinity }), leader);
+  expect([code, Math.floor(endedAt / 1000 / seconds)]).toEqual(['timeout', 1]);
+});
