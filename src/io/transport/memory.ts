@@ -5,6 +5,7 @@ import { FEATURES } from '../../base/core/features.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
 import type { Transport } from '../../base/core/transport.js';
+import { checkBandwidth } from './memory/bandwidth.js';
 import { MemoryNode, type MemoryNetworkCore } from './memory/node.js';
 
 /** Options of {@link MemoryNetwork}. */
@@ -15,7 +16,14 @@ export interface MemoryNetworkOptions {
    * @defaultValue 0: messages arrive in a later microtask, before any timer
    */
   readonly latencyMs?: number;
-  /** The clock for `latencyMs`. @defaultValue none, which is enough without latency */
+  /**
+   * The bandwidth of each link, in each direction. A message waits for earlier messages, is transmitted, and then
+   * travels for `latencyMs`. Its size is exact with a `codec`, and estimated without. Needs `clock`.
+   *
+   * @defaultValue `Infinity`
+   */
+  readonly bytesPerSecond?: number;
+  /** The clock for `latencyMs` and `bytesPerSecond`. @defaultValue none, which is enough without them */
   readonly clock?: Clock;
   /**
    * Encodes and decodes each message, so that both sides hold copies, as over a real network.
@@ -66,13 +74,18 @@ export class MemoryNetwork {
 
   /** @throws InvalidOptionError */
   constructor(options: MemoryNetworkOptions = {}) {
-    checkOptionKeys('MemoryNetwork', options, 'latencyMs clock codec maxQueuedMessages');
+    checkOptionKeys('MemoryNetwork', options, 'latencyMs clock codec maxQueuedMessages bytesPerSecond');
     const latencyMs = checkNumber('latencyMs', options.latencyMs ?? 0, { min: 0, integer: false });
     if (latencyMs > 0 && options.clock === undefined) {
       throw new InvalidOptionError('clock', undefined, 'a Clock when latencyMs is above 0');
     }
+    const bytesPerSecond = checkBandwidth('bytesPerSecond', options.bytesPerSecond);
+    if (bytesPerSecond < Infinity && options.clock === undefined) {
+      throw new InvalidOptionError('clock', undefined, 'a Clock when bytesPerSecond is set');
+    }
     this.#core = {
       latencyMs,
+      bytesPerSecond,
       clock: options.clock ?? null,
       codec: options.codec ?? null,
       maxQueuedMessages: checkNumber('maxQueuedMessages', options.maxQueuedMessages ?? 65_536, { min: 1 }),

@@ -17,6 +17,7 @@ import { DeliveryQueue, type MemoryPacket } from './outbox.js';
 /** The state shared by all nodes of a `MemoryNetwork`. */
 export interface MemoryNetworkCore {
   readonly latencyMs: number;
+  readonly bytesPerSecond: number;
   readonly clock: Clock | null;
   readonly codec: Codec | null;
   readonly maxQueuedMessages: number;

@@ -1,4 +1,6 @@
 import { isBytes } from '../../../base/core/bytes.js';
+import type { Cancel } from '../../../base/core/clock.js';
+import { Transmitter } from './bandwidth.js';
 import type { MemoryNetworkCore } from './node.js';
 
 /** A message in flight. Its content is encoded if the network has a codec. */
@@ -8,8 +10,8 @@ export interface MemoryPacket {
 }
 
 /**
- * Messages in flight from one node to another. All waiting messages arrive together: in the next microtask, or after
- * the latency, timed by one timer.
+ * Messages in flight from one node to another. All due messages arrive together: in the next microtask, or after their
+ * transmission and the latency, timed by one timer.
  */
 export class DeliveryQueue {
   readonly #network: MemoryNetworkCore;
@@ -18,10 +20,14 @@ export class DeliveryQueue {
   /** How many messages at the front of the queue have been delivered. They are removed in bulk. */
   #delivered = 0;
   #scheduled = false;
+  #cancelTimer: Cancel | undefined;
+  /** `null` without a bandwidth limit. */
+  #transmitter: Transmitter | null;
 
   constructor(network: MemoryNetworkCore, deliver: (packet: MemoryPacket) => void) {
     this.#network = network;
     this.#deliver = deliver;
+    this.#transmitter = network.bytesPerSecond < Infinity ? new Transmitter() : null;
   }
 
   /** Encoded bytes in flight; 0 when the network has no codec. */
@@ -36,9 +42,11 @@ export class DeliveryQueue {
 
   /** Queues a message. Returns false if too many messages are in flight. */
   add(packet: MemoryPacket): boolean {
-    const { latencyMs, clock, maxQueuedMessages } = this.#network;
+    const { latencyMs, bytesPerSecond, clock, maxQueuedMessages } = this.#network;
     if (this.#queue.length - this.#delivered >= maxQueuedMessages) return false;
-    this.#queue.push({ packet, dueAt: latencyMs > 0 ? clock!.now() + latencyMs : 0 });
+    const now = this.#isInstant ? 0 : clock!.now();
+    const transmitMs = this.#transmitter?.transmit(packet.content, now, bytesPerSecond) ?? 0;
+    this.#queue.push({ packet, dueAt: now + transmitMs + latencyMs });
     this.#schedule();
     return true;
   }
@@ -47,15 +55,24 @@ export class DeliveryQueue {
   clear(): void {
     this.#queue = [];
     this.#delivered = 0;
+    if (this.#transmitter === null) return;
+    // The next message may be due long before the dropped messages were.
+    this.#transmitter = new Transmitter();
+    this.#cancelTimer?.();
+    this.#scheduled = false;
+  }
+
+  get #isInstant(): boolean {
+    return this.#network.latencyMs === 0 && this.#transmitter === null;
   }
 
   #schedule(): void {
     const first = this.#queue[this.#delivered];
     if (this.#scheduled || first === undefined) return;
     this.#scheduled = true;
-    const { latencyMs, clock } = this.#network;
-    if (latencyMs === 0) queueMicrotask(() => this.#deliverDue(0));
-    else clock!.after(first.dueAt - clock!.now(), () => this.#deliverDue(clock!.now()));
+    const { clock } = this.#network;
+    if (this.#isInstant) queueMicrotask(() => this.#deliverDue(0));
+    else this.#cancelTimer = clock!.after(first.dueAt - clock!.now(), () => this.#deliverDue(clock!.now()));
   }
 
   /**
@@ -79,6 +96,6 @@ export class DeliveryQueue {
 
 interface QueuedPacket {
   readonly packet: MemoryPacket;
-  /** The delivery time on the network's clock; 0 without latency. */
+  /** The delivery time on the network's clock; 0 without latency and bandwidth limit. */
   readonly dueAt: number;
 }

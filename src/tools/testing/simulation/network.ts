@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../base/core/node-id.js';
-import type { NumberRange } from '../../../base/core/options.js';
+import { checkOptions, type NumberRange } from '../../../base/core/options.js';
+import { checkBandwidth } from '../../../io/transport/memory/bandwidth.js';
 import type { Link } from './faults.js';
 import { resolveSettings, type Range } from './settings.js';
 
@@ -7,6 +8,14 @@ import { resolveSettings, type Range } from './settings.js';
 export interface Conditions {
   /** The range of message latencies, in milliseconds. */
   readonly latencyMs: Range;
+  /**
+   * The bandwidth of each link, in each direction. A message waits for earlier messages, is transmitted, and then
+   * travels for its latency. Its size is estimated from its bytes, strings and fields. `heal` lifts the limit for new
+   * messages.
+   *
+   * @defaultValue `Infinity`
+   */
+  readonly bytesPerSecond?: number;
   /** The share of messages that take `delayMs` longer, so that others overtake them. */
   readonly delayed: number;
   readonly delayMs: Range;
@@ -45,8 +54,12 @@ export const calmConditions: Conditions = {
 };
 
 /** Validates `conditions`, and fills in omitted fields from `base`. @throws InvalidOptionError */
-export function resolveConditions(conditions: Partial<Conditions> | undefined, base = defaultConditions): Conditions {
-  return resolveSettings('conditions', base, conditions, limitsOfCondition);
+export function resolveConditions(conditions: Partial<Conditions> = {}, base = defaultConditions): Conditions {
+  const { bytesPerSecond: baseLimit, ...defaults } = base;
+  const { bytesPerSecond = baseLimit, ...overrides } = checkOptions('conditions', conditions);
+  const resolved = resolveSettings('conditions', defaults, overrides, limitsOfCondition);
+  if (bytesPerSecond === undefined) return resolved;
+  return { ...resolved, bytesPerSecond: checkBandwidth('conditions.bytesPerSecond', bytesPerSecond) };
 }
 
 /**

@@ -6,6 +6,7 @@ import { EventQueue } from '../../../base/collections/event-queue.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkBoolean, checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import { nextRandom, seedRandom, type RandomState } from '../../../base/core/random.js';
+import { Transmitters } from '../../../io/transport/memory/bandwidth.js';
 import type { Fault, Link, TimedFault } from './faults.js';
 import { calmConditions, resolveConditions, SimulatedNetwork, type Conditions, type Delivery } from './network.js';
 import { SimulatedNode, type SimulationEnvironment } from './node.js';
@@ -92,6 +93,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
   readonly #random: RandomState;
   readonly #network = new SimulatedNetwork();
   readonly #trace = new Trace(RECENT_EVENTS);
+  readonly #transmitters = new Transmitters();
   readonly #peerNotices: boolean;
   readonly #onEvent: ((event: TraceEvent) => void) | undefined;
   readonly #onSend: ((sent: SentMessage) => void) | undefined;
@@ -270,14 +272,22 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
   #send(from: NodeId, to: NodeId, message: Message): void {
     const node = this.#nodes.get(to);
     const { loss, duplication } = this.#conditions;
-    const lost = node === undefined || !this.#network.connected(from, to) || (loss > 0 && this.random() < loss);
+    const isReachable = node !== undefined && this.#network.connected(from, to);
+    const transmitMs = isReachable ? this.#transmit(from, to, message) : 0; // a lost message uses bandwidth too
+    const lost = !isReachable || (loss > 0 && this.random() < loss);
     if (lost) return this.#onSend?.({ at: this.#now, from, to, message, arrivesAt: null });
     const copies = duplication > 0 && this.random() < duplication ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
-      const arrivesAt = this.#now + this.#latency();
+      const arrivesAt = this.#now + transmitMs + this.#latency();
       this.#onSend?.({ at: this.#now, from, to, message, arrivesAt });
       this.#events.add(arrivesAt, new Arrival(this.#network, from, to, node, message));
     }
+  }
+
+  #transmit(from: NodeId, to: NodeId, message: Message): number {
+    const { bytesPerSecond = Infinity } = this.#conditions;
+    if (bytesPerSecond === Infinity) return 0;
+    return this.#transmitters.of(from, to).transmit(message, this.#now, bytesPerSecond);
   }
 
   #latency(): number {

@@ -4,8 +4,9 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { trySend, type Channel, type ChannelListener, type Transport } from '../../../base/core/transport.js';
 import { MemoryNetwork } from '../../../io/transport/memory.js';
+import { checkBandwidth, Transmitters } from '../../../io/transport/memory/bandwidth.js';
 
-/** How unreliable the network and the disks of a test cluster are. Each is 0 if left out. */
+/** How unreliable the network and the disks of a test cluster are. Each is off if left out. */
 export interface Disturbances {
   /** The share of messages that are lost, from 0 to 1. */
   readonly loss?: number;
@@ -15,19 +16,26 @@ export interface Disturbances {
    * Each message takes a random time up to this, in milliseconds. In a test cluster, messages then overtake each other.
    */
   readonly maxDelayMs?: number;
+  /** The bandwidth of each link, in each direction. Message sizes are estimated. */
+  readonly bytesPerSecond?: number;
   /** Each write to a journal takes a random time up to this, in milliseconds. A crash loses pending writes. */
   readonly maxWriteMs?: number;
 }
 
 /** Checks disturbances and fills in the defaults. @throws InvalidOptionError */
 export function checkDisturbances(options: Disturbances): Required<Disturbances> {
-  checkOptionKeys('disturb', checkOptions('disturbances', options), 'loss duplication maxDelayMs maxWriteMs');
+  checkOptionKeys(
+    'disturb',
+    checkOptions('disturbances', options),
+    'loss duplication maxDelayMs maxWriteMs bytesPerSecond',
+  );
   const check = (name: keyof Disturbances, max: number): number =>
     checkNumber(name, options[name] ?? 0, { min: 0, max, integer: false });
   return {
     loss: check('loss', 1),
     duplication: check('duplication', 1),
     maxDelayMs: check('maxDelayMs', 3_600_000),
+    bytesPerSecond: checkBandwidth('bytesPerSecond', options.bytesPerSecond),
     maxWriteMs: check('maxWriteMs', 3_600_000),
   };
 }
@@ -37,6 +45,7 @@ export class FaultyNetwork {
   disturbances = checkDisturbances({});
   /** Uses a codec, so that sender and receiver never share a message object. */
   readonly #network = new MemoryNetwork({ codec: messagePackCodec() });
+  readonly #transmitters = new Transmitters();
   readonly #clock: Clock;
   readonly #random: () => number;
   readonly #ids: Set<NodeId>;
@@ -78,7 +87,7 @@ export class FaultyNetwork {
     return {
       id,
       channel: (name, options) =>
-        this.#withDisturbances(inner.channel(name, options), (from) => isOpen && this.canReach(from, id)),
+        this.#withDisturbances(id, inner.channel(name, options), (from) => isOpen && this.canReach(from, id)),
       setAddress: (peer, address) => inner.setAddress(peer, address),
       status: () => inner.status(),
       close,
@@ -117,18 +126,18 @@ export class FaultyNetwork {
     }
   }
 
-  #withDisturbances(channel: Channel, reaches: (from: NodeId) => boolean): Channel {
+  #withDisturbances(id: NodeId, channel: Channel, reaches: (from: NodeId) => boolean): Channel {
     const listen = (listener: ChannelListener): (() => void) => {
       let isListening = true;
       const queues = new Map<NodeId, unknown[]>();
       const stop = channel.listen({
         message: (from, sent) => {
           if (!queues.has(from)) queues.set(from, []);
-          this.#deliver(sent, this.#isLikeTcp ? queues.get(from)! : [], (message) => {
+          this.#deliver(sent, this.#transmit(from, id, sent), this.#isLikeTcp ? queues.get(from)! : [], (message) => {
             if (isListening && reaches(from)) listener.message(from, message);
           });
         },
-        peer: (id, up) => listener.peer?.(id, up),
+        peer: (peer, up) => listener.peer?.(peer, up),
       });
       return () => {
         isListening = false;
@@ -144,20 +153,27 @@ export class FaultyNetwork {
     };
   }
 
+  /** Returns the whole milliseconds until the link has transmitted a message. */
+  #transmit(from: NodeId, to: NodeId, message: unknown): number {
+    const { bytesPerSecond } = this.disturbances;
+    if (bytesPerSecond === Infinity) return 0;
+    return Math.ceil(this.#transmitters.of(from, to).transmit(message, this.#clock.now(), bytesPerSecond));
+  }
+
   /**
    * Passes a message to `receive`, subject to random loss, duplication and delay.
    *
    * @param queue - the in-flight messages that this message must not overtake
    */
-  #deliver(message: unknown, queue: unknown[], receive: (message: unknown) => void): void {
+  #deliver(message: unknown, transmitMs: number, queue: unknown[], receive: (message: unknown) => void): void {
     const { loss, duplication } = this.disturbances;
     const maxDelayMs = Math.max(this.disturbances.maxDelayMs, this.#isLikeTcp ? 1 : 0);
     const arrive = (): void => receive(queue.shift());
     if (this.#random() < loss) return;
     for (let copies = this.#random() < duplication ? 2 : 1; copies > 0; copies--) {
       queue.push(message);
-      if (maxDelayMs === 0) arrive();
-      else this.#clock.after(Math.ceil(this.#random() * maxDelayMs), arrive);
+      if (transmitMs + maxDelayMs === 0) arrive();
+      else this.#clock.after(transmitMs + Math.ceil(this.#random() * maxDelayMs), arrive);
     }
   }
 }
