@@ -20,7 +20,7 @@ const SECTIONS = {
   'Stream events': `stream stream-reference event-sourcing event-sourcing-reference engines/stream-embedded engines/stream-sql engines/stream-redis
     engines/stream-nats engines/stream-kafka engines/stream-operating`,
   Transactions: 'transactions saga-reference databases orms outbox engines/rabbitmq commit',
-  'More protocols': 'membership membership-reference registers zab primary-backup sessions',
+  'More protocols': 'membership membership-reference registers zab primary-backup sessions disk-state-machine',
   'Send and store bytes': 'transport-reference requests codec storage host',
   'Test your system': 'app-testing testing explorer linearizability conformance',
   Operate:

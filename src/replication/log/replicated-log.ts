@@ -81,7 +81,10 @@ export interface ReplicatedLog<Result = unknown> extends AsyncDisposable {
    * @throws QuorateError with code `closed` when the node is closed, or `node-failed` when it has failed
    */
   snapshot(): Promise<number>;
-  /** Closes the node, which stops taking part in the cluster. Pending calls reject. Closing twice is harmless. */
+  /**
+   * Closes the node, which stops taking part in the cluster. Pending calls reject. It does not wait for an async
+   * `apply`, `snapshot` or `restore`. Closing twice is harmless.
+   */
   close(): Promise<void>;
 }
 

@@ -83,6 +83,9 @@ export interface SessionMachine<Result = unknown> extends StateMachine<SessionAn
  * Use it from the log's first command on. You do not need it if applying any command twice is harmless.
  * Either all members use it, or none. If the state machine has `apply` alone, the node keeps its whole log.
  *
+ * After a restart, the stored results are rebuilt from the snapshot and the log. So a state machine on disk that skips
+ * a replayed command must return that command's original result.
+ *
  * The wrapper adds O(1) time to each command, and encodes each result once. It keeps a result in memory until the
  * client acknowledges the answer; see {@link SessionLimits}.
  */
