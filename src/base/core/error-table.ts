@@ -194,6 +194,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'change-rejected': REFUSED, // The register's update function rejected the change. The message says why.
   empty: REFUSED, // The journal is empty, so it cannot bootstrap a cluster. Check the directory.
   'invalid-change': WRONG_CALL, // The new member list is invalid. List each member once, and include at least one voter.
+  'invariant-broken': withUnknownOutcome(BROKEN), // A bug stopped the node. Keep a copy of its journal, restart it, and report the message.
   'leadership-ended': OUTDATED, // This node is no longer the primary. Discard unconfirmed results, and call `lead` again.
   'leadership-open': REFUSED, // The leader accepts no other commands while `lead()` is open. Use its `send`, or close it.
   'member-running': OTHER, // A member with this name is still running. Stop it before another process rejoins under its name.

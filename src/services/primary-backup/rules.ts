@@ -38,6 +38,7 @@ export const PRIMARY_BACKUP: Protocol<PrimaryBackupServer, FailoverMessage, Fail
   maxSilenceMs: ({ options }) =>
     options.electionTimeoutMs + (usesAckCount(options) ? 0 : options.maxLagMs + options.electionTimeoutMs),
   appliableIndex,
+  appliesEarly: ({ options }) => options.acks === 0,
   mayCompact,
   beforeHardState: saveAcknowledged,
   runCommand,

@@ -261,7 +261,7 @@ export const raftMutants: readonly Mutant[] = [
     name: 'a joint configuration needs the new majority only',
     suite: 'test/replication/raft/joint.test.ts',
     file: 'replication/consensus/leader-log/configuration.ts',
-    find: 'outgoing.length === 0 ? incoming : joint(incoming, majority(idsOf(outgoing)))',
+    find: 'outgoing.length === 0 ? incoming : makeSystem(2, [incoming, majority(idsOf(outgoing))])',
     replace: 'incoming',
   },
   {

@@ -4,8 +4,7 @@
  */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { majority } from '../../../base/quorum/majority.js';
-import { joint } from '../../../base/quorum/systems.js';
-import type { QuorumSystem } from '../../../base/quorum/system.js';
+import { makeSystem, type QuorumSystem } from '../../../base/quorum/system.js';
 import { idsOf, inOrder } from '../../../io/driver/members.js';
 import type { Configuration, Member } from './entry.js';
 
@@ -40,7 +39,8 @@ function summaryOf(configuration: Configuration): MemberSummary {
 function summarize(configuration: Configuration): MemberSummary {
   const { voters, outgoing, learners } = configuration;
   const incoming = majority(idsOf(voters));
-  const quorum = outgoing.length === 0 ? incoming : joint(incoming, majority(idsOf(outgoing)));
+  // Equal to `joint`, whose argument checks would add to the bundle.
+  const quorum = outgoing.length === 0 ? incoming : makeSystem(2, [incoming, majority(idsOf(outgoing))]);
   const byId = new Map([...outgoing, ...learners, ...voters].map((member) => [member.id, member]));
   const members = inOrder([...byId.values()]);
   const summary = { quorum, ids: idsOf(members), members };

@@ -2,6 +2,7 @@
  * The follower's side of log replication. Figures and sections refer to the Raft paper. An append with `round > 0` is a
  * heartbeat. A turn is a batch of inputs whose effects are emitted together.
  */
+import { assertInvariant } from '../../../base/core/invariant.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { recordJoinPosition } from '../joining.js';
 import { appendToLog, send, emitConfiguration, write, type Acknowledgement, type Server } from './context.js';
@@ -63,6 +64,7 @@ function removeConflicts(server: Server, message: AppendEntries): number {
     const { index, term } = entries[position]!;
     if (index > state.log.lastIndex) break;
     if (termAt(state.log, index) === term) continue;
+    assertInvariant(index > state.commitIndex, 'committed entries never change');
     dropUnstoredFrom(state, index);
     const oldConfigurationIndex = configurationIndex(state);
     truncateLog(state, index);

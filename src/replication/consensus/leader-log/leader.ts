@@ -10,6 +10,8 @@ import { transferTimeout } from './transfer.js';
 export function becomeLeader(server: Server): void {
   const { state } = server;
   const { id, electionTimeoutMs, heartbeatIntervalMs } = server.options;
+  // A snapshot is about to replace this log, which therefore lacks committed entries. Only forged messages let it win.
+  if (state.install?.finishing === true) return becomeFollower(server, state.currentTerm, null);
   state.role = 'leader';
   state.leader = id;
   state.votes = {};

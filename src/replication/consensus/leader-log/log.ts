@@ -1,3 +1,4 @@
+import { assertInvariant } from '../../../base/core/invariant.js';
 import { entryBytes, type Entry } from './entry.js';
 
 /**
@@ -104,6 +105,7 @@ export function lastIndexOfTerm(log: LogState, term: number): number | undefined
 
 /** Appends an entry, whose index must be `lastIndex + 1`. */
 export function appendEntry(log: LogState, entry: Entry): void {
+  assertInvariant(entry.index === log.lastIndex + 1, 'the log has no gap');
   if (lastTerm(log) !== entry.term || log.terms.length === 0) log.terms.push({ index: entry.index, term: entry.term });
   if (log.commandsFrom === 0 && entry.type === 'command') log.commandsFrom = entry.index;
   log.entries.push(entry);

@@ -1,3 +1,4 @@
+import { assertInvariant } from '../../../base/core/invariant.js';
 import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
 import { takeEffects, dispatchInput, type TurnRules } from '../turn.js';
 import type { WindowOf } from '../send-window.js';
@@ -36,6 +37,10 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
   #stepped = false;
   /** The role, term and leader that were last reported to the host. */
   #lastRole: LeaderLogOutput & { readonly type: 'role' };
+  /** The term, vote and commit index at the start of the turn. */
+  #term = 0;
+  #votedFor: string | null = null;
+  #commitIndex = 0;
 
   /** @internal */
   protected constructor(protocol: Protocol, options: ResolvedLeaderLogOptions, state: State) {
@@ -59,6 +64,12 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
 
   /** Processes one input. */
   step(input: Input<Message, Command>, now: number): void {
+    if (!this.#stepped) {
+      const { state } = this.#server;
+      this.#term = state.currentTerm;
+      this.#votedFor = state.votedFor;
+      this.#commitIndex = state.commitIndex;
+    }
     this.#stepped = true;
     // The cast is safe: `RULES` delegates protocol-specific messages and commands to the protocol.
     dispatchInput(this.#server, RULES, input as Input<LeaderLogMessage, LeaderLogCommand>, now);
@@ -69,6 +80,7 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
     if (!this.#stepped) return NOTHING;
     this.#stepped = false;
     finishTurn(this.#server);
+    this.#assertInvariants();
     this.#emitRoleChange();
     return takeEffects(this.#server.turn) as Effects<Message, Output, LeaderLogRecord>;
   }
@@ -76,6 +88,25 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
   /** The live state: copy it before the next step, and do not change it. */
   state(): State {
     return this.#server.state;
+  }
+
+  #assertInvariants(): void {
+    const { state, protocol } = this.#server;
+    assertInvariant(state.currentTerm >= this.#term, 'the term never falls');
+    // A backup does not vote: it stores its primary in `votedFor`, and a message can name another primary.
+    assertInvariant(
+      state.currentTerm > this.#term ||
+        this.#votedFor === null ||
+        state.votedFor === this.#votedFor ||
+        (state.leader !== null && state.votedFor === state.leader),
+      'one vote per term',
+    );
+    assertInvariant(state.commitIndex >= this.#commitIndex, 'the commit index never falls');
+    assertInvariant(state.commitIndex <= state.log.lastIndex, 'committed entries are in the log');
+    assertInvariant(
+      state.applying <= state.commitIndex || protocol.appliesEarly?.(this.#server) === true,
+      'applied entries are committed',
+    );
   }
 
   #emitRoleChange(): void {

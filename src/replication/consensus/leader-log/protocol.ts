@@ -33,6 +33,8 @@ export interface Protocol<ProtocolServer extends Server = Server, Message = unkn
   mayChangeTo?(server: ProtocolServer, next: Configuration): boolean;
   /** The highest index that the state machine may apply. Default: the commit index. */
   appliableIndex?(server: ProtocolServer): number;
+  /** Whether the state machine may hold entries that are not committed. Default: no. */
+  appliesEarly?(server: ProtocolServer): boolean;
   /** Whether a snapshot whose last entry has this term may be stored now. Default: it may. */
   mayCompact?(server: ProtocolServer, term: number): boolean;
   /** Called before the term and the vote are written, and so before any entry of a new term. */

@@ -2,6 +2,7 @@
  * The context and the basic operations that all parts of Multi-Paxos share: writing records, sending messages and
  * casting votes. Writes are numbered, so that a message can wait until a given write is durable.
  */
+import { assertInvariant } from '../../../base/core/invariant.js';
 import { addEffect, NOTHING } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { FlexibleSystem } from '../../../base/quorum/pairs.js';
@@ -21,7 +22,7 @@ import {
   type PeerState,
   type UnstoredVotes,
 } from './state.js';
-import { addVote, locateVotes } from './vote-log.js';
+import { addVote, entryAt, locateVotes } from './vote-log.js';
 
 /** The context that is passed to every rule: one node during one step. */
 export interface Node {
@@ -93,6 +94,9 @@ export function send(node: Node, to: NodeId, message: MultiPaxosMessage, after =
  * message is sent: after a restart, the former members may no longer be there to announce the change again.
  */
 export function learn(node: Node, index: number): void {
+  for (let next = node.state.chosenIndex + 1; next <= index; next++) {
+    assertInvariant(entryAt(node.state.log, next) !== null, 'the chosen entries have no gap');
+  }
   if (!learnChosen(node.state, index)) return;
   node.turn.ballotsChanged = true;
   useMembership(node);
@@ -165,6 +169,7 @@ export function accept(node: Node, entries: readonly LogEntry[]): void {
 /** Accepts one entry, as {@link accept} does. Call {@link trackUnstoredVotes} after the last entry. */
 export function castVote(node: Node, entry: LogEntry): void {
   const { log, chosenIndex, ballot } = node.state;
+  assertInvariant(entry.index > chosenIndex, 'chosen entries never change');
   node.state.savedIndex = chosenIndex;
   write(node, { type: 'vote', number: addVote(log, ballot!, entry), ballot: ballot!, entry, chosenIndex });
 }

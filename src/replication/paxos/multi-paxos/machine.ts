@@ -1,7 +1,9 @@
+import { assertInvariant } from '../../../base/core/invariant.js';
 import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
 import { idsOf } from '../../../io/driver/members.js';
 import { takeEffects, dispatchInput, type TurnRules } from '../../consensus/turn.js';
 import type { WindowOf } from '../../consensus/send-window.js';
+import { compareBallots, type Ballot } from '../ballot.js';
 import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole } from './commands.js';
 import { newTurn, output, quorumsOf, handleStored, type Node } from './context.js';
 import type { MultiPaxosRecord } from './entry.js';
@@ -9,6 +11,7 @@ import type { MultiPaxosMessage } from './messages.js';
 import { resolveOptions, type MultiPaxosOptions } from './options.js';
 import { finishTurn, peerChanged, receive, runCommand, wake } from './rules.js';
 import { currentMembership, finishReplay, type MultiPaxosState } from './state.js';
+import { lastIndex } from './vote-log.js';
 
 /** The handler for each kind of input. A turn is the batch of inputs between two calls of `take`. */
 const RULES: TurnRules<Node, MultiPaxosMessage, MultiPaxosCommand> = {
@@ -43,6 +46,9 @@ export class MultiPaxosMachine implements Machine<
   #stepped = false;
   #lastRole: MultiPaxosRole;
   #lastLeader: string | null;
+  /** The promised ballot and the chosen index at the start of the turn. */
+  #promised: Ballot | null = null;
+  #chosenIndex = 0;
 
   /** Use {@link createMultiPaxos}. */
   constructor(options: MultiPaxosOptions, state: MultiPaxosState) {
@@ -69,6 +75,10 @@ export class MultiPaxosMachine implements Machine<
 
   /** Processes one input. */
   step(input: Input<MultiPaxosMessage, MultiPaxosCommand>, now: number): void {
+    if (!this.#stepped) {
+      this.#promised = this.#node.state.promised;
+      this.#chosenIndex = this.#node.state.chosenIndex;
+    }
     this.#stepped = true;
     dispatchInput(this.#node, RULES, input, now);
   }
@@ -78,6 +88,7 @@ export class MultiPaxosMachine implements Machine<
     if (!this.#stepped) return NOTHING;
     this.#stepped = false;
     finishTurn(this.#node);
+    this.#assertInvariants();
     this.#emitRoleChange();
     return takeEffects(this.#node.turn);
   }
@@ -91,6 +102,14 @@ export class MultiPaxosMachine implements Machine<
   #role(): MultiPaxosRole {
     const { options, state } = this.#node;
     return state.leader === options.id ? 'leader' : state.role;
+  }
+
+  #assertInvariants(): void {
+    const { promised, chosenIndex, applying, log } = this.#node.state;
+    assertInvariant(compareBallots(promised, this.#promised) >= 0, 'the promised ballot never falls');
+    assertInvariant(chosenIndex >= this.#chosenIndex, 'the chosen index never falls');
+    assertInvariant(chosenIndex <= lastIndex(log), 'chosen entries are in the log');
+    assertInvariant(applying <= chosenIndex, 'applied entries are chosen');
   }
 
   #emitRoleChange(): void {

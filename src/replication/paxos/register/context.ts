@@ -10,7 +10,13 @@ import type { RegisterOutput } from './commands.js';
 import type { KeyOrder } from './key-order.js';
 import type { ItemsMessage, ItemType, RegisterItems, RegisterMessage, Registers } from './messages.js';
 import type { ResolvedRegisterOptions } from './options.js';
-import { replayRegister, type RegisterRecord, type RegisterState, type UnstoredTurn } from './state.js';
+import {
+  assertKeepsPromises,
+  replayRegister,
+  type RegisterRecord,
+  type RegisterState,
+  type UnstoredTurn,
+} from './state.js';
 import { sizeOf } from './value.js';
 
 /** Items of one type for one receiver, sent as one message. */
@@ -66,6 +72,7 @@ export function newTurn(): TurnState {
 /** Applies a record to the state, and queues the record for the journal. */
 export function write(context: Context, record: RegisterRecord): void {
   const { state, turn } = context;
+  assertKeepsPromises(state, record);
   replayRegister(state, record);
   turn.writes.push(record);
   state.writeCount++;

@@ -1,4 +1,5 @@
 /** The state of a CASPaxos node, and the journal records from which it is rebuilt after a restart. */
+import { assertInvariant } from '../../../base/core/invariant.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { seedRandom, type RandomState } from '../../../base/core/random.js';
 import { compareBallots, type Ballot } from '../ballot.js';
@@ -128,6 +129,24 @@ export function initialRegisterState(options: RegisterOptions): RegisterState {
 /** The ballot promised for a register; `floor` if the register does not exist. */
 export function promisedFor(state: RegisterState, key: string): Ballot | null {
   return getOwn(state.registers, key)?.promised ?? state.floor;
+}
+
+/**
+ * Asserts that a new record keeps the acceptor's promise and vote. A recovering node is exempt, because it copies the
+ * other members' old votes.
+ */
+export function assertKeepsPromises(state: RegisterState, record: RegisterRecord): void {
+  if (!state.admitted || !('key' in record)) return;
+  const register = getOwn(state.registers, record.key);
+  const promised = register?.promised ?? state.floor;
+  if (record.type === 'accepted') {
+    assertInvariant(compareBallots(record.accepted, promised) >= 0, 'no vote below the promised ballot');
+    assertInvariant(compareBallots(record.accepted, register?.accepted ?? null) !== 0, 'one vote per ballot');
+    return;
+  }
+  const ballot = record.type === 'promised' ? record.ballot : record.floor;
+  assertInvariant(compareBallots(ballot, promised) >= 0, 'the promised ballot never falls');
+  assertInvariant(record.type === 'promised' || register?.value === null, 'only empty registers are collected');
 }
 
 /** The higher of two ballots. */

@@ -1,3 +1,5 @@
+import { equalBytes } from '../../../base/core/bytes.js';
+import { assertInvariant } from '../../../base/core/invariant.js';
 import { compareBallots, type Ballot } from '../ballot.js';
 
 /** A proposed value and its ballot. @group Machine */
@@ -40,4 +42,18 @@ export function promise(acceptor: Acceptor, ballot: Ballot): Acceptor | null {
 export function accept(acceptor: Acceptor, proposal: Proposal): Acceptor | null {
   if (compareBallots(proposal.ballot, acceptor.promised) < 0) return null;
   return { promised: proposal.ballot, accepted: proposal };
+}
+
+/** Whether the acceptor has accepted another value in the proposal's ballot. */
+export function conflictsWithVote({ accepted }: Acceptor, { ballot, value }: Proposal): boolean {
+  return accepted !== null && compareBallots(ballot, accepted.ballot) === 0 && !equalBytes(value, accepted.value);
+}
+
+/** Asserts that the acceptor has kept its promise and its vote. */
+export function assertAcceptorChange(before: Acceptor, { promised, accepted }: Acceptor): void {
+  assertInvariant(compareBallots(promised, before.promised) >= 0, 'the promised ballot never falls');
+  if (accepted === before.accepted) return;
+  assertInvariant(accepted !== null, 'a vote is never forgotten');
+  assertInvariant(compareBallots(accepted.ballot, before.promised) >= 0, 'no vote below the promised ballot');
+  assertInvariant(!conflictsWithVote(before, accepted), 'one vote per ballot');
 }

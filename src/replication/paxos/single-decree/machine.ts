@@ -1,7 +1,8 @@
+import { assertInvariant } from '../../../base/core/invariant.js';
 import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { takeEffects } from '../../consensus/turn.js';
-import { accept } from './acceptor.js';
+import { accept, assertAcceptorChange } from './acceptor.js';
 import { sendInquiry } from './admission.js';
 import type { PaxosContext, PaxosRules } from './context.js';
 import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
@@ -37,6 +38,7 @@ export class PaxosMachine implements Machine<PaxosMessage, PaxosCommand, PaxosOu
   /** Processes one input. */
   step(input: Input<PaxosMessage, PaxosCommand>, now: number): void {
     const paxos = this.#paxos;
+    const { acceptor, chosen } = paxos.state;
     paxos.now = now;
     if (input.type === 'stored') paxos.state.storedCount = input.upTo;
     if (input.type === 'command') propose(paxos, input.command.value);
@@ -44,6 +46,8 @@ export class PaxosMachine implements Machine<PaxosMessage, PaxosCommand, PaxosOu
     if (input.type === 'peer' && input.up && isMember(input.id)) sendInquiry(paxos, input.id);
     if (input.type === 'message' && isMember(input.from)) receive(paxos, input.from, input.message);
     finishStep(paxos);
+    assertInvariant(chosen === null || paxos.state.chosen === chosen, 'the chosen value never changes');
+    if (paxos.state.acceptor !== acceptor) assertAcceptorChange(acceptor, paxos.state.acceptor);
   }
 
   /** Returns the effects produced since the last call. */

@@ -9,7 +9,7 @@ import { nextRandom } from '../../../base/core/random.js';
 import { isQuorum } from '../../../base/quorum/decide.js';
 import { exponentialMs } from '../../../base/waiting/index.js';
 import { ballotAbove, compareBallots } from '../ballot.js';
-import { promise } from './acceptor.js';
+import { conflictsWithVote, promise } from './acceptor.js';
 import { handleInquiry, inquire, isIntroduced, handleInquiryReply, setAdmitted } from './admission.js';
 import { othersOf, output, sendDurably, broadcast, write, type PaxosContext } from './context.js';
 import { isChosen, recordAccepted } from './learner.js';
@@ -156,6 +156,7 @@ function handleAccept(paxos: PaxosContext, from: NodeId, { ballot, value }: Acce
   const before = state.acceptor.accepted;
   const accepted = rules.accept(state.acceptor, { ballot, value });
   if (accepted === null) return refuse(paxos, from, ballot);
+  if (conflictsWithVote(state.acceptor, { ballot, value })) return; // forged: a ballot has one value
   const isNew = before === null || compareBallots(ballot, before.ballot) > 0;
   if (isNew) write(paxos, { type: 'accepted', ballot, value });
   state.acceptor = accepted;
