@@ -240,8 +240,8 @@ export const raftMutants: readonly Mutant[] = [
     name: 'a follower that is far behind crowds the others out',
     suite: 'test/replication/raft/replication.test.ts',
     file: 'replication/consensus/leader-log/replication.ts',
-    find: 'if (peer.readingLog || peer.inflight.length > 3) return;',
-    replace: 'if (peer.readingLog) return;',
+    find: 'if (isCatchUpPaused(server, peer)) return;',
+    replace: '',
   },
   {
     name: "a follower's repeated read requests pile up",
