@@ -122,6 +122,8 @@ export class SendWindow {
   /** Records that the member has everything up to `position`. */
   acknowledge(position: number, now: number): void {
     const bytesBefore = this.#bytes;
+    // Such a delay is probably an outage, which says little about the link.
+    const isOverdue = now - this.#waitingSince > this.timeoutMs + this.#options.electionTimeoutMs;
     let last: SentMessage | undefined;
     while (this.#inflight.length > 0 && this.#inflight[0]!.end <= position) {
       last = this.#inflight.shift()!;
@@ -129,6 +131,7 @@ export class SendWindow {
     }
     if (last === undefined && position <= this.#acknowledged) return;
     if (this.#presumedLost !== null) this.#measureAfterLoss(this.#presumedLost, now);
+    else if (last?.isRepeat === false && isOverdue) this.#measureAfterLoss(last, now);
     else if (last?.isRepeat === false) this.#measure(last, bytesBefore - this.#bytes, now);
     if (this.#deadline !== null && !this.isRecovering) this.#hasSeenDelay = true;
     if (last !== undefined) this.isRecovering = false;

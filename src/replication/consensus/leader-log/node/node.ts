@@ -371,11 +371,14 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     const cancel = watchTimeout({ clock, timeoutMs: 2 * tuning.electionTimeoutMs }, giveUp, giveUp);
     try {
       await Promise.resolve(); // lets the proposals of this tick reach the machine first
-      if (this.#forwarded !== null) await this.#forwarded.finish(deadline.signal);
+      const forwarded = this.#forwarded?.finish(deadline.signal);
+      // A leader hands over first: its predecessor may never answer, and all writes would wait meanwhile.
+      if (forwarded !== undefined && this.#state.role !== 'leader') await forwarded;
       const parts = { node: this, host: this.#host, state: this.#state, tuning };
       if (this.#state.role === 'leader')
         await handOver(parts, () => this.#diagnostics(0).isQuorum([tuning.id]), deadline.signal);
       await this.leaving?.(deadline.signal);
+      if (forwarded !== undefined) await forwarded;
     } finally {
       cancel();
       await this.close();
