@@ -311,3 +311,15 @@ describe('a journal with acceptPlain', () => {
     await expect(journal.read('g', 1, 1)).rejects.toMatchObject({ code: 'journal-key' });
   });
 });
+
+it('`read` returns consecutive entries when a checkpoint discards entries during the call', async () => {
+  const { below, journal } = encrypted();
+  await journal.append([1, 2, 3].map((index) => entry('g', index)));
+  const read = below.read.bind(below);
+  below.read = async (...args) => {
+    const records = await read(...args);
+    await journal.checkpoint('g', source('state'), { keepFrom: 3, carry: [] });
+    return records;
+  };
+  expect((await journal.read('g', 1, 3, { maxBytes: 50 })).map(({ index }) => index)).toEqual([1]);
+});

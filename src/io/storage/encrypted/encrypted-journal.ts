@@ -96,6 +96,7 @@ export class EncryptedJournal implements Journal {
     // return too few records.
     for (let next = from, remainingBytes = maxBytes; remainingBytes >= 0 && (next <= to || records.length === 0);) {
       const stored = await this.#journal.read(group, next, to, { maxBytes: remainingBytes, signal });
+      if (records.length > 0 && stored[0]?.index !== next) break; // a checkpoint may have discarded entries meanwhile
       for (const record of stored.map((sealed) => this.#ciphers.records.open(sealed))) {
         remainingBytes -= record.data.length;
         if (records.length > 0 && remainingBytes < 0) return records;
