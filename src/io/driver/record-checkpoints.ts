@@ -4,6 +4,7 @@ import { reporter, type Report } from '../../base/core/report.js';
 import { encodeBlock } from './blocks.js';
 import { checkpoint } from './checkpoint.js';
 import { isExpectedError } from './node-events.js';
+import { replayedBytes } from './replay-group.js';
 
 /** The target size of a checkpoint chunk: small enough that encoding a chunk does not delay messages for long. */
 const CHUNK_BYTES = 64 * 1024;
@@ -43,12 +44,14 @@ export interface RecordCheckpointsOptions {
 export class RecordCheckpoints {
   readonly #options: RecordCheckpointsOptions;
   readonly #report: Report;
-  #bytesSinceCheckpoint = 0;
+  /** Includes the records of earlier runs, or a node that restarts often would never compact. */
+  #bytesSinceCheckpoint: number;
   #lastCheckpointBytes = 0;
   #isWriting = false;
 
   constructor(options: RecordCheckpointsOptions) {
     this.#options = options;
+    this.#bytesSinceCheckpoint = replayedBytes(options.journal, options.group);
     this.#report = options.report ?? reporter({}, 'a checkpoint of the journal failed');
   }
 

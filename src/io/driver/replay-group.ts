@@ -4,6 +4,13 @@ import { isPromise } from '../../base/core/callback-results.js';
 import { isSealed } from '../../base/core/sealed.js';
 import { pendingCheckpoint } from './checkpoint.js';
 
+const replayedSizes = new WeakMap<Journal, Map<string, number>>();
+
+/** The total size of the records in the last replay of a group. */
+export function replayedBytes(journal: Journal, group: string): number {
+  return replayedSizes.get(journal)?.get(group) ?? 0;
+}
+
 /**
  * Replays a group (one of the logs that share a journal): first its checkpoint, if any, then the later records. Before
  * reading, waits for any checkpoint that a closed node left in progress.
@@ -14,6 +21,7 @@ export async function replayGroup(
   replay: (record: JournalRecord) => void,
   restore?: (chunks: AsyncIterable<Uint8Array>) => Promise<void>,
 ): Promise<void> {
+  let bytes = 0;
   await pendingCheckpoint(journal, group);
   for await (const item of checkReplay(journal.replay({ group }))) {
     checkItem(item);
@@ -22,8 +30,11 @@ export async function replayGroup(
     } else if (item.record.group === group) {
       refuseEncrypted(group, item.record.data);
       replay(item.record);
+      bytes += item.record.data.length;
     }
   }
+  if (bytes === replayedBytes(journal, group)) return; // a new group needs no map entry
+  replayedSizes.set(journal, (replayedSizes.get(journal) ?? new Map<string, number>()).set(group, bytes));
 }
 
 /** Checks that `for await` can read what a user's journal has returned. */

@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { RecordCheckpoints, recordChunks } from '../../../src/io/driver/record-checkpoints.js';
+import { replayGroup } from '../../../src/io/driver/replay-group.js';
 import { QuorateError } from '../../../src/entries/core.js';
 
 /** Appends records of the given sizes one by one, and returns the checkpoint count after each. */
@@ -71,3 +72,15 @@ it.each(['closed', 'overloaded', 'checkpoint-replaced'])(
     expect(report).not.toHaveBeenCalled();
   },
 );
+
+it('`RecordCheckpoints` counts the records from before a restart', async () => {
+  const journal = new MemoryJournal();
+  const written = vi.spyOn(journal, 'checkpoint');
+  const records = [{ group: 'g', index: 0, data: new Uint8Array(400) }];
+  for (const expected of [0, 0, 1, 1, 1, 2]) {
+    await replayGroup(journal, 'g', () => {});
+    await journal.append(records);
+    new RecordCheckpoints({ journal, group: 'g', everyBytes: 1000, chunks: () => recordChunks([]) }).appended(records);
+    expect(written).toHaveBeenCalledTimes(expected);
+  }
+});
