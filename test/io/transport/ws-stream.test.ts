@@ -67,3 +67,16 @@ it('a WebSocket stream writes nothing while its socket is not open', () => {
   stream.write(Uint8Array.of(1), written);
   expect(ws.send).not.toHaveBeenCalled();
 });
+
+it('a WebSocket stream reports the parts of an incomplete message, but not control frames', () => {
+  const ws = new EventEmitter();
+  const socket = new EventEmitter().on(
+    'data',
+    (chunk: Uint8Array) => chunk[0] === 1 && ws.emit('message', chunk, true),
+  );
+  const options = { remote: 'b', host: 'b', keepAliveMs: 0, certified: false };
+  const partialData = vi.fn();
+  new WsStream(ws as never, socket as never, options).begin({ connected() {}, data() {}, closed() {}, partialData });
+  const chunks = [new Uint8Array(1000), new Uint8Array(1000).fill(1), new Uint8Array(6), new Uint8Array(1000)];
+  expect(chunks.map((chunk) => (socket.emit('data', chunk), partialData.mock.calls.length))).toEqual([1, 1, 1, 2]);
+});

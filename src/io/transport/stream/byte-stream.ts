@@ -57,6 +57,8 @@ export interface ByteStreamListener {
    * Called with received bytes. If `isBorrowed`, the memory is reused after this call; otherwise it is never modified.
    */
   data(chunk: Uint8Array, isBorrowed?: boolean): void;
+  /** Called when bytes have arrived that the stream cannot deliver yet. */
+  partialData?(): void;
   /**
    * Called exactly once, as the last event. `error` is `null` after a clean close. `refusal` is set if the stream
    * rejected the peer.

@@ -136,6 +136,7 @@ export class Connection {
           this.#parser.push(chunk, isBorrowed);
           this.#liveness?.received(this.#parser.bufferedBytes > 0);
         },
+        partialData: () => this.#liveness?.received(true),
         closed: (error, refusal) => {
           this.#streamClosed = true;
           if (refusal === undefined) this.error = error ?? this.#hangUpError();

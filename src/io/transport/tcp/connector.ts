@@ -7,6 +7,7 @@ import { PendingStreams } from './pending-stream.js';
 import { refusalByTls } from './certificate.js';
 import type { CheckedTcpOptions } from './options.js';
 import type { SecureConnector } from './secure-node.js';
+import { sharedLookup } from './shared-lookup.js';
 import { attemptTimeoutOption, SocketStream } from './socket-stream.js';
 import type { CheckedTls } from './tls-options.js';
 
@@ -16,6 +17,7 @@ export class TcpConnector implements SecureConnector {
   readonly #options: CheckedTcpOptions;
   /** The addresses whose next dial omits the server name (SNI). */
   readonly #withoutServerName = new Set<string>();
+  readonly #lookup = sharedLookup();
   #tls: CheckedTls | null;
   #server: Server | SecureServer | null = null;
 
@@ -47,7 +49,11 @@ export class TcpConnector implements SecureConnector {
 
   dial(address: string): ByteStream {
     const { stream, keepAliveMs } = this.#options;
-    const endpoint = { ...parseAddress('address', address), ...attemptTimeoutOption(stream.handshakeTimeoutMs) };
+    const endpoint = {
+      ...parseAddress('address', address),
+      ...attemptTimeoutOption(stream.handshakeTimeoutMs),
+      lookup: this.#lookup,
+    };
     if (this.#tls === null) return SocketStream.dial(endpoint, keepAliveMs);
     // Skip the host name check: addresses change, so the handshake checks the certificate against the node id.
     const verifyOptions = { rejectUnauthorized: true, checkServerIdentity: () => undefined };

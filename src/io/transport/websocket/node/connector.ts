@@ -1,5 +1,6 @@
 import type { ByteStream } from '../../stream/byte-stream.js';
 import type { SecureConnector } from '../../tcp/secure-node.js';
+import { sharedLookup } from '../../tcp/shared-lookup.js';
 import { attemptTimeoutOption } from '../../tcp/socket-stream.js';
 import type { CheckedTls } from '../../tcp/tls-options.js';
 import { checkUrl } from '../address.js';
@@ -18,6 +19,7 @@ export class WebSocketConnector implements SecureConnector {
   readonly #options: CheckedWebSocketOptions;
   readonly #ws: Ws;
   readonly #acceptor: Acceptor | null;
+  readonly #lookup = sharedLookup();
   #tls: CheckedTls | null;
 
   /** @param acceptor - must already be listening; `null` for a client */
@@ -47,6 +49,7 @@ export class WebSocketConnector implements SecureConnector {
       ...WS_OPTIONS,
       ...attemptTimeoutOption(stream.handshakeTimeoutMs),
       ...secured,
+      lookup: this.#lookup,
     });
     return new WsStream(ws, null, { remote: url, host: url, keepAliveMs, certified: tls !== null });
   }

@@ -6,6 +6,9 @@ import { peerCertificate, refusalByTls } from '../../tcp/certificate.js';
 import { keepAlive } from '../../tcp/socket-stream.js';
 import { sendInParts } from '../message.js';
 
+/** The largest WebSocket control frame. A proxy may send such frames, so they do not show that the peer is alive. */
+const MAX_CONTROL_BYTES = 131;
+
 /** Options of {@link WsStream}. */
 export interface WsStreamOptions {
   /** The remote address, for logs and error messages. */
@@ -24,6 +27,7 @@ export class WsStream implements ByteStream {
   readonly #ws: WebSocket;
   readonly #options: WsStreamOptions;
   #certificate: PeerCertificate | null = null;
+  #socket: Socket | null = null;
   #error: Error | null = null;
   #refusal: StreamRefusal | undefined;
 
@@ -48,6 +52,8 @@ export class WsStream implements ByteStream {
   begin(listener: ByteStreamListener): void {
     const ws = this.#ws;
     ws.once('open', () => listener.connected());
+    if (this.#socket === null) ws.once('open', () => this.#reportPartialData(listener));
+    else this.#reportPartialData(listener);
     ws.on('message', (data: Buffer, isBinary: boolean) => {
       if (isBinary) return listener.data(data);
       this.#refusal ??= { reason: 'malformed', detail: 'it sent a message that is not binary' };
@@ -73,7 +79,19 @@ export class WsStream implements ByteStream {
     this.#ws.terminate();
   }
 
+  /** On a slow link, one WebSocket message takes so long that the connection would otherwise count as silent. */
+  #reportPartialData(listener: ByteStreamListener): void {
+    if (!this.#socket?.listenerCount('data')) return; // a built-in `ws`, as on Bun, does not read from this socket
+    let hasDelivered = false;
+    this.#ws.on('message', () => (hasDelivered = true));
+    this.#socket.on('data', ({ length }: Uint8Array) => {
+      if (!hasDelivered && length > MAX_CONTROL_BYTES) listener.partialData?.();
+      hasDelivered = false;
+    });
+  }
+
   #attachSocket(socket: Socket): void {
+    this.#socket = socket;
     const { keepAliveMs, certified: requiresCertificate } = this.#options;
     keepAlive(socket, keepAliveMs);
     if (!requiresCertificate) return;
