@@ -35,6 +35,8 @@ export class CheckpointDownload {
   /** The offset of the next chunk to request. The sender chooses the size of chunks, so this assumes the last size. */
   #next = 0;
   #chunkBytes: number;
+  /** The end of the last chunk that had an unexpected size. */
+  #steadyFrom = -Infinity;
   #size = 0;
 
   constructor(options: DownloadOptions, expectedChunkBytes: number) {
@@ -47,11 +49,15 @@ export class CheckpointDownload {
     const { window, clock } = this.#options;
     if (!this.#requested.has(offset)) this.cancel();
     if (this.#requested.size === 0 || this.#next <= offset) this.#requestAt(offset);
-    while (this.#next < this.#size && window.hasBulkRoom) this.#requestAt(this.#next);
+    // A change of size wastes the requests ahead, so they reach only as far as the size has been steady.
+    const end = Math.min(this.#size, offset + (offset - this.#steadyFrom));
+    while (this.#next < end && window.hasBulkRoom) this.#requestAt(this.#next);
     const chunk = await this.#awaitChunk(offset);
     window.acknowledge(offset + this.#chunkBytes, clock.now());
     this.#requested.delete(offset);
-    this.#chunkBytes = chunk?.data.length ?? 0;
+    const bytes = chunk?.data.length ?? 0;
+    if (bytes !== this.#chunkBytes) this.#steadyFrom = offset + bytes;
+    this.#chunkBytes = bytes;
     this.#size = chunk?.size ?? 0;
     return chunk;
   }

@@ -69,3 +69,9 @@ it.each([
   const { code, endedAt } = await download(() => ({ afterMs: Infinity }), leader);
   expect([code, Math.floor(endedAt / 1000 / seconds)]).toEqual(['timeout', 1]);
 });
+
+it('a download wastes few requests if long and short chunks alternate', async () => {
+  const { bytes, offsets } = await download((offset) => ({ length: Math.min(4, 5 - (offset % 5)) }));
+  expect(bytes).toEqual(BYTES);
+  expect(offsets.length).toBeLessThan(20);
+});
