@@ -36,6 +36,9 @@ export interface Recovery {
  */
 const SKIPPED_ROUNDS = 1_000_000;
 
+/** The rate of a slow link: 2 Mbit/s. */
+const SLOW_BYTES_PER_MS = 250;
+
 /** Starts or restarts recovery: picks a new ballot, and asks all other members for their first page of registers. */
 export function recover(context: Context): void {
   const { state, options } = context;
@@ -58,6 +61,12 @@ export function requestPages(context: Context): void {
 
 function scheduleRetry({ state, options, now }: Context): void {
   state.timers.recover = now + options.repeatMs * (1 + nextRandom(state.random));
+}
+
+/** Gives the next page time to cross a slow link. Each early retry would queue another copy ahead of later pages. */
+function postponeRetry({ state: { timers }, now }: Context, { registers }: Registers): void {
+  const bytes = registers.reduce((sum, register) => sum + bytesOf(register), 0);
+  timers.recover = Math.max(timers.recover, now + bytes / SLOW_BYTES_PER_MS);
 }
 
 function requestPage({ state, turn }: Context, to: NodeId): void {
@@ -107,6 +116,7 @@ export function handleRegisters(context: Context, from: NodeId, message: Registe
   const { recovery } = state;
   if (message.refusedBy !== null) observe(state, message.refusedBy);
   if (recovery === null || compareBallots(recovery.ballot, message.ballot) !== 0) return;
+  if (message.next !== null) postponeRetry(context, message);
   if (recovery.waiting[from] !== message.after) return;
   if (message.refusedBy !== null) return recover(context);
   if (!message.admitted && !recovery.blank.includes(from)) {
