@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.js';
@@ -72,6 +74,31 @@ describe('a forwarded proposal', () => {
     const stateMachine = Object.assign(new Notebook(), { apply: () => [result as never] });
     const { cluster, node } = await start(raft, { stateMachine });
     expect(await cluster.settled(node.propose(line('x')))).toBe(result);
+  });
+
+  it('does not keep the results of other commands while it is unanswered', async () => {
+    const { cluster, leader, node, notebook, transport } = await start(raft);
+    const results: WeakRef<object>[] = [];
+    const track = (result: object) => (results.push(new WeakRef(result)), result);
+    Object.assign(notebook, { apply: (commands: readonly unknown[]) => commands.map(() => track({})) });
+    let requests = 0;
+    intercept(transport, CHANNEL, (_to, _message, send) => (requests++ === 0 ? null : send()));
+    node.propose(line('x')).catch(() => {});
+    await write(cluster, leader, 'y');
+    await cluster.settled(node.propose(line('z')).then(() => {}));
+    await new Promise(setImmediate); // a WeakRef keeps its target alive until the current task ends
+    setFlagsFromString('--expose-gc');
+    (runInNewContext('gc') as () => void)();
+    expect(results.map((result) => result.deref())).toEqual([undefined, undefined]);
+  });
+
+  it('resolves with its own result if an equal command was answered earlier', async () => {
+    const { cluster, leader, node, transport } = await start(raft);
+    let requests = 0;
+    intercept(transport, CHANNEL, (_to, _message, send) => (cluster.clock.after(100 * requests++, send), null));
+    intercept(leader.transport, CHANNEL, (_to, _message, send) => (cluster.clock.after(30, send), null));
+    const results = Promise.all([node.propose(line('x')), node.propose(line('x'))]);
+    expect(await cluster.settled(results)).toEqual(['1: x', '2: x']);
   });
 
   it('is accepted in a burst of 2,100', async () => {

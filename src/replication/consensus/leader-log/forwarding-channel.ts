@@ -34,7 +34,7 @@ function flatten(message: unknown): unknown {
   const envelope = message as Record<string, unknown>;
   const { body } = envelope;
   return body instanceof PositionedBody
-    ? { ...envelope, body: body.body, term: body.term, index: body.index }
+    ? { term: body.term, index: body.index, ...envelope, body: body.body } // V8 is slow to add fields after a spread
     : message;
 }
 

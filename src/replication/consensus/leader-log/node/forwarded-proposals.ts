@@ -1,5 +1,6 @@
 import { copyBytes } from '../../../../base/core/bytes.js';
 import type { Clock } from '../../../../base/core/clock.js';
+import { crc32 } from '../../../../base/core/crc32.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { deferred, unlessAborted, type Deferred } from '../../../../base/waiting/index.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
@@ -11,6 +12,8 @@ import { PositionedBody } from '../forwarding-channel.js';
 import { MAX_FORWARDED, type Forwarding } from '../forwarding.js';
 import type { Host } from './host.js';
 import type { ResolvedNodeOptions } from './options.js';
+
+const FINGERPRINT_BYTES = 256;
 
 interface Proposal<Result> extends OpenCall<Result> {
   readonly term: number;
@@ -31,7 +34,9 @@ export class ForwardedProposals<Result> {
   readonly #log: Host<Result>['log'];
   /** The requests without a reply, oldest first, each with the index that was applied when it was sent. */
   readonly #unanswered = new Set<{ readonly appliedIndex: number }>();
-  /** The entries applied since the oldest unanswered request, by index. */
+  /** How many pending commands have each fingerprint. */
+  readonly #fingerprints = new Map<number, number>();
+  /** The applied entries that may belong to an unanswered request, by index. */
   readonly #results = new Map<number, AppliedEntry<Result>>();
   /** The answered proposals that are not applied here yet, by index. */
   readonly #waiting: OpenCalls<number, Proposal<Result>>;
@@ -53,6 +58,8 @@ export class ForwardedProposals<Result> {
     const deadline = this.#waiting.deadline();
     const request = { appliedIndex: this.#log.index };
     this.#unanswered.add(request);
+    const fingerprint = fingerprintOf(command);
+    this.#countFingerprint(fingerprint, 1);
     this.#pendingCount++;
     try {
       const reply = await this.#forwarding.propose(leader, new PositionedBody(copyBytes(command), term), options);
@@ -66,14 +73,23 @@ export class ForwardedProposals<Result> {
       return reply as Result;
     } finally {
       this.#unanswered.delete(request);
+      this.#countFingerprint(fingerprint, -1);
       if (this.#unanswered.size === 0) this.#results.clear();
       if (--this.#pendingCount === 0) this.#finished?.resolve();
     }
   }
 
+  #countFingerprint(fingerprint: number, change: number): void {
+    const count = (this.#fingerprints.get(fingerprint) ?? 0) + change;
+    if (count === 0) this.#fingerprints.delete(fingerprint);
+    else this.#fingerprints.set(fingerprint, count);
+  }
+
   #awaitEntry({ term, index }: Position, call: OpenCall<Result>): void {
-    const proposal = { ...call, term };
-    if (index <= this.#log.index) return settle(proposal, this.#results.get(index));
+    const proposal = { term, ...call };
+    const entry = this.#results.get(index);
+    if (entry?.term === term) this.#results.delete(index);
+    if (index <= this.#log.index) return settle(proposal, entry);
     // A forced primary-backup failover can reuse the index of an acknowledged entry.
     this.#waiting.take(index)?.reject(lostError());
     this.#waiting.add(index, proposal);
@@ -82,11 +98,11 @@ export class ForwardedProposals<Result> {
   #applied(entries: readonly Entry[], results: readonly Result[]): void {
     if (this.#pendingCount === 0 && this.#waiting.size === 0) return;
     let next = 0;
-    for (const { type, term, index } of entries) {
+    for (const { type, term, index, data } of entries) {
       const entry = { term, result: type === 'command' ? results[next++] : undefined };
       const proposal = this.#waiting.take(index);
       if (proposal !== undefined) settle(proposal, entry);
-      else this.#results.set(index, entry);
+      else if (type === 'command' && this.#fingerprints.has(fingerprintOf(data))) this.#results.set(index, entry);
     }
     const [oldest] = this.#unanswered;
     for (const index of this.#results.keys()) {
@@ -113,6 +129,11 @@ export class ForwardedProposals<Result> {
     this.#waiting.rejectAll(reason);
     this.#waiting.close();
   }
+}
+
+/** Tells most commands apart cheaply. A collision only keeps a result for longer. */
+function fingerprintOf(command: Uint8Array): number {
+  return crc32(command.length > FINGERPRINT_BYTES ? command.subarray(0, FINGERPRINT_BYTES) : command, command.length);
 }
 
 function settle<Result>(proposal: Proposal<Result>, entry: AppliedEntry<Result> | undefined): void {
