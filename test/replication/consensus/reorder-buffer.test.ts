@@ -3,7 +3,7 @@ import { configurationOf, create, initialState } from '../../../src/entries/raft
 import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.js';
 import { ReorderBuffer } from '../../../src/replication/consensus/leader-log/node/reorder-buffer.js';
 
-const configuration = configurationOf(['a', 'b']);
+const configuration = configurationOf(['a', 'b'].map((id) => ({ id, address: null })));
 
 function follower() {
   const state = initialState({ id: 'b' });
