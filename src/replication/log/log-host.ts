@@ -320,7 +320,10 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
         // The entries are missing because the log was just compacted. Wait before replying, or the machine would retry
         // the read in a busy loop until it is notified of the compaction.
         if (records[0]?.index !== from) await this.heartbeat();
-        this.driver.command({ type: 'logRead', reader, entries: records.map(decodeEntry) });
+        // Stop at a gap, which a custom journal may leave: the codecs would renumber the entries after it.
+        const gap = records.findIndex(({ index }, i) => index !== records[0]!.index + i);
+        const entries = (gap < 0 ? records : records.slice(0, gap)).map(decodeEntry);
+        this.driver.command({ type: 'logRead', reader, entries });
       })
       .catch((error: unknown) => this.driver.fail(error));
   }

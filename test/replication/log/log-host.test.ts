@@ -4,7 +4,7 @@ import { RaftNode } from '../../../src/entries/raft.js';
 import { NotReadyError, type LogNodeOptions } from '../../../src/entries/host.js';
 import { line, startLogCluster, write, type MemberOptions } from './log-cluster.js';
 
-type Options = LogNodeOptions<string> & { readonly stalledWriteMs?: number };
+type Options = LogNodeOptions<string> & { readonly stalledWriteMs?: number; readonly logMemoryBytes?: number };
 type Node = RaftNode<string> | MultiPaxosNode<string>;
 
 describe.each<[string, (options: Options) => Promise<Node>]>([
@@ -120,5 +120,33 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     const adding = node.changeMembers({ type: 'add', member: { id: 'b', address: null }, role: 'voter' });
     expect(String(await cluster.failure(adding))).toContain('b did not answer for 50 ms');
     await cluster.settled(node.changeMembers({ type: 'remove', member: 'b' }));
+  });
+
+  /** Makes the journal omit the second to last record of each longer read. */
+  const openWithGaps = (options: Options) => {
+    const read = options.journal.read.bind(options.journal);
+    options.journal.read = async (...range) =>
+      (await read(...range)).filter((_record, i, { length }) => i === 0 || i !== length - 2);
+    return open(options);
+  };
+
+  it('sends a lagging follower the right commands if a journal read has a gap', async () => {
+    const cluster = await startLogCluster<Node, Options>(openWithGaps, { logMemoryBytes: 0 });
+    const leader = await cluster.leader();
+    const follower = cluster.others(leader.id)[0]!;
+    cluster.isolate(follower);
+    await write(cluster, leader, ...'123456');
+    cluster.rejoin(follower);
+    await cluster.run(500);
+    expect(cluster.get(follower).notebook.lines).toEqual([...'123456']);
+  });
+
+  it('applies all commands after a restart if a journal read has a gap', async () => {
+    const cluster = await startLogCluster<Node, Options>(openWithGaps, { ids: ['a'], logMemoryBytes: 0 });
+    await write(cluster, cluster.get('a'), ...'123456');
+    await cluster.stop('a');
+    const { node, notebook } = await cluster.start('a');
+    await cluster.settled(node.ready());
+    expect(notebook.lines).toEqual([...'123456']);
   });
 });
