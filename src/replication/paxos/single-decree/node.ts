@@ -23,7 +23,6 @@ import { checkCallOptions, type CallOptions } from '../../../io/requests/call-op
 import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
 import type { Ballot } from '../ballot.js';
 import { checksumsOf, quorumsCheck } from '../quorums-check.js';
-import { compactDecision } from './journal.js';
 import { createPaxos } from './machine.js';
 import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
 import { resolveOptions, type PaxosOptions, type ResolvedPaxosOptions } from './options.js';
@@ -135,7 +134,6 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   #chosen: Uint8Array | null;
   #lastCallId = 0;
   #deniedBy: NodeId | null = null;
-  #compacting: Promise<void> | undefined;
   #stopping: Promise<void> | null = null;
 
   /**
@@ -155,22 +153,14 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
       resolved,
       quorumsCheck(resolved, () => checksums),
     );
-    let isCompacted = false;
-    await replayGroup(
-      journal,
-      group,
-      (record) => replayPaxos(state, decodeRecord(record, memberCheck)),
-      async () => void (isCompacted = true),
-    );
+    await replayGroup(journal, group, (record) => replayPaxos(state, decodeRecord(record, memberCheck)));
     requireJournalOwner(state.identity, paxos.id);
     if (state.identity === null) {
       const record: PaxosRecord = { type: 'identity', identity: newIdentity(paxos.id), admitted: newCluster };
       await journal.append([encodeRecord(group, memberCheck.mark(record))]);
       replayPaxos(state, record);
     }
-    const node = new PaxosNode(resolved, state, memberCheck);
-    if (state.chosen !== null && !isCompacted) node.#compact(memberCheck);
-    return node;
+    return new PaxosNode(resolved, state, memberCheck);
   }
 
   private constructor(options: ResolvedNodeOptions, state: PaxosState, memberCheck: MemberListCheck) {
@@ -186,11 +176,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
       machine: createPaxos(paxos, state),
       gate: memberCheck,
       parse: parsePaxosMessage,
-      store: (writes) => {
-        const stored = journal.append(writes.map((record) => encodeRecord(group, record)));
-        if (writes.some(({ type }) => type === 'chosen')) this.#compact(memberCheck);
-        return stored;
-      },
+      store: (writes) => journal.append(writes.map((record) => encodeRecord(group, record))),
       deliver: (output) => this.#deliver(output),
       ended: (reason) => this.#handleClosed(reason),
       failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError),
@@ -281,7 +267,6 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   /** Closes the node at once. Pending calls reject with outcome `unknown`. Closing twice is harmless. */
   async close(): Promise<void> {
     this.#driver.close();
-    await this.#compacting;
   }
 
   /** Closes the node, for `await using`. */
@@ -291,12 +276,6 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
 
   get #pendingCalls(): number {
     return this.#proposals.size + this.#learners.size;
-  }
-
-  /** A failure loses nothing: the records stay in the journal, and the next start tries again. */
-  #compact(memberCheck: MemberListCheck): void {
-    const { journal, group } = this.#options;
-    this.#compacting = compactDecision(journal, group, this.#state, memberCheck).catch(() => {});
   }
 
   #checkCall(): void {

@@ -392,17 +392,10 @@ it('two PaxosNodes decide after the third was up for less than `inquiryMs`', asy
   expect(await members.after(2000, a.propose(value(1)))).toEqual([value(1)]);
 });
 
-it('a PaxosNode moves its decision into one checkpoint of a file journal, and recovers from it', async () => {
+it('a PaxosNode writes no checkpoint, which would keep a file open for each decision', async () => {
   const journal = await openForTest(await temporaryDirectory());
-  const open = () => PaxosNode.open({ ...memoryNodeOptions('a'), journal });
-  const node = await open();
+  const node = await PaxosNode.open({ ...memoryNodeOptions('a'), journal });
   await node.propose(value(1));
   await node.close();
-  const checkpoint = await journal.readCheckpoint('paxos', 0, 1);
-  expect(checkpoint).not.toBeNull();
-  const again = await open();
-  await again.close();
-  const { chosen, promised, accepted, admitted } = node.status();
-  expect(again.status()).toMatchObject({ chosen, promised, accepted, admitted });
-  expect(await journal.readCheckpoint('paxos', 0, 1)).toEqual(checkpoint);
+  expect(await journal.readCheckpoint('paxos', 0, 1)).toBeNull();
 });
