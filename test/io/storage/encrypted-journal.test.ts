@@ -323,3 +323,15 @@ it('`read` returns consecutive entries when a checkpoint discards entries during
   };
   expect((await journal.read('g', 1, 3, { maxBytes: 50 })).map(({ index }) => index)).toEqual([1]);
 });
+
+it('`readCheckpoint` decrypts a checkpoint that replaces an unencrypted checkpoint during the call', async () => {
+  const { below, journal } = encrypted(undefined, [OLD], true);
+  await below.checkpoint('g', source('old'), { keepFrom: 1, carry: [] });
+  const read = below.readCheckpoint.bind(below);
+  below.readCheckpoint = async (...args) => {
+    const chunk = await read(...args);
+    if (chunk?.sequence === 1) await journal.checkpoint('g', source('new'), { keepFrom: 1, carry: [] });
+    return chunk;
+  };
+  expect(text((await journal.readCheckpoint('g', 0, 99))?.data)).toBe('new');
+});

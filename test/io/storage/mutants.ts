@@ -48,7 +48,7 @@ export const storageMutants: readonly Mutant[] = [
     name: 'a backup is not verified against its source',
     suite: 'test/io/storage/backup.system.test.ts',
     file: 'io/storage/file/backup.ts',
-    find: 'if (JSON.stringify(actual.groups) === JSON.stringify(expected)) return actual;',
+    find: 'if (summaryOf(actual.groups) === summaryOf(expected)) return actual;',
     replace: 'if (expected) return actual;',
   },
   {

@@ -69,7 +69,11 @@ export class CheckpointCipher {
     const start = await read(0, HEADER_BYTES);
     if (start === null) return null;
     const { sequence, size: sealedSize, data: header } = start;
-    if (!this.#isEncrypted(group, header)) return read(offset, maxBytes);
+    if (!this.#isEncrypted(group, header)) {
+      const chunk = await read(offset, maxBytes);
+      // An encrypted checkpoint may have replaced the unencrypted checkpoint meanwhile.
+      return chunk?.sequence === sequence ? chunk : this.readChunk(group, read, offset, maxBytes);
+    }
     const frames = Math.ceil((sealedSize - HEADER_BYTES) / SEALED_FRAME_BYTES);
     const size = sealedSize - HEADER_BYTES - frames * TAG_BYTES;
     if (frames === 0 || size < 0) throw decryptionError(`checkpoint of group ${group}`);

@@ -119,12 +119,17 @@ export async function writeBackup(
   try {
     await copyJournal(source, to, fileLayer);
     const actual = await inspectFileJournal(to);
-    if (JSON.stringify(actual.groups) === JSON.stringify(expected)) return actual;
+    if (summaryOf(actual.groups) === summaryOf(expected)) return actual;
     throw corruption(to, 0, 'the copy differs from the original');
   } catch (error) {
     await removeCopy(to, created);
     throw copyFailure('The backup', to, error);
   }
+}
+
+/** Ignores the order of the groups. It follows the directory listing, which Bun does not sort. */
+function summaryOf(groups: JournalReport['groups']): string {
+  return JSON.stringify(groups.map((group) => JSON.stringify(group)).sort());
 }
 
 /** A backup that is open for reading. */

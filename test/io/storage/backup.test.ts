@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest';
+import { backupSourceOf, writeBackup } from '../../../src/io/storage/file/backup.js';
+import { buildReport, withFrozenJournal } from '../../../src/io/storage/file/inspect.js';
+import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
+import { source } from './records.js';
+import { openForTest, temporaryDirectory } from './temporary-journal.js';
+
+it('a backup succeeds when the source lists its groups in another order than the target', async () => {
+  const journal = await openForTest(await temporaryDirectory());
+  const target = await temporaryDirectory();
+  for (const group of ['a', 'b']) await journal.checkpoint(group, source('state'), { keepFrom: 1, carry: [] });
+  const report = await withFrozenJournal(journal.directory, async (store, files) => {
+    const { groups } = await buildReport(store, files);
+    return writeBackup(await backupSourceOf(store), [...groups].reverse(), target, nodeFileLayer);
+  });
+  expect(report.groups).toHaveLength(2);
+});
