@@ -99,3 +99,15 @@ it('a connection queues nothing before it opens or after it is destroyed', () =>
     expect([connection.send(1, 'c', Uint8Array.of(1)), connection.queuedBytes]).toEqual(['unreachable', 0]);
   }
 });
+
+it('a connection sends a keep-alive when it has received many small messages without replying', () => {
+  const stream = new StuckStream();
+  const connection = connect(stream);
+  onTestFinished(() => connection.destroy());
+  const names = { cluster: 'c', id: 'b', incarnation: 'i', to: 'a' };
+  connection.open({ ...names, version: 1, maxFrameBytes: 1000, nonce: null, features: ['ping'] }, 0);
+  stream.listener!.data(Uint8Array.of(0, 0, 0, 3, 0, 1, 99)); // names channel 1
+  expect(connection.queuedBytes).toBe(0);
+  for (let i = 0; i < 1000; i++) stream.listener!.data(Uint8Array.of(0, 0, 0, 2, 1, 7));
+  expect(connection.queuedBytes).toBe(6);
+});

@@ -24,6 +24,8 @@ import { SendBuffer } from './send-buffer.js';
  * were sent together, client and server would alternate, each idle half of the time.
  */
 const EARLY_FLUSH_MESSAGES = 32;
+/** After this many bytes without a reply, send a keep-alive: on a slow link, the peer's ping waits behind its data. */
+const MAX_UNANSWERED_BYTES = 4096;
 
 /** The first byte of a control frame, such as a hello or a channel name. */
 const CONTROL = 0;
@@ -101,6 +103,8 @@ export class Connection {
   #flushScheduled = false;
   /** How many messages wait for a write. */
   #queuedMessages = 0;
+  /** The bytes received since the last write. */
+  #unansweredBytes = 0;
   /** `null` until the connection is open. */
   #liveness: Liveness | null = null;
   /** The channel names announced to the peer, by channel number. */
@@ -134,7 +138,8 @@ export class Connection {
         },
         data: (chunk, isBorrowed) => {
           this.#parser.push(chunk, isBorrowed);
-          this.#liveness?.received(this.#parser.bufferedBytes > 0);
+          this.#liveness?.received(this.#parser.bufferedBytes > 0 || this.#unansweredBytes > MAX_UNANSWERED_BYTES);
+          this.#unansweredBytes += chunk.length;
         },
         partialData: () => this.#liveness?.received(true),
         closed: (error, refusal) => {
@@ -299,6 +304,7 @@ export class Connection {
     if (this.#writing || this.#streamClosed || this.#filling.used === 0) return;
     const buffer = this.#filling;
     this.#queuedMessages = 0;
+    this.#unansweredBytes = 0;
     this.#filling = this.#flushing;
     this.#flushing = buffer;
     this.#writing = true;

@@ -54,13 +54,13 @@ export class Liveness implements TickListener {
   /**
    * Records that data arrived.
    *
-   * @param isMidFrame - whether the data ends inside a frame. The peer's ping may be stuck behind that frame, so a
+   * @param expectsMore - whether more data is likely to follow. The peer's ping may be stuck behind that data, so a
    *   keep-alive is sent unasked
    */
-  received(isMidFrame: boolean): void {
+  received(expectsMore: boolean): void {
     const wasSilent = this.isSilent;
     this.#unansweredTicks = null;
-    if (isMidFrame && !this.#sentKeepAlive && this.#supportsPing) {
+    if (expectsMore && !this.#sentKeepAlive && this.#supportsPing) {
       this.#sentKeepAlive = true;
       this.#listener.sendKeepAlive(false);
       this.#ticker.add(this);

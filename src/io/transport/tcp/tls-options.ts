@@ -153,7 +153,7 @@ function parsePrivateKey(pem: unknown): { readonly text: string; readonly parsed
 
 function textOf(option: string, pem: unknown, allowed: string): string {
   if (typeof pem !== 'string' && !isBytes(pem)) throw new InvalidOptionError(option, pem, allowed);
-  return normalizePem(pem);
+  return normalizePem(pem).trim(); // Deno rejects a key with blank lines around it
 }
 
 function describeInvalidPem(text: string): string {
