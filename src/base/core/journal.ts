@@ -64,6 +64,13 @@ export interface Journal extends AsyncDisposable {
    */
   wantedCheckpoint?(group: string): Pick<CheckpointOptions, 'keepFrom'> | null;
   /**
+   * Whether a group that has written its last records should move them into a checkpoint, so that they do not keep a
+   * segment on disk. A checkpoint costs an open file, as a segment does, so only one caller per segment gets `true`.
+   *
+   * @internal
+   */
+  claimFinalCheckpoint?(): boolean;
+  /**
    * Reads a piece of a group's current checkpoint; `null` if there is none. A newer checkpoint may replace it between
    * two calls, so compare `sequence`.
    */

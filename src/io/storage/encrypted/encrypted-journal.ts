@@ -123,6 +123,11 @@ export class EncryptedJournal implements Journal {
     return this.#journal.wantedCheckpoint?.(group) ?? null;
   }
 
+  /** @internal */
+  claimFinalCheckpoint(): boolean {
+    return this.#journal.claimFinalCheckpoint?.() ?? false;
+  }
+
   async readCheckpoint(group: string, offset: number, maxBytes: number): Promise<CheckpointPiece | null> {
     checkCheckpointRead(group, offset, maxBytes);
     const read = (at: number, bytes: number): Promise<CheckpointPiece | null> =>

@@ -42,6 +42,8 @@ export class FileJournal implements Journal {
   readonly #checkpoints: CheckpointWriter;
   readonly #limits: FileJournalLimits;
   readonly #unlock: () => Promise<void>;
+  /** The base of the last segment for which a final checkpoint was claimed. A journal of one segment needs none. */
+  #claimedSegment = 0;
   #closing: Promise<void> | undefined;
 
   /** @internal */
@@ -152,6 +154,13 @@ export class FileJournal implements Journal {
    */
   wantedCheckpoint(group: string): Pick<CheckpointOptions, 'keepFrom'> | null {
     return this.#store.groups.get(group)?.wantedCheckpoint ?? null;
+  }
+
+  /** @internal */
+  claimFinalCheckpoint(): boolean {
+    const before = this.#claimedSegment;
+    this.#claimedSegment = this.#store.segments.at(-1)?.base ?? 0;
+    return this.#claimedSegment > before;
   }
 
   /** A verified chunk of the current checkpoint; null when there is none. */

@@ -23,6 +23,7 @@ import { checkCallOptions, type CallOptions } from '../../../io/requests/call-op
 import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
 import type { Ballot } from '../ballot.js';
 import { checksumsOf, quorumsCheck } from '../quorums-check.js';
+import { compactDecision } from './journal.js';
 import { createPaxos } from './machine.js';
 import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
 import { resolveOptions, type PaxosOptions, type ResolvedPaxosOptions } from './options.js';
@@ -134,6 +135,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   #chosen: Uint8Array | null;
   #lastCallId = 0;
   #deniedBy: NodeId | null = null;
+  #compacting: Promise<void> | undefined;
   #stopping: Promise<void> | null = null;
 
   /**
@@ -176,7 +178,11 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
       machine: createPaxos(paxos, state),
       gate: memberCheck,
       parse: parsePaxosMessage,
-      store: (writes) => journal.append(writes.map((record) => encodeRecord(group, record))),
+      store: (writes) => {
+        const stored = journal.append(writes.map((record) => encodeRecord(group, record)));
+        if (writes.some(({ type }) => type === 'chosen')) this.#compact(memberCheck);
+        return stored;
+      },
       deliver: (output) => this.#deliver(output),
       ended: (reason) => this.#handleClosed(reason),
       failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError),
@@ -267,6 +273,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   /** Closes the node at once. Pending calls reject with outcome `unknown`. Closing twice is harmless. */
   async close(): Promise<void> {
     this.#driver.close();
+    await this.#compacting;
   }
 
   /** Closes the node, for `await using`. */
@@ -276,6 +283,12 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
 
   get #pendingCalls(): number {
     return this.#proposals.size + this.#learners.size;
+  }
+
+  /** A failure loses nothing: the records stay in the journal. */
+  #compact(memberCheck: MemberListCheck): void {
+    const { journal, group } = this.#options;
+    this.#compacting = compactDecision(journal, group, this.#state, memberCheck).catch(() => {});
   }
 
   #checkCall(): void {

@@ -392,10 +392,23 @@ it('two PaxosNodes decide after the third was up for less than `inquiryMs`', asy
   expect(await members.after(2000, a.propose(value(1)))).toEqual([value(1)]);
 });
 
-it('a PaxosNode writes no checkpoint, which would keep a file open for each decision', async () => {
-  const journal = await openForTest(await temporaryDirectory());
-  const node = await PaxosNode.open({ ...memoryNodeOptions('a'), journal });
-  await node.propose(value(1));
-  await node.close();
-  expect(await journal.readCheckpoint('paxos', 0, 1)).toBeNull();
+it.each([
+  [0, [false, false]],
+  [3, [true, false]],
+])('after %i full segments, two decisions get the checkpoints %j, and both recover', async (segments, expected) => {
+  const journal = await openForTest(await temporaryDirectory(), { segmentBytes: 65_536 });
+  for (const bytes of [...Array<number>(segments).fill(65_536), 1])
+    await journal.append([{ group: 'log', index: 0, data: new Uint8Array(bytes) }]);
+  const hasCheckpoint: boolean[] = [];
+  for (const group of ['first', 'second']) {
+    const open = () => PaxosNode.open({ ...memoryNodeOptions('a'), journal, group });
+    const node = await open();
+    await node.propose(value(1));
+    await node.close();
+    await using again = await open();
+    const { chosen, promised, accepted, admitted } = node.status();
+    expect(again.status()).toMatchObject({ chosen, promised, accepted, admitted });
+    hasCheckpoint.push((await journal.readCheckpoint(group, 0, 1)) !== null);
+  }
+  expect(hasCheckpoint).toEqual(expected);
 });

@@ -1,0 +1,30 @@
+import type { Journal } from '../../../base/core/journal.js';
+import { checkpoint } from '../../../io/driver/checkpoint.js';
+import type { MemberListCheck } from '../../../io/driver/member-list-check.js';
+import type { PaxosRecord } from './messages.js';
+import { encodeRecord } from './record-codec.js';
+import type { PaxosState } from './state.js';
+
+/**
+ * Moves the records of a decided group into a checkpoint. Otherwise they would keep a segment of a shared journal from
+ * being freed.
+ */
+export async function compactDecision(
+  journal: Journal,
+  group: string,
+  { identity, admitted, acquaintances, acceptor: { accepted, promised }, chosen }: PaxosState,
+  memberCheck: MemberListCheck,
+): Promise<void> {
+  if (journal.claimFinalCheckpoint?.() !== true) return;
+  const records = [memberCheck.mark<PaxosRecord>({ type: 'identity', identity: identity!, admitted })];
+  for (const [member, known] of Object.entries(acquaintances)) {
+    records.push({ type: 'introduced', member, identity: known });
+  }
+  if (accepted !== null) records.push({ type: 'accepted', ...accepted });
+  if (promised !== null) records.push({ type: 'promised', ballot: promised });
+  records.push({ type: 'chosen', value: chosen! });
+  const carry = records.map((record) => encodeRecord(group, record));
+  await checkpoint(journal, group, noChunks(), { keepFrom: Infinity, carry });
+}
+
+async function* noChunks(): AsyncGenerator<Uint8Array> {}
