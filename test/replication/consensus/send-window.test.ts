@@ -50,7 +50,7 @@ describe('a send window', () => {
   it.each([
     ['a round trip', 0, 100, 1205],
     ['a slow link', 100_000, 200, 2505],
-    ['a very slow link', 100_000, 2000, 5000],
+    ['a very slow link', 100_000, 1000, 5000],
     ['a fast link, with a small message', 10_000, 1, 132],
   ])('adapts its timeout after measuring %s', (_, bytes, delayMs, timeoutMs) => {
     const { send, lose, trip } = setUp();

@@ -405,6 +405,7 @@ it.each([
     const node = await open();
     await node.propose(value(1));
     await node.close();
+    await journal.append([]); // `propose` does not wait for the record of the decision
     await using again = await open();
     const { chosen, promised, accepted, admitted } = node.status();
     expect(again.status()).toMatchObject({ chosen, promised, accepted, admitted });
