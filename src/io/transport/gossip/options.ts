@@ -34,7 +34,8 @@ export interface GossipTransportOptions extends Omit<UdpTransportOptions, 'secre
   readonly maxMessageBytes?: number;
   /**
    * How many connections may be open at once, counted separately for outgoing and incoming ones. At the limit, a new
-   * connection replaces one with nothing pending.
+   * outgoing connection replaces one with nothing pending. A new incoming connection replaces one whose peer has not
+   * identified itself, or else is refused.
    *
    * @defaultValue 256. A member of a large group has only a few connections at a time
    */
