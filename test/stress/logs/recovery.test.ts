@@ -33,3 +33,24 @@ it('a stopping leader hands over at once, although a proposal to its predecessor
   expect(await cluster.until(() => (cluster.leader ?? second) !== second)).toBeLessThan(300);
   await cluster.settle(stopped);
 });
+
+it('a Multi-Paxos member abandons its download once a new leader has sent it the entries', async () => {
+  const errors: unknown[] = [];
+  const options = { trailingEntries: 1, onError: (error: unknown) => errors.push(error) };
+  await using cluster = await LogCluster.open('Multi-Paxos', { mbitPerSecond: 5, snapshotMb: 10, options });
+  const [[first, behind, second], load] = [cluster.byRole, { bytes: 1, everyMs: 100 }];
+  await cluster.crash(behind);
+  await cluster.run(load, 3000);
+  await cluster.settle(cluster.leader!.snapshot());
+  await cluster.start(behind);
+  await cluster.clock.run(1000);
+  await cluster.crash(first);
+  await cluster.clock.run(1000);
+  await cluster.start(first);
+  await cluster.until(() => cluster.leader?.status().id === second);
+  expect(await cluster.converged()).toBeLessThan(3000);
+  await cluster.crash(behind);
+  await cluster.start(behind);
+  await cluster.converged(3000);
+  expect(errors).toEqual([]);
+});

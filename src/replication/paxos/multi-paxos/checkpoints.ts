@@ -2,7 +2,7 @@
  * Snapshot transfer for Multi-Paxos. A lagging member pulls another member's checkpoint (its stored snapshot), by
  * requesting its chunks.
  */
-import { MalformedError } from '../../../base/core/errors.js';
+import { ClosedError, MalformedError } from '../../../base/core/errors.js';
 import type { CheckpointPiece } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkpoint, chunksOf } from '../../../io/driver/checkpoint.js';
@@ -106,10 +106,12 @@ export class CheckpointTransfers {
    * Fetches another member's checkpoint and stores it as this node's. Resolves with the header once the checkpoint is
    * durable. A checkpoint replaces all earlier metadata records with `output.carry`. So it is started before any chunk
    * arrives, and promises written during the transfer come after it and survive. If `check` throws, nothing changes.
+   * The fetch is abandoned once `isNeeded` returns `false`.
    */
   async fetch(
     output: MultiPaxosOutput & { type: 'fetchCheckpoint' },
     check: (header: SnapshotHeader) => void,
+    isNeeded: () => boolean = () => true,
   ): Promise<SnapshotHeader> {
     const { journal, group, clock, paxos, windowOf } = this.#options;
     const { from, keepFrom, carry: retainedRecords } = output;
@@ -119,7 +121,11 @@ export class CheckpointTransfers {
     );
     this.#download = download;
     let header!: SnapshotHeader;
-    const chunks = this.#remoteChunks(output, download, (localHeader) => check((header = localHeader)));
+    const remote = chunksOf(async (offset) => {
+      if (!isNeeded()) throw new ClosedError('the download of a checkpoint');
+      return download.read(offset);
+    });
+    const chunks = this.#remoteChunks(output, remote, (localHeader) => check((header = localHeader)));
     try {
       await checkpoint(journal, group, chunks, { keepFrom, carry: encodeRecords(group, retainedRecords) });
     } finally {
@@ -131,10 +137,10 @@ export class CheckpointTransfers {
   /** Yields another member's checkpoint, with the header rewritten for this node's journal. */
   async *#remoteChunks(
     { from, index: minIndex, keepFrom }: MultiPaxosOutput & { type: 'fetchCheckpoint' },
-    download: CheckpointDownload,
+    remote: AsyncIterable<Uint8Array>,
     onHeader: (header: SnapshotHeader) => void,
   ): AsyncGenerator<Uint8Array> {
-    const { header: remoteHeader, rest } = await snapshotHeader.open(chunksOf((offset) => download.read(offset)));
+    const { header: remoteHeader, rest } = await snapshotHeader.open(remote);
     const { index } = remoteHeader;
     if (index < minIndex) throw new MalformedError(`the checkpoint of ${from} ends at ${index}, before ${minIndex}`);
     const header = { ...remoteHeader, firstIndex: index + 1, voteCount: keepFrom - 1 };

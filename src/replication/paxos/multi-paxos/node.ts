@@ -304,7 +304,9 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       if (index > 0) driver.fail(divergedError(this.#options.paxos.id, output.from, index));
       driver.requireOpen();
     };
-    this.#transfers.fetch(output, check).then(
+    // A new leader may still have the entries, and send them during the download.
+    const isNeeded = (): boolean => this.#state.chosenIndex < output.index;
+    this.#transfers.fetch(output, check, isNeeded).then(
       ({ index, membership, history }) => {
         this.#host.install(index, () => {
           this.#state.history = history;
