@@ -86,3 +86,20 @@ describe('snapshot chunks that arrive early', () => {
     );
   });
 });
+
+describe('an outdated message that arrives early', () => {
+  it('does not displace an append of the current term', () => {
+    const { append } = follower();
+    append(2, null, 2);
+    for (const term of [1, 2]) append(3, undefined, term);
+    expect(append(2, undefined, 2)).toBe(3);
+  });
+
+  it('is not joined with the chunks of the current snapshot', () => {
+    const { append, chunk, consumed } = follower();
+    chunk(0);
+    consumed(1);
+    append(3);
+    expect(chunk(1)).toBe('1');
+  });
+});

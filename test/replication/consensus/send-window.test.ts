@@ -180,3 +180,36 @@ it('each transfer has a window of its own', () => {
   const [windowOf, transfer] = [createWindows(OPTIONS), {}];
   expect([windowOf(transfer), windowOf({})].map((window) => window === windowOf(transfer))).toEqual([true, false]);
 });
+
+it('a send window lengthens its timeout by only one step after an outage without a repeat', () => {
+  const { window, trip } = setUp();
+  trip(0, 3_600_000);
+  expect(window.timeoutMs).toBe(105);
+});
+
+it('a send window waits at most five election timeouts before its first repeat', () => {
+  const { window, send } = setUp();
+  send(7e6);
+  expect(window.timeoutMs).toBe(5000);
+});
+
+it('a send window restarts its timeout when part of a message is acknowledged', () => {
+  const { window } = setUp();
+  window.sent(0, 2, 0, 0);
+  window.acknowledge(1, 100);
+  expect([104, 105].map((now) => window.detectLossAtGap(now))).toEqual([false, true]);
+});
+
+it('a send window keeps a short timeout after a loss that was repaired quickly', () => {
+  const { window, send, lose, acknowledgeAfter } = setUp();
+  send();
+  lose();
+  acknowledgeAfter(1);
+  expect(window.timeoutMs).toBe(17);
+});
+
+it('a send window accepts a late acknowledgement when nothing is in flight', () => {
+  const { window, acknowledgeAfter } = setUp();
+  acknowledgeAfter(60_000, 1);
+  expect([window.timeoutMs, window.hasBulkRoom]).toEqual([5, true]);
+});

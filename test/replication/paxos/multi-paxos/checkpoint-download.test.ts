@@ -75,3 +75,47 @@ it('a download wastes few requests if long and short chunks alternate', async ()
   expect(bytes).toEqual(BYTES);
   expect(offsets.length).toBeLessThan(20);
 });
+
+it('a download fails at an empty chunk before the end', async () => {
+  expect(await download((offset) => offset === 4 && { length: 0 })).toMatchObject({ code: 'malformed' });
+});
+
+function readerOf(answer: unknown, clock = new VirtualClock()): CheckpointDownload {
+  const tuning = { ordered: false, electionTimeoutMs: 1000, maxInflightBytes: 1000 };
+  const request = (_to: string, _offset: number, { timeoutMs }: { timeoutMs: number }) =>
+    new Promise((resolve, reject) => {
+      clock.after(timeoutMs, () => reject(new QuorateError('timeout', 'no answer')));
+      void Promise.resolve(answer).then(resolve);
+    });
+  const requests = { request } as never;
+  const parts = { clock, requests, window: new SendWindow(tuning), leader: () => null };
+  return new CheckpointDownload({ ...tuning, ...parts, from: 'a' }, 2);
+}
+
+const EMPTY = { sequence: 1, offset: 0, size: 0, data: new Uint8Array() };
+
+it.each([null, EMPTY])('a download returns the answer %j', async (answer) => {
+  expect(await readerOf(answer).read(0)).toEqual(answer);
+});
+
+it.each(['sequence', 'size', 'data'])('a download fails at a chunk with an invalid `%s`', async (field) => {
+  await expect(readerOf({ ...EMPTY, [field]: 'x' }).read(0)).rejects.toMatchObject({ code: 'malformed' });
+});
+
+it('a cancelled download rejects its pending read', async () => {
+  const reader = readerOf(EMPTY);
+  const read = reader.read(0);
+  reader.cancel();
+  await expect(read).rejects.toMatchObject({ code: 'closed' });
+});
+
+it('a download waits 20 s for a chunk, however long the node has run', async () => {
+  const clock = new VirtualClock();
+  await clock.advance(60_000);
+  const answer = new Promise((resolve) => clock.after(20_000, () => resolve(EMPTY)));
+  const endedAt = readerOf(answer, clock)
+    .read(0)
+    .then(() => clock.now());
+  await clock.run(60_000);
+  expect(await endedAt).toBe(80_000);
+});

@@ -48,3 +48,25 @@ it('a candidate yields to a lower ballot only during its pre-vote', () => {
   const members = [afterLostElection(), afterLostElection().receive('b', granted('a'))];
   expect(members.map((member) => member.receive('b', prepare('b', 1)).state.role)).toEqual(['follower', 'candidate']);
 });
+
+function oneOfFive(): Member {
+  const voters = ['a', 'b', 'c', 'd', 'e'].map((id) => ({ id, address: null }));
+  const membership = { voters, learners: [] };
+  return new Member([{ type: 'founding', membership, identity: 'mine', admitted: true }, { type: 'introduced' }]);
+}
+
+it('a candidate among five voters needs the pre-votes of two others', () => {
+  const member = oneOfFive().campaign().campaign();
+  expect(['b', 'b', 'x', 'c'].map((id) => sent(member.receive(id, granted('a'))).length)).toEqual([0, 0, 0, 4]);
+});
+
+it('a candidate waits longer for the next page of votes only once a quorum has answered', () => {
+  const member = oneOfFive().campaign();
+  const { election } = member.state.timers;
+  const waitsLonger = ['b', 'c'].map((id) => {
+    member.receive(id, { ...prepare('a', 1), type: 'promised', votes: [], next: 2 });
+    expect(sent(member)).toEqual([{ ...prepare('a', 1), from: 2 }]);
+    return member.state.timers.election > election + 2000;
+  });
+  expect(waitsLonger).toEqual([false, true]);
+});

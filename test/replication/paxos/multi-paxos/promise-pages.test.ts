@@ -56,3 +56,34 @@ it('a voter whose own campaign failed lets a candidate lack up to `maxOpenBytes`
 it('a voter reports all entries that are not known to be chosen, whatever their size', () => {
   expect(pagesOf(acceptor(5, 600_000))).toEqual([1, 2, 3, 4, 5]);
 });
+
+it('a voter answers its own leader, however far behind', () => {
+  expect(pagesOf(acceptor(5, 600_000, 5, 'c'))).toEqual([1, 2, 3, 4, 5]);
+});
+
+it.each([2, 3])('a voter with %i entries does not campaign once it has sent all the chosen ones', (count) => {
+  const member = acceptor(count, 600_000, 2);
+  expect(pagesOf(member)).toEqual([1, 2, 3, 4, 5]);
+  expect(member.at(1000).state.role).toBe('follower');
+});
+
+it('a voter with a long log ignores only a candidate that lacks very many entries', () => {
+  const member = acceptor(40_000, 0, 40_000);
+  expect([answers(member, 1), answers(member, 39_999)]).toEqual([false, true]);
+});
+
+it('an acceptor repeats a larger page later, and counts its bytes once', () => {
+  const member = acceptor(5, 600_000, 5);
+  expect([...Array(80).keys()].filter(() => answers(member, 1))).toEqual([0, 20, 60]);
+});
+
+it('an acceptor restarts its backoff with each page, and ignores requests for earlier pages', () => {
+  const member = acceptor(2, 30_000);
+  const repeatsOf = (from: number) => [...Array(15).keys()].filter(() => answers(member, from));
+  expect([1, 2, 1].map(repeatsOf)).toEqual([[0, 10], [0, 10], []]);
+});
+
+it('an acceptor repeats a small page at every request', () => {
+  const member = acceptor(1, 10);
+  expect([answers(member, 1), answers(member, 1)]).toEqual([true, true]);
+});

@@ -1,0 +1,73 @@
+import { expect, it } from 'vitest';
+import { createMultiPaxos, initialMultiPaxosState, replayMultiPaxos } from '../../../../src/entries/paxos/core.js';
+import { createWindows } from '../../../../src/replication/consensus/send-window.js';
+import { bootstrapRecords } from './script.js';
+
+const OPTIONS = { id: 'a', electionTimeoutMs: 10_000, heartbeatIntervalMs: 10, maxAcceptBytes: 1 };
+const ballot = { round: 1, proposer: 'a' };
+
+/** A leader that sends one entry per message. The functions return the indexes that it then sends to `b`. */
+function leader(maxInflightBytes = 8e6) {
+  const state = initialMultiPaxosState(OPTIONS);
+  for (const record of bootstrapRecords()) replayMultiPaxos(state, record);
+  const windows = createWindows({ ...OPTIONS, ordered: false, maxInflightBytes });
+  const machine = createMultiPaxos(OPTIONS, state).useWindows(windows);
+  let [now, written] = [0, 0];
+  function step(input: Parameters<typeof machine.step>[0], afterMs = 0): number[] {
+    machine.step(input, (now += afterMs));
+    const { messages, writes } = machine.take();
+    const sent = messages.flatMap(({ to, message }) =>
+      to === 'b' && message.type === 'accept' ? message.entries : [],
+    );
+    const later = writes.length > 0 ? step({ type: 'stored', upTo: (written += writes.length) }) : [];
+    return [...sent.map(({ index }) => index), ...later];
+  }
+  const pass = (ms: number) => step({ type: 'wake' }, ms);
+  const accept = (acceptedIndex: number, from = 'b') =>
+    step({ type: 'message', from, message: { type: 'accepted', ballot, acceptedIndex, round: state.round } });
+  function propose(length: number): number[] {
+    const payloads = Array.from({ length }, () => new Uint8Array(1000));
+    return step({ type: 'command', command: { type: 'propose', id: 1, payloads } });
+  }
+  pass(0);
+  pass(state.timers.election);
+  step({ type: 'message', from: 'c', message: { type: 'promised', ballot, from: 1, votes: [], next: null } });
+  return { pass, accept, propose };
+}
+
+it('a leader sends undecided entries at once, up to `maxInflightBytes`', () => {
+  const { accept, propose } = leader(6000);
+  accept(0);
+  expect([propose(9), accept(2)]).toEqual([
+    [1, 2, 3, 4, 5, 6],
+    [7, 8],
+  ]);
+});
+
+it('a leader sends a lagging member four messages at first, and more while they do not queue', () => {
+  const { accept, propose } = leader();
+  propose(60);
+  accept(60, 'c');
+  expect([1, 5, 10].map((index) => accept(index).length)).toEqual([4, 5, 10]);
+});
+
+it('a leader repeats only the first overdue entry, and continues after those that the member kept', () => {
+  const { pass, accept, propose } = leader();
+  accept(0);
+  propose(5);
+  expect([pass(10), accept(0), pass(10), pass(500), accept(3)]).toEqual([[], [], [], [1], [4, 5]]);
+});
+
+it('a leader repeats nothing until the member answers a later heartbeat', () => {
+  const { pass, accept, propose } = leader();
+  accept(0);
+  propose(2);
+  expect([pass(500), pass(500), accept(0), pass(10)]).toEqual([[], [], [], [1]]);
+});
+
+it('a leader sends an undecided entry at once while the last chosen entries are in flight', () => {
+  const { accept, propose } = leader();
+  propose(5);
+  accept(5, 'c');
+  expect([accept(1), propose(1)]).toEqual([[2, 3, 4, 5], [6]]);
+});
