@@ -1,0 +1,116 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../src/base/core/errors.js';
+import { PositionedBody } from '../../../src/replication/consensus/leader-log/forwarding-channel.js';
+import { ForwardedProposals } from '../../../src/replication/consensus/leader-log/node/forwarded-proposals.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+
+const nextTask = () => new Promise(setImmediate);
+
+/** A follower that has forwarded the one-byte `commands`. An outcome is a result or an error code. */
+function follower(...commands: number[]) {
+  const replies: ((reply: unknown) => void)[] = [];
+  const outcomes: unknown[] = [];
+  const log = { index: 0, checkCommand() {}, onResults(_entries: unknown[], _results: unknown[]) {} };
+  const forwarding = { propose: () => new Promise((resolve) => replies.push(resolve)) };
+  const options = { clock: new VirtualClock(), callTimeoutMs: 1000 };
+  const proposals = new ForwardedProposals<unknown>(options as never, forwarding as never, log as never);
+  function propose(command: number): void {
+    const request = outcomes.push('pending') - 1;
+    void proposals
+      .propose('a', 1, Uint8Array.of(command))
+      .catch(({ code }: QuorateError) => code)
+      .then((outcome) => (outcomes[request] = outcome));
+  }
+  async function reply(request: number, index: number, term = 1): Promise<void> {
+    replies[request]!(new PositionedBody(null, term, index));
+    await nextTask();
+  }
+  /** Applies a batch of commands, in which `null` is a no-op. */
+  async function apply(batch: (number | null)[], results: unknown[], term = 1): Promise<void> {
+    const entries = batch.map((command) => ({
+      ...(command === null ? { type: 'noop', data: null } : { type: 'command', data: Uint8Array.of(command) }),
+      term,
+      index: ++log.index,
+    }));
+    log.onResults(entries, results);
+    await nextTask();
+  }
+  function applyTracked(command: number): WeakRef<object> {
+    const result = {};
+    void apply([command], [result]);
+    return new WeakRef(result);
+  }
+  commands.forEach(propose);
+  return { proposals, outcomes, propose, reply, apply, applyTracked };
+}
+
+async function isReleased(result: WeakRef<object>): Promise<boolean> {
+  await nextTask(); // a WeakRef keeps its target alive until the current task ends
+  setFlagsFromString('--expose-gc');
+  (runInNewContext('gc') as () => void)();
+  return result.deref() === undefined;
+}
+
+it('forwarded proposals get their own results from a batch with a no-op, if the replies arrive one by one', async () => {
+  const { apply, reply, outcomes } = follower(1, 2);
+  await apply([null, 1, 2], ['x', 'y']);
+  await reply(0, 2);
+  await reply(1, 3);
+  expect(outcomes).toEqual(['x', 'y']);
+});
+
+it('a forwarded proposal is replaced if its index holds an entry of another term', async () => {
+  const { apply, reply, outcomes } = follower(1, 1);
+  await apply([1], ['x'], 2);
+  await reply(0, 1, 1);
+  await reply(1, 1, 2);
+  expect(outcomes).toEqual(['replaced', 'x']);
+});
+
+it('a snapshot loses only the forwarded proposals that it covers', async () => {
+  const { proposals, reply, outcomes } = follower(1, 2);
+  await Promise.all([reply(0, 1), reply(1, 2)]);
+  proposals.overtaken(1);
+  await nextTask();
+  expect(outcomes).toEqual(['proposal-lost', 'pending']);
+});
+
+it('a forwarded proposal rejects if its reply arrives as the node closes', async () => {
+  const { proposals, reply, outcomes } = follower(1);
+  proposals.close(new QuorateError('closed', 'closed'));
+  await reply(0, 1);
+  expect(outcomes).toEqual(['closed']);
+});
+
+it.each([0, 2])('`finish` resolves as soon as all %i forwarded proposals have settled', async (count) => {
+  const { proposals, reply, apply } = follower(...Array<number>(count).keys());
+  const finished = vi.fn();
+  void proposals.finish(new AbortController().signal).then(finished);
+  for (let request = 0; request < count; request++) {
+    await reply(request, request + 1);
+    expect(finished).not.toHaveBeenCalled();
+    await apply([request], ['x']);
+  }
+  await nextTask();
+  expect(finished).toHaveBeenCalled();
+});
+
+it("a follower releases the result of another member's equal command once its own proposal has settled", async () => {
+  const { applyTracked, apply, reply } = follower(1);
+  const result = applyTracked(1);
+  await apply([1], ['x']);
+  await reply(0, 2);
+  expect(await isReleased(result)).toBe(true);
+});
+
+it('a follower releases the results that cannot belong to an unanswered proposal', async () => {
+  const { applyTracked, apply, reply, propose } = follower(1);
+  const before = applyTracked(1);
+  propose(2);
+  await reply(0, 2);
+  await apply([1], ['x']);
+  const after = applyTracked(1);
+  expect([await isReleased(before), await isReleased(after)]).toEqual([true, true]);
+});
