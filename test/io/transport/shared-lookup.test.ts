@@ -2,6 +2,7 @@ import dns, { type LookupAddress } from 'node:dns';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
+import { sharedLookup } from '../../../src/io/transport/tcp/shared-lookup.js';
 
 type Answer = (error: null, addresses: LookupAddress[]) => void;
 
@@ -23,4 +24,18 @@ it.each([
   expect(answers).toHaveLength(2);
   answers[0]!(null, [{ address: '127.0.0.1', family: 4 }]);
   await b.connected('a');
+});
+
+it('a finished name lookup makes room for exactly one more', () => {
+  const answers: Answer[] = [];
+  const hold = (_host: string, _options: unknown, answer: Answer): void => void answers.push(answer);
+  const spy = vi.spyOn(dns, 'lookup').mockImplementation(hold as never);
+  onTestFinished(() => spy.mockRestore());
+  const lookup = sharedLookup();
+  const started = [0, 1, 2].map((finishing) => {
+    for (let dial = 0; dial < 5; dial++) lookup('localhost', {}, () => {});
+    answers[finishing]!(null, []);
+    return answers.length;
+  });
+  expect(started).toEqual([2, 3, 4]);
 });
