@@ -105,7 +105,8 @@ export class SendWindow {
   /** Records a message that takes the member from position `start` to `end`. */
   sent(start: number, end: number, bytes: number, now: number, round = 0): void {
     if (start < (this.#inflight.at(-1)?.end ?? 0)) this.#goBack();
-    if (start < this.#acknowledged) this.#acknowledged = this.#highestSent = start; // the member starts over
+    // The member may start over, or be far behind the first message. What it gets then is no repeat.
+    if (this.#highestSent === 0 || start < this.#acknowledged) this.#acknowledged = this.#highestSent = start;
     if (this.#inflight.length === 0) this.#waitingSince = now;
     this.#bytes += bytes;
     this.#inflight.push({

@@ -5,9 +5,9 @@ import { ReorderBuffer } from '../../../src/replication/consensus/leader-log/nod
 
 const configuration = configurationOf(['a', 'b'].map((id) => ({ id, address: null })));
 
-function follower() {
+function follower(isOrdered = false) {
   const state = initialState({ id: 'b' });
-  const machine = new ReorderBuffer(create({ id: 'b' }, state) as never);
+  const machine = new ReorderBuffer(create({ id: 'b' }, state) as never, isOrdered);
   const receive = (message: LeaderLogMessage) => machine.step({ type: 'message', from: 'a', message }, 0);
   /** Sends the entry at `index`, and returns the follower's last index. Without data, sends a heartbeat before it. */
   function append(index: number, data: Uint8Array | null = new Uint8Array(), term = 1): number {
@@ -50,6 +50,11 @@ describe('appends that arrive early', () => {
     const { append } = follower();
     append(3, null);
     expect([6, 3, 4, 3, 2, 5].map((index) => append(index))).toEqual([1, 1, 1, 1, 4, 6]);
+  });
+
+  it('are dropped on a transport that keeps the order', () => {
+    const { append } = follower(true);
+    expect([append(3), append(2)]).toEqual([1, 2]);
   });
 
   it('are dropped in a new term', () => {

@@ -213,3 +213,11 @@ it('a send window accepts a late acknowledgement when nothing is in flight', () 
   acknowledgeAfter(60_000, 1);
   expect([window.timeoutMs, window.hasBulkRoom]).toEqual([5, true]);
 });
+
+it('a send window measures a member that turns out to be far behind its first message', () => {
+  const { window } = setUp();
+  window.sent(60, 61, 0, 0);
+  window.sent(0, 1, 0, 0);
+  window.acknowledge(1, 100);
+  expect(window.timeoutMs).toBe(205);
+});

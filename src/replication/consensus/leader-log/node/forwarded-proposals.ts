@@ -133,7 +133,7 @@ export class ForwardedProposals<Result> {
 
 /** Tells most commands apart cheaply. A collision only keeps a result for longer. */
 function fingerprintOf(command: Uint8Array): number {
-  return crc32(command.length > FINGERPRINT_BYTES ? command.subarray(0, FINGERPRINT_BYTES) : command, command.length);
+  return crc32(command.subarray(0, FINGERPRINT_BYTES), command.length);
 }
 
 function settle<Result>(proposal: Proposal<Result>, entry: AppliedEntry<Result> | undefined): void {

@@ -59,7 +59,7 @@ export function hostOptionsOf<Result>(
   return {
     ...options,
     ...tuning,
-    machine: new ReorderBuffer(machine as HostOptions<Result>['machine']),
+    machine: new ReorderBuffer(machine as HostOptions<Result>['machine'], channel.supports.ordered),
     encode: (group, records) => encodeRecords(group, records, protocol),
     decodeEntry,
     maxProposedBytes: tuning.maxUncommittedBytes,

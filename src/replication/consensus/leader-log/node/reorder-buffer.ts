@@ -22,11 +22,14 @@ interface EarlyMessage {
  */
 export class ReorderBuffer implements LogMachine {
   readonly #machine: LogMachine;
+  readonly #isOrdered: boolean;
   readonly #state: LeaderLogState;
   /** In ascending order. Holds chunks while a snapshot is being received, and otherwise appends. */
   #early: EarlyMessage[] = [];
 
-  constructor(machine: LogMachine) {
+  /** @param isOrdered - whether the transport keeps the order, so that no append overtakes another */
+  constructor(machine: LogMachine, isOrdered = false) {
+    this.#isOrdered = isOrdered;
     this.#machine = machine;
     this.#state = machine.state();
   }
@@ -75,7 +78,7 @@ export class ReorderBuffer implements LogMachine {
   #keepIfEarly(message: Replication): void {
     const isAppend = message.type === 'appendEntries';
     const position = isAppend ? message.prevLogIndex : message.offset;
-    if (!this.#isEarly(position) || !this.#isCurrent(message)) return;
+    if ((isAppend && this.#isOrdered) || !this.#isEarly(position) || !this.#isCurrent(message)) return;
     const bytes = isAppend ? entriesBytes(message.entries) : message.data.length;
     const before = this.#early.findLastIndex((early) => early.position <= position);
     if (bytes === 0 || this.#early[before]?.position === position) return;
