@@ -16,7 +16,10 @@ export async function buildPlayground(folder: string): Promise<void> {
     platform: 'browser',
     target: 'es2022',
     noExternal: [/.*/],
-    minify: true,
+    minify: 'terser', // several kilobytes smaller than with esbuild alone
+    minifySyntax: true,
+    minifyIdentifiers: true,
+    terserOptions: { ecma: 2020, compress: { passes: 2 } },
     silent: true,
   });
   await build({ entry: [join(SOURCES, 'playground.css')], outDir: folder, config: false, minify: true, silent: true });
