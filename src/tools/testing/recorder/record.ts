@@ -82,8 +82,8 @@ export class RecordingTransport implements Transport {
     return channel;
   }
 
-  setAddress(...args: Parameters<Transport['setAddress']>): void {
-    this.#inner.setAddress(...args);
+  setAddress(id: NodeId, address: string | null, options?: { readonly stored?: boolean }): void {
+    this.#inner.setAddress(id, address, options);
   }
 
   status(): TransportStatus {
