@@ -83,7 +83,8 @@ export class RecordingTransport implements Transport {
   }
 
   setAddress(id: NodeId, address: string | null, options?: { readonly stored?: boolean }): void {
-    this.#inner.setAddress(id, address, options);
+    if (options === undefined) this.#inner.setAddress(id, address);
+    else this.#inner.setAddress(id, address, options);
   }
 
   status(): TransportStatus {
