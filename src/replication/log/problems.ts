@@ -230,7 +230,7 @@ function connectedProblem(
 /** The problem of a follower that responds but makes no progress. */
 export function stuckProblem({ id, index, snapshotBytes, isOutpaced }: FollowerPosition): MemberProblem {
   if (isOutpaced === true) {
-    const message = `${id} does not catch up: the leader keeps compacting its log before that member has received it`;
+    const message = `${id} cannot catch up: the leader compacts its log faster than ${id} can receive it`;
     const remedy = 'raise snapshotEveryBytes and maxTrailingEntries, write less for a while, or give it more bandwidth';
     return { member: id, reason: 'not-answering', message, remedy, isRunning: true };
   }
