@@ -111,3 +111,38 @@ it('a connection sends a keep-alive when it has received many small messages wit
   for (let i = 0; i < 1000; i++) stream.listener!.data(Uint8Array.of(0, 0, 0, 2, 1, 7));
   expect(connection.queuedBytes).toBe(6);
 });
+
+function openWithPing() {
+  const stream = new StuckStream();
+  const connection = connect(stream);
+  onTestFinished(() => connection.destroy());
+  const names = { cluster: 'c', id: 'b', incarnation: 'i', to: 'a' };
+  connection.open({ ...names, version: 1, maxFrameBytes: 1000, nonce: null, features: ['ping'] }, 0);
+  return { connection, listener: stream.listener! };
+}
+
+it.each(['frame', 'WebSocket message'])('a connection sends a keep-alive when part of a %s arrives', (unit) => {
+  const { connection, listener } = openWithPing();
+  if (unit === 'frame') listener.data(Uint8Array.of(0, 0, 0, 3, 0));
+  else listener.partialData?.();
+  expect(connection.queuedBytes).toBe(6);
+});
+
+it('a connection ignores part of a WebSocket message before it opens', () => {
+  const stream = new StuckStream();
+  const connection = connect(stream);
+  onTestFinished(() => connection.destroy());
+  stream.listener!.partialData!();
+  expect(connection.queuedBytes).toBe(0);
+});
+
+it('a connection sends no keep-alive for bytes that arrived before its last write', async () => {
+  const { connection, listener } = openWithPing();
+  listener.data(Uint8Array.of(0, 0, 0, 3, 0, 1, 99)); // names channel 1
+  for (let i = 0; i < 500; i++) listener.data(Uint8Array.of(0, 0, 0, 2, 1, 7));
+  connection.send(1, 'c', Uint8Array.of(1));
+  await Promise.resolve();
+  const { queuedBytes } = connection;
+  for (let i = 0; i < 500; i++) listener.data(Uint8Array.of(0, 0, 0, 2, 1, 7));
+  expect(connection.queuedBytes).toBe(queuedBytes);
+});

@@ -51,3 +51,12 @@ it("a transport on the user's server dials with renewed certificates", async () 
   await b.connected('a');
   expect(b.status().peers).toMatchObject([{ connected: true }]);
 });
+
+it("`renewTls` needs a certificate for the transport's own server, but not for the user's server", async () => {
+  const tls = { ...(await authority.identity('b')), clientCertificates: false };
+  const options = { ...client, tls, secret: 'a secret of twenty-seven bytes' };
+  await using owning = await openWebSocketTransport({ ...options, listen: LOOPBACK });
+  await using sharing = await openWebSocketTransport({ ...options, listen: { server: createServer() } });
+  expect(() => owning.renewTls({ ca: next.pem })).toThrow(expect.objectContaining({ code: 'invalid-option' }));
+  expect(() => sharing.renewTls({ ca: next.pem })).not.toThrow();
+});

@@ -3,6 +3,7 @@ import { runInNewContext } from 'node:vm';
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/base/core/errors.js';
 import { PositionedBody } from '../../../src/replication/consensus/leader-log/forwarding-channel.js';
+import { MAX_FORWARDED } from '../../../src/replication/consensus/leader-log/forwarding.js';
 import { ForwardedProposals } from '../../../src/replication/consensus/leader-log/node/forwarded-proposals.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 
@@ -43,7 +44,7 @@ function follower(...commands: number[]) {
     return new WeakRef(result);
   }
   commands.forEach(propose);
-  return { proposals, outcomes, propose, reply, apply, applyTracked };
+  return { log, proposals, outcomes, propose, reply, apply, applyTracked };
 }
 
 async function isReleased(result: WeakRef<object>): Promise<boolean> {
@@ -113,4 +114,14 @@ it('a follower releases the results that cannot belong to an unanswered proposal
   await apply([1], ['x']);
   const after = applyTracked(1);
   expect([await isReleased(before), await isReleased(after)]).toEqual([true, true]);
+});
+
+it('a follower keeps only the last `MAX_FORWARDED` results while replies are outstanding', async () => {
+  const { log, reply, outcomes } = follower(1, 1);
+  const data = Uint8Array.of(1);
+  const nextEntry = () => ({ type: 'command', data, term: 1, index: ++log.index });
+  log.onResults(Array.from({ length: MAX_FORWARDED + 1 }, nextEntry), ['x', 'y']);
+  await reply(0, 1);
+  await reply(1, 2);
+  expect(outcomes).toEqual(['proposal-lost', 'y']);
 });
