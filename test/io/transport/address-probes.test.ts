@@ -87,3 +87,9 @@ it('the body of an error response to an echo is released', async () => {
   await setup(() => ({ ok: false, status: 503, headers: {}, body: { cancel } })).receive(PROBE_CHANNEL, 'old');
   expect(cancel).toHaveBeenCalledOnce();
 });
+
+it('probes stop when the peer no longer announces an address', async () => {
+  const { receive } = setup();
+  await receive();
+  expect(await receive('c', '')).toEqual([]);
+});

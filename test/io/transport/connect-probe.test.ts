@@ -53,3 +53,13 @@ it('the long dial closes when it connects, and later dials wait four times as lo
   await vi.advanceTimersByTimeAsync(500);
   expect(next.isOver).toBe(true);
 });
+
+it('a short dial that has connected waits for a slow handshake', async () => {
+  const { wire } = await partitioned();
+  wire.pause('b');
+  wire.heal();
+  await vi.advanceTimersByTimeAsync(200);
+  const dial = wire.flows.at(-1)!;
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(dial.isOver).toBe(false);
+});

@@ -118,7 +118,7 @@ function openWithPing() {
   onTestFinished(() => connection.destroy());
   const names = { cluster: 'c', id: 'b', incarnation: 'i', to: 'a' };
   connection.open({ ...names, version: 1, maxFrameBytes: 1000, nonce: null, features: ['ping'] }, 0);
-  return { connection, listener: stream.listener! };
+  return { stream, connection, listener: stream.listener! };
 }
 
 it.each(['frame', 'WebSocket message'])('a connection sends a keep-alive when part of a %s arrives', (unit) => {
@@ -137,12 +137,12 @@ it('a connection ignores part of a WebSocket message before it opens', () => {
 });
 
 it('a connection sends no keep-alive for bytes that arrived before its last write', async () => {
-  const { connection, listener } = openWithPing();
+  const { stream, connection, listener } = openWithPing();
+  vi.spyOn(stream as ByteStream, 'write').mockImplementation((_bytes, written) => written());
   listener.data(Uint8Array.of(0, 0, 0, 3, 0, 1, 99)); // names channel 1
   for (let i = 0; i < 500; i++) listener.data(Uint8Array.of(0, 0, 0, 2, 1, 7));
   connection.send(1, 'c', Uint8Array.of(1));
   await Promise.resolve();
-  const { queuedBytes } = connection;
   for (let i = 0; i < 500; i++) listener.data(Uint8Array.of(0, 0, 0, 2, 1, 7));
-  expect(connection.queuedBytes).toBe(queuedBytes);
+  expect(connection.queuedBytes).toBe(0);
 });
