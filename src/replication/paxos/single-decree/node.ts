@@ -1,5 +1,5 @@
 import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
-import { ClosedError, OverloadedError, QuorateError, type Outcome } from '../../../base/core/errors.js';
+import { ClosedError, isQuorateError, OverloadedError, QuorateError, type Outcome } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkBoolean, checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import { reporter, type ReportOptions } from '../../../base/core/report.js';
@@ -288,7 +288,9 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   /** A failure loses nothing: the records stay in the journal. */
   #compact(memberCheck: MemberListCheck): void {
     const { journal, group } = this.#options;
-    this.#compacting = compactDecision(journal, group, this.#state, memberCheck).catch(() => {});
+    this.#compacting = compactDecision(journal, group, this.#state, memberCheck).catch((error: unknown) => {
+      if (!isQuorateError(error, 'closed')) reporter(this.#options, 'the checkpoint of a Paxos decision failed')(error);
+    });
   }
 
   #checkCall(): void {

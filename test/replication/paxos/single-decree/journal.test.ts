@@ -1,0 +1,86 @@
+import { expect, it, vi } from 'vitest';
+import { ClosedError } from '../../../../src/base/core/errors.js';
+import { deferred } from '../../../../src/base/waiting/timeout.js';
+import { MemberListCheck } from '../../../../src/io/driver/member-list-check.js';
+import { replayGroup } from '../../../../src/io/driver/replay-group.js';
+import { MemoryJournal } from '../../../../src/io/storage/memory.js';
+import { MemoryNetwork } from '../../../../src/io/transport/memory.js';
+import { compactDecision } from '../../../../src/replication/paxos/single-decree/journal.js';
+import { PaxosNode, type PaxosNodeOptions } from '../../../../src/replication/paxos/single-decree/node.js';
+import { decodeRecord } from '../../../../src/replication/paxos/single-decree/record-codec.js';
+import {
+  initialPaxosState,
+  replayPaxos,
+  type PaxosState,
+} from '../../../../src/replication/paxos/single-decree/state.js';
+import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
+
+const [X, Y] = [Uint8Array.of(1), Uint8Array.of(2)];
+
+/** A journal that wants a checkpoint after every decision. */
+const compactingJournal = () => Object.assign(new MemoryJournal(), { claimFinalCheckpoint: () => true });
+
+async function decide(options: Partial<PaxosNodeOptions> & Pick<PaxosNodeOptions, 'journal'>): Promise<PaxosNode> {
+  const transport = new MemoryNetwork().transport('a');
+  const node = await PaxosNode.open({ transport, members: { a: null }, ...options });
+  await node.propose(X);
+  return node;
+}
+
+it.each([
+  ['reports a failed checkpoint to `onError`', new Error('no space'), true],
+  ['does not report a checkpoint that a closed journal rejects', new ClosedError('The journal'), false],
+])('a PaxosNode %s', async (_, error, isReported) => {
+  const [journal, onError] = [compactingJournal(), vi.fn()];
+  journal.checkpoint = () => Promise.reject(error);
+  await (await decide({ journal, onError })).close();
+  expect(onError.mock.calls).toEqual(isReported ? [[error]] : []);
+});
+
+it('a PaxosNode neither writes a checkpoint nor reports an error if the journal wants none', async () => {
+  const [journal, onError] = [new MemoryJournal(), vi.fn()];
+  await (await decide({ journal, onError })).close();
+  expect([await journal.readCheckpoint('paxos', 0, 1), onError.mock.calls]).toEqual([null, []]);
+});
+
+it('`PaxosNode.close` waits for the checkpoint of the decision', async () => {
+  const [journal, written, closed] = [compactingJournal(), deferred<void>(), vi.fn()];
+  journal.checkpoint = () => written.promise;
+  const closing = (await decide({ journal })).close().then(closed);
+  await new VirtualClock().run(1);
+  expect(closed).not.toHaveBeenCalled();
+  written.resolve();
+  await closing;
+});
+
+it('a PaxosNode appends nothing after the checkpoint of the decision', async () => {
+  const journal = compactingJournal();
+  const [append, checkpoint] = [vi.spyOn(journal, 'append'), vi.spyOn(journal, 'checkpoint')];
+  await (await decide({ journal })).close();
+  expect(checkpoint.mock.invocationCallOrder[0]).toBeGreaterThan(append.mock.invocationCallOrder.at(-1)!);
+});
+
+it('a PaxosNode warns of changed members after the checkpoint of the decision', async () => {
+  const [journal, log] = [compactingJournal(), vi.fn()];
+  await (await decide({ journal })).close();
+  await (await decide({ journal, log, members: { a: null, b: null } })).close();
+  expect(log).toHaveBeenCalled();
+});
+
+const ballot = (round: number) => ({ round, proposer: 'b' });
+
+it.each<[string, Partial<PaxosState>]>([
+  ['was never admitted', {}],
+  ['knows the journals of its peers', { acquaintances: { b: 'journal of b', c: 'journal of c' } }],
+  [
+    'promised after its vote',
+    { admitted: true, acceptor: { promised: ballot(2), accepted: { ballot: ballot(1), value: Y } } },
+  ],
+])('`compactDecision` keeps the state of a node that %s', async (_, fields) => {
+  const [journal, replayed] = [compactingJournal(), initialPaxosState({ id: 'a' })];
+  const state = { ...initialPaxosState({ id: 'a' }), identity: 'journal of a', chosen: X, ...fields };
+  const memberCheck = new MemberListCheck({ transport: new MemoryNetwork().transport('a'), members: [] });
+  await compactDecision(journal, 'g', state, memberCheck);
+  await replayGroup(journal, 'g', (record) => replayPaxos(replayed, decodeRecord(record)));
+  expect(replayed).toEqual(state);
+});
