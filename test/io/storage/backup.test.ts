@@ -15,3 +15,15 @@ it('a backup succeeds when the source lists its groups in another order than the
   });
   expect(report.groups).toHaveLength(2);
 });
+
+it('a backup fails when a group of the copy differs from the source', async () => {
+  const journal = await openForTest(await temporaryDirectory());
+  const target = await temporaryDirectory();
+  await journal.checkpoint('a', source('state'), { keepFrom: 1, carry: [] });
+  const { groups } = await withFrozenJournal(journal.directory, (store, files) => buildReport(store, files));
+  await journal.checkpoint('a', source('another state'), { keepFrom: 1, carry: [] });
+  const backup = withFrozenJournal(journal.directory, async (store) =>
+    writeBackup(await backupSourceOf(store), groups, target, nodeFileLayer),
+  );
+  await expect(backup).rejects.toMatchObject({ code: 'journal-corrupt' });
+});

@@ -19,3 +19,38 @@ it.each(['open', 'write', 'sync'])('a journal stays usable if a checkpoint finds
   expect(await replayed(journal)).toEqual(['g1:g1', 'g2:g2']);
   expect(await readdir(directory)).toEqual(files);
 });
+
+it.each(['open', 'write', 'sync'])('a journal fails if a checkpoint gets an I/O error from %s', async (step) => {
+  const faults: Record<string, () => Promise<void>> = {};
+  const journal = await openForTest(await temporaryDirectory(), { fileLayer: faultyLayer(nodeFileLayer, faults) });
+  faults[step] = () => Promise.reject(systemError('EIO'));
+  const checkpoint = journal.checkpoint('g', source('x'.repeat(300_000)), { keepFrom: 1, carry: [] });
+  await expect(checkpoint).rejects.toMatchObject({ code: 'journal-failed' });
+  delete faults[step];
+  await expect(journal.append([entry('g', 1)])).rejects.toMatchObject({ code: 'journal-failed' });
+});
+
+it('a checkpoint reads no further chunks once the journal has failed', async () => {
+  const faults: Record<string, () => Promise<void>> = {};
+  const journal = await openForTest(await temporaryDirectory(), { fileLayer: faultyLayer(nodeFileLayer, faults) });
+  let chunksRead = 0;
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    faults['write'] = () => Promise.reject(systemError('EIO'));
+    await Promise.allSettled([journal.append([entry('other', 1)])]);
+    delete faults['write'];
+    while (++chunksRead < 5) yield Uint8Array.of(1);
+  }
+  const checkpoint = journal.checkpoint('g', chunks(), { keepFrom: 1, carry: [] });
+  await expect(checkpoint).rejects.toMatchObject({ code: 'journal-failed' });
+  expect(chunksRead).toBe(1);
+});
+
+it('a journal grants one final checkpoint for each segment after the first', async () => {
+  const journal = await openForTest(await temporaryDirectory(), { segmentBytes: 65_536 });
+  expect(journal.claimFinalCheckpoint()).toBe(false);
+  for (let round = 0; round < 2; round++) {
+    for (const bytes of [65_536, 65_536, 1])
+      await journal.append([{ group: 'g', index: 0, data: new Uint8Array(bytes) }]);
+    expect([journal.claimFinalCheckpoint(), journal.claimFinalCheckpoint()]).toEqual([true, false]);
+  }
+});

@@ -335,3 +335,16 @@ it('`readCheckpoint` decrypts a checkpoint that replaces an unencrypted checkpoi
   };
   expect(text((await journal.readCheckpoint('g', 0, 99))?.data)).toBe('new');
 });
+
+it.each([true, false, undefined])('`claimFinalCheckpoint` follows an underlying journal that gives %s', (answer) => {
+  const { below, journal } = encrypted();
+  if (answer !== undefined) below.claimFinalCheckpoint = () => answer;
+  expect(journal.claimFinalCheckpoint()).toBe(answer === true);
+});
+
+it('`read` returns the remaining entries of a range that exceeds the log at both ends', async () => {
+  const { journal } = encrypted();
+  await journal.append([1, 2, 3].map((index) => entry('g', index)));
+  await journal.checkpoint('g', source('state'), { keepFrom: 2, carry: [] });
+  expect((await journal.read('g', 1, 9, { maxBytes: 50 })).map(({ index }) => index)).toEqual([2, 3]);
+});

@@ -1,10 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openRequests } from '../../../../src/entries/host.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { CheckpointTransfers } from '../../../../src/replication/paxos/multi-paxos/checkpoints.js';
 import { resolveNodeOptions } from '../../../../src/replication/paxos/multi-paxos/node-options.js';
 import { snapshotHeader } from '../../../../src/replication/paxos/multi-paxos/record-codec.js';
+import { source } from '../../../io/storage/records.js';
 import { noopStateMachine, memoryNodeOptions } from '../../log/house-scenes.js';
 
 describe("fetching a peer's checkpoint", () => {
@@ -47,4 +48,94 @@ it('isSending() stays true for one election timeout after a checkpoint chunk is 
   await clock.run(1);
   expect(transfers.isSending()).toBe(false);
   transfers.close();
+});
+
+describe('a transfer of several chunks', () => {
+  const KIB = 1024;
+  const membership = { voters: [{ id: 'a', address: null }], learners: [] };
+  const header = snapshotHeader.encode({ index: 4, firstIndex: 5, voteCount: 0, membership });
+  const output = { type: 'fetchCheckpoint', from: 'b', index: 4, keepFrom: 1, carry: [] } as const;
+
+  /** Node `a`, and a peer `b` that sends the first 16 KiB of its checkpoint and then stays silent. */
+  function setUp({ maxAcceptBytes = 16 * KIB, leader = 'b' } = {}) {
+    const clock = new VirtualClock();
+    const network = new MemoryNetwork({ clock });
+    const parts = { ...memoryNodeOptions('a', ['a'], network), clock, maxAcceptBytes, stateMachine: noopStateMachine };
+    const options = resolveNodeOptions(parts);
+    const transfers = new CheckpointTransfers(options, () => leader);
+    const data = new Uint8Array(16 * KIB);
+    data.set(header);
+    const signals: AbortSignal[] = [];
+    const peer = openRequests(network.transport('b').channel('multi-paxos/checkpoints'), {
+      clock,
+      handler: (offset, { signal }) =>
+        offset === 0 ? { sequence: 1, size: 64 * KIB, data } : new Promise(() => void signals.push(signal)),
+    });
+    onTestFinished(() => {
+      transfers.close();
+      void peer.close();
+    });
+    const request = async (offset: number) => (await Promise.all([peer.request('a', offset), clock.run(1)]))[0];
+    const store = (bytes: number) =>
+      parts.journal.checkpoint('multi-paxos', source('x'.repeat(bytes)), { keepFrom: 1, carry: [] });
+    return { clock, transfers, signals, request, store, electionTimeoutMs: options.paxos.electionTimeoutMs };
+  }
+
+  it.each([
+    [1, 16],
+    [32, 32],
+    [512, 256],
+  ])('with a `maxAcceptBytes` of %i KiB has chunks of %i KiB', async (limit, expected) => {
+    const { store, request } = setUp({ maxAcceptBytes: limit * KIB });
+    await store(300 * KIB);
+    expect(await request(0)).toHaveProperty('data.length', expected * KIB);
+  });
+
+  it.each([
+    [true, 14_000, [0]],
+    [false, 16_000, [0]],
+    [false, 14_000, [0, 16]],
+    [false, 14_000, [16, 0]],
+  ])('has isSending() %s %i ms after requests at %j of 32 KiB', async (expected, ms, offsets) => {
+    const { clock, transfers, store, request } = setUp();
+    await store(32 * KIB);
+    await clock.run(60_000);
+    for (const offset of offsets) await request(offset * KIB);
+    await clock.run(ms);
+    expect(transfers.isSending()).toBe(expected);
+  });
+
+  it('is abandoned once the checkpoint is not needed', async () => {
+    const { clock, transfers } = setUp();
+    const failed = vi.fn();
+    let isNeeded = true;
+    transfers
+      .fetch(
+        output,
+        () => void (isNeeded = false),
+        () => isNeeded,
+      )
+      .catch(failed);
+    await clock.run(10);
+    expect(failed.mock.calls).toMatchObject([[{ code: 'closed' }]]);
+  });
+
+  it('fails at once when the node closes', async () => {
+    const { clock, transfers } = setUp();
+    const failed = vi.fn();
+    transfers.fetch(output, () => {}).catch(failed);
+    await clock.run(10);
+    transfers.close();
+    await clock.run(1);
+    expect(failed.mock.calls).toMatchObject([[{ code: 'closed' }]]);
+  });
+
+  it('times out early and cancels its requests if the silent sender no longer leads', async () => {
+    const { clock, transfers, signals, electionTimeoutMs } = setUp({ leader: 'c' });
+    const failed = vi.fn();
+    transfers.fetch(output, () => {}).catch(failed);
+    await clock.run(10 * electionTimeoutMs);
+    expect(failed.mock.calls).toMatchObject([[{ code: 'timeout' }]]);
+    expect(new Set(signals.map(({ aborted }) => aborted))).toEqual(new Set([true]));
+  });
 });

@@ -251,3 +251,30 @@ it.each([
   node.input({ type: 'message', from: 'b', message: { type: 'recover', ballot: ballot(9, 'b'), after: '' } });
   expect(node.sent().at(-1)).toMatchObject({ message: { type: 'registers', next } });
 });
+
+describe('the retry of a recovering node', () => {
+  const page = (bytes: number, next: string | null): Partial<Registers> => {
+    const register = { key: 'k', accepted: ballot(1, 'b'), value: new Uint8Array(bytes / 2), applied: {} };
+    return { registers: [register, { ...register, key: 'l' }], next };
+  };
+
+  it('waits for the transfer time at 2 Mbit/s after each copy of a large page', () => {
+    const node = blankNode();
+    const asked = recoverRequest(node, 'b');
+    for (let copy = 0; copy < 2; copy++) {
+      reply(node, 'b', asked, page(1_000_000, 'l'));
+      expect(node.machine.state().timers.recover - node.now).toBeCloseTo(4000, -2);
+      node.wake(1000);
+    }
+  });
+
+  it.each([
+    ['a small page', 2, 'l'],
+    ['the last page of a member', 1_000_000, null],
+  ])('keeps its time after %s', (_, bytes, next) => {
+    const node = blankNode();
+    const { recover } = node.machine.state().timers;
+    reply(node, 'b', recoverRequest(node, 'b'), page(bytes, next));
+    expect(node.machine.state().timers.recover).toBe(recover);
+  });
+});

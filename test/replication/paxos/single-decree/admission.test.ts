@@ -91,3 +91,10 @@ describe('a node that has not learned the chosen value', () => {
     expect(node.sent().map(({ to }) => to)).toEqual(['c']);
   });
 });
+
+it('a node with a new journal returns only the first `inquiry` of a peer that has not confirmed it', () => {
+  const node = new ScriptedNode({ records: [NEW_IDENTITY] });
+  node.receive('c', { type: 'inquiryReply', identity: 'new', known: 'new' });
+  for (const from of ['b', 'b', 'c']) node.receive(from, { type: 'inquiry', identity: from });
+  expect(node.sent('inquiry').map(({ to }) => to)).toEqual(['b']);
+});
