@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { messagePackCodec } from '../../../../src/base/codec/messagepack.js';
 import { openRequests } from '../../../../src/entries/host.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
@@ -57,10 +58,11 @@ describe('a transfer of several chunks', () => {
   const output = { type: 'fetchCheckpoint', from: 'b', index: 4, keepFrom: 1, carry: [] } as const;
 
   /** Node `a`, and a peer `b` that sends the first 16 KiB of its checkpoint and then stays silent. */
-  function setUp({ maxAcceptBytes = 16 * KIB, leader = 'b' } = {}) {
+  function setUp({ maxAcceptBytes = 16 * KIB, maxMessageBytes = 1024 * KIB, leader = 'b' } = {}) {
     const clock = new VirtualClock();
-    const network = new MemoryNetwork({ clock });
-    const parts = { ...memoryNodeOptions('a', ['a'], network), clock, maxAcceptBytes, stateMachine: noopStateMachine };
+    const network = new MemoryNetwork({ clock, codec: messagePackCodec() });
+    const transport = network.transport('a', { maxMessageBytes });
+    const parts = { ...memoryNodeOptions('a'), transport, clock, maxAcceptBytes, stateMachine: noopStateMachine };
     const options = resolveNodeOptions(parts);
     const transfers = new CheckpointTransfers(options, () => leader);
     const data = new Uint8Array(16 * KIB);
@@ -92,6 +94,7 @@ describe('a transfer of several chunks', () => {
   });
 
   it.each([
+    [true, 10, [0, 16]],
     [true, 14_000, [0]],
     [false, 16_000, [0]],
     [false, 14_000, [0, 16]],
@@ -103,6 +106,12 @@ describe('a transfer of several chunks', () => {
     for (const offset of offsets) await request(offset * KIB);
     await clock.run(ms);
     expect(transfers.isSending()).toBe(expected);
+  });
+
+  it('has chunks that fit into a message', async () => {
+    const { store, request } = setUp({ maxAcceptBytes: KIB, maxMessageBytes: 12 * KIB });
+    await store(32 * KIB);
+    expect(((await request(0)) as { data: Uint8Array }).data.length).toBeLessThan(12 * KIB);
   });
 
   it('is abandoned once the checkpoint is not needed', async () => {
@@ -120,10 +129,13 @@ describe('a transfer of several chunks', () => {
     expect(failed.mock.calls).toMatchObject([[{ code: 'closed' }]]);
   });
 
-  it('fails at once when the node closes', async () => {
+  it.each([
+    ['silent', 'b'],
+    ['unreachable', 'c'],
+  ])('fails at once when the node closes while the sender is %s', async (_, from) => {
     const { clock, transfers } = setUp();
     const failed = vi.fn();
-    transfers.fetch(output, () => {}).catch(failed);
+    transfers.fetch({ ...output, from }, () => {}).catch(failed);
     await clock.run(10);
     transfers.close();
     await clock.run(1);

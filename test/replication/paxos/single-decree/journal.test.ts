@@ -84,3 +84,15 @@ it.each<[string, Partial<PaxosState>]>([
   await replayGroup(journal, 'g', (record) => replayPaxos(replayed, decodeRecord(record)));
   expect(replayed).toEqual(state);
 });
+
+it('a PaxosNode writes the checkpoint when it learns the decision in the same turn as it votes', async () => {
+  const [journal, network] = [compactingJournal(), new MemoryNetwork()];
+  const peer = network.transport('b').channel('paxos');
+  const members = { a: null, b: null };
+  const node = await PaxosNode.open({ transport: network.transport('a'), journal, members, newCluster: true });
+  peer.send('a', { type: 'accept', ballot: ballot(1), value: X });
+  peer.send('a', { type: 'chosen', value: X });
+  await node.learn();
+  await node.close();
+  expect(await journal.readCheckpoint('paxos', 0, 1)).not.toBeNull();
+});
