@@ -6,6 +6,7 @@ import { evictOldest } from '../../base/collections/evict.js';
 import { MalformedError } from '../../base/core/errors.js';
 import type { Balancer, NodeState } from './balancer.js';
 import { checkAvailable, checkBalancer, checkNode } from './checks.js';
+import { useDerivedWeights } from './reasons.js';
 
 /** A parsed agent report. Fields that the agent did not mention are absent. */
 export interface AgentReport {
@@ -120,6 +121,7 @@ export class AgentWeights {
   /** @throws InvalidOptionError */
   constructor(balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>) {
     this.#balancer = checkBalancer('balancer', balancer);
+    useDerivedWeights(balancer);
   }
 
   /** All servers, in the order in which they were added. O(servers). */

@@ -1,4 +1,5 @@
 import { checkList, checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
+import { hashKey32 } from '../../base/hashing/key.js';
 
 /** Options of {@link deterministicAperture}. */
 export interface ApertureOptions {
@@ -12,6 +13,13 @@ export interface ApertureOptions {
    * @defaultValue 12, as in Finagle
    */
   readonly minNodes?: number;
+  /**
+   * Whether servers are ordered by a hash of their names, so that each client's subset spans all zones. All clients
+   * must use the same value.
+   *
+   * @defaultValue false: servers are ordered by name, so a subset often lies in one subnet or zone
+   */
+  readonly shuffle?: boolean;
 }
 
 /**
@@ -29,12 +37,13 @@ export function deterministicAperture(
   nodes: Iterable<string>,
   options: ApertureOptions,
 ): [node: string, weight: number][] {
-  checkOptionKeysLite('deterministicAperture', options, 'client clients minNodes');
+  checkOptionKeysLite('deterministicAperture', options, 'client clients minNodes shuffle');
   const { client, clients, minNodes = 12 } = checkOptions('options', options, 'an object with client and clients');
   checkNumber('clients', clients, { min: 1 });
   checkNumber('client', client, { min: 0, max: clients - 1 });
   checkNumber('minNodes', minNodes, { min: 1 });
   const all = [...new Set(checkList('nodes', nodes, 'names'))].sort();
+  if (options.shuffle) all.sort((a, b) => hashKey32(a) - hashKey32(b));
   const count = all.length;
   const weights = new Map<string, number>();
   // Clients and servers are spaced evenly on a ring, and a client uses the servers that its arc overlaps. Positions are

@@ -3,10 +3,13 @@ import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/
 import type { ConsistentHash, WeightedNode } from '../../base/hashing/consistent-hash.js';
 import type { Key, KeyLike } from '../../base/hashing/key.js';
 import { HashRing } from '../../base/hashing/ring.js';
-import { observeLease, type Balancer, type Lease, type NodesLike } from './balancer.js';
+import { canPick } from './candidates.js';
+import { NoNodeError, observeLease, type Balancer, type Lease, type NodesLike } from './balancer.js';
 import { checkEmpty, checkFunction, checkNode, checkNodes } from './checks.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
-import { RoundRobin } from './round-robin.js';
+import { withView } from './pick-view.js';
+import { FULL, setReasons } from './reasons.js';
+import { WeightedRoundRobin } from './round-robin.js';
 
 /** Options of {@link ConsistentHashing}. */
 export interface ConsistentHashingOptions<Context> {
@@ -32,7 +35,7 @@ export interface ConsistentHashingOptions<Context> {
   /**
    * Picks the server for requests without a key. Pass an empty balancer; the servers are added to it for you.
    *
-   * @defaultValue a `RoundRobin`, as in HAProxy
+   * @defaultValue a weighted round robin, as in nginx and HAProxy
    */
   readonly fallback?: Balancer<Context>;
 }
@@ -63,21 +66,21 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   readonly #hash: ConsistentHash;
   readonly #maxInFlight: number;
   readonly #fallback: Balancer<Context>;
-  /** The number of active servers that are below `maxInFlight`. */
-  #freeCount = 0;
+  /** The weight of each server in the hash. It differs from the server's own weight only while that is 0. */
+  readonly #hashWeights = new Map<string, number>();
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike, options: ConsistentHashingOptions<Context>) {
     super();
     checkOptionKeysLite('ConsistentHashing', options, 'key hash maxInFlight fallback');
     checkOptions('options', options, 'an object with a key');
-    const { key, hash = (list) => new HashRing(list), maxInFlight, fallback = new RoundRobin() } = options;
+    const { key, hash = (list) => new HashRing(list), maxInFlight, fallback = new WeightedRoundRobin() } = options;
     this.#key = checkFunction('key', key, 'a function that returns the key of a request');
     this.#maxInFlight = maxInFlight === undefined ? Infinity : checkNumber('maxInFlight', maxInFlight, { min: 1 });
     this.#fallback = checkEmpty('fallback', fallback, 'an empty balancer; servers are added to it for you');
     const list = checkNodes(nodes);
     // Pass all nodes at once, since placement in some algorithms depends on insertion order.
-    this.#hash = checkFunction('hash', hash)(list.map(([node, weight]) => [node, hashWeight(weight)]));
+    this.#hash = checkFunction('hash', hash)(list.map(([node, weight]) => [node, weight || 1]));
     const allowed = 'a ConsistentHash with the given nodes, such as new HashRing(nodes)';
     if (typeof (this.#hash as Partial<ConsistentHash> | undefined)?.add !== 'function')
       throw new InvalidOptionError('the result of hash()', this.#hash, allowed);
@@ -92,8 +95,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     const before = this.memberOf(node)?.weight;
     this.#fallback.add(node, weight);
     try {
-      // Adding an unchanged server would still rebuild the hash.
-      if (before === undefined || hashWeight(before) !== hashWeight(weight)) this.#hash.add(node, hashWeight(weight));
+      this.#setHashWeight(node, weight || (this.#hashWeights.get(node) ?? 1));
     } catch (error) {
       if (before === undefined) this.#fallback.remove(node);
       else this.#fallback.add(node, before);
@@ -106,6 +108,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   /** {@inheritDoc Balancer.remove} */
   override remove(node: string): boolean {
     this.#hash.remove(node);
+    this.#hashWeights.delete(node);
     this.#fallback.remove(node);
     return super.remove(node);
   }
@@ -123,24 +126,47 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
    * @throws NoNodeError if no server is available; OverloadedError if all available servers have `maxInFlight` requests
    */
   pick(context: Context): Lease {
-    const key = (this.#key(context) ?? '') as Key; // numeric keys are passed to the hash unconverted
-    this.active(); // refreshes #freeCount after a change
-    if (this.#freeCount === 0) throw new OverloadedError('every available server', this.#maxInFlight);
+    const key = this.affinityKeyOf(context);
+    const active = this.active();
+    if (!active.some((member) => this.#isUsable(member))) {
+      if (!active.some((member) => canPick(this, member))) throw new NoNodeError(this.size);
+      throw new OverloadedError('every available server', this.#maxInFlight);
+    }
     const member = key.length === 0 ? undefined : this.#findPreferred(key);
     if (member !== undefined) return this.#trackLease(member);
-    const lease = this.#fallback.pick(context);
+    const lease = withView(this.#fallback, this.pickView, () => this.#fallback.pick(context));
     return this.#trackLease(this.memberOf(lease.node)!, lease);
   }
 
   /** {@inheritDoc Balancer.pickNode} */
   override pickNode(node: string): Lease | undefined {
-    const member = this.#usableMember(node);
-    return member && this.#trackLease(member);
+    const lease = super.pickNode(node);
+    const member = this.memberOf(node)!;
+    return lease && this.#isFree(member) ? this.#trackLease(member) : undefined;
   }
 
-  /** Recounts the servers with spare capacity, after the set of active servers has changed. @internal */
-  protected override changed(active: readonly UncountedMember[]): void {
-    this.#freeCount = active.filter((member) => this.#isFree(member)).length;
+  /** The request's key, which is empty if it has none. A grouping layer chooses the group by it too. @internal */
+  affinityKeyOf(context: Context): Key {
+    return (this.#key(context) ?? '') as Key; // numeric keys are passed to the hash unconverted
+  }
+
+  /**
+   * Keeps draining servers in the hash with the median weight of the others. In some hashes, any change of a weight
+   * moves keys between all servers. The former weight would be exact, but clients that start later do not know it.
+   *
+   * @internal
+   */
+  protected override changed(): void {
+    const members = [...this.members()];
+    const weights = members.map(({ weight }) => weight).filter((weight) => weight > 0);
+    const median = weights.sort((a, b) => a - b)[weights.length >> 1]!;
+    for (const { node, weight } of members) if (weight === 0) this.#setHashWeight(node, median);
+  }
+
+  #setHashWeight(node: string, weight: number): void {
+    // Adding an unchanged server would still rebuild the hash.
+    if (this.#hashWeights.get(node) !== weight) this.#hash.add(node, weight);
+    this.#hashWeights.set(node, weight);
   }
 
   /** The key's most preferred server that can take a request. */
@@ -162,13 +188,12 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
 
   /** The server, if it is usable and not draining. */
   #acceptingMember(node: string): UncountedMember | undefined {
-    const member = this.#usableMember(node);
-    return member !== undefined && member.weight > 0 ? member : undefined;
+    const member = this.memberOf(node);
+    return member !== undefined && member.weight > 0 && this.#isUsable(member) ? member : undefined;
   }
 
-  #usableMember(node: string): UncountedMember | undefined {
-    const member = this.memberOf(node);
-    return member?.available && this.#isFree(member) ? member : undefined;
+  #isUsable(member: UncountedMember): boolean {
+    return canPick(this, member) && this.#isFree(member);
   }
 
   #isFree({ inFlight }: UncountedMember): boolean {
@@ -181,29 +206,15 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
    */
   #trackLease(member: UncountedMember, lease = member.lease()): Lease {
     if (this.#maxInFlight === Infinity) return lease;
-    if (++member.inFlight === this.#maxInFlight) this.#onCapacityChange(member, -1);
+    if (++member.inFlight === this.#maxInFlight) this.#syncFallback(member);
     return observeLease(lease, () => {
       member.ended();
-      if (member.inFlight === this.#maxInFlight - 1) this.#onCapacityChange(member, 1);
+      if (member.inFlight === this.#maxInFlight - 1) this.#syncFallback(member);
     });
   }
 
-  /** Records that a server has become full (-1), or has capacity again (1). */
-  #onCapacityChange(member: UncountedMember, delta: 1 | -1): void {
-    if (this.memberOf(member.node) !== member) return; // the server was removed
-    if (member.available && member.weight > 0) this.#freeCount += delta;
-    this.#syncFallback(member);
-  }
-
   #syncFallback(member: UncountedMember): void {
-    this.#fallback.setAvailable(member.node, member.available && this.#isFree(member));
+    if (this.memberOf(member.node) !== member) return; // the server was removed
+    setReasons(this.#fallback, member.node, member.reasons | (this.#isFree(member) ? 0 : FULL));
   }
-}
-
-/**
- * The weight that a server gets in the consistent hash. A draining server (weight 0) stays in the hash with weight 1
- * rather than its former weight, which not all clients know, so that all clients compute the same placement.
- */
-function hashWeight(weight: number): number {
-  return weight === 0 ? 1 : weight;
 }

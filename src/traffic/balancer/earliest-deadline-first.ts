@@ -1,4 +1,5 @@
 import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
+import { candidatesOf, takeTurn } from './candidates.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, drawRandom } from './checks.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
@@ -61,7 +62,9 @@ export class EarliestDeadlineFirst extends UncountedMembers {
   }
 
   pick(): Lease {
-    return this.active()[this.#advance()]!.lease();
+    const active = this.active();
+    const scheduled = this.pickView === undefined ? active[this.#advance()] : undefined;
+    return (scheduled?.reasons === 0 ? scheduled : takeTurn(candidatesOf(this, active))).lease();
   }
 
   /** Returns the index of the server with the earliest deadline, and moves its deadline one step later. */
@@ -102,7 +105,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
     const count = active.length;
     const oldIndexes = new Map(this.#nodes.map((member, i) => [member, i]));
     const [deadlines, oldSeqs, oldSteps, now] = [this.#deadlines, this.#lastPickSeqs, this.#steps, this.#now];
-    const steps = Float64Array.from(active, ({ weight }) => stepOf(weight));
+    const steps = new Float64Array(active.map(({ weight }) => stepOf(weight)));
     this.#steps = steps;
     this.#deadlines = steps.map((step, i) => {
       const index = oldIndexes.get(active[i]!);

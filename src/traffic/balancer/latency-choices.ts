@@ -44,7 +44,7 @@ export interface LatencyOptions {
    * The minimum latency recorded for a failed request, in milliseconds. Keep it above the latency of healthy servers,
    * or a server that fails at once is preferred.
    *
-   * @defaultValue 10000: few requests take longer
+   * @defaultValue 10000 for `LatencyQuantile`. For `PeakEwma`, each failure doubles the server's estimate, up to 10000
    */
   readonly failureLatencyMs?: number;
 }
@@ -60,6 +60,8 @@ export class LatencyMember extends CountedMember {
    * `UNTRIED` before the first pick, and `AWAITING_FIRST_SAMPLE` until that request ends.
    */
   cost = UNTRIED;
+  /** When a failure last raised the estimate. */
+  penalizedAt = -Infinity;
   readonly #recorder: LatencyRecorder;
 
   constructor(node: string, order: number, recorder: LatencyRecorder) {
@@ -123,12 +125,20 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
   protected abstract learn(member: M, latency: number, retention: number): void;
 
   pick(): Lease {
-    return this.choose().lease();
+    return this.choose(this.active()).lease();
   }
 
   /** Whether `second` has a lower cost than `first`, adjusted for requests in flight and weight. @internal */
   protected better(second: M, first: M): boolean {
-    return second.cost * (second.inFlight + 1) * first.weight < first.cost * (first.inFlight + 1) * second.weight;
+    const secondLoad = second.cost * (second.inFlight + 1);
+    const firstLoad = first.cost * (first.inFlight + 1);
+    // Of two equally fast idle servers, the lighter would never win. So it sometimes competes as an equal.
+    if (this.hasDerivedWeights && this.#ignoresWeights(first.weight / second.weight)) return secondLoad < firstLoad;
+    return secondLoad * first.weight < firstLoad * second.weight;
+  }
+
+  #ignoresWeights(ratio: number): boolean {
+    return ratio !== 1 && this.draw() < Math.min(ratio, 1 / ratio);
   }
 
   /** Updates the server's estimate and cost with the latency of a finished request. @internal */
@@ -138,11 +148,17 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
     let latency = Math.max(now - startedAt, MIN_LATENCY_MS);
     if (result?.aborted === true) {
       if (latency <= Math.max(member.latency, MIN_LATENCY_MS)) return this.#discardSample(member);
-    } else if (result?.failed === true) latency = Math.max(latency, this.#failureLatencyMs, member.latency);
+    } else if (result?.failed === true)
+      latency = Math.max(latency, this.failurePenaltyMs(member, startedAt, now), member.latency);
     const growth = this.#growthAt(now);
     this.learn(member, latency, Math.min(1, member.growth / growth));
     member.growth = growth;
     member.cost = member.latency * growth;
+  }
+
+  /** The minimum latency that is recorded for a failed request. @internal */
+  protected failurePenaltyMs(_member: M, _startedAt: number, _now: number): number {
+    return this.#failureLatencyMs;
   }
 
   /**

@@ -1,3 +1,4 @@
+import { candidatesOf, canPick } from './candidates.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { loadOf, Members, IndexedMember } from './members.js';
 
@@ -46,7 +47,12 @@ export class LeastConnections extends Members<TimestampedMember> {
   }
 
   pick(): Lease {
-    return this.active()[this.#winners[1]!]!.lease();
+    const active = this.active();
+    const winner = active[this.#winners[1]!]!;
+    if (canPick(this, winner)) return winner.lease();
+    return candidatesOf(this, active)
+      .reduce((a, b) => ((loadOf(b) - loadOf(a) || b.turn - a.turn) < 0 ? b : a))
+      .lease();
   }
 
   /** @internal */
@@ -60,8 +66,8 @@ export class LeastConnections extends Members<TimestampedMember> {
   protected override changed(active: readonly TimestampedMember[]): void {
     const { length } = active;
     this.#servers = active;
-    this.#loads = Float64Array.from(active, loadOf);
-    this.#changedAt = Float64Array.from(active, ({ turn }) => turn);
+    this.#loads = new Float64Array(active.map(loadOf));
+    this.#changedAt = new Float64Array(active.map(({ turn }) => turn));
     const winners = (this.#winners = new Uint32Array(2 * length));
     active.forEach((member, index) => (member.place = winners[length + index] = index));
     for (let i = length - 1; i > 0; i--) {

@@ -1,5 +1,6 @@
 import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
+import { candidatesOf, canPick } from './candidates.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, drawRandom } from './checks.js';
 import { loadOf, Members, indexAfter, IndexedMember } from './members.js';
@@ -44,9 +45,9 @@ export class LeastOutstanding extends Members<IndexedMember> {
 
   pick(): Lease {
     const active = this.active();
-    const index = this.#findLeastLoaded();
-    const member = active[index]!;
-    this.#next = index + 1 === active.length ? 0 : index + 1;
+    let member = active[this.#findLeastLoaded()]!;
+    if (!canPick(this, member)) member = this.#leastLoadedOf(candidatesOf(this, active));
+    this.#next = member.place + 1 === active.length ? 0 : member.place + 1;
     this.#lastPickedOrder = member.order;
     return member.lease();
   }
@@ -88,6 +89,12 @@ export class LeastOutstanding extends Members<IndexedMember> {
       if (tree[i] !== tree[1]) i++;
     }
     return i - leafCount;
+  }
+
+  /** Like `#findLeastLoaded`, but for a subset of the servers. O(servers). */
+  #leastLoadedOf(candidates: readonly IndexedMember[]): IndexedMember {
+    const hadTurn = ({ place }: IndexedMember): number => Number(place < this.#next);
+    return candidates.reduce((a, b) => ((loadOf(b) - loadOf(a) || hadTurn(b) - hadTurn(a)) < 0 ? b : a));
   }
 
   /** Updates the tree after a request on this server has started or ended. @internal */

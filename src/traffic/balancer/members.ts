@@ -3,7 +3,10 @@
  * servers.
  */
 import { NoNodeError, type Balancer, type Lease, type NodesLike, type NodeState } from './balancer.js';
+import { canPick } from './candidates.js';
 import { checkAvailable, checkNode, checkNodes, MAX_WEIGHT } from './checks.js';
+import type { PickView } from './pick-view.js';
+import { DOWN, isUp, type Reasons } from './reasons.js';
 
 /** A server in a balancer. Each strategy extends it with its own data. */
 export abstract class Member {
@@ -12,10 +15,14 @@ export abstract class Member {
   readonly order: number;
   weight = 1;
   available = true;
+  /** Why the server is not available. */
+  reasons: Reasons = 0;
+  /** The server's score in `takeTurn`. */
+  credit = 0;
   /** The number of open requests, if the strategy counts them. */
   inFlight = 0;
   /** Called when the last request of a removed server ends. Set only while such a server has open requests. */
-  idle: (() => void) | undefined = undefined;
+  idle: (() => void) | undefined;
 
   constructor(node: string, order: number) {
     this.node = node;
@@ -32,8 +39,9 @@ export abstract class Member {
 }
 
 /**
- * The base class of all strategies: it tracks the servers and which of them can be picked. That list is rebuilt at the
- * first pick after a change, so many changes cost no more than one. Calls that change nothing cause no rebuild.
+ * The base class of all strategies: it tracks the servers, and lists the active ones, which are up and have a weight.
+ * That list is rebuilt at the first pick after a change, so many changes cost no more than one. A full or excluded
+ * server stays active; see `candidates.ts`.
  */
 export abstract class Members<M extends Member, Context = void> implements Balancer<Context> {
   readonly #members = new Map<string, M>();
@@ -43,16 +51,20 @@ export abstract class Members<M extends Member, Context = void> implements Balan
    */
   readonly #leaving = new Map<string, M>();
   #nextOrder = 0;
-  /** The cached list of pickable servers. Undefined after a change; `null` if there are none. */
+  /** The cached list of active servers. Undefined after a change; `null` if there are none. */
   #active: readonly M[] | undefined | null;
   /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
+  /** See `SharesState`. @internal */
+  pendingReasons: Reasons = DOWN;
+  /** See `TakesView`. @internal */
+  pickView: PickView | undefined;
 
   /** Picks a server for a request. @throws NoNodeError when all servers are down or have weight 0 */
   abstract pick(context: Context): Lease;
   /** Creates the strategy's record of a new server. @internal */
   protected abstract member(node: string, order: number): M;
-  /** Called after the pickable servers or their weights have changed. The list is never empty. @internal */
+  /** Called after the active servers or their weights have changed. The list is never empty. @internal */
   protected changed(_active: readonly M[]): void {}
 
   /** Adds the initial servers. Call it from the constructor, after all options are set. @internal */
@@ -61,8 +73,8 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   }
 
   pickNode(node: string): Lease | undefined {
-    const member = this.memberOf(node);
-    return member?.available ? member.lease() : undefined;
+    const member = this.#members.get(node);
+    return member && (canPick(this, member) || node === this.pickView?.lastResort) ? member.lease() : undefined;
   }
 
   /** @internal */
@@ -71,16 +83,18 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   }
 
   stateOf(node: string): NodeState | undefined {
-    return this.#members.get(node);
+    const member = this.#members.get(node);
+    // A subclass that picks by this state must not see an excluded server as available.
+    return member && this.pickView?.excluded.has(node) ? { ...member, available: false } : member;
   }
 
-  /** The nodes that can be picked, in the order in which they were added. @throws NoNodeError @internal */
+  /** The active servers, in the order in which they were added. @throws NoNodeError @internal */
   protected active(): readonly M[] {
     return this.#active ?? this.#rebuildActive();
   }
 
   /** How many nodes there are. @internal */
-  protected get size(): number {
+  get size(): number {
     return this.#members.size;
   }
 
@@ -91,14 +105,14 @@ export abstract class Members<M extends Member, Context = void> implements Balan
 
   #rebuildActive(): readonly M[] {
     if (this.#active === undefined) {
-      const active = Array.from(this.#members.values()).filter(({ available, weight }) => available && weight > 0);
+      const active = [...this.members()].filter(({ reasons, weight }) => isUp(reasons) && weight > 0);
       if (active.length > 0) {
         this.changed(active);
         return (this.#active = active);
       }
       this.#active = null; // later picks fail without a scan
     }
-    throw new NoNodeError(this.#members.size);
+    throw new NoNodeError(this.size);
   }
 
   get nodes(): readonly string[] {
@@ -110,20 +124,18 @@ export abstract class Members<M extends Member, Context = void> implements Balan
     const existing = this.#members.get(node);
     const capped = Math.min(weight, MAX_WEIGHT);
     if (existing?.weight === capped) return;
-    const member = existing ?? this.#register(node);
-    member.weight = capped;
+    (existing ?? this.#register(node)).weight = capped;
     this.#active = undefined;
   }
 
   #register(node: string): M {
-    let member = this.member(node, this.#nextOrder);
+    let member = this.member(node, this.#nextOrder++);
     const before = this.#leaving.get(node);
-    if (before !== undefined) {
+    if (before) {
       // Reuse the object, since open leases point to it, but keep only its count of requests.
       member = Object.assign(before, member, { inFlight: before.inFlight });
       this.#leaving.delete(node);
     }
-    this.#nextOrder++;
     this.revision++;
     this.#members.set(node, member);
     return member;
@@ -131,7 +143,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
 
   remove(node: string): boolean {
     const member = this.#members.get(node);
-    if (member === undefined) return false;
+    if (!member) return false;
     this.#members.delete(node);
     if (member.inFlight > 0) {
       this.#leaving.set(node, member);
@@ -143,11 +155,12 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   }
 
   setAvailable(node: string, available: boolean): void {
-    available = checkAvailable(available);
+    const reasons = checkAvailable(available) ? 0 : this.pendingReasons;
     const member = this.#members.get(node);
-    if (member === undefined || member.available === available) return;
-    member.available = available;
-    this.#active = undefined;
+    if (!member) return;
+    if (isUp(member.reasons) !== isUp(reasons)) this.#active = undefined;
+    member.reasons = reasons;
+    member.available = !reasons;
   }
 }
 
@@ -199,6 +212,10 @@ export abstract class UncountedMembers<Context = void> extends Members<Uncounted
 export function indexAfter(active: readonly Member[], lastOrder: number): number {
   const index = active.findIndex(({ order }) => order > lastOrder);
   return Math.max(0, index);
+}
+
+export function hasEqualWeights(members: readonly Member[]): boolean {
+  return members.every(({ weight }) => weight === members[0]!.weight);
 }
 
 /**

@@ -2,6 +2,7 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { checkSync } from '../../base/core/callback-results.js';
+import { candidatesOf, canPick } from './candidates.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction } from './checks.js';
 import { ipBytes } from './keys/client-address.js';
@@ -81,13 +82,18 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
       this.#peers = Array.from(this.members());
       for (const { weight } of this.#peers) this.#totalWeight += weight;
     }
-    const bytes = hashedBytes(this.#address(context));
+    const bytes = this.affinityKeyOf(context);
     for (let hash = HASH_SEED, retries = 0; retries <= MAX_RETRIES; retries++) {
       for (const byte of bytes) hash = (hash * HASH_MULTIPLIER + byte) % HASH_MODULUS; // continues the previous hash
       const peer = this.#peerAt(hash % this.#totalWeight);
-      if (peer.available) return peer.lease();
+      if (canPick(this, peer)) return peer.lease();
     }
-    return roundRobin(active).lease();
+    return roundRobin(candidatesOf(this, active)).lease();
+  }
+
+  /** The key by which a grouping layer chooses the request's group. @internal */
+  affinityKeyOf(context: Context): Uint8Array {
+    return hashedBytes(this.#address(context));
   }
 
   /** @internal */

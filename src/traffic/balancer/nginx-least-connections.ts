@@ -1,3 +1,4 @@
+import { candidatesOf } from './candidates.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { CountedMember, Members } from './members.js';
 
@@ -25,16 +26,22 @@ export class NginxLeastConnections extends Members<SmoothMember> {
 
   pick(): Lease {
     const active = this.active();
-    let best = active[0]!;
+    return this.leastBusyOf(this.pickView === undefined ? active : candidatesOf(this, active)).lease();
+  }
+
+  /** The least busy of some servers, except full ones. @internal */
+  protected leastBusyOf(members: readonly SmoothMember[]): SmoothMember {
+    let best = members[0]!;
     let ties = 0;
-    for (const member of active) {
+    for (const member of members) {
+      if (member.reasons !== 0) return this.leastBusyOf(candidatesOf(this, members));
       const loadDifference = member.inFlight * best.weight - best.inFlight * member.weight;
       if (loadDifference < 0) {
         best = member;
         ties = 1;
       } else if (loadDifference === 0) ties++;
     }
-    return (ties > 1 ? breakTie(active, best) : best).lease();
+    return ties > 1 ? breakTie(members, best) : best;
   }
 
   /** @internal */

@@ -17,11 +17,25 @@ export type PeakEwmaOptions = LatencyOptions;
  * A new server is tried first, with a single request. O(1); reads the clock at the start and end of each request.
  */
 export class PeakEwma extends LatencyChoices<LatencyMember> {
+  readonly #hasFixedPenalty: boolean;
+
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: PeakEwmaOptions = {}) {
     super(options);
     checkOptionKeysLite('PeakEwma', options, 'random now decayMs failureLatencyMs');
+    this.#hasFixedPenalty = options.failureLatencyMs !== undefined;
     this.addAll(nodes);
+  }
+
+  /** Doubles the estimate, once for all the requests that were in flight together. @internal */
+  protected override failurePenaltyMs(member: LatencyMember, startedAt: number, now: number): number {
+    const maxMs = super.failurePenaltyMs(member, startedAt, now);
+    if (this.#hasFixedPenalty) return maxMs;
+    if (startedAt < member.penalizedAt) return 0;
+    member.penalizedAt = now;
+    // A server without an estimate counts as the slowest so far.
+    const estimate = member.latency || [...this.members()].reduce((max, { latency }) => Math.max(max, latency), 0);
+    return Math.min(2 * estimate || maxMs, maxMs);
   }
 
   /** @internal */

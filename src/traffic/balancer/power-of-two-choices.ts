@@ -1,16 +1,24 @@
 import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
+import { candidatesOf, canPick, runningSums, searchSums } from './candidates.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, drawRandom } from './checks.js';
-import { CountedMember, Members } from './members.js';
+import { CountedMember, hasEqualWeights, Members } from './members.js';
 
 /** The base class of strategies that draw two servers at random and pick the better one. */
 export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
+  /** @internal */
+  protected hasDerivedWeights = false;
   readonly #random: () => number;
 
   constructor(random: () => number) {
     super();
     this.#random = checkFunction('random', random);
+  }
+
+  /** See `SharesState`. @internal */
+  useDerivedWeights(): void {
+    this.hasDerivedWeights = true;
   }
 
   /** Returns a random number in [0, 1). @internal */
@@ -26,17 +34,18 @@ export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
    *
    * @internal
    */
-  protected choose(): M {
-    const active = this.active();
+  protected choose(active: readonly M[]): M {
     const { length } = active;
     const drawn = this.draw() * length;
     const index = Math.floor(drawn);
     const first = active[index]!;
+    if (!canPick(this, first)) return this.choose(candidatesOf(this, active));
     if (length === 1) return first;
     // The fractional part of the draw is uniform too. Reuse it to pick among the other servers, so that the two always
     // differ.
     const other = Math.floor((drawn - index) * (length - 1));
     const second = active[other < index ? other : other + 1]!;
+    if (!canPick(this, second)) return this.choose(candidatesOf(this, active));
     return this.better(second, first) ? second : first;
   }
 }
@@ -49,7 +58,8 @@ export interface PowerOfTwoChoicesOptions {
    * Whether the two servers are drawn with probabilities proportional to their weights. Each server's share of requests
    * then follows its weight even while servers are idle. A pick then takes O(log servers).
    *
-   * @defaultValue false: all servers are drawn equally often, and the heavier of two idle servers wins
+   * @defaultValue false: all servers are drawn equally often, and the heavier of two idle servers wins. Under
+   * `SlowStart`, `AgentWeights` or `ReportedWeights`, servers are drawn by weight whenever their weights differ
    */
   readonly drawByWeight?: boolean;
 }
@@ -68,8 +78,9 @@ export interface PowerOfTwoChoicesOptions {
  */
 export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
   readonly #drawByWeight: boolean;
-  /** The running sums of the weights. */
-  #sums = new Float64Array(0);
+  #hasEqualWeights = true;
+  /** The running sums of the active servers' weights, computed on first use. */
+  #sums: Float64Array | undefined;
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: PowerOfTwoChoicesOptions = {}) {
@@ -81,26 +92,29 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
   }
 
   pick(): Lease {
-    return (this.#drawByWeight ? this.#chooseByWeight() : this.choose()).lease();
+    const active = this.active();
+    const isWeighted = this.#drawByWeight || (this.hasDerivedWeights && !this.#hasEqualWeights);
+    return (
+      isWeighted ? this.#chooseByWeight(active, (this.#sums ??= runningSums(active))) : this.choose(active)
+    ).lease();
   }
 
-  #chooseByWeight(): CountedMember {
-    const active = this.active();
-    const sums = this.#sums;
+  #chooseByWeight(active: readonly CountedMember[], sums = runningSums(active)): CountedMember {
     const total = sums.at(-1)!;
     const index = searchSums(sums, this.draw() * total);
     const first = active[index]!;
     // Draw the second server from the rest, by skipping the first server's weight range.
     const point = this.draw() * (total - first.weight);
     const second = active[searchSums(sums, point < sums[index]! - first.weight ? point : point + first.weight)]!;
+    if (!canPick(this, first) || !canPick(this, second)) return this.#chooseByWeight(candidatesOf(this, active));
     // The second wins only if, with this request, it is no more loaded than the first is now.
     return (second.inFlight + 1) * first.weight <= first.inFlight * second.weight ? second : first;
   }
 
-  /** Rebuilds the running sums after servers or weights have changed. @internal */
+  /** @internal */
   protected override changed(active: readonly CountedMember[]): void {
-    let sum = 0;
-    if (this.#drawByWeight) this.#sums = Float64Array.from(active, ({ weight }) => (sum += weight));
+    this.#hasEqualWeights = hasEqualWeights(active);
+    this.#sums = undefined;
   }
 
   /** @internal */
@@ -114,36 +128,13 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
   }
 }
 
-/** The index of the first running sum above `point`, or the last index if rounding put `point` beyond the total. */
-function searchSums(sums: Float64Array, point: number): number {
-  let low = 0;
-  for (let high = sums.length - 1; low < high;) {
-    const middle = (low + high) >> 1;
-    if (sums[middle]! > point) high = middle;
-    else low = middle + 1;
-  }
-  return low;
-}
-
 /**
  * `PowerOfTwoChoices` that draws by weight only while weights differ: O(1) for equal weights, O(log servers) for
  * others.
  */
 export class TwoChoicesByWeight extends PowerOfTwoChoices {
-  #hasEqualWeights = true;
-
   constructor(nodes: NodesLike, random: () => number) {
-    super(nodes, { random, drawByWeight: true });
-  }
-
-  override pick(): Lease {
-    this.active(); // applies pending changes, which updates #hasEqualWeights
-    return this.#hasEqualWeights ? this.choose().lease() : super.pick();
-  }
-
-  /** @internal */
-  protected override changed(active: readonly CountedMember[]): void {
-    this.#hasEqualWeights = active.every(({ weight }) => weight === active[0]!.weight);
-    if (!this.#hasEqualWeights) super.changed(active);
+    super(nodes, { random });
+    this.useDerivedWeights();
   }
 }

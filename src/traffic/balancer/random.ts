@@ -1,8 +1,9 @@
 import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
+import { candidatesOf, canPick } from './candidates.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, drawRandom } from './checks.js';
-import { UncountedMembers } from './members.js';
+import { UncountedMembers, type Member } from './members.js';
 
 /** Options of {@link Random}. */
 export interface RandomOptions {
@@ -35,7 +36,11 @@ export class Random extends UncountedMembers {
   }
 
   pick(): Lease {
-    const active = this.active();
-    return active[Math.floor(drawRandom(this.#random) * active.length)]!.lease();
+    return this.#draw(this.active()).lease();
+  }
+
+  #draw(members: readonly Member[]): Member {
+    const member = members[Math.floor(drawRandom(this.#random) * members.length)]!;
+    return canPick(this, member) ? member : this.#draw(candidatesOf(this, members));
   }
 }

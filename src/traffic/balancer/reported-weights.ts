@@ -2,6 +2,7 @@ import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/
 import { readTime } from '../detector/times.js';
 import type { Balancer, NodeState } from './balancer.js';
 import { checkBalancer, checkNode, MAX_WEIGHT } from './checks.js';
+import { useDerivedWeights } from './reasons.js';
 
 /** The load that a server reports, measured since its last report or over the last few seconds. */
 export interface LoadReport {
@@ -77,6 +78,7 @@ export class ReportedWeights {
     checkOptions('options', options);
     const { blackoutMs = 10_000, expirationMs = 180_000, errorPenalty = 1 } = options;
     this.#balancer = checkBalancer('balancer', balancer);
+    useDerivedWeights(balancer);
     this.#blackoutMs = checkNumber('blackoutMs', blackoutMs, { min: 0, integer: false });
     this.#expirationMs = checkNumber('expirationMs', expirationMs, { min: 1, integer: false });
     this.#errorPenalty = checkNumber('errorPenalty', errorPenalty, { min: 0, integer: false });

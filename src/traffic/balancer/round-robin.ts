@@ -1,7 +1,8 @@
 import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import type { Lease, NodesLike } from './balancer.js';
+import { candidatesOf, canPick, takeTurn } from './candidates.js';
+import { NoNodeError, type Lease, type NodesLike } from './balancer.js';
 import { checkFunction, drawRandom } from './checks.js';
-import { indexAfter, UncountedMembers, type Member } from './members.js';
+import { hasEqualWeights, indexAfter, UncountedMembers, type Member } from './members.js';
 
 /** Options of {@link RoundRobin}. */
 export interface RoundRobinOptions {
@@ -43,16 +44,35 @@ export class RoundRobin extends UncountedMembers {
 
   pick(): Lease {
     const active = this.active();
-    const member = active[this.#next]!;
-    this.#next = this.#next + 1 === active.length ? 0 : this.#next + 1;
-    this.#lastOrder = member.order;
-    return member.lease();
+    for (let left = active.length; left > 0; left--) {
+      const member = active[this.#next]!;
+      this.#next = this.#next + 1 === active.length ? 0 : this.#next + 1;
+      if (!canPick(this, member)) continue;
+      this.#lastOrder = member.order;
+      return member.lease();
+    }
+    throw new NoNodeError(this.size);
   }
 
   /** Finds where to continue the rotation after the server list has changed. @internal */
   protected override changed(active: readonly Member[]): void {
-    if (this.#lastOrder === -1 && this.#random !== undefined)
-      this.#next = Math.floor(drawRandom(this.#random) * active.length);
+    if (this.#lastOrder === -1 && this.#random) this.#next = Math.floor(drawRandom(this.#random) * active.length);
     else this.#next = indexAfter(active, this.#lastOrder);
+  }
+}
+
+/** `RoundRobin` while weights are equal, and otherwise a smooth weighted round robin in O(servers). */
+export class WeightedRoundRobin extends RoundRobin {
+  #hasEqualWeights = true;
+
+  override pick(): Lease {
+    const active = this.active();
+    return this.#hasEqualWeights ? super.pick() : takeTurn(candidatesOf(this, active)).lease();
+  }
+
+  /** @internal */
+  protected override changed(active: readonly Member[]): void {
+    super.changed(active);
+    this.#hasEqualWeights = hasEqualWeights(active);
   }
 }

@@ -1,4 +1,5 @@
 import { sum } from '../../base/core/arithmetic.js';
+import { candidatesOf, takeTurn } from './candidates.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
 
@@ -27,6 +28,12 @@ export class SmoothWeightedRoundRobin extends UncountedMembers {
 
   pick(): Lease {
     const active = this.active();
+    const scheduled = this.pickView === undefined ? active[this.#advance()] : undefined;
+    return (scheduled?.reasons === 0 ? scheduled : takeTurn(candidatesOf(this, active))).lease();
+  }
+
+  /** Returns the index of the next server in the schedule. */
+  #advance(): number {
     const weights = this.#weights;
     const currentWeights = this.#currentWeights;
     let picked = 0;
@@ -40,7 +47,7 @@ export class SmoothWeightedRoundRobin extends UncountedMembers {
       }
     }
     currentWeights[picked] = highest - this.#total;
-    return active[picked]!.lease();
+    return picked;
   }
 
   /**
@@ -51,9 +58,9 @@ export class SmoothWeightedRoundRobin extends UncountedMembers {
    */
   protected override changed(active: readonly UncountedMember[]): void {
     const previousCredits = new Map(this.#nodes.map((member, i) => [member, this.#currentWeights[i]! / this.#total]));
-    const weights = Float64Array.from(active, ({ weight }) => weight);
+    const weights = new Float64Array(active.map(({ weight }) => weight));
     const total = sum(weights);
-    const currentWeights = Float64Array.from(active, (member) => (previousCredits.get(member) ?? 0) * total);
+    const currentWeights = new Float64Array(active.map((member) => (previousCredits.get(member) ?? 0) * total));
     const leftover = sum(currentWeights) / total;
     this.#currentWeights = currentWeights.map((current, i) => current - leftover * weights[i]!);
     this.#nodes = active;

@@ -1,6 +1,7 @@
 import { greatestCommonDivisor } from '../../base/core/arithmetic.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
+import { candidatesOf, takeTurn } from './candidates.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, checkNode, drawRandom } from './checks.js';
 import { Members, UncountedMember } from './members.js';
@@ -70,10 +71,16 @@ export class StaticRoundRobin extends Members<UncountedMember> {
 
   pick(): Lease {
     const active = this.active();
+    const scheduled = this.pickView === undefined ? active[this.#advance()] : undefined;
+    return (scheduled?.reasons === 0 ? scheduled : takeTurn(candidatesOf(this, active))).lease();
+  }
+
+  /** Returns the index of the next server in the table. */
+  #advance(): number {
     const table = this.#table;
-    const member = active[table[this.#next]!]!;
+    const index = table[this.#next]!;
     this.#next = this.#next + 1 === table.length ? 0 : this.#next + 1;
-    return member.lease();
+    return index;
   }
 
   /** @internal */

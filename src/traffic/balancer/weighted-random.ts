@@ -1,5 +1,6 @@
 import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { systemRandom } from '../../base/core/system.js';
+import { candidatesOf, canPick, runningSums, searchSums } from './candidates.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, drawRandom } from './checks.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
@@ -41,14 +42,18 @@ export class WeightedRandom extends UncountedMembers {
     const active = this.active();
     const drawn = drawRandom(this.#random) * active.length;
     const column = Math.floor(drawn);
-    return active[drawn - column < this.#probabilities[column]! ? column : this.#aliases[column]!]!.lease();
+    const member = active[drawn - column < this.#probabilities[column]! ? column : this.#aliases[column]!]!;
+    if (canPick(this, member)) return member.lease();
+    const candidates = candidatesOf(this, active);
+    const sums = runningSums(candidates);
+    return candidates[searchSums(sums, drawRandom(this.#random) * sums.at(-1)!)]!.lease();
   }
 
   /** Rebuilds the alias table after servers or weights have changed. @internal */
   protected override changed(active: readonly UncountedMember[]): void {
     const count = active.length;
     const total = active.reduce((sum, { weight }) => sum + weight, 0);
-    const probabilities = Float64Array.from(active, ({ weight }) => (weight / total) * count);
+    const probabilities = new Float64Array(active.map(({ weight }) => (weight / total) * count));
     const aliases = new Int32Array(count);
     const underfull: number[] = [];
     const overfull: number[] = [];

@@ -220,6 +220,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #nodes = new Map<string, ServerState>();
   readonly #listeners = new Listeners<[node: string, healthy: boolean]>();
   readonly #recoveries = new Listeners<[node: string]>();
+  readonly #passes = new Listeners<[node: string]>();
   /** Servers that wait for their check, oldest first. */
   readonly #due = new Set<ServerState>();
   readonly #failureFromResult: (checkResult: unknown) => Error | null;
@@ -293,6 +294,11 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
    */
   onRecovery(listener: (node: string) => void): () => void {
     return this.#recoveries.add(listener);
+  }
+
+  /** @internal */
+  onPassedCheck(listener: (node: string) => void): () => void {
+    return this.#passes.add(listener);
   }
 
   /** The status of each server, in the order in which they were added. */
@@ -374,6 +380,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     this.#reportIfDown(server, wasHealthy);
     if (server.healthy !== wasHealthy) this.#listeners.emit(server.node, server.healthy);
     if (success && server.successes === this.#settings.healthyThreshold) this.#recoveries.emit(server.node);
+    if (success) this.#passes.emit(server.node);
   }
 
   /**

@@ -23,6 +23,8 @@ export interface HealthSource {
    * @returns a function that unsubscribes; safe to call twice
    */
   onRecovery?(listener: (node: string) => void): () => void;
+  /** Calls the listener after each health check that a server passes. @internal */
+  onPassedCheck?(listener: (node: string) => void): () => void;
 }
 
 /**
@@ -39,6 +41,15 @@ export function allOf(...sources: readonly HealthSource[]): HealthSource {
       throw new InvalidOptionError('source', source, 'a HealthSource; pass several sources as separate arguments');
   const isHealthy = (node: string): boolean =>
     sources.every((source) => checkSync('isHealthy', source.isHealthy(node)));
+  const forwardIfHealthy = (event: 'onRecovery' | 'onPassedCheck') => (listener: (node: string) => void) => {
+    const forward = (node: string): void => {
+      if (isHealthy(node)) listener(node);
+    };
+    const unsubscribe = sources.map((source) => source[event]?.(forward));
+    return () => {
+      for (const stop of unsubscribe) stop?.();
+    };
+  };
   return {
     isHealthy,
     subscribe(listener) {
@@ -47,15 +58,8 @@ export function allOf(...sources: readonly HealthSource[]): HealthSource {
         for (const stop of unsubscribe) stop();
       };
     },
-    onRecovery(listener) {
-      const forward = (node: string): void => {
-        if (isHealthy(node)) listener(node);
-      };
-      const unsubscribe = sources.map((source) => source.onRecovery?.(forward));
-      return () => {
-        for (const stop of unsubscribe) stop?.();
-      };
-    },
+    onRecovery: forwardIfHealthy('onRecovery'),
+    onPassedCheck: forwardIfHealthy('onPassedCheck'),
   };
 }
 

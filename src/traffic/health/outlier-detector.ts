@@ -194,6 +194,11 @@ export class OutlierDetector {
     return server !== undefined && this.#ejected.has(server);
   }
 
+  /** See {@link OutlierStatus.multiplier}. @internal */
+  multiplierOf(node: string): number {
+    return this.#nodes.get(node)?.multiplier ?? 0;
+  }
+
   /**
    * Ends expired ejections, and compares the servers if an interval is over. Call it before each request. O(1) when
    * nothing is due.

@@ -21,7 +21,7 @@ export type HttpServer =
       /** `http://` or `https://`, a host and an optional port; no path. */
       readonly url: string;
       /**
-       * The server's share of the requests in flight, relative to others, 0 or more. With 0 it gets none. @defaultValue
+       * The server's share of the requests, relative to others, 0 or more. With 0 it gets none. @defaultValue
        * 1
        */
       readonly weight?: number;
@@ -110,15 +110,16 @@ export interface ServersOptions extends LogOptions {
    * When to eject a server temporarily because it fails more than the others; `false` disables this.
    *
    * @defaultValue `{ maxEjected: 0.5 }`: a server is ejected after 5 failures in a row, for 30 s the first time. At
-   * most half of the servers are ejected, since a wider failure usually has another cause
+   * most half of the servers are ejected, since a wider failure usually has another cause. If servers differ in
+   * `priority`, all but one may be ejected, so that a standby can take over
    */
   readonly ejection?: OutlierDetectorOptions | false;
   /**
    * The balancer that picks a server for each request. Pass a balancer that has no servers yet. With a
    * `ConnectionLimits` in it, requests wait in its queue while all servers are full.
    *
-   * @defaultValue `NginxLeastConnections`, which picks the server with the fewest requests in flight relative to its
-   * weight. Servers that tie take turns by weight. Only the default follows the `priority` of endpoints
+   * @defaultValue servers get shares of the requests by weight, and of equal servers the least busy is picked. A
+   * server that is far busier than a similar one is skipped. Only the default follows the `priority` of endpoints
    */
   readonly balancer?: Balancer<HttpRequest> | Balancer;
   /**

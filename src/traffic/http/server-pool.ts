@@ -23,10 +23,8 @@ import type { HttpRequest } from '../balancer/keys/http-request.js';
 import { budgetOf, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.js';
 import { HealthGate } from '../balancer/layers/health-gate.js';
 import { OutlierEjection } from '../balancer/layers/outlier-ejection.js';
-import { mayPanic } from '../balancer/layers/priority-levels.js';
 import { queues, type ServerQueue } from '../balancer/layers/server-queue.js';
 import { SessionTable } from '../balancer/layers/sessions/session-table.js';
-import { NginxLeastConnections } from '../balancer/nginx-least-connections.js';
 import { replaceNodes } from '../balancer/replace-nodes.js';
 import type { Endpoint } from '../health/endpoint.js';
 import {
@@ -38,7 +36,6 @@ import {
 import type { RetryBudget } from '../resilience/retry-budget.js';
 import { isRepeatable, type RetryableRequest } from './attempts.js';
 import { ByPriority } from './by-priority.js';
-import { DrainGuard } from './drain-guard.js';
 import { underlyingCause, NoServerError } from './errors.js';
 import {
   parseOrigin,
@@ -51,6 +48,7 @@ import {
   type ServersOptions,
 } from './server-options.js';
 import { ServerSet, ServerLease, type PooledServer, type ServerStatus } from './server.js';
+import { WeightedLeastBusy } from './weighted-least-busy.js';
 
 interface PoolOptions<Context> extends Omit<ServersOptions, 'balancer' | 'checks'> {
   readonly balancer?: Balancer<Context> | Balancer | undefined;
@@ -109,7 +107,7 @@ export class ServerPool<Context = HttpRequest> {
   readonly #parseName: ParseName;
   readonly #random: () => number;
   readonly #ejection: OutlierEjection<Context> | undefined;
-  readonly #hasDefaultEjection: boolean;
+  readonly #hasDefaultMaxEjected: boolean;
   readonly #checks: HealthChecks | undefined;
   readonly #gate: HealthGate<Context> | undefined;
   readonly #servers: ServerSet;
@@ -130,7 +128,7 @@ export class ServerPool<Context = HttpRequest> {
   /** @throws InvalidOptionError */
   constructor(options: PoolOptions<Context>, config: ServerPoolConfig<Context>) {
     const { name, checks, stickyKey, parseName = parseOrigin, strategy = () => httpStrategy(stickyKey) } = config;
-    const { servers, ejection = { maxEjected: MAX_EJECTED }, signal, random = systemRandom } = options;
+    const { servers, ejection = {}, signal, random = systemRandom } = options;
     const clock = (this.clock = checkClock(options.clock));
     this.maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
     this.timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? defaultTimeoutMs(options), { min: 1 });
@@ -142,7 +140,7 @@ export class ServerPool<Context = HttpRequest> {
     const budget = options.budget ?? options.retryBudget;
     this.budget = budgetOf(this, clock, budget);
     this.defaults = defaultLimits({ maxAttempts: options.maxAttempts, budget });
-    this.#hasDefaultEjection = options.ejection === undefined;
+    this.#hasDefaultMaxEjected = ejection !== false && ejection?.maxEjected === undefined;
     this.#usesPriorities = options.balancer === undefined;
     this.#warnOnce = createWarnOnce(options);
     this.#name = name;
@@ -158,9 +156,6 @@ export class ServerPool<Context = HttpRequest> {
       this.#checks = new HealthChecks({ clock, random, onError, log, ...checks });
       balancer = this.#gate = new HealthGate(balancer, { source: this.#checks });
     }
-    // Keep drained servers out of use in panic mode. Compatibility: the user's balancer may already have servers. It
-    // then gets no guard, because a layer can wrap only an empty balancer.
-    if (mayPanic(balancer) && balancer.nodes.length === 0) balancer = new DrainGuard(balancer);
     if (stickyKey !== undefined) balancer = new SessionTable(balancer, { key: stickyKey, now });
     this.balancer = balancer;
     this.queue = queues.get(balancer);
@@ -219,7 +214,7 @@ export class ServerPool<Context = HttpRequest> {
     // A lower-priority (standby) server gets requests only when no preferred server is usable. So with standbys,
     // outlier detection must be allowed to eject every server.
     const hasStandby = this.#usesPriorities && new Set(this.#priorities.values()).size > 1;
-    if (this.#hasDefaultEjection) this.#ejection!.outlierDetector.maxEjected = hasStandby ? 1 : MAX_EJECTED;
+    if (this.#hasDefaultMaxEjected) this.#ejection!.outlierDetector.maxEjected = hasStandby ? 1 : MAX_EJECTED;
     return rotate(list, this.#random).map(({ node, weight }) => [node, weight]);
   }
 
@@ -248,19 +243,8 @@ export class ServerPool<Context = HttpRequest> {
       return this.wrapLease(picker.pick(request));
     } catch (error) {
       if (!isQuorateError(error, 'no-node')) throw error;
-      if (this.#readmitEjected()) return this.pick(request, picker);
       throw new NoServerError(this.#noServerMessage(), { cause: error });
     }
-  }
-
-  /**
-   * Readmits one ejected server, which may be the only healthy one if all others are down or draining. Returns whether
-   * it did.
-   */
-  #readmitEjected(): boolean {
-    if (!this.#hasDefaultEjection) return false;
-    const ejected = this.#servers.all().find((server) => server.weight > 0 && this.#stateOf(server) === 'ejected');
-    return ejected !== undefined && this.#ejection!.endEjection(ejected.url);
   }
 
   /**
@@ -349,11 +333,11 @@ export class ServerPool<Context = HttpRequest> {
 }
 
 /**
- * Creates the default balancer: least connections, or with sticky sessions a hash, so that all processes pick the same
+ * Creates the default balancer: by weight and load, or with sticky sessions a hash, so that all processes pick the same
  * server for a new session. Unlike a ring, rendezvous hashing accepts any weights.
  */
 function httpStrategy<Context>(key: ServerPoolConfig<Context>['stickyKey']): Balancer<Context> {
-  const fallback: Balancer<Context> = new NginxLeastConnections();
+  const fallback: Balancer<Context> = new WeightedLeastBusy();
   if (key === undefined) return fallback;
   return new ConsistentHashing([], { key, fallback, hash: (nodes) => new RendezvousHash(nodes) });
 }

@@ -7,6 +7,7 @@ import { InvalidOptionError, TimeoutError } from '../../base/core/errors.js';
 import { deferred, onDeadline, holdProcessUntil, type Deferred } from '../../base/waiting/index.js';
 import type { Balancer, Lease, RequestResult } from '../balancer/balancer.js';
 import { ABORTED } from '../balancer/layers/attempts.js';
+import { DRAINED, setReasons } from '../balancer/reasons.js';
 import type { HealthChecks } from '../health/health-checks.js';
 import { OpenList, type OpenListItem } from './node/open-list.js';
 import type { ListedServer } from './server-options.js';
@@ -198,7 +199,7 @@ export class ServerSet {
     if (servers.length === 0 && !this.#removed.has(url))
       throw new InvalidOptionError('server', url, `one of ${this.nodes.join(', ')}`);
     for (const server of servers) server.isDraining = isDraining;
-    this.#balancer.setAvailable(url, !isDraining);
+    setReasons(this.#balancer, url, isDraining ? DRAINED : 0);
     return servers;
   }
 

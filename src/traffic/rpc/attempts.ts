@@ -91,6 +91,8 @@ export class Attempts implements Waiter {
   readonly #start: number;
   /** The lease of the first attempt. */
   #lease: Lease | undefined;
+  /** When the first attempt left the balancer's queue, if there is one. */
+  #sentAt: number | undefined;
   #settle!: (output: unknown) => void;
   /** How many attempts may have taken effect. Once the call is hedged or retried, this includes attempts in flight. */
   #uncertainAttempts = 0;
@@ -125,7 +127,9 @@ export class Attempts implements Waiter {
   async #sendQueued(): Promise<void> {
     const { key, timeoutMs, signal } = this.#call;
     const limit = timeoutMs === Infinity ? { signal } : { timeoutMs: wholeMs(timeoutMs), signal };
-    this.#sendFirst(await this.#options.balancer.acquire!(key, limit), this.#remainingMs);
+    const lease = await this.#options.balancer.acquire!(key, limit);
+    this.#sentAt = this.#options.clock.now();
+    this.#sendFirst(lease, this.#remainingMs);
   }
 
   #sendFirst(lease: Lease, remainingMs: number): void {
@@ -154,7 +158,7 @@ export class Attempts implements Waiter {
     const retry = (): Promise<unknown> => {
       const tracker = this.#createTracker(this.#options.maxAttempts);
       if (this.#lease !== undefined) {
-        tracker.recordAttempt(this.#lease.node);
+        tracker.recordAttempt(this.#lease.node, this.#sentAt);
         tracker.recordFailure(this.#lease, error);
         this.#uncertainAttempts++;
         this.#recordFailure(this.#lease.node, error);
@@ -241,6 +245,7 @@ export class Attempts implements Waiter {
       clock,
       signal,
       deadline,
+      startedAt: this.#start,
       isAnswer: isApplicationError,
       wasNeverStarted: wasNotAccepted,
     };

@@ -32,6 +32,41 @@ export type Accepted = { readonly change: string; readonly tests: readonly Accep
 export const ACCEPTED: readonly Accepted[] = [
   {
     reason: 'accepts more',
+    change: '`OutlierEjection` uses an ejected server when no other is left.',
+    tests: [
+      {
+        file: 'traffic/balancer/layers/outlier-ejection.test.ts',
+        name: 'OutlierEjection has no panic mode: throws when all non-ejected nodes are down',
+        failsWith: 'expected function to throw an error',
+      },
+    ],
+  },
+  {
+    reason: 'internal or wording',
+    change: "A pick's view replaces the internal field `isFurtherAttempt`.",
+    tests: [
+      {
+        file: 'traffic/balancer/layers/sessions/session-table.test.ts',
+        name: 'a session moves to whichever of two concurrent retries succeeds first',
+        failsWith: "expected [ [ 'b', 'b' ], 'b' ]",
+      },
+    ],
+  },
+  {
+    reason: 'corrected wrong result',
+    change: 'In `ConsistentHashing`, requests without a key follow the weights.',
+    tests: ['after any sequence of events', 'of picks regardless of earlier `pickNode` calls'].map((condition) => ({
+      file: 'traffic/balancer/consistent-hashing.test.ts',
+      name: `ConsistentHashing without keys: common balancer behaviour gives each node its share ${condition}`,
+      failsWith: 'Property failed',
+    })),
+    provenBy: {
+      file: 'traffic/balancer/consistent-hashing.test.ts',
+      name: 'ConsistentHashing without keys: common balancer behaviour gives each node its share after any sequence of events',
+    },
+  },
+  {
+    reason: 'accepts more',
     change: "`renewTls` renews the outgoing certificates of a WebSocket transport on the user's server.",
     tests: [
       {

@@ -52,8 +52,8 @@ balancerSuite('ConsistentHashing on RendezvousHash, with a limit', {
 balancerSuite('ConsistentHashing without keys', {
   make: (nodes) => hashing(nodes, { maxInFlight: 100 }),
   context: () => undefined,
-  weighted: false,
-  lag: () => 1,
+  weighted: true,
+  lag: () => 2,
 });
 
 const algorithms: { readonly name: string; readonly hash: (nodes: Nodes) => ConsistentHash }[] = [

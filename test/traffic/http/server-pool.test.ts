@@ -165,11 +165,11 @@ describe('ejection from a pool', () => {
     expect(states()).toEqual(['ejected', 'up', 'up', 'up']);
   });
 
-  it('with explicit options does not end early when the other servers are drained', async () => {
+  it('with explicit options leaves a last resort when the other servers are drained', async () => {
     const { pool, fail } = poolWith({ servers: ['a', 'b'], ejection: { maxEjected: 0.5 } });
     fail('a');
     await pool.drain('b');
-    expect(() => pool.pick(GET)).toThrow(expect.objectContaining({ code: 'no-server' }));
+    expect(pool.pick(GET).server.host).toBe('a');
   });
 });
 
@@ -204,7 +204,7 @@ it('a pool without available servers readmits only an ejected server with a weig
   fail('ab');
   pool.setServers([{ url: 'a', weight: 0 }, ...'bcd']);
   await Promise.all([pool.drain('c'), pool.drain('d')]);
-  pool.pick(GET).done();
+  for (let i = 0; i < 5; i++) pool.pick(GET).done();
   pool.setServers([...'abcd']);
   expect(states()).toEqual(['ejected', 'up', 'draining', 'draining']);
 });

@@ -48,7 +48,9 @@ export interface FollowEndpointsOptions extends LogOptions {
 }
 
 /**
- * Keeps a balancer's servers in sync with a source: adds new servers, removes missing ones, and sets weights. The
+ * Keeps a balancer's servers in sync with a source: adds new servers, removes missing ones, and sets weights.
+ * A weight that you set yourself, such as 0 to drain a server, stays until the source changes that server's weight.
+ * The
  * source is `dnsEndpoints` from `quorate/health/node`, or any async iterable that yields the whole list each time, as
  * names or {@link Endpoint}s.
  *
@@ -76,6 +78,7 @@ export async function followEndpoints(
   const { signal, onEndpoints, allowEmpty = false } = options;
   const onError = resolveOnError(options) ?? sourceReporter(options, source);
   const maxNodes = checkNumber('maxNodes', options.maxNodes ?? 65_536, { min: 1 });
+  let lastWeights = new Map<string, number>();
   for await (const list of untilAborted(source, signal)) {
     const errors: unknown[] = [];
     const skipped = skipsInvalid(source) ? errors : undefined;
@@ -84,16 +87,26 @@ export async function followEndpoints(
       if (endpoints.length === 0 && errors.length > 0) throw errors.pop();
       if (endpoints.length === 0 && !allowEmpty) throw emptyListError();
       onEndpoints?.(endpoints);
-      replaceValidNodes(
-        balancer,
-        endpoints.map(({ node, weight = 1 }) => [node, weight] as const),
-        skipped,
-      );
+      const weights = new Map(endpoints.map(({ node, weight = 1 }) => [node, weight]));
+      replaceValidNodes(balancer, keepLocalWeights(balancer, weights, lastWeights), skipped);
+      lastWeights = weights;
     } catch (error) {
       errors.push(error);
     }
     for (const error of errors) onError(error);
   }
+}
+
+/** Keeps the current weight of each server whose listed weight is unchanged, so that a new list does not end a drain. */
+function keepLocalWeights(
+  balancer: Pick<Balancer, 'nodes' | 'stateOf'>,
+  weights: ReadonlyMap<string, number>,
+  lastWeights: ReadonlyMap<string, number>,
+): [node: string, weight: number][] {
+  return Array.from(weights, ([node, weight]) => [
+    node,
+    lastWeights.get(node) === weight ? (balancer.stateOf?.(node)?.weight ?? weight) : weight,
+  ]);
 }
 
 /**

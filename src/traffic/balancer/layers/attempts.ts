@@ -12,9 +12,8 @@ import { RetryBudget } from '../../resilience/retry-budget.js';
 import { isOutOfTime, isOwnFault } from '../../resilience/verdict.js';
 import type { Balancer, Lease, RequestResult } from '../balancer.js';
 import { checkBalancer } from '../checks.js';
-import { walkLayers, type Layer } from './layer.js';
-import type { OutlierEjection } from './outlier-ejection.js';
-import { pickExcept } from './pick-except.js';
+import { withView, type PickView } from '../pick-view.js';
+import { mayReachAnother } from './outage.js';
 import { queues } from './server-queue.js';
 import type { CookiePick } from './sessions/cookie-sessions.js';
 
@@ -98,11 +97,10 @@ export const ABORTED: RequestResult = { failed: false, aborted: true };
  * Converts the error of an attempt into a result for the balancer. An abort by the caller does not count against the
  * server, unless it was a timeout, as with `AbortSignal.timeout`.
  *
- * @param isFirstAttempt - whether this was the first attempt. Only then does a timeout count against the server,
- *   because later attempts had less time
+ * @param hadMostTime - whether the server had most of the request's time. Only then does a timeout count against it
  */
-export function resultOf(error: unknown, signal: AbortSignal | undefined, isFirstAttempt: boolean): RequestResult {
-  if (signal?.aborted === true) return isFirstAttempt && isOutOfTime(signal) ? FAILED : ABORTED;
+export function resultOf(error: unknown, signal: AbortSignal | undefined, hadMostTime: boolean): RequestResult {
+  if (signal?.aborted === true) return hadMostTime && isOutOfTime(signal) ? FAILED : ABORTED;
   return isOwnFault(error) ? ABORTED : FAILED;
 }
 
@@ -119,7 +117,7 @@ export interface AttemptRules {
   readonly maxAttempts: number;
   /**
    * Which limits the user left at their defaults. A default limit does not count attempts that failed to connect, as
-   * long as an untried server remains. Dead servers look idle, so balancers pick them first, and they would otherwise
+   * long as an untried server may be up. Dead servers look idle, so balancers pick them first, and they would otherwise
    * use up all attempts. Trying them adds no load.
    *
    * @defaultValue both limits count every attempt
@@ -129,6 +127,8 @@ export interface AttemptRules {
   readonly signal?: AbortSignal | undefined;
   /** No attempt starts after this value of `clock.now()`. @defaultValue `Infinity` */
   readonly deadline?: number;
+  /** When the request began, if that was before the tracker was created. */
+  readonly startedAt?: number;
   /** Whether an error is a valid response from a healthy server, such as "sold out". @defaultValue always false */
   readonly isAnswer?: (error: unknown) => boolean;
   /**
@@ -168,6 +168,9 @@ export class AttemptTracker<Context> {
   readonly #balancer: Balancer<Context>;
   readonly #context: Context;
   readonly #tried = new Set<string>();
+  readonly #startedAt: number;
+  /** When the first attempt began, after any wait in the queue. */
+  #sentAt = 0;
   #lastNode = '';
   #attemptCount = 0;
   /**
@@ -183,6 +186,7 @@ export class AttemptTracker<Context> {
     this.#balancer = balancer;
     this.#context = context;
     this.rules = rules;
+    this.#startedAt = rules.startedAt ?? rules.clock.now();
   }
 
   /** How much time is left for further attempts. */
@@ -246,7 +250,9 @@ export class AttemptTracker<Context> {
 
   /** Waits for the backoff. Returns false if no time is left for another attempt. */
   async #backOff(plan: RetryPlan<unknown>): Promise<boolean> {
-    if (plan.backoffMs === 0) return true;
+    // Beyond `maxAttempts`, a request only searches for a server that is up, and waiting does not help with that.
+    const isSearching = this.#counted >= this.rules.maxAttempts && this.unreachable.has(this.#lastNode);
+    if (plan.backoffMs === 0 || isSearching) return true;
     const ms = (plan.requestedDelayMs?.() ?? 0) + backOffMs(plan, ++this.#backoffCount, plan.random);
     if (ms >= this.remainingMs) return false;
     await sleep(this.rules.clock, ms, this.rules.signal);
@@ -262,7 +268,8 @@ export class AttemptTracker<Context> {
   }
 
   /** Records an attempt on a server. Callers need this only if they picked the server themselves. */
-  recordAttempt(node: string): void {
+  recordAttempt(node: string, sentAt?: number): void {
+    if (this.#attemptCount === 0) this.#sentAt = sentAt ?? this.rules.clock.now();
     this.#tried.add((this.#lastNode = node));
     this.#attemptCount++;
     this.#counted++;
@@ -270,13 +277,15 @@ export class AttemptTracker<Context> {
 
   /** Tells the balancer that an attempt ended with an error. */
   recordFailure(lease: Lease, error: unknown, isFirst = this.#attemptCount === 1): void {
-    const { signal, isAnswer, wasNeverStarted } = this.rules;
+    const { signal, clock, isAnswer, wasNeverStarted } = this.rules;
     if (wasNeverStarted?.(error) === true) this.#counted--;
     if (wasNotSent(error)) {
       this.unreachable.add(lease.node);
       this.#mayBeOtherHost ||= !wasNotSentTo(error, lease.node);
     }
-    const result = resultOf(error, signal, isFirst);
+    const wasMostlyQueued = queues.has(this.#balancer) && this.#sentAt - this.#startedAt > clock.now() - this.#sentAt;
+    const ranOutOfTime = wasMostlyQueued && isQuorateError(error, 'timeout') && this.remainingMs < 1;
+    const result = ranOutOfTime ? ABORTED : resultOf(error, signal, isFirst && !wasMostlyQueued);
     lease.done(result === FAILED && signal?.aborted !== true && isAnswer?.(error) === true ? ANSWERED : result);
   }
 
@@ -306,8 +315,8 @@ export class AttemptTracker<Context> {
   /** Whether attempts that failed to connect are exempt from this limit; see {@link AttemptRules.defaults}. */
   #ignoresUnreachable(limit: keyof DefaultLimits): boolean {
     if (this.unreachable.size === 0 || this.#mayBeOtherHost || this.rules.defaults?.[limit] !== true) return false;
-    const layers: Partial<Balancer<Context>>[] = [...walkLayers(this.#balancer)]; // `CookieSessions` has no `nodes`
-    return layers.some(({ nodes }) => nodes?.some((node) => !this.#tried.has(node)));
+    const search = { tried: this.#tried, unreachable: this.unreachable, startedAt: this.#startedAt };
+    return mayReachAnother(this.#balancer, search, this.rules.clock.now());
   }
 
   /** Picks an untried server if possible, or else any server. Waits if the balancer has a queue. */
@@ -329,56 +338,42 @@ export class AttemptTracker<Context> {
    * for.
    */
   pickReachable(): Lease {
-    let lease: Lease;
     try {
-      lease = pickExcept(this.#balancer, this.#context, this.unreachable);
+      return this.#pick({ excluded: this.unreachable });
     } catch (error) {
       if (isQuorateError(error, 'overloaded')) throw error;
-      lease = this.#balancer.pick(this.#context);
+      return this.#pick({ excluded: new Set() });
     }
-    this.recordAttempt(lease.node);
-    return lease;
   }
 
   /** Picks a server outside `except` (by default, the tried servers), if one is free now. Never throws. */
   tryUntried(except: ReadonlySet<string> = this.#tried): Lease | undefined {
-    return this.#tryPick(() => pickExcept(this.#balancer, this.#context, except));
+    return this.#tryPick({ excluded: except, allowsLastResort: false });
   }
 
-  /**
-   * Like `tryUntried`, but ends an outlier ejection early if no other server is left. The ejected server may be the
-   * only healthy one.
-   */
+  /** Like `tryUntried`, but accepts an ejected server as a last resort, since it may be the only healthy one. */
   tryOther(except: ReadonlySet<string> = this.#tried): Lease | undefined {
-    const other = this.tryUntried(except);
-    if (other !== undefined) return other;
-    const layers = [...walkLayers(this.#balancer)] as Partial<Pick<OutlierEjection, 'endOther'>>[];
-    return layers.some((layer) => layer.endOther?.(except)) ? this.tryUntried(except) : undefined;
+    return this.#tryPick({ excluded: except });
   }
 
   /** Picks an untried server, or else any server, if one is free now. Never throws. */
   tryAny(): Lease | undefined {
-    return this.tryUntried() ?? this.#tryPick(() => this.#balancer.pick(this.#context));
+    return this.tryUntried() ?? this.#tryPick({ excluded: new Set() });
   }
 
-  /**
-   * Runs `pick` for a retry or hedge, and records the attempt. Returns undefined if `pick` throws, since the caller
-   * then gets the result of an earlier attempt.
-   */
-  #tryPick(pick: () => Lease): Lease | undefined {
-    const layers = [...walkLayers(this.#balancer)] as Partial<Layer<Context>>[];
-    const sessions = layers.filter(({ remembersNodes }) => remembersNodes);
-    // Tell sticky-session layers that this is a retry, so that they rebind the session only once the new server has
-    // responded.
-    for (const layer of sessions) layer.isFurtherAttempt = true;
+  /** Returns undefined if the pick throws, since the caller then gets the result of an earlier attempt. */
+  #tryPick(view: PickView): Lease | undefined {
     try {
-      const lease = pick();
-      this.recordAttempt(lease.node);
-      return lease;
+      return this.#pick(view);
     } catch {
       return undefined;
-    } finally {
-      for (const layer of sessions) layer.isFurtherAttempt = false;
     }
+  }
+
+  /** Picks the server for a retry or hedge, and records the attempt. */
+  #pick(view: PickView): Lease {
+    const lease = withView(this.#balancer, { ...view, isRetry: true }, () => this.#balancer.pick(this.#context));
+    this.recordAttempt(lease.node);
+    return lease;
   }
 }

@@ -3,6 +3,7 @@ import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { readFlag } from '../../../base/core/callback-results.js';
 import type { Lease } from '../balancer.js';
 import { checkFunction } from '../checks.js';
+import { withView } from '../pick-view.js';
 import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js';
 
 /** Options of {@link Backups}. */
@@ -53,7 +54,8 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
     const found = this.attempt(this.group(false), context);
     if (isLease(found)) return found;
     const backups = this.group(true);
-    const lease = backups && !this.#all ? firstLease(backups) : undefined;
+    const lease =
+      backups && !this.#all ? withView(backups.balancer, this.pickView, () => firstLease(backups)) : undefined;
     return lease ?? this.firstOf([backups, this.group(false)], context);
   }
 

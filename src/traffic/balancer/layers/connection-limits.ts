@@ -10,11 +10,9 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { checkClock } from '../../../base/core/system.js';
 import type { WaitOptions } from '../../resilience/policy.js';
 import { observeLease, type Balancer, type Lease } from '../balancer.js';
+import { EJECTED, FULL, type Reasons } from '../reasons.js';
 import { Layer, forbidInside, walkLayers } from './layer.js';
-import { pickExcept } from './pick-except.js';
-import { mayPanic } from './priority-levels.js';
-import { queues, ServerQueue } from './server-queue.js';
-import { SlowStart } from './slow-start.js';
+import { queues, ServerQueue, waitsFor } from './server-queue.js';
 
 /** Options of {@link ConnectionLimits}. */
 export interface ConnectionLimitsOptions {
@@ -38,8 +36,7 @@ export interface ConnectionLimitsOptions {
  *
  * The layers around it have `acquire` too. To limit all servers together, or by priority, use `RequestScheduler`.
  *
- * O(1) per request; when a server becomes full or free, O(servers) for most strategies. So choose a limit that is
- * seldom reached.
+ * O(1) per request. A pick takes O(servers) if the strategy's first choice is full.
  */
 export class ConnectionLimits<Context = void> extends Layer<Context> implements AsyncDisposable {
   /** The class name as a literal, because minifiers rename classes. @internal */
@@ -47,17 +44,9 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     return 'ConnectionLimits';
   }
 
+  /** @internal */
+  override readonly blockReason: Reasons = FULL;
   readonly #maxPerNode: number;
-  /**
-   * Whether an inner `PriorityLevels` may enter panic mode, in which it picks even unavailable servers. Full servers
-   * must then be excluded from each pick explicitly.
-   */
-  readonly #mayPanic: boolean;
-  /**
-   * An inner `SlowStart` layer, if any. Full servers are then blocked with its `setFull`. With `setAvailable`, a server
-   * that stops being full would look as if it had recovered, and would restart its slow start.
-   */
-  readonly #slowStart: SlowStart<Context> | undefined;
   readonly #queue: ServerQueue;
   /** The open requests of each server. A removed server stays until it has none. */
   readonly #inFlight = new Map<string, { count: number }>();
@@ -71,8 +60,6 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     const { maxPerNode, maxQueued = 1000, queueTimeoutMs = 5000 } = options;
     const clock = checkClock(options.clock);
     forbidInside(ConnectionLimits, inner, ConnectionLimits, 'only the lower limit would apply; remove one of them');
-    this.#slowStart = findSlowStart(inner);
-    this.#mayPanic = mayPanic(inner);
     for (const layer of walkLayers(inner)) if (layer instanceof Layer) layer.onTold = () => this.#queue.serveSoon();
     this.#maxPerNode = checkNumber('maxPerNode', maxPerNode, { min: 1 });
     checkNumber('maxQueued', maxQueued, { min: 0 });
@@ -98,12 +85,11 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
    */
   override pick(context: Context): Lease {
     try {
-      if (!this.#mayPanic || this.#full.size === 0) return super.pick(context);
-      return this.given(pickExcept(this.inner, context, this.#full));
+      return super.pick(context);
     } catch (error) {
-      if (isQuorateError(error, 'no-node') && this.#isAnyFull())
-        throw new OverloadedError('every server', this.#maxPerNode, { cause: error });
-      throw error;
+      if (!isQuorateError(error, 'no-node') || !this.#isAnyFull()) throw error;
+      const overload = new OverloadedError('every server', this.#maxPerNode, { cause: error });
+      throw waitsFor(overload, { except: this.pickView?.excluded });
     }
   }
 
@@ -154,7 +140,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   }
 
   protected override allows(node: string): boolean {
-    return this.#slowStart !== undefined || !this.#full.has(node);
+    return !this.#full.has(node);
   }
 
   protected override given(lease: Lease): Lease {
@@ -171,13 +157,16 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   #setFull(node: string, isFull: boolean): void {
     if (isFull) this.#full.add(node);
     else this.#full.delete(node);
-    if (this.#slowStart === undefined) this.tell(node);
-    else this.#slowStart.setFull(node, isFull);
+    this.tell(node);
   }
 
-  /** Whether any available server is full, so that waiting can help. */
+  /** Whether a server that the request may get is full, so that waiting can help. */
   #isAnyFull(): boolean {
-    for (const node of this.#full) if (this.wasToldAvailable(node)) return true;
+    for (const node of this.#full) {
+      const { weight = 0, reasons = 0 } = this.innerStateOf(node) ?? {};
+      // An ejected server is worth waiting for too, as a last resort.
+      if (weight > 0 && (reasons & ~EJECTED) === FULL && !this.pickView?.excluded.has(node)) return true;
+    }
     return false;
   }
 }
@@ -185,13 +174,4 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
 /** Throws for a server that was added directly to an inner balancer, since this layer cannot limit it. */
 function throwUnknownServer({ node }: Lease): never {
   throw new InvalidOptionError('the picked server', node, 'added to the outermost layer, not to an inner balancer');
-}
-
-/** Finds the inner `SlowStart` layer. @throws LayerOrderError if it is inside a grouping layer */
-function findSlowStart<Context>(balancer: Balancer<Context>): SlowStart<Context> | undefined {
-  if (balancer instanceof SlowStart) return balancer as SlowStart<Context>;
-  if (balancer instanceof Layer) return findSlowStart((balancer as Layer<Context>).inside[0]!);
-  const problem = 'in a group, a server that was full for a moment would start slowly';
-  forbidInside(ConnectionLimits, balancer, SlowStart, `${problem}; use SlowStart around ${balancer.constructor.name}`);
-  return undefined;
 }

@@ -3,8 +3,14 @@
  * first chooses a group, and then lets that group's own balancer pick the server.
  */
 import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.js';
+import { hashKey32, type Key as HashKey } from '../../../base/hashing/key.js';
+import { derive32 } from '../../../base/hashing/mix.js';
 import { NoNodeError, type Balancer, type Lease, type NodeState } from '../balancer.js';
 import { checkAvailable, checkFunction, checkNode, isEmpty, MAX_WEIGHT } from '../checks.js';
+import { withView, type PickView } from '../pick-view.js';
+import { DOWN, DRAINED, EJECTED, FULL, isUp, setReasons, useDerivedWeights } from '../reasons.js';
+import type { Reasons, ServerState } from '../reasons.js';
+import { effectiveState } from './effective-state.js';
 import { LayerOrderError, walkLayers, type Layer } from './layer.js';
 import { shareQueue } from './server-queue.js';
 
@@ -21,6 +27,11 @@ export interface GroupedOptions<Context> {
    * as a test. The balancer must not need to be closed.
    */
   readonly make: () => Balancer<Context>;
+}
+
+/** A strategy that picks by a key. */
+interface HasAffinity<Context> {
+  affinityKeyOf(context: Context): HashKey;
 }
 
 /**
@@ -43,11 +54,23 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   partOf: (node: string) => number = () => 1;
   /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
+  /** See `SharesState`. @internal */
+  pendingReasons: Reasons = DOWN;
+  /** See `TakesView`. @internal */
+  pickView: PickView | undefined;
+  #hasDerivedWeights = false;
+  /** The sample's innermost strategy. */
+  readonly #strategy: Partial<HasAffinity<Context>>;
+  /** The seed for the hash of a request's key. It differs between nested layers, so that they choose independently. */
+  readonly #seed: number;
 
   constructor(make: () => Balancer<Context>) {
     this.#balancerFactory = make;
     this.#sample = this.#createBalancer();
-    for (const layer of walkLayers(this.#sample)) {
+    const layers = [...walkLayers(this.#sample)];
+    this.#strategy = layers.at(-1) as Partial<HasAffinity<Context>>;
+    this.#seed = layers.length;
+    for (const layer of layers) {
       const { judgesHealth, remembersNodes } = layer as Partial<Layer>;
       if (!judgesHealth && !remembersNodes) continue;
       const [outer, inner] = [new.target.name, layer.constructor.name];
@@ -85,6 +108,20 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   }
 
   /**
+   * Returns the random source for one request's choice of a group. If the strategy picks by a key, the numbers come
+   * from the key's hash, so that a key keeps its group, as in Envoy.
+   *
+   * @internal
+   */
+  protected randomFor(context: Context, random: () => number): () => number {
+    const key = this.#strategy.affinityKeyOf?.(context) ?? '';
+    if (key.length === 0) return random;
+    const hash = hashKey32(key, this.#seed);
+    let draws = 0;
+    return () => (derive32(hash, ++draws) >>> 0) / 2 ** 32;
+  }
+
+  /**
    * Tries to pick a server from one group. Returns the lease, the `overloaded` error if the group's servers are full,
    * or undefined if none is available.
    *
@@ -93,7 +130,8 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   protected attempt(group: Group<Key, Context> | undefined, context: Context): Lease | QuorateError | undefined {
     if (group === undefined || (group.available === 0 && !group.panics)) return undefined;
     try {
-      return group.balancer.pick(context);
+      const { balancer } = group;
+      return this.pickView ? withView(balancer, this.pickView, () => balancer.pick(context)) : balancer.pick(context);
     } catch (error) {
       if (isQuorateError(error, 'no-node')) return undefined;
       if (isQuorateError(error, 'overloaded')) return error;
@@ -130,6 +168,17 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     return [this.#sample, ...Array.from(this.#groups.values(), ({ balancer }) => balancer)];
   }
 
+  /** See `effectiveState`. @internal */
+  innerStateOf(node: string): ServerState | undefined {
+    return this.#groupOf.get(node)?.innerStateOf(node);
+  }
+
+  /** See `SharesState`. @internal */
+  useDerivedWeights(): void {
+    this.#hasDerivedWeights = true;
+    for (const { balancer } of this.groups) useDerivedWeights(balancer);
+  }
+
   /**
    * Adds a server, or changes its weight. Its group is looked up again, and the server moves if that has changed.
    *
@@ -141,7 +190,8 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     const key = this.keyOf(node);
     const before = this.#groupOf.get(node);
     const group = this.#groups.get(key) ?? new Group(key, this.#createBalancer());
-    group.add(node, weight, before?.isAvailable(node) ?? true, this.partOf(node));
+    const reasons = before?.stateOf(node)?.reasons ?? 0;
+    group.add(node, weight, reasons === 0, this.partOf(node), reasons);
     this.#groups.set(key, group);
     this.#groupOf.set(node, group);
     if (before === undefined) this.revision++;
@@ -161,13 +211,15 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   setAvailable(node: string, available: boolean): void {
     available = checkAvailable(available);
     const group = this.#groupOf.get(node);
-    if (group?.setAvailable(node, available)) this.changed(group);
+    if (group?.setAvailable(node, available, this.pendingReasons)) this.changed(group);
   }
 
   /** Picks this server if it is available, in any group, even with weight 0. */
   pickNode(node: string): Lease | undefined {
     const group = this.#groupOf.get(node);
-    return group?.isAvailable(node) ? group.balancer.pickNode(node) : undefined;
+    if (group === undefined || !(group.stateOf(node)!.available || node === this.pickView?.lastResort))
+      return undefined;
+    return withView(group.balancer, this.pickView, () => group.balancer.pickNode(node));
   }
 
   #removeFromGroup(group: Group<Key, Context>, node: string): void {
@@ -181,6 +233,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     const allowed = 'a function that returns a new balancer without servers';
     if (!isEmpty(balancer)) throw new InvalidOptionError('make', this.#balancerFactory, allowed);
     shareQueue(this, balancer);
+    if (this.#hasDerivedWeights) useDerivedWeights(balancer);
     return balancer;
   }
 }
@@ -191,9 +244,10 @@ export function isLease(found: Lease | Error | undefined): found is Lease {
 }
 
 /** A server's weight and availability as set by the user or by an enclosing layer. */
-interface ServerState {
+interface GroupServer {
   weight: number;
   available: boolean;
+  reasons: Reasons;
   /**
    * The fraction of its full weight that the server has during slow start. Rounded up to a multiple of 1/128, so that
    * the group's running total has no floating-point error.
@@ -205,21 +259,21 @@ interface ServerState {
 export class Group<Key, Context> {
   readonly key: Key;
   readonly balancer: Balancer<Context>;
-  /** The number of servers with a weight above 0. */
+  /** The number of servers in service: they have a weight above 0, and are not drained. */
   hosts = 0;
-  /** The number of available servers with a weight above 0. */
+  /** How many of the hosts are healthy, including full ones. */
   available = 0;
-  /** The number of available servers with a weight above 0, where a server in slow start counts as less than one. */
+  /** Like `available`, but a server in slow start counts as less than one. */
   ready = 0;
   #panics = false;
-  readonly #servers = new Map<string, ServerState>();
+  readonly #servers = new Map<string, GroupServer>();
 
   constructor(key: Key, balancer: Balancer<Context>) {
     this.key = key;
     this.balancer = balancer;
   }
 
-  /** Whether the group is in panic mode, in which unavailable servers may be picked too. */
+  /** Whether the group is in panic mode, in which unhealthy servers may be picked too. */
   get panics(): boolean {
     return this.#panics;
   }
@@ -227,7 +281,7 @@ export class Group<Key, Context> {
   set panics(panics: boolean) {
     if (this.#panics === panics) return;
     this.#panics = panics;
-    for (const [node, { available }] of this.#servers) this.balancer.setAvailable(node, available || panics);
+    for (const [node, { reasons }] of this.#servers) setReasons(this.balancer, node, this.#innerReasons(reasons));
   }
 
   /** Whether the group has no servers, not even with weight 0. */
@@ -242,34 +296,49 @@ export class Group<Key, Context> {
 
   /** Whether the group is draining: its only available servers have weight 0. O(servers). */
   get isDraining(): boolean {
-    return this.available === 0 && [...this.#servers.values()].some(({ available }) => available);
+    return this.available === 0 && [...this.#servers.values()].some(({ reasons }) => isUp(reasons));
   }
 
-  /** The total weight of the available servers. O(servers), because a running sum would drift. */
+  /** The total weight of the healthy servers. O(servers), because a running sum would drift. */
   get availableWeight(): number {
+    return this.#weightOf(isUp);
+  }
+
+  /** The total weight of all servers, whatever their state. */
+  get totalWeight(): number {
+    return this.#weightOf(() => true);
+  }
+
+  #weightOf(counts: (reasons: Reasons) => boolean): number {
     let sum = 0;
-    for (const { weight, available } of this.#servers.values()) if (available) sum += weight;
+    for (const { weight, reasons } of this.#servers.values()) if (counts(reasons)) sum += weight;
     return Math.min(sum, MAX_WEIGHT);
   }
 
-  /** Whether a server of the group is available. */
-  isAvailable(node: string): boolean {
-    return this.#servers.get(node)?.available === true;
+  /** See `effectiveState`. */
+  innerStateOf(node: string): ServerState {
+    const { weight, reasons } = this.#servers.get(node)!;
+    return effectiveState(this.balancer, node) ?? { weight, reasons: this.#innerReasons(reasons) };
   }
 
-  stateOf(node: string): NodeState | undefined {
+  /** Panic mode overrides only health. */
+  #innerReasons(reasons: Reasons): Reasons {
+    return this.#panics ? reasons & ~(DOWN | EJECTED) : reasons;
+  }
+
+  stateOf(node: string): (NodeState & ServerState) | undefined {
     return this.#servers.get(node);
   }
 
   /** Adds a server, or changes its weight. If this throws, nothing has changed. @throws InvalidOptionError */
-  add(node: string, weight: number, available: boolean, slowStartFraction = 1): void {
+  add(node: string, weight: number, available: boolean, slowStartFraction = 1, reasons = available ? 0 : DOWN): void {
     this.balancer.add(node, weight);
     const before = this.#servers.get(node);
     if (before !== undefined) this.#adjustCounts(before, -1);
-    const state = { weight, available, part: Math.ceil(128 * slowStartFraction) / 128 };
+    const state = { weight, available, reasons, part: Math.ceil(128 * slowStartFraction) / 128 };
     this.#servers.set(node, state);
     this.#adjustCounts(state, 1);
-    this.balancer.setAvailable(node, available || this.#panics);
+    setReasons(this.balancer, node, this.#innerReasons(reasons));
   }
 
   remove(node: string): void {
@@ -280,21 +349,24 @@ export class Group<Key, Context> {
     this.balancer.remove(node);
   }
 
-  /** Marks a server as available or down. Returns whether its availability changed. */
-  setAvailable(node: string, available: boolean): boolean {
+  /** Marks a server as available or down. Returns whether that changed more than whether it is full. */
+  setAvailable(node: string, available: boolean, cause = DOWN): boolean {
     const state = this.#servers.get(node);
-    if (state === undefined || state.available === available) return false;
+    const reasons = available ? 0 : cause;
+    if (state === undefined || state.reasons === reasons) return false;
+    const changedReasons = state.reasons ^ reasons;
     this.#adjustCounts(state, -1);
     state.available = available;
+    state.reasons = reasons;
     this.#adjustCounts(state, 1);
-    this.balancer.setAvailable(node, available || this.#panics);
-    return true;
+    setReasons(this.balancer, node, this.#innerReasons(reasons));
+    return changedReasons !== FULL;
   }
 
-  #adjustCounts({ weight, available, part: slowStartFraction }: ServerState, delta: 1 | -1): void {
-    if (weight === 0) return;
+  #adjustCounts({ weight, reasons, part: slowStartFraction }: GroupServer, delta: 1 | -1): void {
+    if (weight === 0 || (reasons & DRAINED) !== 0) return;
     this.hosts += delta;
-    if (!available) return;
+    if (!isUp(reasons)) return;
     this.available += delta;
     this.ready += delta * slowStartFraction;
   }

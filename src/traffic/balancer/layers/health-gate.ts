@@ -35,6 +35,8 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
 
   /** Marks this as a layer that blocks unhealthy servers, which is not allowed inside a grouping layer. @internal */
   override readonly judgesHealth = true;
+  /** The `OutlierEjection` inside or outside this layer. An outer one sets this itself. @internal */
+  outlierEjection: OutlierEjection<Context> | undefined;
   readonly #unhealthy = new Set<string>();
   readonly #source: HealthSource | undefined;
   readonly #endsEjections: boolean;
@@ -47,9 +49,13 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
     const { source, endsEjections = true } = checkOptions('options', options);
     this.#source = source;
     this.#endsEjections = checkBoolean('endsEjections', endsEjections);
+    this.outlierEjection = [...walkLayers(inner)].find(
+      (layer): layer is OutlierEjection<Context> => 'outlierDetector' in layer,
+    );
     this.#unsubscribe = [
       source?.subscribe((node, healthy) => this.setHealthy(node, healthy)),
       source?.onRecovery?.((node) => this.#endEjection(node)),
+      endsEjections ? source?.onPassedCheck?.((node) => this.outlierEjection?.recordPassedCheck(node)) : undefined,
     ];
   }
 
@@ -77,11 +83,8 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
     this.close();
   }
 
-  /** Ends a recovered server's ejection. The `OutlierEjection` may be inside or outside this layer. */
   #endEjection(node: string): void {
-    if (!this.#endsEjections) return;
-    this.onRecovery?.(node);
-    for (const inside of walkLayers(this.inner)) (inside as Partial<OutlierEjection>).endEjection?.(node);
+    if (this.#endsEjections) this.outlierEjection?.endEjection(node);
   }
 
   protected override added(node: string): void {

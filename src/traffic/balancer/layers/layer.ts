@@ -6,14 +6,18 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { warnOnce } from '../../../base/core/report.js';
 import type { Balancer, Lease, NodeState } from '../balancer.js';
 import { checkAvailable, checkEmpty, checkNode } from '../checks.js';
+import { withView, type PickView } from '../pick-view.js';
+import { DOWN, isUp, setReasons, useDerivedWeights, type Reasons, type ServerState } from '../reasons.js';
+import { effectiveState } from './effective-state.js';
 import { shareQueue } from './server-queue.js';
 
 /** A server's weight and availability as set by the user or by an enclosing layer. */
-interface ServerState {
+interface LayerServer {
   weight: number;
   available: boolean;
-  /** The effective weight that was passed to the inner balancer. */
-  effectiveWeight: number;
+  reasons: Reasons;
+  /** The state that was passed to the inner balancer. */
+  readonly inner: { weight: number; reasons: Reasons };
 }
 
 /**
@@ -32,23 +36,15 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   readonly judgesHealth: boolean = false;
   /** Whether this layer remembers the server of each session. @internal */
   readonly remembersNodes: boolean = false;
-  /**
-   * True while a server is being picked for a retry or hedge. A sticky-session layer then rebinds the session only if
-   * that attempt succeeds.
-   *
-   * @internal
-   */
-  isFurtherAttempt = false;
+  /** The reason that this layer gives for the servers that it does not allow. @internal */
+  readonly blockReason: Reasons = DOWN;
+  /** See `SharesState`. @internal */
+  pendingReasons: Reasons = DOWN;
+  /** See `TakesView`. @internal */
+  pickView: PickView | undefined;
   /** Called after this layer has updated a server in the inner balancer. @internal */
   onTold: (() => void) | undefined;
-  /**
-   * Called when this layer learns that a server is healthy again. An enclosing `OutlierEjection` sets it, to end the
-   * ejection early.
-   *
-   * @internal
-   */
-  onRecovery: ((node: string) => void) | undefined;
-  readonly #servers = new Map<string, ServerState>();
+  readonly #servers = new Map<string, LayerServer>();
 
   /**
    * @param inner - the balancer to wrap. It must be empty: add servers to the outermost layer
@@ -79,6 +75,9 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   /** Called when a server's availability changes, before the inner balancer is updated. */
   protected availabilityChanged(_node: string, _available: boolean): void {}
 
+  /** Called when a server goes down or comes up. Unlike its availability, that ignores whether it is full. @internal */
+  protected upChanged(_node: string, _isUp: boolean): void {}
+
   /** Applies time-based changes that are due. Called before each pick. @internal */
   update(): void {}
 
@@ -106,14 +105,15 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     const state = this.#servers.get(node);
     if (state === undefined) return;
     const weight = state.weight * this.factor(node);
-    if (weight !== state.effectiveWeight) this.#setInnerWeight(node, state, weight);
-    this.inner.setAvailable(node, state.available && this.allows(node));
+    if (weight !== state.inner.weight) this.#setInnerWeight(node, state, weight);
+    state.inner.reasons = state.reasons | (this.allows(node) ? 0 : this.blockReason);
+    setReasons(this.inner, node, state.inner.reasons);
     this.onTold?.();
   }
 
-  #setInnerWeight(node: string, state: ServerState, weight: number): void {
+  #setInnerWeight(node: string, state: LayerServer, weight: number): void {
     this.inner.add(node, weight);
-    state.effectiveWeight = weight;
+    state.inner.weight = weight;
   }
 
   get nodes(): readonly string[] {
@@ -138,6 +138,22 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     return [this.inner];
   }
 
+  /** See `effectiveState`. @internal */
+  innerStateOf(node: string): ServerState | undefined {
+    return effectiveState(this.inner, node) ?? this.#servers.get(node)?.inner;
+  }
+
+  /** See `SharesState`. @internal */
+  useDerivedWeights(): void {
+    useDerivedWeights(this.inner);
+  }
+
+  /** See `TakesView`. @internal */
+  withInnerView<T>(pick: () => T): T {
+    this.update(); // first, or it could undo the view of a custom strategy
+    return withView(this.inner, this.pickView, pick);
+  }
+
   add(node: string, weight = 1): void {
     checkNode(node, weight);
     const state = this.#servers.get(node);
@@ -147,7 +163,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
       return;
     }
     this.inner.add(node, weight);
-    this.#servers.set(node, { weight, available: true, effectiveWeight: weight });
+    this.#servers.set(node, { weight, available: true, reasons: 0, inner: { weight, reasons: 0 } });
     this.added(node);
     this.tell(node);
   }
@@ -161,10 +177,14 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
 
   setAvailable(node: string, available: boolean): void {
     available = checkAvailable(available);
+    const reasons = available ? 0 : this.pendingReasons;
     const state = this.#servers.get(node);
-    if (state === undefined || state.available === available) return;
+    if (state === undefined || state.reasons === reasons) return;
+    const before = state.reasons;
+    state.reasons = reasons;
     state.available = available;
-    this.availabilityChanged(node, available);
+    if (isUp(before) !== isUp(reasons)) this.upChanged(node, isUp(reasons));
+    if (before === 0 || available) this.availabilityChanged(node, available);
     this.tell(node);
   }
 
@@ -176,7 +196,14 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
         'invalid-option',
         () => 'servers were added to an inner balancer; add them to the outermost layer',
       );
-    return this.given(this.inner.pick(context));
+    return this.given(this.#pickLastResort() ?? this.inner.pick(context));
+  }
+
+  /** An ejected server is in no schedule, so the innermost layer asks for it by name. */
+  #pickLastResort(): Lease | undefined {
+    const node = this.pickView?.lastResort;
+    if (node === undefined || this.inner instanceof Layer || !('pickView' in this.inner)) return undefined;
+    return this.inner.pickNode(node);
   }
 
   pickNode(node: string): Lease | undefined {

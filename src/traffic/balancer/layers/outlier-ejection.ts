@@ -3,9 +3,24 @@
  * `given`, the hook through which `Layer` passes each lease. When a server is ejected or returns, `Layer.tell` updates
  * the inner balancer.
  */
+import { isQuorateError } from '../../../base/core/errors.js';
 import { OutlierDetector, type OutlierDetectorOptions, type OutlierStatus } from '../../health/outlier-detector.js';
 import { observeLease, type Balancer, type Lease } from '../balancer.js';
+import { withView, type PickView } from '../pick-view.js';
+import { EJECTED, type Reasons } from '../reasons.js';
+import { isUsable } from './effective-state.js';
 import { Layer, forbidInside, walkLayers } from './layer.js';
+
+/** How many last-resort requests must succeed in a row to end an ejection. */
+const SUCCESSES_TO_RETURN = 5;
+
+/** The signs that an ejected server has recovered. */
+interface Probation {
+  /** The successful last-resort requests since the last failed one. */
+  successes: number;
+  /** How many more health checks the server must pass. */
+  checksLeft: number;
+}
 
 /**
  * Temporarily ejects servers whose requests fail more often than others. Call `done({ failed: true })` when the server
@@ -15,6 +30,10 @@ import { Layer, forbidInside, walkLayers } from './layer.js';
  * By default about a tenth of the servers at most is ejected at a time, so that a shared failure, such as of a
  * database, does not eject them all. If half of them may fail together, raise `maxEjected` or add health checks. Put
  * `SlowStart` inside this layer.
+ *
+ * A request that has no other server left gets an ejected one as a last resort. Five such successes in a row end the
+ * ejection. So do passed `HealthChecks` of a `HealthGate`, unless you set `baseEjectionMs`: two for a first ejection,
+ * and twice as many for each further one.
  *
  * O(1) per request, O(servers) per interval. There is no timer: pending work is done at the next request.
  *
@@ -29,7 +48,11 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   /** Marks this as a layer that blocks unhealthy servers, which is not allowed inside a grouping layer. @internal */
   override readonly judgesHealth = true;
   /** @internal */
+  override readonly blockReason: Reasons = EJECTED;
+  /** @internal */
   readonly outlierDetector: OutlierDetector;
+  /** The ejected servers, in the order in which they become the last resort. */
+  readonly #ejected = new Map<string, Probation>();
 
   /**
    * @param inner - an empty balancer
@@ -41,16 +64,48 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
     this.outlierDetector = new OutlierDetector({
       ...options,
       onEjection: (node, ...details) => {
+        const checksLeft =
+          options.baseEjectionMs === undefined ? 2 ** this.outlierDetector.multiplierOf(node) : Infinity;
+        this.#ejected.set(node, { successes: 0, checksLeft });
         this.tell(node);
         options.onEjection?.(node, ...details);
       },
       onReturn: (node) => {
+        this.#ejected.delete(node);
         this.tell(node);
         options.onReturn?.(node);
       },
     });
-    for (const inside of walkLayers(inner))
-      if (inside instanceof Layer) inside.onRecovery = (node) => this.endEjection(node);
+    for (const inside of walkLayers(inner)) if ('outlierEjection' in inside) inside.outlierEjection = this;
+  }
+
+  /** Picks a server that is not ejected, or an ejected one if no other is left. @throws NoNodeError */
+  override pick(context: Context): Lease {
+    try {
+      return super.pick(context);
+    } catch (error) {
+      const lease = isRefusal(error) ? this.#pickEjected(context, this.pickView ?? { excluded: new Set() }) : undefined;
+      if (lease === undefined) throw error;
+      return lease;
+    }
+  }
+
+  /** Picks the last resort. A server that is only full is not a reason to use one. */
+  #pickEjected(context: Context, view: PickView): Lease | undefined {
+    if (this.#ejected.size === 0 || view.allowsLastResort === false) return undefined;
+    if (this.nodes.some((node) => !view.excluded.has(node) && isUsable(this, node))) return undefined;
+    for (const [node, probation] of [...this.#ejected]) {
+      const { weight, reasons } = this.innerStateOf(node) ?? {};
+      if (weight === 0 || reasons !== EJECTED || view.excluded.has(node)) continue;
+      this.#ejected.delete(node);
+      this.#ejected.set(node, probation);
+      try {
+        return withView(this, { ...view, lastResort: node }, () => super.pick(context));
+      } catch (error) {
+        if (!isRefusal(error)) throw error;
+      }
+    }
+    return undefined;
   }
 
   /** Whether a server is ejected, as of the last request. */
@@ -66,15 +121,10 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
     return this.outlierDetector.endEjection(node);
   }
 
-  /**
-   * Ends the ejection of one server that is not in `tried`, if there is one. Used when a request has failed on all
-   * other servers.
-   *
-   * @internal
-   */
-  endOther(tried: ReadonlySet<string>): boolean {
-    const node = this.nodes.find((other) => !tried.has(other) && this.isEjected(other));
-    return node !== undefined && this.endEjection(node);
+  /** Records that a server has passed a health check. @internal */
+  recordPassedCheck(node: string): void {
+    const probation = this.#ejected.get(node);
+    if (probation !== undefined && --probation.checksLeft === 0) this.endEjection(node);
   }
 
   /** The status of each server, as of the last request. O(servers). */
@@ -93,6 +143,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
 
   protected override removed(node: string): void {
     this.outlierDetector.remove(node);
+    this.#ejected.delete(node);
   }
 
   protected override allows(node: string): boolean {
@@ -100,9 +151,19 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   }
 
   protected override given(lease: Lease): Lease {
-    const recordResult = this.outlierDetector.begin(lease.node);
+    const { node } = lease;
+    const recordResult = this.outlierDetector.begin(node);
+    const probation = this.#ejected.get(node);
     return observeLease(lease, (result) => {
-      if (result?.aborted !== true) recordResult(result?.failed === true);
+      if (result?.aborted === true) return;
+      recordResult(result?.failed === true);
+      if (probation === undefined || probation !== this.#ejected.get(node)) return;
+      probation.successes = result?.failed === true ? 0 : probation.successes + 1;
+      if (probation.successes === SUCCESSES_TO_RETURN) this.endEjection(node);
     });
   }
+}
+
+function isRefusal(error: unknown): boolean {
+  return isQuorateError(error, 'no-node') || isQuorateError(error, 'overloaded');
 }

@@ -1,12 +1,11 @@
 import { checkList } from '../../../base/core/options.js';
 import type { Balancer, Lease } from '../balancer.js';
 import { checkBalancer } from '../checks.js';
-import { Members, type Member } from '../members.js';
-import { walkLayers, type Layer } from './layer.js';
+import { withView, type TakesView } from '../pick-view.js';
 
 /**
  * Picks a server other than the given ones, for example to retry a failed request. Hashing moves on to the next
- * preferred server. O(servers), so do not use it for every request.
+ * preferred server. It costs one pick, or O(servers) if the strategy's first choice is excluded.
  *
  * @throws NoNodeError if no other server is available
  */
@@ -17,21 +16,9 @@ export function pickExcept<Context>(
   ...args: [Iterable<string>] | [Context, Iterable<string>]
 ): Lease {
   const [context, except] = (args.length === 1 ? [undefined, args[0]] : args) as [Context, Iterable<string>];
-  const excluded = checkList('except', except, 'names');
-  const layers = [...walkLayers(checkBalancer('balancer', balancer, 'pick'))];
-  // Servers are excluded by marking them unavailable for one pick. Apply time-based changes first: an ejection that
-  // expired during the pick would mark an excluded server available again.
-  for (const layer of layers) (layer as Partial<Layer>).update?.();
-  const disabled: [Balancer<Context>, string][] = [];
-  for (const layer of layers) {
-    if (!(layer instanceof Members)) continue;
-    for (const node of excluded)
-      if ((layer as Members<Member, Context>).memberOf(node)?.available) disabled.push([layer, node]);
-  }
-  for (const [strategy, node] of disabled) strategy.setAvailable(node, false);
-  try {
-    return balancer.pick(context);
-  } finally {
-    for (const [strategy, node] of disabled) strategy.setAvailable(node, true);
-  }
+  // A custom layer may call this during a pick that already has a view.
+  const { pickView } = checkBalancer('balancer', balancer, 'pick') as Partial<TakesView>;
+  const excluded = new Set([...checkList('except', except, 'names'), ...(pickView?.excluded ?? [])]);
+  const lastResort = excluded.has(pickView?.lastResort ?? '') ? undefined : pickView?.lastResort;
+  return withView(balancer, { ...pickView, excluded, lastResort }, () => balancer.pick(context));
 }

@@ -88,12 +88,15 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
    */
   pick(context: Context): Lease {
     this.#refresh();
-    const drawn = drawRandom(this.#random);
     const share = this.#localShare;
+    const random = share === 1 ? undefined : this.randomFor(context, this.#random);
+    const drawn = drawRandom(random ?? this.#random);
     const zone =
       drawn < share ? this.group(this.#zone) : chooseByWeight(this.#otherZones, (drawn - share) / (1 - share));
     const found = this.attempt(zone, context);
-    return isLease(found) ? found : this.firstOf(this.#fallbackOrder(), context);
+    return isLease(found)
+      ? found
+      : this.firstOf(this.#fallbackOrder(random ?? this.randomFor(context, this.#random)), context);
   }
 
   /** Groups servers by zone. @internal */
@@ -133,11 +136,11 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
   }
 
   /** Yields the local zone, then a few zones drawn by weight, then the rest. */
-  *#fallbackOrder(): Generator<Group<string, Context> | undefined> {
+  *#fallbackOrder(random: () => number): Generator<Group<string, Context> | undefined> {
     yield this.group(this.#zone);
     const remaining = new Map(this.#otherZones);
     for (let drawn = 0; drawn < MAX_CHOICES && remaining.size > 0; drawn++) {
-      const zone = chooseByWeight(remaining, drawRandom(this.#random))!;
+      const zone = chooseByWeight(remaining, drawRandom(random))!;
       remaining.delete(zone);
       yield zone;
     }

@@ -1,9 +1,9 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { systemRandom } from '../../../base/core/system.js';
-import type { Balancer, Lease } from '../balancer.js';
+import type { Lease } from '../balancer.js';
 import { checkFunction, drawRandom } from '../checks.js';
 import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js';
-import { forbidInside, walkLayers } from './layer.js';
+import { forbidInside } from './layer.js';
 import { checkOverprovisioning, divideLoad, type LoadDivision, type PriorityLoadsOptions } from './priority-loads.js';
 
 /** Options of {@link PriorityLevels}. */
@@ -30,7 +30,7 @@ export interface PriorityLevel {
   readonly priority: number;
   /** How many servers of the level have a weight above 0. */
   readonly hosts: number;
-  /** How many of the servers counted in `hosts` are available. */
+  /** How many of the servers counted in `hosts` are available. A full server counts as available. */
   readonly available: number;
   /** The percentage of requests that the level gets, a whole number. */
   readonly load: number;
@@ -93,7 +93,7 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
    * @throws NoNodeError if no server is available; OverloadedError if the available servers are full
    */
   pick(context: Context): Lease {
-    const found = this.attempt(this.#drawLevel(), context);
+    const found = this.attempt(this.#drawLevel(context), context);
     return isLease(found) ? found : this.firstOf(this.#levels, context);
   }
 
@@ -102,9 +102,7 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
     return checkNumber(`priority of ${node}`, this.#priorityOf(node), { min: 0 });
   }
 
-  // Recomputes the loads as soon as a group changes. Deferring this to the next pick would be wrong: entering panic
-  // mode would re-enable the servers that `pickExcept` had disabled for that pick.
-  /** @internal */
+  /** Recomputes the loads, and which levels panic. @internal */
   protected changed(): void {
     this.#levels = Array.from(this.groups)
       .filter(({ hosts }) => hosts > 0)
@@ -113,17 +111,13 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
     this.#levels.forEach((level, i) => (level.panics = this.#loadDivision.panics[i]!));
   }
 
-  #drawLevel(): Group<number, Context> | undefined {
-    let at = 100 * drawRandom(this.#random);
+  #drawLevel(context: Context): Group<number, Context> | undefined {
+    let at =
+      100 * drawRandom(this.#loadDivision.loads[0] === 100 ? this.#random : this.randomFor(context, this.#random));
     for (let i = 0; i < this.#levels.length; i++) {
       at -= this.#loadDivision.loads[i]!;
       if (at < 0) return this.#levels[i];
     }
     return undefined;
   }
-}
-
-/** Whether a balancer contains a `PriorityLevels`, which may panic and then pick unavailable servers. */
-export function mayPanic<Context>(balancer: Balancer<Context>): boolean {
-  return [...walkLayers(balancer)].some((inside) => inside instanceof PriorityLevels);
 }

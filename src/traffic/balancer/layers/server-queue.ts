@@ -33,17 +33,39 @@ export function shareQueue<Context>(layer: Balancer<Context>, inner: Balancer<Co
   layer.acquire = (context, options) => queue.acquire(() => layer.pick(context), options);
 }
 
+/** The wait key of a request that would take any server. */
+const ANY_SERVER = '';
+
+/** For an `overloaded` error, a key for the servers that the request would take. */
+const waitKeys = /* @__PURE__ */ new WeakMap<object, string>();
+
+/** Marks an `overloaded` error with the servers that its request would take, and returns it. */
+export function waitsFor(error: Error, servers: { only?: string; except?: Iterable<string> | undefined }): Error {
+  const { only, except = [] } = servers;
+  waitKeys.set(error, only === undefined ? [...except].sort().join(' ') : `=${only}`);
+  return error;
+}
+
+interface QueuedPick {
+  readonly pick: () => object;
+  /** The key of the error that last refused this request. */
+  waitKey?: string | undefined;
+}
+
 /**
  * Queues requests while all servers are full. Each request carries the outermost layer's `pick`, so it passes through
- * all layers like any other request.
+ * all layers like any other request. A request that waits for particular servers, such as a retry, does not hold up
+ * the others.
  */
 export class ServerQueue {
   readonly timeoutMs: number;
   /** The queue that the enclosing layers use, which may be this one; undefined if there are no enclosing layers. */
   outer: ServerQueue | undefined;
   readonly #clock: Clock;
-  readonly #waiting: WaitingQueue<() => object, object>;
+  readonly #waiting: WaitingQueue<QueuedPick, object>;
   #isServeScheduled = false;
+  /** Whether a queued request would take any server, so that new requests must wait behind it. */
+  #isSaturated = false;
   #cancelPoll: Cancel | undefined;
 
   constructor(limit: number, timeoutMs: number, clock: Clock) {
@@ -60,12 +82,12 @@ export class ServerQueue {
   async acquire<T extends object>(pick: () => T, options: WaitOptions = {}): Promise<T> {
     checkSignal(checkOptionKeys('acquire', options, 'signal timeoutMs priority').signal);
     this.checkOpen();
-    const free = this.length === 0 ? pickIfFree(pick) : undefined;
-    if (free) return free;
-    const waiting = this.#waiting.wait(pick, options) as Promise<T>;
-    // If this request times out or is aborted, serve the queue again: it may have been a retry that was avoiding a free
-    // server, which the next request can use.
-    waiting.catch(() => this.serveSoon());
+    if (this.length === 0) this.#isSaturated = false;
+    const request = { pick };
+    const isNext = this.length === 0 || !(this.#isSaturated || this.#isServeScheduled);
+    const free = isNext ? this.#pickIfFree(request) : undefined;
+    if (free) return free as T;
+    const waiting = this.#waiting.wait(request, options) as Promise<T>;
     this.#poll();
     return await waiting;
   }
@@ -75,7 +97,7 @@ export class ServerQueue {
    * until they have seen the result, because they may eject the server.
    */
   onRelease(): void {
-    if (this.outer === undefined) this.#waiting.serve(pickIfFree);
+    if (this.outer === undefined) this.#serve();
     else this.serveSoon();
   }
 
@@ -88,7 +110,7 @@ export class ServerQueue {
     if (this.#isServeScheduled || this.length === 0) return;
     this.#isServeScheduled = true;
     queueMicrotask(() => {
-      this.#waiting.serve(pickIfFree);
+      this.#serve();
       this.#isServeScheduled = false; // reset last, or a pick that changes availability would loop forever
     });
   }
@@ -106,21 +128,34 @@ export class ServerQueue {
   #poll(): void {
     this.#cancelPoll ??= this.#clock.after(POLL_INTERVAL_MS, () => {
       this.#cancelPoll = undefined;
-      this.#waiting.serve(pickIfFree);
+      this.#serve();
       if (this.length > 0) this.#poll();
     });
   }
-}
 
-/**
- * Calls `pick` for a waiting request, and converts `overloaded` errors to values: undefined if all servers are full,
- * and null if only this request cannot be placed, so that later ones may still be served.
- */
-function pickIfFree<T>(pick: () => T): T | undefined | null {
-  try {
-    return pick();
-  } catch (error) {
-    if (!isQuorateError(error, 'overloaded')) throw error;
-    return isQuorateError(error.cause, 'no-node') ? undefined : null;
+  /** Offers the free servers to the queued requests. Of those that wait for the same full servers, only one picks. */
+  #serve(): void {
+    if (this.length === 0) return;
+    const refused = new Set<string | undefined>();
+    this.#isSaturated = false;
+    this.#waiting.serve((request) => {
+      if (request.waitKey !== undefined && refused.has(request.waitKey)) return null;
+      const free = this.#pickIfFree(request);
+      if (free !== undefined || this.#isSaturated) return free;
+      refused.add(request.waitKey);
+      return null;
+    });
+  }
+
+  /** Picks for a request. Returns undefined if the servers that it would take are full. */
+  #pickIfFree(request: QueuedPick): object | undefined {
+    try {
+      return request.pick();
+    } catch (error) {
+      if (!isQuorateError(error, 'overloaded')) throw error;
+      request.waitKey = waitKeys.get(error);
+      this.#isSaturated = request.waitKey === ANY_SERVER;
+      return undefined;
+    }
   }
 }

@@ -75,7 +75,6 @@ export class SlowStart<Context = void> extends Layer<Context> {
   readonly #now: () => number;
   /** The servers in slow start, each with its start time. */
   readonly #starting = new Map<string, number>();
-  readonly #full = new Set<string>();
   #updatedAt = -Infinity;
   /** Whether a request has been made. Servers added before that skip slow start. */
   #inUse = false;
@@ -94,6 +93,7 @@ export class SlowStart<Context = void> extends Layer<Context> {
     this.#exponent = 1 / checkNumber('aggression', aggression, { min: 0.1, integer: false });
     this.#minWeight = checkNumber('minWeight', minWeight, { min: 0.01, max: 1, integer: false });
     this.#now = numberSource('now', now, systemNow);
+    this.useDerivedWeights();
     for (const layer of walkLayers(inner))
       if ('partOf' in layer) (layer as Grouped<unknown, Context>).partOf = (node) => this.factor(node);
   }
@@ -109,21 +109,6 @@ export class SlowStart<Context = void> extends Layer<Context> {
     if (this.#starting.size > 0) this.#updateWeights();
   }
 
-  /**
-   * Blocks a full server for an enclosing `ConnectionLimits`, without ending or restarting its slow start.
-   *
-   * @internal
-   */
-  setFull(node: string, isFull: boolean): void {
-    if (isFull) this.#full.add(node);
-    else this.#full.delete(node);
-    this.tell(node);
-  }
-
-  protected override allows(node: string): boolean {
-    return !this.#full.has(node);
-  }
-
   protected override added(node: string): void {
     this.#startRamp(node);
   }
@@ -132,9 +117,10 @@ export class SlowStart<Context = void> extends Layer<Context> {
     this.#starting.delete(node);
   }
 
-  protected override availabilityChanged(node: string, available: boolean): void {
+  /** @internal */
+  protected override upChanged(node: string, isUp: boolean): void {
     this.#starting.delete(node);
-    if (available) this.#startRamp(node);
+    if (isUp) this.#startRamp(node);
   }
 
   protected override factor(node: string): number {

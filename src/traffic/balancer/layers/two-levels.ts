@@ -2,8 +2,10 @@ import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { observeLease, NoNodeError, type Balancer, type Lease } from '../balancer.js';
 import { checkEmpty, checkFunction } from '../checks.js';
+import { withView } from '../pick-view.js';
+import { useDerivedWeights, type ServerState } from '../reasons.js';
 import { Grouped, isLease, MAX_CHOICES, type Group, type GroupedOptions } from './grouped.js';
-import { forbidInside } from './layer.js';
+import { forbidInside, walkLayers } from './layer.js';
 import { PriorityLevels } from './priority-levels.js';
 import { shareQueue } from './server-queue.js';
 
@@ -16,7 +18,8 @@ export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context
   /**
    * The weight of a group, from 0. Called when the group has changed.
    *
-   * @defaultValue the total weight of its available servers
+   * @defaultValue the total weight of its available servers; of all its servers if `groups` picks by a key, so that a
+   * failed server does not move the keys of others
    */
   readonly weightOf?: (group: string) => number;
 }
@@ -41,6 +44,9 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   readonly #groupBalancer: Balancer<Context>;
   readonly #groupOf: (node: string) => string;
   readonly #weightOf: ((group: string) => number) | undefined;
+  readonly #picksByKey: boolean;
+  /** The groups for which `weightOf` last returned 0. */
+  readonly #drainedGroups = new WeakSet<Group<string, Context>>();
   /** Groups whose weight or availability must be updated in `#groupBalancer`. */
   readonly #stale = new Set<string>();
 
@@ -56,6 +62,8 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
       'in panic mode it would pick groups that have no available server; use PriorityLevels around TwoLevels';
     forbidInside(TwoLevels, groups, PriorityLevels, reason);
     this.#groupBalancer = groups;
+    this.#picksByKey = [...walkLayers(groups)].some(({ weighting }) => weighting === 'placed');
+    if (weightOf === undefined) useDerivedWeights(groups);
     shareQueue(this, groups);
     this.#groupOf = groupOf;
     this.#weightOf = weightOf;
@@ -68,12 +76,18 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
    */
   pick(context: Context): Lease {
     this.#refresh();
-    const disabled: string[] = [];
-    try {
-      return this.#pickFromGroups(context, disabled);
-    } finally {
-      for (const group of disabled) this.#groupBalancer.setAvailable(group, true);
+    let overloadError: QuorateError | undefined;
+    let exhausted: Set<string> | undefined;
+    for (let group = this.#pickGroup(context); group !== undefined; group = this.#pickGroup(context, exhausted)) {
+      const found = this.attempt(this.group(group.node), context);
+      if (isLease(found)) return observeLease(found, group.done);
+      overloadError ??= found;
+      group.done(NOT_SENT);
+      if (exhausted?.has(group.node)) break; // a custom group balancer ignores `setAvailable`
+      (exhausted ??= new Set()).add(group.node);
+      if (exhausted.size === MAX_CHOICES) return this.#scanGroupsAfter(group.node, context, overloadError);
     }
+    throw overloadError ?? new NoNodeError(this.nodes.length);
   }
 
   /** Picks this server if it is available and its group can be picked. */
@@ -81,10 +95,19 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     this.#refresh();
     const lease = super.pickNode(node);
     if (lease === undefined) return undefined;
-    const group = this.#groupBalancer.pickNode(this.groupOfNode(node)!.key);
+    const { key, available } = this.groupOfNode(node)!;
+    const group = this.#groupBalancer.pickNode(key);
     if (group !== undefined) return observeLease(lease, group.done);
+    if (available === 0 && node === this.pickView?.lastResort) return lease;
     lease.done({ aborted: true });
     return undefined;
+  }
+
+  /** A server of a group with weight 0 counts as having weight 0. @internal */
+  override innerStateOf(node: string): ServerState | undefined {
+    const state = super.innerStateOf(node);
+    const isDrained = state !== undefined && this.#drainedGroups.has(this.groupOfNode(node)!);
+    return isDrained ? { weight: 0, reasons: state.reasons } : state;
   }
 
   /**
@@ -104,24 +127,6 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     this.#stale.add(key);
   }
 
-  /** Picks groups until one has a free server. The others are made unavailable, and listed in `disabled`. */
-  #pickFromGroups(context: Context, disabled: string[]): Lease {
-    let overloadError: QuorateError | undefined;
-    for (let group = this.#pickGroup(context); group !== undefined; group = this.#pickGroup(context)) {
-      const found = this.attempt(this.group(group.node), context);
-      if (isLease(found)) return observeLease(found, group.done);
-      overloadError ??= found;
-      group.done(NOT_SENT);
-      // Getting a disabled group again means that the group balancer ignores `setAvailable`. Stop, or this would loop
-      // forever.
-      if (disabled.includes(group.node)) break;
-      disabled.push(group.node);
-      this.#groupBalancer.setAvailable(group.node, false);
-      if (disabled.length === MAX_CHOICES) return this.#scanGroupsAfter(group.node, context, overloadError);
-    }
-    throw overloadError ?? new NoNodeError(this.nodes.length);
-  }
-
   /** Tries all groups in order, starting after `last`. */
   #scanGroupsAfter(last: string, context: Context, overloadError: QuorateError | undefined): Lease {
     const groups = Array.from(this.groups);
@@ -137,9 +142,11 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     throw overloadError ?? new NoNodeError(this.nodes.length);
   }
 
-  #pickGroup(context: Context): Lease | undefined {
+  #pickGroup(context: Context, excluded?: ReadonlySet<string>): Lease | undefined {
+    // A retry gets a view here too, so that it does not use up a turn of a weighted schedule.
+    const view = (excluded ?? this.pickView) && { excluded: excluded ?? new Set<string>() };
     try {
-      return this.#groupBalancer.pick(context);
+      return withView(this.#groupBalancer, view, () => this.#groupBalancer.pick(context));
     } catch (error) {
       if (isQuorateError(error, 'no-node')) return undefined;
       throw error;
@@ -153,7 +160,11 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
       if (group === undefined) this.#groupBalancer.remove(key);
       else {
         const { available, isDraining } = group;
-        this.#groupBalancer.add(key, isDraining ? 0 : (this.#customWeight(key) ?? group.availableWeight));
+        const customWeight = this.#customWeight(key);
+        if (customWeight === 0) this.#drainedGroups.add(group);
+        else this.#drainedGroups.delete(group);
+        const weight = customWeight ?? (this.#picksByKey ? group.totalWeight : group.availableWeight);
+        this.#groupBalancer.add(key, isDraining ? 0 : weight);
         this.#groupBalancer.setAvailable(key, available > 0 || isDraining);
       }
     }

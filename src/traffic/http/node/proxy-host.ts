@@ -40,7 +40,7 @@ import { Upgrade } from './upgrade.js';
 const NAME = 'this reverse proxy';
 const OPTION_KEYS = `${SERVERS_KEYS} sticky trustedProxies forwarded preserveHost tls silenceTimeoutMs errorPage
   requestHeaders responseHeaders connectTimeoutMs idleTimeoutMs maxHeaderBytes` as const;
-const COOKIE_KEYS = 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable';
+const COOKIE_KEYS = 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable waitWhenFull';
 
 /** The state that all requests of a reverse proxy share: settings, servers, connections and requests in flight. */
 export class ProxyHost {

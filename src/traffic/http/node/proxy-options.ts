@@ -8,7 +8,7 @@ import type { HeaderChanges } from './fields.js';
 /** The cookie that the proxy sets to keep a client on one server, with its attributes and lifetime. */
 export interface StickyCookie extends Pick<
   CookieSessionsOptions,
-  'maxIdleMs' | 'maxLifeMs' | 'path' | 'domain' | 'secure' | 'sameSite' | 'whenUnavailable'
+  'maxIdleMs' | 'maxLifeMs' | 'path' | 'domain' | 'secure' | 'sameSite' | 'whenUnavailable' | 'waitWhenFull'
 > {
   /** The name of the cookie. */
   readonly cookie: string;

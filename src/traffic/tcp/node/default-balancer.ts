@@ -1,9 +1,11 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { observeLease, type Lease, type RequestResult } from '../../balancer/balancer.js';
 import type { Member } from '../../balancer/members.js';
-import { NginxLeastConnections, type SmoothMember } from '../../balancer/nginx-least-connections.js';
+import type { SmoothMember } from '../../balancer/nginx-least-connections.js';
+import { withView } from '../../balancer/pick-view.js';
 import { replaceNodes } from '../../balancer/replace-nodes.js';
 import { SmoothWeightedRoundRobin } from '../../balancer/smooth-weighted-round-robin.js';
+import { WeightedLeastBusy } from '../../http/weighted-least-busy.js';
 
 /**
  * The result of a connection that the server closed first. `DefaultTcpBalancer` recognises this object by identity;
@@ -15,12 +17,12 @@ export const CLOSED_BY_SERVER: RequestResult = { failed: false, aborted: false }
 const HANG_UP_MS = 1000;
 
 /**
- * A least-connections balancer that guards against servers that close new connections at once ("hang up"), such as a
+ * The pools' default strategy, with a guard against servers that close new connections at once ("hang up"), such as a
  * database that is shutting down. Such a server always has the fewest connections, and would get every new client. So
  * while other servers keep their connections open, it gets only its round-robin share. It is not ejected, because a
  * healthy server also hangs up, for example on a wrong password.
  */
-export class DefaultTcpBalancer extends NginxLeastConnections {
+export class DefaultTcpBalancer extends WeightedLeastBusy {
   readonly #clock: Clock;
   readonly #roundRobin = new SmoothWeightedRoundRobin();
   /** When a server last hung up, and when it was first picked after that. */
@@ -36,7 +38,7 @@ export class DefaultTcpBalancer extends NginxLeastConnections {
     let lease = super.pick();
     if (this.#onlyLooksIdle(this.memberOf(lease.node)!, now)) {
       lease.done();
-      lease = this.pickNode(this.#roundRobin.pick().node)!;
+      lease = this.pickNode(withView(this.#roundRobin, this.pickView, () => this.#roundRobin.pick()).node)!;
     }
     const member = this.memberOf(lease.node)!;
     const hangUp = this.#hangUps.get(member);

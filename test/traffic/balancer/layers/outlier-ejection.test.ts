@@ -1,12 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  ConsistentHashing,
-  LeastConnections,
-  NoNodeError,
-  PeakEwma,
-  RoundRobin,
-  WeightedRandom,
-} from 'quorate/balancer';
+import { ConsistentHashing, LeastConnections, PeakEwma, RoundRobin, WeightedRandom } from 'quorate/balancer';
 import { HealthGate, LayerOrderError, OutlierEjection, SlowStart } from 'quorate/balancer/layers';
 import { seededRandom } from 'quorate/core';
 import type { OutlierDetectorOptions } from 'quorate/health';
@@ -167,11 +160,11 @@ describe('OutlierEjection', () => {
     expect(balancer.pick('key').node).toBe(home);
   });
 
-  it('has no panic mode: throws when all non-ejected nodes are down', () => {
+  it('uses an ejected node when all others are down', () => {
     const { balancer, fail } = setUp('ab');
     fail('a');
     balancer.setAvailable('b', false);
-    expect(() => balancer.pick()).toThrow(NoNodeError);
+    expect([balancer.pick().node, balancer.isEjected('a')]).toEqual(['a', true]);
   });
 
   it('rejects a nested OutlierEjection, but works inside or outside a HealthGate', () => {

@@ -52,6 +52,13 @@ export interface CookieSessionsOptions {
    */
   readonly whenUnavailable?: WhenUnavailable;
   /**
+   * Whether a request waits for its session's server while a `ConnectionLimits` has that server at its limit, as in
+   * HAProxy. `acquire` then queues the request, and `pick` throws an `OverloadedError`.
+   *
+   * @defaultValue false: a full server counts as unavailable
+   */
+  readonly waitWhenFull?: boolean;
+  /**
    * Whether the cookie is removed before the request goes to the server. Mode `insert` only.
    *
    * @defaultValue true, like HAProxy's `indirect`
@@ -92,7 +99,7 @@ export interface CookieSessionsOptions {
 }
 
 const OPTION_KEYS = `name mode signer maxIdleMs maxLifeMs idOf whenUnavailable indirect preserve path domain secure httpOnly
-  sameSite wall`;
+  sameSite wall waitWhenFull`;
 
 const INSERT_ONLY = [
   ...(['maxIdleMs', 'maxLifeMs', 'indirect', 'preserve'] as const),

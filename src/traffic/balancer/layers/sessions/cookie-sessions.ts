@@ -7,6 +7,7 @@ import type { WaitOptions } from '../../../resilience/policy.js';
 import type { Balancer, Lease } from '../../balancer.js';
 import { checkBalancer, checkFunction, hasNode } from '../../checks.js';
 import { cookiePairs, fieldValue, type CookiePair, type HttpRequest } from '../../keys/http-request.js';
+import { withView, type PickView } from '../../pick-view.js';
 import { queues } from '../server-queue.js';
 import {
   checkCookieOptions,
@@ -15,7 +16,7 @@ import {
   type CookieSessionsOptions,
 } from './cookie-sessions-options.js';
 import { CookieTokens, nameAsId, ServerIdMap, splitPrefix, withPrefix, type CookieToken } from './cookie-token.js';
-import { SessionUnavailableError } from './when-unavailable.js';
+import { SessionUnavailableError, throwIfFull } from './when-unavailable.js';
 
 /** The server picked for a request, and the cookies to pass on. */
 export interface CookiePick extends Lease {
@@ -84,10 +85,13 @@ const MAX_COOKIES = 8;
  * @typeParam Context - the context of the balancer
  */
 export class CookieSessions<Context = void> {
+  /** See `TakesView`. @internal */
+  pickView: PickView | undefined;
   readonly #balancer: Balancer<Context>;
   readonly #name: string;
   readonly #mode: CookieMode;
   readonly #throwsIfUnavailable: boolean;
+  readonly #waitsWhenFull: boolean;
   readonly #indirect: boolean;
   readonly #preserve: boolean;
   readonly #maxIdleMs: number;
@@ -111,6 +115,7 @@ export class CookieSessions<Context = void> {
     this.#name = name;
     this.#mode = mode;
     this.#throwsIfUnavailable = options.whenUnavailable === 'refuse';
+    this.#waitsWhenFull = readFlag(options.waitWhenFull);
     this.#indirect = readFlag(options.indirect ?? true);
     this.#preserve = readFlag(options.preserve);
     this.#maxIdleMs = maxIdleMs;
@@ -125,6 +130,11 @@ export class CookieSessions<Context = void> {
   /** The balancer that this object wraps, for `walkLayers`. @internal */
   get inside(): readonly Balancer<Context>[] {
     return [this.#balancer];
+  }
+
+  /** See `TakesView`. @internal */
+  withInnerView<T>(pick: () => T): T {
+    return withView(this.#balancer, this.pickView, pick);
   }
 
   /**
@@ -146,9 +156,14 @@ export class CookieSessions<Context = void> {
   /** Like {@link CookieSessions.pick}, but waits while all servers are full, if the inner balancer has a queue. */
   async acquire(context: Context | Pick<HttpRequest, 'headers'>, options?: WaitOptions): Promise<CookiePick> {
     checkSignal(options?.signal);
-    queues.get(this)?.checkOpen();
+    const queue = queues.get(this);
+    queue?.checkOpen();
     const parsed = this.#parseRequest(context);
     const balancer = this.#balancer;
+    if (queue !== undefined && this.#waitsWhenFull) {
+      const pick = (): Lease => this.#pickSticky(parsed.found) ?? balancer.pick(context as Context);
+      return this.#toCookiePick(parsed, await queue.acquire(pick, options));
+    }
     const next = async (): Promise<Lease> =>
       (await balancer.acquire?.(context as Context, options)) ?? balancer.pick(context as Context);
     return this.#toCookiePick(parsed, this.#pickSticky(parsed.found) ?? (await next()));
@@ -219,6 +234,7 @@ export class CookieSessions<Context = void> {
   #pickSticky(session: ResolvedSession | undefined): Lease | undefined {
     if (session === undefined) return undefined;
     const lease = this.#balancer.pickNode(session.node);
+    if (lease === undefined && this.#waitsWhenFull) throwIfFull(this.#balancer, session.node, this.pickView);
     if (lease === undefined && this.#throwsIfUnavailable && hasNode(this.#balancer, session.node))
       throw new SessionUnavailableError(session.node);
     return lease;

@@ -6,7 +6,12 @@ import { systemNow } from '../../../../base/core/system.js';
 import { observeLease, type Balancer, type Lease, type RequestResult } from '../../balancer.js';
 import { checkFunction } from '../../checks.js';
 import { Layer, forbidInside } from '../layer.js';
-import { checkWhenUnavailable, SessionUnavailableError, type WhenUnavailable } from './when-unavailable.js';
+import {
+  checkWhenUnavailable,
+  SessionUnavailableError,
+  throwIfFull,
+  type WhenUnavailable,
+} from './when-unavailable.js';
 
 /** Options of {@link SessionTable}. */
 export interface SessionTableOptions<Context> {
@@ -41,6 +46,13 @@ export interface SessionTableOptions<Context> {
    * @defaultValue `'another'`, like HAProxy's `option redispatch`
    */
   readonly whenUnavailable?: WhenUnavailable;
+  /**
+   * Whether a request waits for its session's server while a `ConnectionLimits` has that server at its limit, as in
+   * HAProxy. `acquire` then queues the request, and `pick` throws an `OverloadedError`.
+   *
+   * @defaultValue false: a full server counts as unavailable
+   */
+  readonly waitWhenFull?: boolean;
   /** Returns the time of a monotonic clock, in milliseconds. @defaultValue `performance.now` */
   readonly now?: () => number;
 }
@@ -111,6 +123,7 @@ export class SessionTable<Context> extends Layer<Context> {
   readonly #keepWhileOpen: boolean;
   readonly #maxSessions: number;
   readonly #throwsIfUnavailable: boolean;
+  readonly #waitsWhenFull: boolean;
   readonly #now: () => number;
   /** The sessions that can expire, least recently used first. */
   readonly #sessions = new LinkedMap<string, StickySession>();
@@ -125,7 +138,7 @@ export class SessionTable<Context> extends Layer<Context> {
     super(inner);
     const reason = 'the inner table would never be used; use one table, with a key made of both';
     forbidInside(SessionTable, inner, SessionTable, reason);
-    checkOptionKeys('SessionTable', options, 'key idleMs keepWhileOpen maxSessions whenUnavailable now');
+    checkOptionKeys('SessionTable', options, 'key idleMs keepWhileOpen maxSessions whenUnavailable waitWhenFull now');
     checkOptions('options', options);
     const { key, idleMs = 1_800_000, maxSessions = 100_000, whenUnavailable = 'another', now } = options;
     const { keepWhileOpen = false } = options;
@@ -134,6 +147,7 @@ export class SessionTable<Context> extends Layer<Context> {
     this.#maxSessions = checkNumber('maxSessions', maxSessions, { min: 1 });
     this.#keepWhileOpen = checkBoolean('keepWhileOpen', keepWhileOpen);
     this.#throwsIfUnavailable = checkWhenUnavailable(whenUnavailable) === 'refuse';
+    this.#waitsWhenFull = checkBoolean('waitWhenFull', options.waitWhenFull ?? false);
     this.#now = numberSource('now', now, systemNow);
   }
 
@@ -232,6 +246,7 @@ export class SessionTable<Context> extends Layer<Context> {
   #pickSticky(session: StickySession): Lease | undefined {
     const { node } = session;
     const lease = super.pickNode(node);
+    if (lease === undefined && this.#waitsWhenFull) throwIfFull(this, node, this.pickView);
     if (lease !== undefined) session.mover = undefined;
     else if (this.#throwsIfUnavailable && this.has(node)) throw new SessionUnavailableError(node);
     return lease;
@@ -244,7 +259,7 @@ export class SessionTable<Context> extends Layer<Context> {
   #failOver(session: StickySession, lease: Lease): Lease {
     const { node: previousNode } = session;
     const moveToken = {};
-    const defersMove = this.isFurtherAttempt;
+    const defersMove = this.pickView?.isRetry === true;
     if (!defersMove) this.#move(session, lease.node, moveToken);
     return observeLease(lease, (result) => {
       if (this.#find(session.key) !== session) return; // the session has ended

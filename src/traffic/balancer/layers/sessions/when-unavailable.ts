@@ -1,4 +1,8 @@
-import { InvalidOptionError, QuorateError } from '../../../../base/core/errors.js';
+import { InvalidOptionError, OverloadedError, QuorateError } from '../../../../base/core/errors.js';
+import type { PickView } from '../../pick-view.js';
+import { FULL } from '../../reasons.js';
+import { effectiveState } from '../effective-state.js';
+import { waitsFor } from '../server-queue.js';
 
 /** What happens to a session whose server is down or full. */
 export type WhenUnavailable = 'another' | 'refuse';
@@ -25,4 +29,10 @@ export class SessionUnavailableError extends QuorateError {
 export function checkWhenUnavailable(value: WhenUnavailable): WhenUnavailable {
   if (value === 'another' || value === 'refuse') return value;
   throw new InvalidOptionError('whenUnavailable', value, "'another' or 'refuse'");
+}
+
+/** Makes a request wait for its session's server, if that is only full. @throws OverloadedError */
+export function throwIfFull(balancer: object, node: string, view: PickView | undefined): void {
+  if (effectiveState(balancer, node)?.reasons !== FULL || view?.excluded.has(node)) return;
+  throw waitsFor(new OverloadedError(`the server of this session, ${node},`, 'concurrent requests'), { only: node });
 }

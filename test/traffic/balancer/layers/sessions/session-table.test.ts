@@ -12,6 +12,7 @@ import {
   type SessionTableOptions,
 } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
+import { withView } from '../../../../../src/traffic/balancer/pick-view.js';
 import { seedsFor } from '../../../../support/budget.js';
 
 type Options = Partial<SessionTableOptions<string | undefined>>;
@@ -390,8 +391,7 @@ it('a session moves to whichever of two concurrent retries succeeds first', () =
   const { table, pick } = tableOf(['a', 'b', 'c']);
   pick('x');
   table.setAvailable('a', false);
-  table.isFurtherAttempt = true;
-  const leases = [table.pick('x'), table.pick('x')];
+  const leases = withView(table, { excluded: new Set(), isRetry: true }, () => [table.pick('x'), table.pick('x')]);
   for (const { done } of leases) done();
   expect([leases.map(({ node }) => node), table.nodeOf('x')]).toEqual([['b', 'c'], 'b']);
 });

@@ -1,0 +1,37 @@
+import type { Balancer } from '../balancer.js';
+import { isUsable } from './effective-state.js';
+import { walkLayers } from './layer.js';
+
+/** How many servers a request may fail to connect to before it considers the failures of other requests. */
+const OWN_CONNECTS = 10;
+/** How long failed connects are remembered, and how long a request keeps searching beyond `OWN_CONNECTS`. */
+const WINDOW_MS = 10_000;
+
+/** The servers of each balancer that requests could not connect to in the current window. */
+const windows = /* @__PURE__ */ new WeakMap<object, { readonly since: number; readonly nodes: Set<string> }>();
+
+/** One request's search for a server that accepts connections. */
+interface Search {
+  readonly tried: ReadonlySet<string>;
+  readonly unreachable: ReadonlySet<string>;
+  readonly startedAt: number;
+}
+
+/**
+ * Whether an untried server may accept a connection. Requests that fail to reach many servers pool their findings, so
+ * that in an outage of a large fleet they do not each try every server.
+ */
+export function mayReachAnother(balancer: Balancer<never>, search: Search, now: number): boolean {
+  const { tried, unreachable, startedAt } = search;
+  const layers: Partial<Balancer<never>>[] = [...walkLayers(balancer)];
+  const outermost = layers.find((layer) => 'nodes' in layer); // `CookieSessions` has no `nodes`
+  const nodes = outermost?.nodes ?? [];
+  if (unreachable.size < OWN_CONNECTS) return nodes.some((node) => !tried.has(node));
+  let window = windows.get(balancer);
+  if (window === undefined || now - window.since >= WINDOW_MS)
+    windows.set(balancer, (window = { since: now, nodes: new Set() }));
+  const known = window.nodes;
+  for (const node of unreachable) known.add(node);
+  const isPromising = (node: string): boolean => !known.has(node) && !tried.has(node) && isUsable(outermost!, node);
+  return now - startedAt < WINDOW_MS && nodes.some(isPromising);
+}

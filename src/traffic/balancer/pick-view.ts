@@ -1,0 +1,64 @@
+/** What one request adds to a pick. See docs/decisions/0047-reasons-and-views.md. */
+import type { Balancer } from './balancer.js';
+
+/** One request's own view of the servers. It applies to a single pick, and changes no server's state. */
+export interface PickView {
+  /** The servers that the request must not get, usually because it has tried them. */
+  readonly excluded: ReadonlySet<string>;
+  /** Whether the request has had an attempt before. A sticky session then moves only if this attempt succeeds. */
+  readonly isRetry?: boolean;
+  /** Whether the request may get an ejected server if no other is left. @defaultValue true */
+  readonly allowsLastResort?: boolean;
+  /** The ejected server that `OutlierEjection` has chosen as the last resort. */
+  readonly lastResort?: string | undefined;
+}
+
+/** The internal members through which built-in balancers get a view. */
+export interface TakesView {
+  /** The view of the pick in progress; undefined for a plain pick. */
+  pickView: PickView | undefined;
+  /** Runs a pick of a layer, with the same view on the balancer that it wraps. */
+  withInnerView?<T>(pick: () => T): T;
+}
+
+/**
+ * Runs a synchronous pick on a balancer with a request's view. The view travels beside the call, because a subclass
+ * that overrides `pick` would drop a second argument.
+ */
+export function withView<T>(
+  balancer: Balancer<never> & Partial<TakesView>,
+  view: PickView | undefined,
+  pick: () => T,
+): T {
+  if (view === undefined) return pick();
+  if (!('pickView' in balancer)) return withAvailabilityOf(balancer, view, pick);
+  const outerView = balancer.pickView;
+  balancer.pickView = view;
+  try {
+    return balancer.withInnerView ? balancer.withInnerView(pick) : pick();
+  } finally {
+    balancer.pickView = outerView;
+  }
+}
+
+/** A custom balancer knows only `setAvailable`, so a view changes its servers' availability for the one pick. */
+function withAvailabilityOf<T>(balancer: Balancer<never>, { excluded, lastResort }: PickView, pick: () => T): T {
+  const blocked = [...excluded].filter((node) => isAvailable(balancer, node));
+  const apply = (isOn: boolean): void => {
+    for (const node of blocked) balancer.setAvailable(node, !isOn);
+    if (lastResort !== undefined) balancer.setAvailable(lastResort, isOn);
+  };
+  apply(true);
+  try {
+    return pick();
+  } finally {
+    apply(false);
+  }
+}
+
+function isAvailable(balancer: Balancer<never>, node: string): boolean {
+  if (balancer.stateOf !== undefined) return balancer.stateOf(node)?.available === true;
+  const lease = balancer.pickNode(node);
+  lease?.done({ aborted: true });
+  return lease !== undefined;
+}

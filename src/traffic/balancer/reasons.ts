@@ -1,0 +1,55 @@
+/**
+ * Why a server cannot be picked. Each layer adds its own reason, and passes all of them to the balancer inside. See
+ * docs/decisions/0047-reasons-and-views.md.
+ */
+import type { Balancer } from './balancer.js';
+
+/** A bit set of the reasons below; 0 for a server that can be picked. */
+export type Reasons = number;
+
+/** The server is at its connection limit. It stays in the strategy's schedule, and counts as healthy. */
+export const FULL = 1;
+/** Outlier detection has ejected the server. It is used only as a last resort, or in panic mode. */
+export const EJECTED = 2;
+/** A health check, a custom layer or `setAvailable` has marked the server as down. It is used only in panic mode. */
+export const DOWN = 4;
+/** The server is out of service. It is never used, and counts as neither healthy nor unhealthy. */
+export const DRAINED = 8;
+
+/** A server's weight and reasons. */
+export interface ServerState {
+  readonly weight: number;
+  readonly reasons: Reasons;
+}
+
+/** The internal members through which built-in balancers share state. Custom balancers have none of them. */
+export interface SharesState {
+  /** The reasons for the `setAvailable(node, false)` call in progress. */
+  pendingReasons: Reasons;
+  /** Announces that the library computes the weights, so they must take effect even while servers are idle. */
+  useDerivedWeights(): void;
+}
+
+/** Whether a server is in service and healthy, although it may be full. */
+export function isUp(reasons: Reasons): boolean {
+  return reasons <= FULL;
+}
+
+/**
+ * Sets a server's availability, with its reasons. They travel beside the call, because a subclass that overrides
+ * `setAvailable` would drop a third argument.
+ */
+export function setReasons(balancer: Balancer<never> & Partial<SharesState>, node: string, reasons: Reasons): void {
+  if (balancer.pendingReasons === undefined || reasons === 0) return balancer.setAvailable(node, reasons === 0);
+  balancer.pendingReasons = reasons;
+  try {
+    balancer.setAvailable(node, false);
+  } finally {
+    balancer.pendingReasons = DOWN;
+  }
+}
+
+/** See {@link SharesState.useDerivedWeights}. */
+export function useDerivedWeights(balancer: object): void {
+  (balancer as Partial<SharesState>).useDerivedWeights?.();
+}

@@ -1,0 +1,50 @@
+import { observeLease, type Lease } from '../balancer/balancer.js';
+import { candidatesOf, takeTurn } from '../balancer/candidates.js';
+import { hasEqualWeights, type Member } from '../balancer/members.js';
+import { NginxLeastConnections, type SmoothMember } from '../balancer/nginx-least-connections.js';
+
+/** A server loses its turn when it is this many times as busy as another, relative to their weights. */
+const OVERLOAD_FACTOR = 3;
+/** Only a server with more than this fraction of another's weight takes over that server's turns. */
+const MIN_RELATIVE_WEIGHT = 1 / 3;
+
+/**
+ * The default strategy of a server pool. Weights decide each server's share of the requests, and among servers of equal
+ * weight the least busy is picked. Plain least connections would give a canary every request while it is idle.
+ *
+ * A slow or hung server loses its turns, but not to a much lighter server or a failing one: a broken canary answers at
+ * once, and so always looks idle. O(servers).
+ */
+export class WeightedLeastBusy extends NginxLeastConnections {
+  #hasEqualWeights = true;
+  /** The servers whose last request failed. */
+  readonly #failing = new WeakSet<Member>();
+
+  override pick(): Lease {
+    const active = this.active();
+    if (this.#hasEqualWeights) return super.pick();
+    const member = this.#choose(candidatesOf(this, active));
+    return observeLease(member.lease(), (result) => {
+      if (result?.failed === true) this.#failing.add(member);
+      else if (result?.aborted !== true) this.#failing.delete(member);
+    });
+  }
+
+  #choose(candidates: readonly SmoothMember[]): SmoothMember {
+    const { weight } = takeTurn(candidates);
+    const scheduled = this.leastBusyOf(candidates.filter((member) => member.weight === weight));
+    const canTakeOver = (other: Member): boolean =>
+      other.weight > MIN_RELATIVE_WEIGHT * weight &&
+      // The margin of one request on each side keeps small counts from looking like overload.
+      (scheduled.inFlight - 1) / weight > (OVERLOAD_FACTOR * (other.inFlight + 1)) / other.weight &&
+      !this.#failing.has(other);
+    const substitutes = candidates.filter(canTakeOver);
+    return substitutes.length === 0 ? scheduled : this.leastBusyOf(substitutes);
+  }
+
+  /** @internal */
+  protected override changed(active: readonly SmoothMember[]): void {
+    super.changed(active);
+    this.#hasEqualWeights = hasEqualWeights(active);
+  }
+}
