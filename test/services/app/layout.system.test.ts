@@ -51,6 +51,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
   const path = (schemas: string): string => `options=${encodeURIComponent(`-c search_path=${schemas}`)}`;
   function poolOf(role: string, max = 10): pg.Pool {
     const pool = new pg.Pool({ connectionString: urlFor(role), max });
+    pool.on('error', () => {}); // `end` resolves before the connections close, so the server's shutdown may reach them
     onTestFinished(() => pool.end());
     return pool;
   }
