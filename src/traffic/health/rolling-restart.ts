@@ -35,6 +35,7 @@ export interface RestartActions {
   admit?(node: string): unknown;
   /**
    * Starts the old version. If you provide it, a failure rolls back the failed server and then those already restarted.
+   * Unhealthy servers go first, even if `drain`, `inFlight` or `stop` fails for them.
    *
    * @defaultValue none: nothing is rolled back
    */
@@ -68,15 +69,25 @@ export interface RollingRestartOptions extends ReportOptions {
    * @defaultValue 30000
    */
   readonly idleDeadlineMs?: number;
-  /** How long a server may take to become healthy after `start`, in milliseconds. @defaultValue 60000 */
+  /**
+   * How long a server may take to become healthy after `start`, in milliseconds. If it turns unhealthy during
+   * `settleMs`, it gets this time once more.
+   *
+   * @defaultValue 60000
+   */
   readonly healthyDeadlineMs?: number;
   /** The timeout for each call of `drain`, `stop`, `start` and `admit`, in milliseconds. @defaultValue 60000 */
   readonly stepDeadlineMs?: number;
-  /** How long a server must stay healthy before the next one is restarted. @defaultValue 0 */
+  /**
+   * How long a server must stay healthy before the next one is restarted. With `admit`, it must do so both before that
+   * call and after it, since a release may fail only under traffic.
+   *
+   * @defaultValue 0
+   */
   readonly settleMs?: number;
   /** How often to ask whether a server is idle or healthy. @defaultValue 100 */
   readonly pollMs?: number;
-  /** Whether all other servers must be healthy before one is taken out. @defaultValue true */
+  /** Whether all other servers must be healthy to drain or stop one, even in a rollback. @defaultValue true */
   readonly requireOthers?: boolean;
   /** Called when a step begins. If it throws, the error goes to `onError` or `log`, and the restart continues. */
   readonly onProgress?: (progress: RestartProgress) => void;
@@ -91,6 +102,9 @@ export interface RollingRestartOptions extends ReportOptions {
 
 const OPTION_KEYS = `noticeMs idleDeadlineMs healthyDeadlineMs stepDeadlineMs settleMs pollMs requireOthers onProgress signal
   clock onError log`;
+
+/** How long a drained server waits for the others to be healthy. Draining a leader can disturb them briefly. */
+const RECHECK_MS = 5000;
 
 /** A restart has failed at a server. Code `rolling-restart-failed`; the outcome is that of its cause, or `failed`. */
 export class RollingRestartError extends QuorateError {
@@ -168,7 +182,7 @@ async function restartAll(
   for (const node of names) {
     checkSignal(signal);
     try {
-      await restart.restartNode(node, restarted.length, names.length, false);
+      await restart.restartNode(node, restarted.length, names.length, 'restart');
       restarted.push(node);
     } catch (error) {
       if (!(error instanceof StepError)) throw error;
@@ -178,7 +192,8 @@ async function restartAll(
 }
 
 /**
- * Rolls back the failed node if it was stopped, then the restarted nodes in reverse order. Stops at the first failure.
+ * Rolls back the failed node if it was stopped, then the restarted nodes in reverse order, but always an unhealthy node
+ * before a healthy one. Stops at the first failure.
  */
 async function rollBack(
   restart: RestartRunner,
@@ -189,13 +204,24 @@ async function rollBack(
   const rolledBack: string[] = [];
   const notRolledBack: { node: string; cause: unknown }[] = [];
   const wasStopped = !['check', 'drain', 'idle'].includes(failed.step);
-  const nodes = restart.canRollBack ? [...(wasStopped ? [failed.node] : []), ...[...restarted].reverse()] : [];
-  for (const node of nodes) {
+  const pending = new Set(
+    restart.canRollBack ? [...(wasStopped ? [failed.node] : []), ...[...restarted].reverse()] : [],
+  );
+  // A node that is unhealthy because it was left drained would block the others, and only a restart undoes its drain.
+  if (pending.size > 0 && (await restart.isLeftDrained(failed.node))) pending.add(failed.node);
+  let retriesLeft = pending.size;
+  while (pending.size > 0) {
+    const down = await restart.findDown(pending);
+    const node = down ?? [...pending].find((one) => restart.drained.has(one)) ?? [...pending][0]!;
     try {
-      await restart.restartNode(node, rolledBack.length, nodes.length, true);
+      const mode = down === undefined ? 'rollback' : 'repair';
+      await restart.restartNode(node, rolledBack.length, rolledBack.length + pending.size, mode);
       rolledBack.push(node);
+      pending.delete(node);
     } catch (error) {
       if (!(error instanceof StepError)) throw error;
+      // If the release has crashed on another node in the meantime, that node goes first.
+      if (error.step === 'check' && retriesLeft-- > 0 && (await restart.findDown(pending)) !== undefined) continue;
       notRolledBack.push({ node, cause: error.cause });
       break; // the same cause might take down the next server too
     }
@@ -216,8 +242,27 @@ class StepError extends Error {
   }
 }
 
+/** Runs a part of a step. @throws StepError */
+async function runStep(node: string, step: RestartStep, action: () => unknown): Promise<void> {
+  try {
+    await action();
+  } catch (cause) {
+    throw new StepError(node, step, cause);
+  }
+}
+
+interface Health {
+  readonly healthy: boolean;
+  readonly cause?: unknown;
+}
+
+/** `repair` is the rollback of a node that is already down, and so need not wait for the others to be healthy. */
+type RestartMode = 'restart' | 'rollback' | 'repair';
+
 /** Runs the steps of one rolling restart. */
 class RestartRunner {
+  /** Nodes that were drained, and neither stopped nor admitted since. They may run although they fail their checks. */
+  readonly drained = new Set<string>();
   readonly #nodes: readonly string[];
   readonly #actions: RestartActions;
   readonly #options: RollingRestartOptions;
@@ -248,26 +293,47 @@ class RestartRunner {
     return this.#actions.startPrevious !== undefined;
   }
 
+  async isLeftDrained(node: string): Promise<boolean> {
+    return this.drained.has(node) && !(await this.#isHealthy(node));
+  }
+
+  /** Returns the first node that is unhealthy without being drained. */
+  async findDown(nodes: Iterable<string>): Promise<string | undefined> {
+    for (const node of nodes) if (!this.drained.has(node) && !(await this.#isHealthy(node))) return node;
+    return undefined;
+  }
+
   /** Restarts a node. @throws StepError, the reason of the signal */
-  async restartNode(node: string, done: number, total: number, rollingBack: boolean): Promise<void> {
+  async restartNode(node: string, done: number, total: number, mode: RestartMode): Promise<void> {
     const actions = this.#actions;
+    const { healthyDeadlineMs, settleMs } = this.#times;
+    const rollingBack = mode !== 'restart';
     const signal = rollingBack ? undefined : this.#options.signal;
-    const step = async (name: RestartStep, action: () => unknown): Promise<void> => {
+    const step = (name: RestartStep, action: () => unknown): Promise<void> => {
       this.#reportProgress({ node, step: name, done, total, rollingBack });
-      try {
-        await action();
-      } catch (cause) {
-        throw new StepError(node, name, cause);
-      }
+      return runStep(node, name, action);
     };
     const timed = (name: RestartStep, action: () => unknown): Promise<void> =>
       step(name, () => this.#withTimeout(this.#times.stepDeadlineMs, `the step "${name}" of ${node}`, action));
-    const admit = (): Promise<void> => timed('admit', () => actions.admit?.(node));
+    const admit = async (): Promise<void> => {
+      await timed('admit', () => actions.admit?.(node));
+      if (actions.admit) this.drained.delete(node);
+    };
+    // A crashed server cannot be drained or stopped, which must not prevent its rollback.
+    const continueIfDown = async (error: StepError): Promise<void> => {
+      if (!rollingBack || (await this.#isHealthy(node))) throw error;
+      this.#report(error.cause, node, error.step === 'idle' ? 'inFlight' : error.step);
+    };
 
-    if (!rollingBack) await step('check', () => this.#checkOthers(node));
+    if (mode === 'restart') await step('check', () => this.#checkOthers(node, 0));
+    if (mode === 'rollback') await runStep(node, 'check', () => this.#checkOthers(node, healthyDeadlineMs));
     try {
-      await timed('drain', () => actions.drain(node));
-      await step('idle', () => this.#untilIdle(node, signal));
+      await timed('drain', () => actions.drain(node)).catch(continueIfDown);
+      this.drained.add(node);
+      await step('idle', () => this.#untilIdle(node, signal)).catch(continueIfDown);
+      // Another server may have failed while this one was draining.
+      if (mode !== 'repair' || (await this.#isHealthy(node)))
+        await runStep(node, 'check', () => this.#checkOthers(node, RECHECK_MS, signal));
     } catch (error) {
       // The server is still running, so readmit it. The caller gets the original error.
       await admit().catch(({ cause }: StepError) => this.#report(cause, node, 'admit'));
@@ -277,10 +343,12 @@ class RestartRunner {
       await admit();
       throw signal.reason;
     }
-    await timed('stop', () => actions.stop(node));
+    await timed('stop', () => actions.stop(node)).catch(continueIfDown);
+    this.drained.delete(node);
     await timed('start', () => (rollingBack ? actions.startPrevious!(node) : actions.start(node)));
     await step('healthy', () => this.#untilHealthy(node));
     await admit();
+    if (actions.admit && settleMs > 0) await runStep(node, 'healthy', () => this.#untilHealthy(node));
     this.#reportProgress({ node, step: 'done', done: done + 1, total, rollingBack });
   }
 
@@ -292,14 +360,27 @@ class RestartRunner {
     }
   }
 
-  async #checkOthers(node: string): Promise<void> {
+  /** Waits until all other nodes are healthy, or the signal aborts. @throws if that takes longer than `withinMs` */
+  async #checkOthers(node: string, withinMs: number, signal?: AbortSignal): Promise<void> {
     if (this.#options.requireOthers === false) return;
+    const deadline = this.#clock.now() + withinMs;
+    while (!signal?.aborted) {
+      const error = await this.#findErrorOfOthers(node);
+      if (error === undefined) return;
+      const remainingMs = deadline - this.#clock.now();
+      if (remainingMs <= 0) throw error;
+      await sleepInBackground(this.#clock, Math.min(this.#times.pollMs, remainingMs), signal);
+    }
+  }
+
+  async #findErrorOfOthers(node: string): Promise<Error | undefined> {
     for (const other of this.#nodes) {
       if (other === node) continue;
       const { healthy, cause } = await this.#checkHealth(other, this.#times.stepDeadlineMs);
       if (!healthy)
-        throw new Error(`${other} is not healthy; repair it first, or set requireOthers to false`, { cause });
+        return new Error(`${other} is not healthy; repair it first, or set requireOthers to false`, { cause });
     }
+    return undefined;
   }
 
   /** Waits until the server is idle, the deadline passes, or the signal aborts. */
@@ -318,15 +399,27 @@ class RestartRunner {
     }
   }
 
+  /** Waits until the node has been healthy for `settleMs`. The deadline applies only while it is unhealthy. */
   async #untilHealthy(node: string): Promise<void> {
-    const deadline = this.#clock.now() + this.#times.healthyDeadlineMs;
-    let healthySince = Infinity;
+    const { healthyDeadlineMs } = this.#times;
+    await this.#untilCheckPasses(node, this.#clock.now() + healthyDeadlineMs);
+    let deadline: number | undefined; // shared by all relapses, so that a crash loop ends the wait
+    for (;;) {
+      const { healthy, cause } = await this.#settle(node);
+      if (healthy) return;
+      deadline ??= this.#clock.now() + healthyDeadlineMs;
+      if (this.#clock.now() >= deadline)
+        throw new TimeoutError(`waiting for ${node} to stay healthy`, healthyDeadlineMs, { cause });
+      await this.#untilCheckPasses(node, deadline);
+    }
+  }
+
+  async #untilCheckPasses(node: string, deadline: number): Promise<void> {
     let lastError: unknown;
     for (;;) {
       const { healthy, cause } = await this.#checkHealth(node, Math.max(0, deadline - this.#clock.now()));
+      if (healthy) return;
       const now = this.#clock.now();
-      healthySince = healthy ? Math.min(healthySince, now) : Infinity;
-      if (now - healthySince >= this.#times.settleMs) return;
       // The deadline cuts the last check short, so an earlier error is more informative.
       lastError = now < deadline ? cause : (lastError ?? cause);
       if (now >= deadline)
@@ -337,8 +430,23 @@ class RestartRunner {
     }
   }
 
+  /** Checks a healthy node for `settleMs`, or until a check fails. Returns the last result. */
+  async #settle(node: string): Promise<Health> {
+    const settledAt = this.#clock.now() + this.#times.settleMs;
+    let health: Health = { healthy: true };
+    while (health.healthy && this.#clock.now() < settledAt) {
+      await sleep(this.#clock, Math.min(this.#times.pollMs, this.#times.settleMs));
+      health = await this.#checkHealth(node, this.#times.healthyDeadlineMs);
+    }
+    return health;
+  }
+
+  async #isHealthy(node: string): Promise<boolean> {
+    return (await this.#checkHealth(node, this.#times.stepDeadlineMs)).healthy;
+  }
+
   /** Calls `isHealthy` once. An error or a timeout counts as unhealthy. */
-  async #checkHealth(node: string, withinMs: number): Promise<{ readonly healthy: boolean; readonly cause?: unknown }> {
+  async #checkHealth(node: string, withinMs: number): Promise<Health> {
     try {
       const answer = await this.#withTimeout(withinMs, node, () => this.#actions.isHealthy(node));
       if (!answer) return { healthy: false };

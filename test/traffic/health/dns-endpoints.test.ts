@@ -300,7 +300,7 @@ describe('dnsEndpoints with type "both"', () => {
     await dns.clock.run(1950);
     expect(lists.length).toBe(1);
     expect(dns.errors).toEqual([
-      expect.stringContaining('2000 dns-failed: no servers found for api.example.com: the query for AAAA'),
+      expect.stringContaining('2000 dns-failed: some servers may be missing for api.example.com: the query for AAAA'),
     ]);
   });
 

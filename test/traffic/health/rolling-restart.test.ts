@@ -100,7 +100,7 @@ describe('rollingRestart', () => {
     fleet.clock.after(2000, () => fleet.well.add('a'));
     await fleet.restart({ settleMs: 3000, pollMs: 100 });
     expect(fleet.log).toContain('5000 admit a');
-    expect(fleet.log).toContain('5000 drain b');
+    expect(fleet.log).toContain('8000 drain b');
   });
 
   it('stops at the first failure, and reports its progress in the error', async () => {
@@ -385,5 +385,33 @@ describe('a deadline between two polls', () => {
       node: 'a',
       step: 'healthy',
     });
+  });
+});
+
+describe('`settleMs`', () => {
+  const options = { settleMs: 20_000, healthyDeadlineMs: 3000, pollMs: 1000 };
+
+  it('may exceed `healthyDeadlineMs`, even with a late relapse', async () => {
+    const fleet = new Fleet();
+    fleet.clock.after(9500, () => fleet.well.delete('a'));
+    fleet.clock.after(10_500, () => fleet.well.add('a'));
+    expect(await fleet.restart(options)).toBeUndefined();
+  });
+
+  it('fails a server that keeps relapsing', async () => {
+    const fleet = new Fleet();
+    let checks = 0;
+    const error = await fleet.restart(options, { isHealthy: () => ++checks % 10 !== 0 });
+    expect(error).toMatchObject({ node: 'a', step: 'healthy' });
+  });
+
+  it('fails a release that crashes under traffic at its first server', async () => {
+    const fleet = new Fleet();
+    const admit = (node: string): unknown => fleet.clock.after(15_000, () => fleet.well.delete(node));
+    expect(await fleet.restart({ ...options, healthyDeadlineMs: 30_000 }, { admit })).toMatchObject({
+      node: 'a',
+      step: 'healthy',
+    });
+    expect([...fleet.well]).toEqual(['b', 'c']);
   });
 });

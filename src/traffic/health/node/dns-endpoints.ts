@@ -94,9 +94,11 @@ export class DnsError extends QuorateError {
     return 'DnsError';
   }
 
-  constructor(name: string, causes: readonly unknown[]) {
+  /** @param isPartial - whether other queries or records did yield servers */
+  constructor(name: string, causes: readonly unknown[], isPartial = false) {
     const why = causes.map(reasonOf).join('; ');
-    super('dns-failed', `no servers found for ${name}: ${why || 'there are no such records'}`, { cause: causes[0] });
+    const problem = isPartial ? 'some servers may be missing' : 'no servers found';
+    super('dns-failed', `${problem} for ${name}: ${why || 'there are no such records'}`, { cause: causes[0] });
   }
 }
 
@@ -230,7 +232,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
       this.#scheduleQuery(this.#notBefore);
     }
     const errors = outcomes.map((outcome) => ('error' in outcome ? outcome.error : outcome.fault)).filter(Boolean);
-    if (errors.length > 0 || answers.length === 0) this.#report(new DnsError(this.#name, errors));
+    if (errors.length > 0 || answers.length === 0) this.#report(new DnsError(this.#name, errors, answers.length > 0));
   }
 
   #publish(outcomes: readonly DnsOutcome[]): void {

@@ -184,7 +184,7 @@ export function runQueryRound(
   done: (outcomes: readonly DnsOutcome[]) => void,
 ): Cancel {
   const { timeoutMs, clock } = options;
-  const ownedResolver = options.resolver === undefined ? createResolver(options) : undefined;
+  const ownedResolver = options.resolver === undefined ? new FailoverResolver(options) : undefined;
   const outcomes = new Map<DnsQuestion, DnsOutcome>();
   const currentOutcomes = (): DnsOutcome[] =>
     questions.map((question) => outcomes.get(question) ?? { error: timeoutError(question, timeoutMs) });
@@ -203,7 +203,7 @@ export function runQueryRound(
   };
   const stopTimer = onFairTimeout(clock, timeoutMs, end);
   for (const question of questions) {
-    void queryDns(options.resolver ?? ownedResolver!, question)
+    void (ownedResolver?.query(question) ?? queryDns(options.resolver!, question))
       .catch((error: unknown) => ({ error }))
       .then((outcome) => {
         outcomes.set(question, outcome);
@@ -213,6 +213,36 @@ export function runQueryRound(
       });
   }
   return cancel;
+}
+
+/** The error codes with which a DNS server says that it cannot answer, although another one may. */
+const SERVER_FAULTS: readonly unknown[] = ['ESERVFAIL', 'EREFUSED', 'ENOTIMP', 'EFORMERR', 'EBADRESP'];
+
+/** Asks the next DNS server if one answers with a fault. A `Resolver` moves on only if a server does not answer. */
+class FailoverResolver {
+  readonly #timeoutMs: number;
+  /** The resolver at index `i` skips the first `i` servers. Empty once cancelled. */
+  readonly #resolvers: Resolver[];
+
+  constructor(options: DnsRoundOptions) {
+    this.#timeoutMs = options.timeoutMs;
+    this.#resolvers = [createResolver(options)];
+  }
+
+  async query(question: DnsQuestion, skipped = 0): Promise<DnsAnswer> {
+    try {
+      return await queryDns(this.#resolvers[skipped]!, question);
+    } catch (error) {
+      const servers = this.#resolvers[skipped]?.getServers().slice(1) ?? [];
+      if (servers.length === 0 || !SERVER_FAULTS.includes((error as NodeJS.ErrnoException).code)) throw error;
+      this.#resolvers[skipped + 1] ??= createResolver({ servers, timeoutMs: this.#timeoutMs });
+      return await this.query(question, skipped + 1);
+    }
+  }
+
+  cancel(): void {
+    for (const resolver of this.#resolvers.splice(0)) resolver.cancel();
+  }
 }
 
 function timeoutError({ name, type }: DnsQuestion, timeoutMs: number): TimeoutError {
