@@ -15,6 +15,7 @@ import type { HealthCheck } from '../health/health-checks.js';
 import { ResponseWatcher, discard, FetchAttempt } from './response-watcher.js';
 import { HttpAttempts, isRepeatable } from './attempts.js';
 import { callTimeouts, ERROR_FIELD, isFailure } from './failed-calls.js';
+import { QueueTime } from './queue-time.js';
 import {
   fetchTrackingRedirect,
   followsRedirects,
@@ -135,10 +136,11 @@ export class BalancedFetch implements AsyncDisposable {
     const deadline = pool.clock.now() + timeoutMs;
     pool.budget.deposit();
     let attempts: HttpAttempts | undefined;
+    const queueTime = pool.queue && new QueueTime(pool.clock);
     let lease: ServerLease | undefined =
-      pool.queue === undefined ? pool.pick(request) : await pool.acquire(request, timeoutMs, signal);
+      queueTime === undefined ? pool.pick(request) : await queueTime.measure(pool.acquire(request, timeoutMs, signal));
     while (lease !== undefined) {
-      const attempt: FetchAttempt = new FetchAttempt(lease, signal);
+      const attempt: FetchAttempt = new FetchAttempt(lease, signal, queueTime);
       try {
         const remainingMs = attempts?.remainingMs ?? pool.initialTimeLeft(deadline, timeoutMs);
         const response = await this.#send(attempt, request, remainingMs);
@@ -160,7 +162,8 @@ export class BalancedFetch implements AsyncDisposable {
           !attempt.isRedirected &&
           (await this.#wasNotSent(error, attempt.lease.server.url, request, attempts.remainingMs));
         signal?.throwIfAborted();
-        lease = await attempts.afterError(attempt.lease, error, notSent, signal);
+        const next = attempts.afterError(attempt.lease, error, notSent, signal);
+        lease = next instanceof Promise ? await queueTime!.measure(next) : next;
       }
     }
     signal?.throwIfAborted();
@@ -185,6 +188,23 @@ export class BalancedFetch implements AsyncDisposable {
     callListeners(() => warn(logOptions, 'invalid-option', HIDDEN_REDIRECT_WARNING));
   }
 
+  #startTimeout(attempt: FetchAttempt, request: BalancedRequest, remainingMs: number): void {
+    const pool = this.#pool;
+    const startedAt = pool.clock.now();
+    const expireAfter = (ms: number): void => {
+      attempt.hasOwnTimeout = ms < remainingMs;
+      this.#pending.set(attempt, ms);
+      this.#deadlines.add(attempt, startedAt + ms);
+    };
+    if (request.keptBody === undefined) return expireAfter(pool.attemptMs(request, remainingMs));
+    // A body may turn out too large to resend, so `attemptTimeoutMs` starts once all of it is kept.
+    expireAfter(remainingMs);
+    request.keptBody.whenComplete(() => {
+      const ms = pool.clock.now() - startedAt + pool.attemptMs(request, remainingMs);
+      if (ms < remainingMs && this.#pending.has(attempt)) expireAfter(ms);
+    });
+  }
+
   /** Sends one attempt. Rejects on timeout, even if `fetch` ignores its signal. */
   async #send(attempt: FetchAttempt, request: BalancedRequest, remainingMs: number): Promise<Response> {
     const { url: path, init } = request;
@@ -192,11 +212,7 @@ export class BalancedFetch implements AsyncDisposable {
     const { signal } = attempt.controller;
     const url = attempt.lease.server.url + path;
     const release = holdProcess(clock);
-    // A body that is buffered for retries (`keptBody`) may turn out too large to resend, so its attempt gets all the
-    // remaining time.
-    const ms = request.keptBody === undefined ? this.#pool.attemptMs(request, remainingMs) : remainingMs;
-    this.#pending.set(attempt, ms);
-    this.#deadlines.add(attempt, clock.now() + ms);
+    this.#startTimeout(attempt, request, remainingMs);
     let pendingResponse: Promise<Response> | undefined;
     try {
       if (request.keptBody !== undefined) await unlessAborted(request.keptBody.prepare(), signal);
@@ -303,6 +319,7 @@ export class BalancedFetch implements AsyncDisposable {
  * - A server that timed out does not get the retry. Errors from an RPC server are retried according to their code.
  * - Aborting a call does not count against the server, unless the reason is a `TimeoutError`. In Node.js, neither does
  *   a body stream that fails, unless it is a generator.
+ * - A call that runs out of time does not count against the server if it spent most of that time in the queue.
  * - An invalid call rejects with the `TypeError` of `fetch` and is not retried. In Node.js, that includes the headers
  *   `Expect` and `Transfer-Encoding`.
  * - `balancedFetch` cannot see the connections of `fetch`. It retries a POST to a machine that is gone when `fetch`
@@ -333,7 +350,7 @@ function endFailedAttempt(attempt: FetchAttempt, error: unknown, request: Balanc
     lease.done(ABORTED);
     throw invalidRequest;
   }
-  lease.done(hasBrokenBody(request, error) ? ABORTED : resultOf(error, signal, isFirst));
+  lease.done(attempt.isCutShortByQueue || hasBrokenBody(request, error) ? ABORTED : resultOf(error, signal, isFirst));
   signal?.throwIfAborted();
 }
 

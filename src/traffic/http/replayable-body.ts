@@ -52,6 +52,8 @@ export class ReplayableBody {
   #bytes = 0;
   #maxBytes = MAX_STREAM_BYTES;
   #reader!: ReadableStreamDefaultReader<Uint8Array>;
+  #isComplete = false;
+  #onComplete: (() => void) | undefined;
   #prepared: Promise<void> | undefined;
 
   /** @param signal - the caller's abort signal */
@@ -62,6 +64,12 @@ export class ReplayableBody {
 
   get canReplay(): boolean {
     return this.#start !== undefined;
+  }
+
+  /** Calls `listener` once the whole body has been read, when `canReplay` is final. Replaces the previous listener. */
+  whenComplete(listener: () => void): void {
+    if (this.#isComplete) listener();
+    else this.#onComplete = listener;
   }
 
   /**
@@ -115,7 +123,11 @@ export class ReplayableBody {
 
   async #read(): Promise<Awaited<ChunkNode['read']>> {
     const { done, value: chunk } = await this.#reader.read();
-    if (done) return undefined;
+    if (done) {
+      this.#isComplete = true;
+      this.#onComplete?.();
+      return undefined;
+    }
     if (this.#bytes >= this.#maxBytes) this.#start = undefined;
     this.#bytes += chunk.length;
     return { chunk, next: {} };

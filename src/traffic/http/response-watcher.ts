@@ -4,7 +4,8 @@
  */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { Deadlines, linkAbort } from '../../base/waiting/index.js';
-import { ANSWERED, resultOf } from '../balancer/layers/attempts.js';
+import { ABORTED, ANSWERED, resultOf } from '../balancer/layers/attempts.js';
+import type { QueueTime } from './queue-time.js';
 import type { ServerLease } from './server.js';
 
 /** How long an unread response keeps its server counted as busy. The body remains readable afterwards. */
@@ -37,17 +38,27 @@ export class FetchAttempt {
   isRedirected = false;
   /** Whether there was just one redirect, and it repeated the same request at another URL, as 307 does. */
   isSimpleRedirect = false;
+  /** Whether `attemptTimeoutMs` limits the attempt, rather than the rest of the request's time. */
+  hasOwnTimeout = false;
+  readonly #queueTime: QueueTime | undefined;
   readonly #signal: AbortSignal | undefined;
   #unlink: Cancel | undefined;
 
   /**
    * @param signal - the caller's signal. It is linked only while the attempt is active, since it may live much longer
    */
-  constructor(lease: ServerLease, signal: AbortSignal | undefined) {
+  constructor(lease: ServerLease, signal: AbortSignal | undefined, queueTime?: QueueTime) {
     this.lease = lease;
+    this.#queueTime = queueTime;
     lease.abort = (error) => this.controller.abort(error);
     this.#signal = signal;
     this.linkSignal();
+  }
+
+  /** Whether the whole request timed out or was aborted, after spending most of its time in the balancer's queue. */
+  get isCutShortByQueue(): boolean {
+    if (!this.#queueTime?.exceedsServerTime) return false;
+    return this.#signal?.aborted === true || (this.controller.signal.aborted && !this.hasOwnTimeout);
   }
 
   linkSignal(): void {
@@ -62,7 +73,9 @@ export class FetchAttempt {
   /** Ends the attempt, after the body has been fully read or has failed. */
   end(failure?: { readonly error: unknown }): void {
     this.unlinkSignal();
-    this.lease.done(failure === undefined ? ANSWERED : resultOf(failure.error, this.#signal, true));
+    this.lease.done(
+      failure === undefined ? ANSWERED : this.isCutShortByQueue ? ABORTED : resultOf(failure.error, this.#signal, true),
+    );
   }
 }
 

@@ -32,6 +32,64 @@ export type Accepted = { readonly change: string; readonly tests: readonly Accep
 export const ACCEPTED: readonly Accepted[] = [
   {
     reason: 'accepts more',
+    change: 'The proxy ignores the upgrade offer of a request that cannot be upgraded.',
+    tests: [
+      {
+        file: 'traffic/http/proxied-request.test.ts',
+        name: 'an upgrade an upgrade that has a body gets 400',
+        failsWith: "to contain 'HTTP/1.1 400'",
+      },
+      {
+        file: 'traffic/http/proxy-peers.test.ts',
+        name: 'a client that offers an h2c upgrade gets 400 for a POST, and the reported error suggests `shouldUpgradeCallback`',
+        failsWith: 'expected 200 to be 400',
+      },
+    ],
+  },
+  {
+    reason: 'corrected wrong result',
+    change: 'The response to a declined upgrade keeps its chunked framing.',
+    provenBy: {
+      file: 'traffic/http/upgrade.test.ts',
+      name: 'an offer of websocket that is not tunnelled fails if the response is cut off',
+    },
+    tests: [
+      // It waits for a body without framing. Vitest reports its timeout with this text.
+      {
+        file: 'traffic/http/reverse-proxy.test.ts',
+        name: "an upgrade request has its connection closed when the server's refusal stalls mid-body",
+        failsWith: 'STACK_TRACE_ERROR',
+      },
+    ],
+  },
+  {
+    reason: 'corrected wrong result',
+    change: '`rollingRestart` also watches a server for `settleMs` after `admit`.',
+    provenBy: {
+      file: 'traffic/health/rolling-restart.test.ts',
+      name: '`settleMs` fails a release that crashes under traffic at its first server',
+    },
+    tests: [
+      {
+        file: 'traffic/health/rolling-restart.test.ts',
+        name: 'rollingRestart moves on only after a node has been continuously healthy for `settleMs`',
+        failsWith: "to include '5000 drain b'",
+      },
+    ],
+  },
+  {
+    reason: 'internal or wording',
+    change: 'A `DnsError` says "no servers found" only if none were found.',
+    tests: [
+      {
+        file: 'traffic/health/dns-endpoints.test.ts',
+        name: 'dnsEndpoints with type "both" yields A results within 50 ms if the AAAA query hangs, then reports its timeout',
+        failsWith: 'to deeply equal',
+      },
+    ],
+  },
+  {
+    reason: 'accepts more',
     change: '`OutlierEjection` uses an ejected server when no other is left.',
     tests: [
       {

@@ -36,7 +36,7 @@ describe('a Quorate-Error header from an RPC server', () => {
 
 describe('an upgrade', () => {
   it.each([
-    ['has a body', 400, upgrade.replace('Host: a', 'Host: a\r\nContent-Length: 3'), SWITCHING],
+    ['is granted although it has a body', 502, upgrade.replace('Host: a', 'Host: a\r\nContent-Length: 3'), SWITCHING],
     ['is granted although it was not forwarded', 502, upgrade.replace(': chat', ': h2c'), SWITCHING],
     ['is granted with an invalid status line', 502, upgrade, SWITCHING.replace('Switching', '\x7f')],
   ])('an upgrade that %s gets %i', async (_, status, request, answer) => {

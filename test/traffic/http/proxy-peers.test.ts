@@ -220,10 +220,9 @@ describe('a request without Host', () => {
 describe('a client that offers an h2c upgrade', () => {
   const offer = { connection: 'Upgrade, HTTP2-Settings', upgrade: 'h2c', 'http2-settings': 'AAEAAEAA' };
 
-  it('gets 400 for a POST, and the reported error suggests `shouldUpgradeCallback`', async () => {
+  it('has its POST served', async () => {
     const bench = await ProxyFixture.inFrontOf(mirror);
-    expect((await bench.ask({ method: 'POST', headers: offer }, 'body')).status).toBe(400);
-    expect(String(bench.errors[0])).toContain('shouldUpgradeCallback');
+    expect((await bench.ask({ method: 'POST', headers: offer }, 'body')).body).toBe('body');
   });
 
   it('has its POST served when the HTTP server has no `upgrade` listener', async () => {

@@ -763,7 +763,7 @@ describe('an upgrade request', () => {
     });
     const client = bench.connect();
     client.write(upgrade);
-    while (!String((await once(client, 'data'))[0]).endsWith('no'));
+    while (!String((await once(client, 'data'))[0]).endsWith('no\r\n'));
     await clock.run(5000);
     expect(bench.proxy.status()[0]).toMatchObject({ failures: 1, inFlight: 0 });
     await bench.ended();

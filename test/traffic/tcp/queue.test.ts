@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { Socket } from 'node:net';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import { ConnectionLimits } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
@@ -65,4 +66,21 @@ it('closing the proxy resets the connections of queued clients', async () => {
   await closed;
   expect(await readToEnd(waiting)).toBe('ECONNRESET');
   expect(open()).toEqual([0]);
+});
+
+it.each([
+  [450, 0],
+  [50, 1],
+])('a connect timeout after %i of 500 ms in the queue counts as %i server failures', async (queuedMs, failures) => {
+  const { proxy, port, client, clock, queued } = await full();
+  const waiting = dial(port);
+  await queued(1);
+  clock.advance(queuedMs);
+  const hangingConnect = vi.spyOn(Socket.prototype, 'connect').mockReturnThis();
+  onTestFinished(() => hangingConnect.mockRestore());
+  client.resetAndDestroy();
+  await queued(0);
+  clock.advance(500 - queuedMs);
+  await readToEnd(waiting);
+  expect(proxy.status()).toMatchObject([{ requests: 2, failures }]);
 });

@@ -1,5 +1,5 @@
 /**
- * The reverse proxy's handling of ordinary requests, as opposed to protocol upgrades. The base class `ProxiedRequest`
+ * The reverse proxy's forwarding of request bodies and responses. The base class `ProxiedRequest`
  * picks servers and retries. Its `call` is the current request to the upstream server, and its `host` is the state that
  * the whole proxy shares.
  */
@@ -147,8 +147,13 @@ export class Exchange extends ProxiedRequest {
   protected override end(result: RequestResult): void {
     if (this.isEnded) return;
     super.end(result);
-    this.host.untrack(this);
     this.#cancelContinue?.();
+    this.releaseClient();
+  }
+
+  /** Leaves the client's connection to the HTTP server. */
+  protected releaseClient(): void {
+    this.host.untrack(this);
     this.request.resume(); // discard the rest of the request body
   }
 }

@@ -90,6 +90,13 @@ export function filterFields(fields: HeaderFields, predicate: (name: string) => 
   return fields.filter((_, i) => predicate(fields[i - (i % 2)]!.toLowerCase()));
 }
 
+/** Serialises headers, including the empty line that ends them. */
+export function formatFields(fields: HeaderFields): string {
+  let text = '';
+  for (let i = 0; i < fields.length; i += 2) text += `${fields[i]}: ${fields[i + 1]}\r\n`;
+  return `${text}\r\n`;
+}
+
 /** The additional hop-by-hop headers that a `Connection` header lists, if any. */
 export function namedByConnection(connection: string | undefined): ReadonlySet<string> | undefined {
   if (connection === undefined || connection === 'keep-alive' || connection === 'close') return undefined;

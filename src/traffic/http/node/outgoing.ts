@@ -34,7 +34,8 @@ export function hasDisconnected(response: ServerResponse): boolean {
 export function abortResponse(response: ServerResponse, cause?: unknown): void {
   // An HTTP/1.0 client takes a normal close for the end of the body, so send a TCP reset. This throws for sockets other
   // than plain TCP.
-  if (response.req.httpVersion === '1.0') tryOrUndefined(() => response.socket?.resetAndDestroy());
+  if (response.req.httpVersion === '1.0' && response.socket)
+    tryOrUndefined(() => response.req.socket.resetAndDestroy());
   if (http2StreamOf(response) === undefined) response.destroy();
   else setImmediate(() => response.destroy(new Error('the response was cut off', { cause })));
 }

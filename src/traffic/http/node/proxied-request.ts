@@ -6,6 +6,7 @@ import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.js';
 import type { CookiePick } from '../../balancer/layers/sessions/cookie-sessions.js';
 import { HttpAttempts, isRepeatable, type RetryableRequest } from '../attempts.js';
 import { ERROR_FIELD, isFailure } from '../failed-calls.js';
+import { QueueTime } from '../queue-time.js';
 import type { ServerLease } from '../server.js';
 import { withSetCookies, type ResponseHead } from './response-head.js';
 import { UpstreamCall, type CallListener } from './upstream-call.js';
@@ -17,7 +18,7 @@ import { requestHead, type BodyFraming } from './request.js';
 
 /**
  * One client request on its way through the reverse proxy: picks the server, and handles timeouts, retries and cleanup.
- * `Exchange` extends it for ordinary requests, and `Upgrade` for protocol upgrades such as WebSocket.
+ * `Exchange` extends it with the client's side.
  */
 export abstract class ProxiedRequest implements RetryableRequest, CallListener, OpenListItem {
   readonly request: IncomingMessage;
@@ -43,12 +44,15 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   #headerChanges: ParsedHeaderChanges | undefined;
   /** Removes the request from the pool's queue. Set only if the pool has a queue. */
   #queueAbort: AbortController | undefined;
+  #queueTime: QueueTime | undefined;
   #attempts: HttpAttempts | undefined;
   /** The deadline for the response to start, across all attempts. */
   #responseDeadline = 0;
   /** A description of the current wait, for the timeout error. */
   #waitingFor = '';
   #waitTimeoutMs = 0;
+  /** Whether the current timeout is the rest of the request's time, which waiting in the queue has shortened. */
+  #isRemainingTime = false;
 
   constructor(request: IncomingMessage, host: ProxyHost) {
     this.request = request;
@@ -116,7 +120,8 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   #sendLater(waiting: Promise<ServerLease | undefined>): void {
     this.deadline = Infinity;
     if (this.body) this.request.pause();
-    waiting.then(
+    this.#queueTime ??= new QueueTime(this.host.pool.clock);
+    this.#queueTime.measure(waiting).then(
       (lease) => (this.isEnded ? lease?.done(ABORTED) : this.#sendOrFail(lease)),
       (error: unknown) => this.isEnded || this.fail(ABORTED, error),
     );
@@ -146,7 +151,9 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
     } catch (error) {
       return this.fail(ABORTED, error);
     }
-    this.awaitAnswer(pool.attemptMs(this, this.#attempts?.remainingMs ?? pool.initialTimeLeft(this.#responseDeadline)));
+    const remainingMs = this.#attempts?.remainingMs ?? pool.initialTimeLeft(this.#responseDeadline);
+    const attemptMs = pool.attemptMs(this, remainingMs);
+    this.#startTimeout('the server', attemptMs, attemptMs === remainingMs);
     this.call.begin(Boolean(this.body) || !isRepeatable(this));
   }
 
@@ -214,7 +221,8 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
     this.#startTimeout('the server', ms);
   }
 
-  #startTimeout(waitingFor: string, ms: number): void {
+  #startTimeout(waitingFor: string, ms: number, isRemainingTime = false): void {
+    this.#isRemainingTime = isRemainingTime;
     this.#waitingFor = waitingFor;
     this.#waitTimeoutMs = ms;
     this.deadline = this.host.pool.clock.now() + ms;
@@ -227,7 +235,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
     this.deadline = Infinity;
     if (this.isClientSlow && this.isAnswered)
       return this.drop(new TimeoutError('the proxy, waiting for a slow client,', limitMs));
-    if (this.isClientSlow) this.lease!.done(ABORTED);
+    if (this.isClientSlow || (this.#isRemainingTime && this.#queueTime?.exceedsServerTime)) this.lease!.done(ABORTED);
     this.call!.fail(new TimeoutError(this.#waitingFor, limitMs, { outcome: this.call!.isSent ? 'unknown' : 'failed' }));
   }
 

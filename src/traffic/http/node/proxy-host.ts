@@ -14,7 +14,7 @@ import {
   checkTlsKeys,
   pickOptions,
 } from '../../../base/core/options.js';
-import { resolveOnError, reporter } from '../../../base/core/report.js';
+import { createWarnOnce, resolveOnError, reporter, type WarnOnce } from '../../../base/core/report.js';
 import { canonicalIp } from '../../../base/id/ip.js';
 import { Deadlines, deferred, onAbort, waitAtMost } from '../../../base/waiting/index.js';
 import { trustedProxies } from '../../balancer/keys/client-address.js';
@@ -25,7 +25,7 @@ import { CookieSessions } from '../../balancer/layers/sessions/cookie-sessions.j
 import { hmacSigner } from '../../balancer/node.js';
 import type { HealthCheck } from '../../health/health-checks.js';
 import { httpCheck } from '../../health/node/http-check.js';
-import { checkSticky, SERVERS_KEYS } from '../server-options.js';
+import { checkSticky, SERVERS_KEYS, type HttpServer } from '../server-options.js';
 import { pathChecks, ServerPool } from '../server-pool.js';
 import { addressOf, Agents, type AgentSettings } from './agents.js';
 import { checkPage, errorPage, type ErrorPage, type ProxyFailure } from './error-page.js';
@@ -35,12 +35,14 @@ import { OpenList } from './open-list.js';
 import type { ProxiedRequest } from './proxied-request.js';
 import type { ReverseProxyOptions, StickyCookie } from './proxy-options.js';
 import type { ProxyClient } from './request.js';
-import { Upgrade } from './upgrade.js';
+import { returnToServer, Upgrade } from './upgrade.js';
 
 const NAME = 'this reverse proxy';
 const OPTION_KEYS = `${SERVERS_KEYS} sticky trustedProxies forwarded preserveHost tls silenceTimeoutMs errorPage
   requestHeaders responseHeaders connectTimeoutMs idleTimeoutMs maxHeaderBytes` as const;
 const COOKIE_KEYS = 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable waitWhenFull';
+const UNUSED_TLS =
+  'the option tls of reverseProxy has no effect, so requests are sent unencrypted; give the servers as https:// URLs';
 
 /** The state that all requests of a reverse proxy share: settings, servers, connections and requests in flight. */
 export class ProxyHost {
@@ -69,8 +71,9 @@ export class ProxyHost {
    * cannot flood the log.
    */
   readonly #hasOnError: boolean;
+  readonly #warnOnce: WarnOnce;
   readonly #unwatch: Cancel | undefined;
-  /** The ordinary requests in flight, as opposed to protocol upgrades. */
+  /** The requests in flight. One whose upgrade is accepted moves to `#upgrades`. */
   readonly #exchanges = new OpenList<ProxiedRequest>();
   readonly #upgrades = new OpenList<ProxiedRequest>();
   #whenIdle = (): void => {};
@@ -114,25 +117,45 @@ export class ProxyHost {
       isOpen: ({ deadline: due }, deadline) => due === deadline,
       expire: (proxied) => proxied.expire(),
     });
+    this.#warnOnce = createWarnOnce(options);
+    this.#warnOfUnusedTls();
+    void this.pool.firstList?.then(() => this.#warnOfUnusedTls());
     this.#unwatch = signal && onAbort(signal, () => void this.close());
     if (signal?.aborted) void this.close();
   }
 
+  setServers(servers: Iterable<HttpServer>): void {
+    this.pool.setServers(servers);
+    this.#warnOfUnusedTls();
+  }
+
+  #warnOfUnusedTls(): void {
+    const servers = this.agents.settings.tls === undefined ? [] : this.pool.status();
+    if (servers.length > 0 && !servers.some(({ url }) => url.startsWith('https:')))
+      this.#warnOnce(UNUSED_TLS, 'invalid-option', () => UNUSED_TLS);
+  }
+
   handleRequest(request: IncomingMessage, response: ServerResponse): void {
-    this.#begin(new Exchange(request, response, this), this.#exchanges);
+    this.#begin(new Exchange(request, response, this));
   }
 
   upgrade(request: IncomingMessage, socket: Duplex, firstBytes: Buffer): void {
-    this.#begin(new Upgrade(request, socket, firstBytes, this), this.#upgrades);
+    if (!returnToServer(request, socket, firstBytes)) this.#begin(new Upgrade(request, socket, firstBytes, this));
   }
 
   /** Tracks a request, and starts it as soon as the pool has its first list of servers. */
-  #begin(proxied: ProxiedRequest, open: OpenList<ProxiedRequest>): void {
-    open.add(proxied);
+  #begin(proxied: ProxiedRequest): void {
+    this.#exchanges.add(proxied);
     const { firstList: firstServerList } = this.pool;
     if (firstServerList === undefined) return proxied.begin();
     proxied.request.pause(); // otherwise an application's `data` listener would consume the body
     void firstServerList.then(() => proxied.begin());
+  }
+
+  /** Marks a request as a tunnel, for which `close` does not wait. */
+  trackAsTunnel(proxied: ProxiedRequest): void {
+    this.untrack(proxied);
+    this.#upgrades.add(proxied);
   }
 
   untrack(proxied: ProxiedRequest): void {

@@ -86,7 +86,7 @@ export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
   readonly maxHeaderBytes?: number;
   /**
    * The TLS options for servers with `https://` URLs, such as `ca` or `servername`. A server given as `host:port` is
-   * reached over plain HTTP.
+   * reached over plain HTTP. The proxy warns if no server uses this option.
    *
    * @defaultValue none: the default certificate authorities of Node.js are trusted
    */

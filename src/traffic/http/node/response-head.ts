@@ -4,6 +4,7 @@ import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import {
   byName,
   filterFields,
+  formatFields,
   namedByConnection,
   NOT_SENDABLE,
   HOP_BY_HOP,
@@ -67,9 +68,7 @@ export function withSetCookies(
 
 /** Serialises an HTTP/1.1 status line and headers, for writing directly to a socket. */
 export function formatHead(status: number, message: string, fields: HeaderFields): string {
-  let text = `HTTP/1.1 ${status} ${message}\r\n`;
-  for (let i = 0; i < fields.length; i += 2) text += `${fields[i]}: ${fields[i + 1]}\r\n`;
-  return `${text}\r\n`;
+  return `HTTP/1.1 ${status} ${message}\r\n${formatFields(fields)}`;
 }
 
 /** Forwards a response's status and headers to the client. @throws if Node.js rejects them */

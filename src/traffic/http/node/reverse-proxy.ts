@@ -92,9 +92,8 @@ export interface ReverseProxy extends AsyncDisposable {
  * **Limits:**
  *
  * - The proxy speaks HTTP/1.1 to servers, and passes on WebSockets only over HTTP/1.1. Some clients, such as Java's,
- *   offer HTTP/2 with `Upgrade: h2c`. If you registered `proxy.upgrade`, their GET requests work over HTTP/1.1, but
- *   other methods get 400. Pass `shouldUpgradeCallback: (request) => request.headers.upgrade !== 'h2c'` to
- *   `createServer` (not in Node.js 20), or set those clients to HTTP/1.1.
+ *   offer HTTP/2 with `Upgrade: h2c`. `proxy.upgrade` ignores that offer. It forwards only a GET without a body, and
+ *   returns other requests to your server's `request` listener. The connection closes after the response.
  * - The proxy does not repair responses. A space before a header's colon, a folded line, a bare LF or a repeated
  *   `Content-Length` gives 502, as RFC 9110 and 9112 allow for an invalid response.
  * - A response must begin within 30 s (`timeoutMs`). It may then stall for up to 5 min (`silenceTimeoutMs`).
@@ -112,7 +111,7 @@ export function reverseProxy(options: ReverseProxyOptions): ReverseProxy {
   return Object.assign(listener, {
     upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => proxy.upgrade(request, socket, head),
     status: () => proxy.pool.status(),
-    setServers: (servers: Iterable<HttpServer>) => proxy.pool.setServers(servers),
+    setServers: (servers: Iterable<HttpServer>) => proxy.setServers(servers),
     drain: (server: string, limit?: { readonly timeoutMs?: number }) => proxy.pool.drain(server, limit),
     resume: (server: string) => proxy.pool.resume(server),
     close: () => proxy.close(),

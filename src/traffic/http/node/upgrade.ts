@@ -1,19 +1,14 @@
-/**
- * The reverse proxy's handling of protocol upgrades. The base class `ProxiedRequest` picks servers and retries. Its
- * `call` is the current request to the upstream server, and its `host` is the state that the whole proxy shares.
- */
-import { STATUS_CODES, type IncomingMessage } from 'node:http';
-import type { Socket } from 'node:net';
-import type { Duplex } from 'node:stream';
+/** The reverse proxy's handling of requests that offer a protocol upgrade, such as a WebSocket. */
+import { ServerResponse, STATUS_CODES, type IncomingMessage, type InformationEvent } from 'node:http';
+import type { Server, Socket } from 'node:net';
+import { Writable, type Duplex } from 'node:stream';
+import { Server as TlsServer } from 'node:tls';
 import { MalformedError } from '../../../base/core/errors.js';
 import { ABORTED } from '../../balancer/layers/attempts.js';
 import { formatHead, type ResponseHead } from './response-head.js';
-import type { UpstreamCall } from './upstream-call.js';
-import type { ProxyFailure } from './error-page.js';
-import { addField, type HeaderFields } from './fields.js';
-import { ProxiedRequest } from './proxied-request.js';
+import { Exchange } from './exchange.js';
+import { addField, filterFields, formatFields } from './fields.js';
 import type { ProxyHost } from './proxy-host.js';
-import { bodyFramingOf } from './request.js';
 
 /** The maximum bytes buffered from a client before the server accepts the upgrade. Few clients send any. */
 const MAX_EARLY_BYTES = 65_536;
@@ -21,21 +16,57 @@ const MAX_EARLY_BYTES = 65_536;
 const ONLY_GET =
   'only a GET without a body can be upgraded; set shouldUpgradeCallback on the server to forward other requests without an upgrade';
 
+function isBodylessGet({ method, headers }: IncomingMessage): boolean {
+  return method === 'GET' && headers['transfer-encoding'] === undefined && Number(headers['content-length'] ?? 0) === 0;
+}
+
 /**
- * Proxies a protocol upgrade, such as a WebSocket. Once the server accepts, bytes are piped both ways, and the server
- * counts as busy until one side disconnects.
+ * Gives a request that cannot be upgraded back to its HTTP server, which parses it again without the offer. Returns
+ * whether it did. Forwarding it directly would let any client send a POST past the application's middleware.
  */
-export class Upgrade extends ProxiedRequest {
-  protected isAnswered = false;
+export function returnToServer(request: IncomingMessage, socket: Duplex, initialData: Buffer): boolean {
+  const { method, url, httpVersion, rawHeaders } = request;
+  if (isBodylessGet(request) || method === 'CONNECT' || !socket.readable) return false;
+  // There is no public API for a socket's server, or for an earlier response that still occupies the socket.
+  const { server, _httpMessage: earlierResponse } = socket as { server?: Server; _httpMessage?: unknown };
+  if (!server?.listenerCount('request') || earlierResponse) return false;
+  // Close afterwards, so that the server's connection listeners do not run again for each further offer.
+  const fields = ['Connection', 'close', ...filterFields(rawHeaders, (name) => name !== 'upgrade')];
+  const head = Buffer.from(`${method} ${url} HTTP/${httpVersion}\r\n${formatFields(fields)}`, 'latin1');
+  socket.unshift(Buffer.concat([head, initialData]));
+  server.emit(server instanceof TlsServer ? 'secureConnection' : 'connection', socket);
+  socket.resume();
+  return true;
+}
+
+/** Creates the response that Node.js omits for an upgrade offer. The connection closes after it. */
+function createResponse(request: IncomingMessage, socket: Duplex): ServerResponse {
+  const response = new ServerResponse(request);
+  // `assignSocket` would throw for the socket itself if it has a response already, from pipelining or a framework.
+  const output = new Writable({
+    writev: (writes, done) => void socket.write(Buffer.concat(writes.map(({ chunk }) => chunk as Buffer)), done),
+  });
+  output.on('drain', () => response.emit('drain')).on('error', () => socket.destroy());
+  response.shouldKeepAlive = false;
+  response.assignSocket(output as Socket);
+  return response.on('finish', () => socket.end(() => socket.destroy()));
+}
+
+/**
+ * An exchange that offers an upgrade. If the server accepts, bytes are piped both ways, and the server counts as busy
+ * until one side disconnects. `Exchange` handles every other response.
+ */
+export class Upgrade extends Exchange {
   readonly #socket: Duplex;
   /** Bytes received before the upgrade. They must be read, or the proxy would not notice a client disconnect. */
   readonly #earlyChunks: Buffer[];
   #earlyBytes = 0;
+  #isTunnel = false;
   /** Whether one side has finished sending, so that the proxy is only waiting for the connection to close. */
   #isHalfClosed = false;
 
   constructor(request: IncomingMessage, socket: Duplex, initialData: Buffer, host: ProxyHost) {
-    super(request, host);
+    super(request, createResponse(request, socket), host);
     this.#socket = socket;
     this.#earlyChunks = [initialData];
     socket.on('data', this.#bufferEarlyData).on('end', this.#destroyClient);
@@ -53,17 +84,22 @@ export class Upgrade extends ProxiedRequest {
   };
 
   #onClose(): void {
-    this.abandon(this.isAnswered ? this.result : ABORTED);
+    this.abandon(this.#isTunnel ? this.result : ABORTED);
+    this.deadline = Infinity;
     this.host.untrack(this);
   }
 
-  protected get isClientSlow(): boolean {
-    return this.#isHalfClosed || this.call!.isPaused;
+  protected override get isAnswered(): boolean {
+    return this.#isTunnel || super.isAnswered;
   }
 
-  protected prepare(): void {
+  protected override get isClientSlow(): boolean {
+    return this.#isHalfClosed || super.isClientSlow;
+  }
+
+  protected override prepare(): void {
     if (this.#socket.destroyed) return this.#onClose();
-    if (this.method !== 'GET' || (bodyFramingOf(this.request) ?? 0) !== 0) throw new MalformedError(ONLY_GET);
+    if (!isBodylessGet(this.request)) throw new MalformedError(ONLY_GET);
     const { upgrade = '' } = this.headers;
     if (/\bh2c\b/i.test(upgrade)) return; // Forward without the upgrade: an h2c tunnel would bypass the proxy's checks.
     const fields = ['connection', 'upgrade'];
@@ -71,14 +107,24 @@ export class Upgrade extends ProxiedRequest {
     this.hopFields = fields;
   }
 
-  onReady({ outgoing }: UpstreamCall): void {
-    outgoing.end();
+  /** Drops interim responses during a handshake, because WebSocket clients may take them for a refusal. */
+  override onInformation(information: InformationEvent): void {
+    if (!this.hopFields.includes('upgrade')) super.onInformation(information);
   }
 
   onUpgrade(head: ResponseHead, response: IncomingMessage, server: Socket, initialData: Buffer): void {
     server.on('error', (error) => this.isEnded || this.drop(error));
-    if (!this.#writeHead(head, response, ['Connection', 'Upgrade', 'Upgrade', response.headers.upgrade ?? ''])) return;
+    try {
+      this.changeFields(head, response);
+    } catch (error) {
+      return this.fail(ABORTED, error, { status: 502, error });
+    }
+    this.deadline = Infinity;
+    this.#isTunnel = true;
+    this.host.trackAsTunnel(this);
+    const fields = [...head.fields, 'Connection', 'Upgrade', 'Upgrade', response.headers.upgrade ?? ''];
     const client = this.#socket.off('data', this.#bufferEarlyData).off('end', this.#destroyClient);
+    client.write(formatHead(head.status, head.message || STATUS_CODES[101]!, fields), 'latin1');
     client.write(initialData);
     for (const data of this.#earlyChunks.splice(0)) server.write(data);
     client.pipe(server).pipe(client);
@@ -102,55 +148,15 @@ export class Upgrade extends ProxiedRequest {
     this.onProgress();
   }
 
-  /** The server declined the upgrade. Forwards its response, and then closes both connections. */
-  onAnswer(head: ResponseHead, response: IncomingMessage): void {
-    if (this.retryIfNeeded(head)) return;
-    const length = head.length === undefined ? [] : ['Content-Length', head.length];
-    if (!this.#writeHead(head, response, [...length, 'Connection', 'close'])) return;
-    this.#discardClientData();
-    this.call!.pipeBody(this.#socket);
-  }
-
-  onEnd(lastChunk: Buffer | null): void {
-    this.call!.abandon();
-    this.#socket.end(lastChunk ?? undefined);
-    this.#startCloseTimeout();
-  }
-
-  /** Writes the response head to the client. Returns `false` if the request failed instead. */
-  #writeHead(head: ResponseHead, response: IncomingMessage, hopFields: HeaderFields): boolean {
-    try {
-      this.changeFields(head, response);
-    } catch (error) {
-      this.fail(ABORTED, error, { status: 502, error });
-      return false;
-    }
-    const { status, message, fields } = head;
-    this.deadline = Infinity;
-    this.isAnswered = true;
-    this.#socket.write(
-      formatHead(status, message || (STATUS_CODES[status] ?? ''), [...fields, ...hopFields]),
-      'latin1',
-    );
-    return true;
-  }
-
-  protected refuse(failure: ProxyFailure): void {
-    const { headers, body } = this.host.pageFor(failure, this.request);
-    const fields = [...Object.entries(headers).flat(), 'Connection', 'close'];
-    this.#discardClientData();
-    this.#socket.end(formatHead(failure.status, STATUS_CODES[failure.status]!, fields) + body);
-    this.isAnswered = true;
-    this.#startCloseTimeout();
-    this.host.reportRefusal(failure, this.request);
-  }
-
-  /** Discards further bytes from the client. */
-  #discardClientData(): void {
+  /** The request stays in flight until its socket closes, because the HTTP server no longer manages that socket. */
+  protected override releaseClient(): void {
+    if (this.#isTunnel || this.#socket.destroyed) return;
     this.#socket.off('data', this.#bufferEarlyData).resume();
+    this.#startCloseTimeout();
   }
 
-  protected abortClient(): void {
+  protected override abortClient(error: unknown): void {
+    super.abortClient(error);
     this.#socket.destroy();
   }
 }

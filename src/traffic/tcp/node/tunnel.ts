@@ -9,6 +9,7 @@ import type { Lease } from '../../balancer/balancer.js';
 import { ABORTED, ANSWERED, AttemptTracker, FAILED } from '../../balancer/layers/attempts.js';
 import { createTargetResolver } from '../../health/node/checks.js';
 import { NoAnswerError, type FailedAttempt } from '../../http/errors.js';
+import { QueueTime } from '../../http/queue-time.js';
 import type { ServerPool } from '../../http/server-pool.js';
 import type { PooledServer, ServerLease } from '../../http/server.js';
 import { CLOSED_BY_SERVER } from './default-balancer.js';
@@ -44,6 +45,7 @@ export class Tunnel {
   /** Cancels the connect timeout, or later the idle timeout. */
   #cancelTimer: Cancel | undefined;
   #queueAbort: AbortController | undefined;
+  #queueTime: QueueTime | undefined;
   /** The result to report to the balancer when an open connection ends. */
   #result = ANSWERED;
   #idleLimitMs = Infinity;
@@ -101,7 +103,8 @@ export class Tunnel {
     this.#serverLease = undefined;
     this.#queueAbort = new AbortController();
     const remainingMs = Math.max(1, Math.ceil(this.#attempts.remainingMs));
-    const serverLease = await this.#host.pool.acquire(this.#client, remainingMs, this.#queueAbort.signal, { pick });
+    const waiting = this.#host.pool.acquire(this.#client, remainingMs, this.#queueAbort.signal, { pick });
+    const serverLease = await (this.#queueTime ??= new QueueTime(this.#host.pool.clock)).measure(waiting);
     if (this.#state === 'over') serverLease.done(ABORTED);
     else this.#connect(serverLease);
   }
@@ -113,6 +116,7 @@ export class Tunnel {
     serverLease.abort = (error) => (this.#state === 'open' ? this.destroy() : void upstream.destroy(error));
     const limitMs = Math.min(settings.connectTimeoutMs, Math.ceil(this.#attempts.remainingMs));
     this.#cancelTimer = onDeadline(pool.clock, limitMs, () => {
+      if (limitMs < settings.connectTimeoutMs && this.#queueTime?.exceedsServerTime) serverLease.done(ABORTED);
       upstream.destroy(new TimeoutError('the connect', limitMs, { outcome: 'failed' }));
     });
     upstream.on('connect', () => this.#open(upstream));
