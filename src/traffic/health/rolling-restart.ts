@@ -331,9 +331,11 @@ class RestartRunner {
       await timed('drain', () => actions.drain(node)).catch(continueIfDown);
       this.drained.add(node);
       await step('idle', () => this.#untilIdle(node, signal)).catch(continueIfDown);
-      // Another server may have failed while this one was draining.
+      // Another server may have failed while this one was draining. Wait longer if giving up would leave it drained.
+      const canUndoDrain = actions.admit !== undefined || rollingBack || (this.canRollBack && done > 0);
+      const recheckMs = canUndoDrain ? RECHECK_MS : Math.max(RECHECK_MS, healthyDeadlineMs);
       if (mode !== 'repair' || (await this.#isHealthy(node)))
-        await runStep(node, 'check', () => this.#checkOthers(node, RECHECK_MS, signal));
+        await runStep(node, 'check', () => this.#checkOthers(node, recheckMs, signal));
     } catch (error) {
       // The server is still running, so readmit it. The caller gets the original error.
       await admit().catch(({ cause }: StepError) => this.#report(cause, node, 'admit'));

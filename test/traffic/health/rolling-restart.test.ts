@@ -415,3 +415,18 @@ describe('`settleMs`', () => {
     expect([...fleet.well]).toEqual(['b', 'c']);
   });
 });
+
+it('a drained server without `admit` waits for another server to recover, and is then restarted', async () => {
+  const clock = new VirtualClock();
+  const drained = new Set<string>();
+  const actions: RestartActions = {
+    drain: (node) => drained.add(node),
+    inFlight: () => 0,
+    stop: () => {},
+    start: (node) => drained.delete(node),
+    isHealthy: (node) => !drained.has(node) && (node === 'a' || clock.now() < 1000 || clock.now() > 30_000),
+  };
+  const ended = Promise.allSettled([rollingRestart(['a', 'b'], actions, { clock, pollMs: 1000 })]);
+  await clock.run(60_000);
+  expect(await ended).toMatchObject([{ status: 'fulfilled' }]);
+});

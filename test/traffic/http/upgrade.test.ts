@@ -69,3 +69,9 @@ it.each([
   const answer = await bench.raw(`GET /open HTTP/1.1\r\nHost: a\r\n\r\n${upgrade.replace('GET', method)}`);
   expect(answer).toContain(`HTTP/1.1 ${status}`);
 });
+
+it('a POST with an offer is forwarded if its body arrives together with its headers', async () => {
+  const bench = await ProxyFixture.inFrontOf(echo);
+  const head = upgrade.replace('GET', 'POST').replace('Host: a', 'Host: a\r\nContent-Length: 5');
+  expect(await bench.raw(`${head}hello`)).toContain('hello');
+});

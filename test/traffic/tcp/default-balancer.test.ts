@@ -55,3 +55,16 @@ describe('the default TCP balancer', () => {
 it('other balancers see a connection that the server closed as a success', () => {
   expect(CLOSED_BY_SERVER).toEqual({ failed: false, aborted: false });
 });
+
+it.each(['main', 'canary'])('a canary keeps its share of connections while the %s server hangs up', (hangsUp) => {
+  const balancer = new DefaultTcpBalancer(new VirtualClock());
+  balancer.add('main', 95);
+  balancer.add('canary', 5);
+  let canary = 0;
+  for (let i = 0; i < 1000; i++) {
+    const lease = balancer.pick();
+    if (lease.node === 'canary') canary++;
+    if (lease.node === hangsUp && (hangsUp === 'canary' || i % 50 === 0)) lease.done(CLOSED_BY_SERVER);
+  }
+  expect(Math.abs(canary - 50)).toBeLessThanOrEqual(2);
+});

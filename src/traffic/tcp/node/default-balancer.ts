@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { observeLease, type Lease, type RequestResult } from '../../balancer/balancer.js';
-import type { Member } from '../../balancer/members.js';
+import { hasEqualWeights, type Member } from '../../balancer/members.js';
 import type { SmoothMember } from '../../balancer/nginx-least-connections.js';
 import { withView } from '../../balancer/pick-view.js';
 import { replaceNodes } from '../../balancer/replace-nodes.js';
@@ -35,8 +35,12 @@ export class DefaultTcpBalancer extends WeightedLeastBusy {
 
   override pick(): Lease {
     const now = this.#clock.now();
+    const active = this.active();
+    const holders = active.filter((member) => this.#holdsConnections(member, now));
     let lease = super.pick();
-    if (this.#onlyLooksIdle(this.memberOf(lease.node)!, now)) {
+    // With unequal weights, picks already follow the shares. Redistributing only one server's picks would skew them.
+    const suspects = hasEqualWeights(active) ? [this.memberOf(lease.node)!] : active;
+    if (suspects.some((member) => this.#onlyLooksIdle(member, holders, now))) {
       lease.done();
       lease = this.pickNode(withView(this.#roundRobin, this.pickView, () => this.#roundRobin.pick()).node)!;
     }
@@ -53,12 +57,14 @@ export class DefaultTcpBalancer extends WeightedLeastBusy {
    * Whether a server seems to have few connections only because it hung up recently, while another server keeps its
    * connections open.
    */
-  #onlyLooksIdle(member: Member, now: number): boolean {
+  #onlyLooksIdle(member: Member, holders: readonly Member[], now: number): boolean {
     const hangUp = this.#hangUps.get(member);
     if (hangUp === undefined || now - (hangUp.pickedAt ?? now) >= HANG_UP_MS) return false;
-    const holdsConnections = (other: Member): boolean =>
-      other.inFlight > 0 && now - (this.#hangUps.get(other)?.at ?? -Infinity) >= HANG_UP_MS;
-    return this.active().some((other) => other !== member && holdsConnections(other));
+    return holders.some((other) => other !== member);
+  }
+
+  #holdsConnections(member: Member, now: number): boolean {
+    return member.inFlight > 0 && now - (this.#hangUps.get(member)?.at ?? -Infinity) >= HANG_UP_MS;
   }
 
   /** @internal */
