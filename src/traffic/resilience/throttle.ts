@@ -44,6 +44,9 @@ export interface AdaptiveThrottleStatus {
  * Engineering", chapter "Handling Overload"). It is gentler than a breaker, since some calls always pass. It works only
  * with many calls per minute. If calls are rare, use `CircuitBreaker`.
  *
+ * A dead server gets about one call per window. Each accepted call lets `multiplier` more pass at once, so traffic
+ * returns within a few round trips of the first success.
+ *
  * O(1), without timers.
  */
 export class AdaptiveThrottle implements Policy {
@@ -54,6 +57,18 @@ export class AdaptiveThrottle implements Policy {
   readonly #clock: Clock;
   readonly #calls: TimeWindow;
   readonly #accepted: TimeWindow;
+  readonly #windowMs: number;
+  /** The calls that were sent and accepted in the last tenth of the window. They show a recovery early. */
+  readonly #recentlySent: TimeWindow;
+  readonly #recentlyAccepted: TimeWindow;
+  /** The tasks that `run` started and ended in the window. */
+  readonly #started: TimeWindow;
+  readonly #ended: TimeWindow;
+  #hasLastTaskFailed = false;
+  /** The time of the first call since the server last accepted one. */
+  #waitingSince: number | undefined;
+  /** The sum of the calls' chances to pass since the last probe of a dead server. */
+  #probeCredit = 0;
 
   /** @throws InvalidOptionError */
   constructor(options: AdaptiveThrottleOptions = {}) {
@@ -63,6 +78,11 @@ export class AdaptiveThrottle implements Policy {
     const windowMs = checkNumber('windowMs', options.windowMs ?? 120_000, { min: 1, integer: false });
     this.#calls = new TimeWindow(windowMs);
     this.#accepted = new TimeWindow(windowMs);
+    this.#windowMs = windowMs;
+    this.#recentlySent = new TimeWindow(windowMs / 10);
+    this.#recentlyAccepted = new TimeWindow(windowMs / 10);
+    this.#started = new TimeWindow(windowMs);
+    this.#ended = new TimeWindow(windowMs);
     this.#judge = checkFunction('judge', options.judge ?? verdictOf);
     this.#random = numberSource('random', options.random, systemRandom);
     this.#clock = checkClock(options.clock);
@@ -73,14 +93,21 @@ export class AdaptiveThrottle implements Policy {
    * accepts it.
    */
   allow(now = this.#clock.now()): boolean {
+    if (countOf(this.#calls, now) === 0) this.#assumeHealthy();
     const refusalRate = this.#refusalRate(now);
     this.#calls.add(false, now);
-    return refusalRate === 0 || this.#random() >= refusalRate;
+    this.#waitingSince ??= now;
+    const isDead = now - this.#waitingSince > this.#windowMs;
+    const isAllowed = refusalRate === 0 || (isDead ? this.#takeProbe(refusalRate) : this.#random() >= refusalRate);
+    if (isAllowed) this.#recentlySent.add(false, now);
+    return isAllowed;
   }
 
   /** Counts a call that the server accepted. */
   accept(now = this.#clock.now()): void {
     this.#accepted.add(false, now);
+    this.#recentlyAccepted.add(false, now);
+    this.#assumeHealthy();
   }
 
   /**
@@ -91,8 +118,10 @@ export class AdaptiveThrottle implements Policy {
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);
-    if (!this.allow())
+    const startedAt = this.#clock.now();
+    if (!this.allow(startedAt))
       throw new RefusedError('throttled', 'the call was not sent, since the server refused too many recent calls');
+    this.#started.add(false, startedAt);
     let isAccepted = true;
     try {
       const result = await task(signal);
@@ -104,7 +133,10 @@ export class AdaptiveThrottle implements Policy {
       isAccepted = ignoreRejection(this.#judge(error, signal)) === 'ignored';
       throw error;
     } finally {
-      if (isAccepted) this.accept();
+      const now = this.#clock.now();
+      this.#ended.add(false, now);
+      if (isAccepted) this.accept(now);
+      else this.#hasLastTaskFailed = true;
     }
   }
 
@@ -114,10 +146,39 @@ export class AdaptiveThrottle implements Policy {
     return { calls: this.#calls.calls, accepted: this.#accepted.calls, refusing: refusalRate };
   }
 
-  #refusalRate(now: number): number {
-    this.#calls.dropExpired(now);
-    this.#accepted.dropExpired(now);
-    const { calls } = this.#calls;
-    return Math.max(0, (calls - this.#multiplier * this.#accepted.calls) / (calls + 1));
+  #assumeHealthy(): void {
+    this.#waitingSince = undefined;
+    this.#hasLastTaskFailed = false;
   }
+
+  /** Passes as many calls as chance would, but evenly spaced, so that no long gap hides a recovery. */
+  #takeProbe(refusalRate: number): boolean {
+    this.#probeCredit += 1 - refusalRate;
+    if (this.#probeCredit < 1) return false;
+    this.#probeCredit--;
+    return true;
+  }
+
+  #refusalRate(now: number): number {
+    const calls = countOf(this.#calls, now) - this.#expectedResponses(now);
+    const excess = calls - this.#multiplier * countOf(this.#accepted, now);
+    if (excess <= 0) return 0;
+    const isRecovering = countOf(this.#recentlySent, now) < this.#multiplier * countOf(this.#recentlyAccepted, now);
+    return isRecovering ? 0 : excess / (calls + 1);
+  }
+
+  /**
+   * The number of running tasks that do not count against the server yet. They count after a failure, or after a
+   * silence so long that steady traffic would be throttled too.
+   */
+  #expectedResponses(now: number): number {
+    const silentMs = now - (this.#waitingSince ?? now);
+    if (this.#hasLastTaskFailed || silentMs >= this.#windowMs * (1 - 1 / this.#multiplier)) return 0;
+    return Math.max(0, countOf(this.#started, now) - countOf(this.#ended, now));
+  }
+}
+
+function countOf(window: TimeWindow, now: number): number {
+  window.dropExpired(now);
+  return window.calls;
 }

@@ -44,3 +44,21 @@ describe('AdaptiveThrottle', () => {
     expect(() => new AdaptiveThrottle({ multiplier: 0.5 })).toThrow('multiplier is 0.5');
   });
 });
+
+it('AdaptiveThrottle passes a burst of calls, until they have had no response for half a window', () => {
+  const clock = new VirtualClock();
+  const throttle = new AdaptiveThrottle({ clock });
+  for (let i = 0; i < 99; i++) throttle.run(() => new Promise(() => {})).catch(() => {});
+  expect(throttle.status().refusing).toBe(0);
+  clock.advance(60_000);
+  expect(throttle.status().refusing).toBe(0.99);
+});
+
+it('AdaptiveThrottle sends a dead server about one call per window, at even intervals', () => {
+  const clock = new VirtualClock();
+  const throttle = new AdaptiveThrottle({ clock });
+  const sentAt: number[] = [];
+  for (; clock.now() < 1_200_000; clock.advance(500))
+    if (throttle.allow() && clock.now() > 120_000) sentAt.push(clock.now());
+  expect(sentAt.slice(1).map((at, i) => Math.ceil((at - sentAt[i]!) / 20_000))).toEqual(Array(8).fill(6));
+});

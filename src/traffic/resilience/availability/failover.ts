@@ -3,7 +3,14 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { readFlag } from '../../../base/core/callback-results.js';
 import { checkSignal } from '../../../base/waiting/index.js';
-import { CircuitBreaker, type BreakerState, type CircuitBreakerOptions } from '../breaker/circuit-breaker.js';
+import {
+  CircuitBreaker,
+  EXTEND_WINDOW,
+  type BreakerState,
+  type CircuitBreakerOptions,
+  type InternalBreakerOptions,
+} from '../breaker/circuit-breaker.js';
+import { ExtendedWindow } from '../breaker/outcome-window.js';
 import { canRepeat, isWorthRepeating, type RepeatRules } from '../calls/repeating.js';
 import { discard, responseFailureOf, tryClassify } from '../http-answers.js';
 import type { CallOptions } from '../policy.js';
@@ -28,7 +35,8 @@ export interface FailoverOptions extends RepeatRules {
   readonly failback?: 'automatic' | 'manual';
   /**
    * The options of each target's circuit breaker, which decides when the target counts as down and when it is tried
-   * again.
+   * again. Unless you set `windowMs` or `windowCalls`, a target with rare calls is judged by its last 20 calls (or
+   * `minCalls`, if that is more), as long as another target is up.
    *
    * @defaultValue the defaults of `CircuitBreaker`
    */
@@ -60,7 +68,7 @@ export class Failover {
   constructor(options: FailoverOptions) {
     checkOptions('options', options, 'an object with targets');
     checkOptionKeys('Failover', options, 'idempotent wasNotDone targets mode failback breaker onSwitch');
-    const { mode = 'standby', failback = 'automatic', onSwitch } = options;
+    const { mode = 'standby', failback = 'automatic', breaker = {}, onSwitch } = options;
     this.#targets = [...new Set(checkList('targets', options.targets, 'names'))];
     if (this.#targets.length === 0)
       throw new InvalidOptionError('targets', options.targets, 'a list of at least one name');
@@ -70,7 +78,11 @@ export class Failover {
     if (onSwitch !== undefined) checkFunction('onSwitch', onSwitch);
     this.#isStandby = mode === 'standby';
     this.#options = options;
-    this.#breakers = this.#targets.map(() => new CircuitBreaker(options.breaker));
+    const breakerOptions: InternalBreakerOptions = {
+      ...checkOptions('breaker', breaker),
+      [EXTEND_WINDOW]: (window, minCalls) => new ExtendedWindow(window, minCalls, () => this.#hasSpareTarget()),
+    };
+    this.#breakers = this.#targets.map(() => new CircuitBreaker(breakerOptions));
   }
 
   /**
@@ -143,6 +155,10 @@ export class Failover {
     const states = this.#breakers.map((breaker) => breaker.status().state);
     const active = this.#targets.filter((_, i) => (this.#isStandby ? i === this.#current : states[i] === 'closed'));
     return { active, targets: Object.fromEntries(this.#targets.map((target, i) => [target, states[i]!])) };
+  }
+
+  #hasSpareTarget(): boolean {
+    return this.#breakers.filter((breaker) => breaker.status().state === 'closed').length > 1;
   }
 
   /** Whether a failed call may be retried on the next target. */

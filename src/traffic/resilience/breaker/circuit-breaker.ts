@@ -56,7 +56,7 @@ export interface CircuitBreakerOptions {
   readonly probes?: number;
   /**
    * The timeout for a probe call in the half-open state, in milliseconds. A probe that hangs for longer counts as
-   * failed.
+   * failed. If you leave this option out, a probe that succeeds after the timeout still closes the circuit.
    *
    * @defaultValue 10000, or `slowCallMs` if that is more
    */
@@ -82,7 +82,21 @@ export interface CircuitBreakerOptions {
 export type BreakerSettings = Required<
   Omit<CircuitBreakerOptions, 'windowMs' | 'windowCalls' | 'clock' | 'onStateChange'>
 > &
-  Pick<CircuitBreakerOptions, 'onStateChange'> & { readonly window: OutcomeWindow };
+  Pick<CircuitBreakerOptions, 'onStateChange'> & { readonly window: OutcomeWindow; readonly countsLateProbes: boolean };
+
+/** The key of an internal option, with which `Failover` extends the default window. */
+export const EXTEND_WINDOW = Symbol();
+
+export interface InternalBreakerOptions extends CircuitBreakerOptions {
+  readonly [EXTEND_WINDOW]?: (window: TimeWindow, minCalls: number) => OutcomeWindow;
+}
+
+function createWindow(options: InternalBreakerOptions, minCalls: number): OutcomeWindow {
+  const { windowMs, windowCalls, [EXTEND_WINDOW]: extend } = options;
+  if (windowCalls !== undefined) return new CountWindow(windowCalls);
+  const window = new TimeWindow(checkNumber('windowMs', windowMs ?? 10_000, { min: 1, integer: false }));
+  return extend && windowMs === undefined ? extend(window, minCalls) : window;
+}
 
 const OPTION_KEYS = `failureRate windowMs windowCalls minCalls openMs maxOpenMs probes probeTimeoutMs slowCallMs judge
   onStateChange random clock`;
@@ -101,13 +115,11 @@ function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
   if (failureRate === 0) throw new InvalidOptionError('failureRate', failureRate, 'more than 0');
   const slowCallMs =
     options.slowCallMs === undefined ? undefined : checkNumber('slowCallMs', options.slowCallMs, positive);
+  const minCalls = checkNumber('minCalls', options.minCalls ?? Math.min(20, maxCalls), { min: 1, max: maxCalls });
   return {
     failureRate,
-    window:
-      windowCalls === undefined
-        ? new TimeWindow(checkNumber('windowMs', windowMs ?? 10_000, positive))
-        : new CountWindow(windowCalls),
-    minCalls: checkNumber('minCalls', options.minCalls ?? Math.min(20, maxCalls), { min: 1, max: maxCalls }),
+    window: createWindow(options, minCalls),
+    minCalls,
     openMs,
     maxOpenMs: checkNumber('maxOpenMs', options.maxOpenMs ?? Math.max(openMs, 60_000), { min: openMs, integer: false }),
     probes: checkNumber('probes', options.probes ?? 1, { min: 1 }),
@@ -116,6 +128,7 @@ function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
       options.probeTimeoutMs ?? Math.max(10_000, slowCallMs ?? 0),
       positive,
     ),
+    countsLateProbes: options.probeTimeoutMs === undefined,
     slowCallMs: slowCallMs ?? Infinity,
     judge: checkFunction('judge', options.judge ?? breakerVerdictOf),
     random: numberSource('random', options.random, systemRandom),
@@ -151,8 +164,8 @@ interface ResultHandlers {
  * thing that can fail independently, such as a server.
  *
  * When too many calls fail, the circuit opens and all calls are refused. After a while a few calls pass as probes, and
- * the circuit closes if they succeed. Results of calls that began in an earlier state are ignored. If the result of a
- * probe is classified as `ignored`, another probe may start, and a probe that hangs fails after `probeTimeoutMs`.
+ * the circuit closes if they succeed. Results of calls that began before the circuit opened are ignored. If the result
+ * of a probe is classified as `ignored`, another probe may start, and a probe that hangs fails after `probeTimeoutMs`.
  *
  * O(1) per call, without timers.
  */
@@ -176,6 +189,8 @@ export class CircuitBreaker implements Policy {
   #probesEnded = 0;
   #probesFailed = 0;
   #probesEndAt = 0;
+  /** Set while timed-out probes are the only reason why the circuit is not closed. They may be merely slow. */
+  #lateProbes: { readonly firstPass: number; netSuccesses: number } | undefined;
   /**
    * Cached result handlers, which save an allocation per call. All calls without a signal or `slowCallMs` reuse them
    * until the state changes.
@@ -204,7 +219,7 @@ export class CircuitBreaker implements Policy {
   /** Ends a call that {@link CircuitBreaker.enter} began. */
   leave(pass: number, result: 'succeeded' | Verdict, now = this.#clock.now()): void {
     ignoreRejection(result);
-    if (pass !== this.#generation) return;
+    if (pass !== this.#generation) return this.#recordLateResult(pass, result);
     if (this.#state === 'half-open') return this.#recordProbeResult(result, now);
     if (result === 'ignored') return;
     const { window, minCalls } = this.#settings;
@@ -283,6 +298,7 @@ export class CircuitBreaker implements Policy {
     this.#forced = state !== null;
     this.#openings = 0;
     this.#openUntil = Infinity;
+    this.#lateProbes = undefined;
     this.#enterState(state ?? 'closed');
   }
 
@@ -309,7 +325,7 @@ export class CircuitBreaker implements Policy {
       this.#enterState('half-open');
     }
     if (this.#probesStarted >= probes) {
-      if (now >= this.#probesEndAt) this.#open(now); // the unfinished probes have timed out
+      if (now >= this.#probesEndAt) this.#timeOutProbes(now);
       return false;
     }
     this.#probesStarted++;
@@ -317,13 +333,32 @@ export class CircuitBreaker implements Policy {
     return true;
   }
 
+  #timeOutProbes(now: number): void {
+    if (this.#settings.countsLateProbes) this.#lateProbes ??= { firstPass: this.#generation, netSuccesses: 0 };
+    this.#open(now);
+  }
+
+  /** A late failure only cancels a late success, since its timeout has already reopened the circuit. */
+  #recordLateResult(pass: number, result: 'succeeded' | Verdict): void {
+    const late = this.#lateProbes;
+    if (late === undefined || pass < late.firstPass || result === 'ignored') return;
+    late.netSuccesses = Math.max(0, late.netSuccesses + (result === 'failed' ? -1 : 1));
+    if (late.netSuccesses >= this.#settings.probes) this.#close();
+  }
+
   #recordProbeResult(result: 'succeeded' | Verdict, now: number): void {
     const { probes } = this.#settings;
     if (result === 'ignored') return void this.#probesStarted--;
     this.#probesEnded++;
     if (result === 'failed') this.#probesFailed++;
-    if (this.#probesFailed > 0 && this.#reachesFailureRate(this.#probesFailed, probes)) return this.#open(now);
-    if (this.#probesEnded < probes) return;
+    if (this.#probesFailed > 0 && this.#reachesFailureRate(this.#probesFailed, probes)) {
+      this.#lateProbes = undefined;
+      this.#open(now);
+    } else if (this.#probesEnded >= probes) this.#close();
+  }
+
+  #close(): void {
+    this.#lateProbes = undefined;
     this.#openings = 0;
     this.#enterState('closed');
   }

@@ -7,7 +7,13 @@ function ringIndexOf(bucket: number): number {
 }
 
 /** A sliding window of recent call results, from which a circuit breaker computes its failure rate. */
-export type OutcomeWindow = CountWindow | TimeWindow;
+export interface OutcomeWindow {
+  readonly calls: number;
+  readonly failures: number;
+  add(failed: boolean, now: number): void;
+  dropExpired(now: number): void;
+  clear(): void;
+}
 
 /** The results of the last `size` calls, however old. */
 export class CountWindow {
@@ -80,5 +86,48 @@ export class TimeWindow {
     this.#calls.fill(0);
     this.#failures.fill(0);
     this.calls = this.failures = 0;
+  }
+}
+
+/** A time window that falls back to the last calls, however old, while it holds fewer than `minCalls`. */
+export class ExtendedWindow {
+  readonly #byTime: TimeWindow;
+  readonly #byCount: CountWindow;
+  readonly #minCalls: number;
+  readonly #size: number;
+  readonly #mayExtend: () => boolean;
+  #current: OutcomeWindow;
+
+  constructor(byTime: TimeWindow, minCalls: number, mayExtend: () => boolean) {
+    this.#current = this.#byTime = byTime;
+    this.#minCalls = minCalls;
+    this.#size = Math.max(20, minCalls); // a few failures that are hours apart are no outage
+    this.#byCount = new CountWindow(this.#size);
+    this.#mayExtend = mayExtend;
+  }
+
+  get calls(): number {
+    return this.#current.calls;
+  }
+
+  get failures(): number {
+    return this.#current.failures;
+  }
+
+  add(failed: boolean, now: number): void {
+    this.#byTime.add(failed, now);
+    this.#byCount.add(failed);
+    const isSparse = this.#byTime.calls < this.#minCalls && this.#byCount.calls === this.#size;
+    // Old failures must not open the circuit of a target that has just succeeded.
+    this.#current = failed && isSparse && this.#mayExtend() ? this.#byCount : this.#byTime;
+  }
+
+  dropExpired(now: number): void {
+    this.#byTime.dropExpired(now);
+  }
+
+  clear(): void {
+    this.#byTime.clear();
+    this.#byCount.clear();
   }
 }

@@ -31,7 +31,7 @@ export interface RetryOptions extends RepeatRules {
   readonly isRetryable?: (error: unknown) => boolean;
   /**
    * The first retry waits between half and all of this time, in milliseconds. The backoff doubles with each further
-   * retry.
+   * retry, up to `maxBackoffMs`. From 2000 on, it doubles only if you set that option too.
    *
    * @defaultValue 100
    */

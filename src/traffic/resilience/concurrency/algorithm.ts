@@ -5,6 +5,7 @@
 import { checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
 import { numberSource } from '../../../base/core/callback-results.js';
 import { systemRandom } from '../../../base/core/system.js';
+import { SampleFilter } from './sample-filter.js';
 
 /** Measurements of the calls in one window. */
 export interface ConcurrencySample {
@@ -20,8 +21,12 @@ export interface ConcurrencySample {
 export interface ConcurrencyAlgorithm {
   /** The current limit on concurrent calls. A fraction is rounded down. */
   readonly limit: number;
-  /** Adjusts the limit after a window of calls. */
-  update(sample: ConcurrencySample): void;
+  /**
+   * Adjusts the limit after a window of calls.
+   *
+   * @param counts - how many calls the window had, and how many were dropped. `ConcurrencyLimiter` always passes it
+   */
+  update(sample: ConcurrencySample, counts?: { readonly calls: number; readonly drops: number }): void;
 }
 
 /** The initial, minimum and maximum limit. All algorithms take these options. */
@@ -88,10 +93,16 @@ export type Gradient2Options = LimitRange;
 
 /** The number of windows in the long-term average. */
 const LONG_TERM_WINDOWS = 600;
+/** Latency counts as flat up to this multiple of the lowest latency. */
+const FLAT_LATENCY = 1.2;
+/** The fraction by which a full limit grows per round of flat latency. It restarts low after drops, and then doubles. */
+const MIN_GROWTH = 0.02;
+const MAX_GROWTH = 0.5;
 
 /**
  * Compares recent latency with its long-term average, and lowers the concurrency limit while latency grows. It also
- * lowers the limit when calls are refused or time out. Use it for servers whose calls vary in duration.
+ * lowers the limit when over 3 % of the calls are refused or time out. While the limit is reached and latency stays
+ * flat, the limit grows by up to half at a time. Use it for servers whose calls vary in duration.
  */
 export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options));
@@ -99,17 +110,28 @@ export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm 
   let limit = initial;
   let longTermRttMs = 0;
   let windows = 0;
+  let minRttMs = Infinity;
+  let growth = MAX_GROWTH;
+  const filter = new SampleFilter();
   return {
     get limit() {
       return limit;
     },
-    update(sample) {
+    update(sample, counts) {
+      filter.add(sample, counts);
+      if (filter.isDropping) {
+        [limit, growth] = [Math.max(min, 0.9 * limit), MIN_GROWTH];
+        return;
+      }
+      const { roundRttMs = Infinity } = filter;
+      minRttMs = Math.min(minRttMs, roundRttMs);
+      if (counts && sample.inFlight + 1 > limit && roundRttMs < FLAT_LATENCY * minRttMs)
+        [limit, growth] = [Math.min(max, limit * (1 + growth)), Math.min(MAX_GROWTH, 2 * growth)];
       const recentRttMs = sample.rttMs;
       windows = Math.min(LONG_TERM_WINDOWS, windows + 1);
       longTermRttMs += (recentRttMs - longTermRttMs) / windows;
       if (longTermRttMs > 2 * recentRttMs) longTermRttMs *= 0.95; // decay faster after an overload has inflated the average
-      if (sample.dropped) limit = Math.max(min, 0.9 * limit);
-      else if (!isUnderused(limit, sample))
+      if (!isUnderused(limit, sample))
         limit = Math.min(max, Math.max(min, nextLimit(limit, longTermRttMs, recentRttMs)));
     },
   };
@@ -129,12 +151,14 @@ export interface VegasOptions extends LimitRange {
 
 /** The minimum latency is measured again every 15 × limit to 30 × limit windows. */
 const [MEASURE_AFTER, MEASURE_SPREAD] = [15, 15];
+/** The first windows underestimate the latency by at most this factor. A larger difference is due to queueing. */
+const MAX_START_BIAS = 1.5;
 
 /**
  * Estimates the server's queue length from latencies and keeps the queue short, as TCP Vegas does. Use it for servers
  * whose calls all take about the same time.
  *
- * From time to time it halves the limit for two windows to measure the minimum latency again. Otherwise it would
+ * From time to time it briefly halves the limit to measure the minimum latency again. Otherwise it would
  * mistake queueing for processing time, and the limit would keep growing.
  */
 export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
@@ -147,25 +171,36 @@ export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
   const whenToMeasure = (): number => limit * (MEASURE_AFTER + MEASURE_SPREAD * random());
   let measureAt = whenToMeasure();
   /**
-   * To measure the unloaded latency, the limit is halved for two windows: the first drains the server's queue, and the
-   * second is measured. This counts those windows down.
+   * To measure the unloaded latency, the limit is halved for two rounds: the first drains the server's queue, and the
+   * second is measured. This counts those rounds down.
    */
-  let probeWindowsLeft = 0;
+  let probeRoundsLeft = 0;
+  /** The lowest latency of a window, which stands in for `minRttMs` until the first round ends. */
+  let startRttMs = Infinity;
+  const filter = new SampleFilter();
   return {
     get limit() {
-      return probeWindowsLeft > 0 ? Math.max(1, Math.floor(limit / 2)) : limit;
+      return probeRoundsLeft > 0 ? Math.max(1, Math.floor(limit / 2)) : limit;
     },
-    update(sample) {
-      if (probeWindowsLeft > 0) {
-        if (--probeWindowsLeft === 0) minRttMs = sample.rttMs;
+    update(sample, counts) {
+      filter.add(sample, counts);
+      const { roundRttMs, isDropping: dropped } = filter;
+      if (dropped) probeRoundsLeft = 0; // no round ends while calls are dropped
+      if (probeRoundsLeft > 0) {
+        if (roundRttMs !== undefined && --probeRoundsLeft === 0) minRttMs = roundRttMs;
         return;
       }
-      minRttMs = Math.min(minRttMs, sample.rttMs);
-      if (++windows >= measureAt) {
-        [windows, measureAt, probeWindowsLeft] = [0, whenToMeasure(), 2];
+      const isStarting = minRttMs === Infinity;
+      if (isStarting && !dropped) startRttMs = Math.min(startRttMs, sample.rttMs);
+      if (roundRttMs !== undefined)
+        minRttMs = Math.min(isStarting ? MAX_START_BIAS * startRttMs : minRttMs, roundRttMs);
+      // A limit that has collapsed measures sooner, since the server may have become slower permanently.
+      if (++windows >= Math.min(measureAt, limit * (MEASURE_AFTER + MEASURE_SPREAD))) {
+        [windows, measureAt, probeRoundsLeft] = [0, whenToMeasure(), 2];
         return;
       }
-      limit = Math.min(max, Math.max(min, limit + vegasDelta(limit, minRttMs, sample)));
+      const delta = vegasDelta(limit, isStarting ? startRttMs : minRttMs, { ...sample, dropped });
+      limit = Math.min(max, Math.max(min, limit + delta));
     },
   };
 }

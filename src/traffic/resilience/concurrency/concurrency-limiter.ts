@@ -62,7 +62,7 @@ export class ConcurrencyLimiter implements Policy {
   #calls = 0;
   #sumMs = 0;
   #peakInFlight = 0;
-  #dropped = false;
+  #drops = 0;
 
   /** @throws InvalidOptionError */
   constructor(options: ConcurrencyLimiterOptions = {}) {
@@ -103,7 +103,7 @@ export class ConcurrencyLimiter implements Policy {
     if (result === 'ignored') return;
     this.#calls++;
     if (rttMs >= 0) this.#sumMs += Number(rttMs);
-    if (result === 'dropped') this.#dropped = true;
+    if (result === 'dropped') this.#drops++;
     if (this.#calls >= this.#minCalls && now >= this.#windowEndsAt) this.#endWindow(now);
   }
 
@@ -140,8 +140,9 @@ export class ConcurrencyLimiter implements Policy {
 
   #endWindow(now: number): void {
     const rttMs = Math.max(this.#sumMs / this.#calls, Number.MIN_VALUE);
-    this.#algorithm.update({ rttMs, inFlight: this.#peakInFlight, dropped: this.#dropped });
-    [this.#calls, this.#sumMs, this.#dropped] = [0, 0, false];
+    const counts = { calls: this.#calls, drops: this.#drops };
+    this.#algorithm.update({ rttMs, inFlight: this.#peakInFlight, dropped: this.#drops > 0 }, counts);
+    [this.#calls, this.#sumMs, this.#drops] = [0, 0, 0];
     this.#peakInFlight = this.#inFlight;
     this.#windowEndsAt = now + this.#windowMs;
   }

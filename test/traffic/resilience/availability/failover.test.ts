@@ -151,3 +151,23 @@ it('switchTo() re-enables a disabled target', async () => {
   failover.switchTo('a');
   expect(await failover.run((target) => target)).toBe('a');
 });
+
+it.each([
+  ['leaves every dead target but the last when calls are rare', {}, 1000, 'open'],
+  ['honours a large `minCalls` when calls are rare', { minCalls: 200 }, 1000, 'closed'],
+  ['counts only the calls in an explicit `windowMs`', { windowMs: 10_000 }, 1000, 'closed'],
+  ['keeps its target after a short burst of failures when calls are frequent', {}, 1, 'closed'],
+])('Failover %s', async (_, options, gapMs, state) => {
+  const clock = new VirtualClock();
+  const regions = new Regions({ breaker: { clock, ...options } });
+  for (let i = 0; i < 130; i++) {
+    if (i === 100) regions.down.add('eu').add('us').add('asia');
+    clock.advance(gapMs);
+    await regions.call(1);
+  }
+  expect(regions.failover.status().targets).toEqual({
+    eu: state,
+    us: gapMs === 1 ? 'open' : state,
+    asia: gapMs === 1 ? 'open' : 'closed',
+  });
+});

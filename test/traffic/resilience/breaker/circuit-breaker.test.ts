@@ -257,3 +257,43 @@ it('CircuitBreaker keeps recorded failures when `status` is called at an earlier
   breaker.leave(breaker.enter(), 'failed', 3000);
   expect(breaker.status().state).toBe('open');
 });
+
+describe('a probe that ends after its timeout', () => {
+  async function timeOutProbes(options: CircuitBreakerOptions) {
+    const { clock, breaker } = setUp(options);
+    await failTwice(breaker);
+    clock.advance(1000);
+    const passes = Array.from({ length: options.probes ?? 1 }, () => breaker.enter());
+    clock.advance(10_000);
+    expect(breaker.enter()).toBe(0);
+    return { clock, breaker, passes };
+  }
+
+  it.each([
+    ['closed', ['succeeded'], {}],
+    ['open', ['failed'], {}],
+    ['open', ['ignored'], {}],
+    ['open', ['succeeded'], { probeTimeoutMs: 10_000 }],
+    ['open', ['succeeded', 'failed'], { probes: 2 }],
+    ['closed', ['succeeded', 'succeeded'], { probes: 2 }],
+  ] as const)('leaves the circuit %s after the results %j with %j', async (state, results, options) => {
+    const { breaker, passes } = await timeOutProbes(options);
+    results.forEach((result, i) => breaker.leave(passes[i]!, result));
+    expect(breaker.status().state).toBe(state);
+  });
+
+  it('does not close a circuit that is forced open', async () => {
+    const { breaker, passes } = await timeOutProbes({});
+    breaker.force('open');
+    breaker.leave(passes[0]!, 'succeeded');
+    expect(breaker.status().state).toBe('open');
+  });
+
+  it('does not close the circuit after a newer probe has failed', async () => {
+    const { clock, breaker, passes } = await timeOutProbes({});
+    clock.advance(2000);
+    breaker.leave(breaker.enter(), 'failed');
+    breaker.leave(passes[0]!, 'succeeded');
+    expect(breaker.status().state).toBe('open');
+  });
+});
