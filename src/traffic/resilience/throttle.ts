@@ -64,7 +64,6 @@ export class AdaptiveThrottle implements Policy {
   /** The tasks that `run` started and ended in the window. */
   readonly #started: TimeWindow;
   readonly #ended: TimeWindow;
-  #hasLastTaskFailed = false;
   /** The time of the first call since the server last accepted one. */
   #waitingSince: number | undefined;
   /** The sum of the calls' chances to pass since the last probe of a dead server. */
@@ -93,7 +92,7 @@ export class AdaptiveThrottle implements Policy {
    * accepts it.
    */
   allow(now = this.#clock.now()): boolean {
-    if (countOf(this.#calls, now) === 0) this.#assumeHealthy();
+    if (countOf(this.#calls, now) === 0) this.#waitingSince = undefined;
     const refusalRate = this.#refusalRate(now);
     this.#calls.add(false, now);
     this.#waitingSince ??= now;
@@ -107,7 +106,7 @@ export class AdaptiveThrottle implements Policy {
   accept(now = this.#clock.now()): void {
     this.#accepted.add(false, now);
     this.#recentlyAccepted.add(false, now);
-    this.#assumeHealthy();
+    this.#waitingSince = undefined;
   }
 
   /**
@@ -136,7 +135,6 @@ export class AdaptiveThrottle implements Policy {
       const now = this.#clock.now();
       this.#ended.add(false, now);
       if (isAccepted) this.accept(now);
-      else this.#hasLastTaskFailed = true;
     }
   }
 
@@ -144,11 +142,6 @@ export class AdaptiveThrottle implements Policy {
   status(): AdaptiveThrottleStatus {
     const refusalRate = this.#refusalRate(this.#clock.now());
     return { calls: this.#calls.calls, accepted: this.#accepted.calls, refusing: refusalRate };
-  }
-
-  #assumeHealthy(): void {
-    this.#waitingSince = undefined;
-    this.#hasLastTaskFailed = false;
   }
 
   /** Passes as many calls as chance would, but evenly spaced, so that no long gap hides a recovery. */
@@ -160,21 +153,24 @@ export class AdaptiveThrottle implements Policy {
   }
 
   #refusalRate(now: number): number {
-    const calls = countOf(this.#calls, now) - this.#expectedResponses(now);
-    const excess = calls - this.#multiplier * countOf(this.#accepted, now);
+    const calls = countOf(this.#calls, now);
+    const excess = calls - this.#multiplier * (countOf(this.#accepted, now) + this.#expectedResponses(now));
     if (excess <= 0) return 0;
     const isRecovering = countOf(this.#recentlySent, now) < this.#multiplier * countOf(this.#recentlyAccepted, now);
     return isRecovering ? 0 : excess / (calls + 1);
   }
 
   /**
-   * The number of running tasks that do not count against the server yet. They count after a failure, or after a
-   * silence so long that steady traffic would be throttled too.
+   * The number of running tasks that are assumed to succeed. None are if failures amount to a quarter of them, or after
+   * a silence so long that steady traffic would be throttled too.
    */
   #expectedResponses(now: number): number {
     const silentMs = now - (this.#waitingSince ?? now);
-    if (this.#hasLastTaskFailed || silentMs >= this.#windowMs * (1 - 1 / this.#multiplier)) return 0;
-    return Math.max(0, countOf(this.#started, now) - countOf(this.#ended, now));
+    if (silentMs >= this.#windowMs * (1 - 1 / this.#multiplier)) return 0;
+    const ended = countOf(this.#ended, now);
+    const running = countOf(this.#started, now) - ended;
+    const failed = Math.max(0, ended - countOf(this.#accepted, now));
+    return running > 4 * failed ? running : 0;
   }
 }
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { ConcurrencyLimiter } from 'quorate/resilience';
 import { CALL_DURATIONS } from './harness.js';
 import { LIMITS, outage, overload, POLICIES, regionOutage, Scenario } from './resilience-scenarios.js';
 
@@ -36,6 +37,12 @@ it('Retry with a small budget lets a server with slow calls work off its backlog
 it('RequestScheduler queues calls of 30 s at 60 % load without shedding them', async () => {
   const scenario = new Scenario(LIMITS.RequestScheduler, { latencyMs: 30_000, workers: 4 });
   expect(await scenario.usefulShare(0.08, 5_000_000)).toBeGreaterThan(0.99);
+});
+
+it('ConcurrencyLimiter keeps the queue short in a lasting overload without timeouts', async () => {
+  const scenario = new Scenario(({ clock }) => new ConcurrencyLimiter({ clock }), { latencyMs: 1000, workers: 10 });
+  await scenario.offer(20, 400_000);
+  expect(2 * (await scenario.usefulShare(20, 30_000))).toBeGreaterThan(0.7);
 });
 
 describe.each(['gradient2', 'vegas'] as const)('%s', (name) => {

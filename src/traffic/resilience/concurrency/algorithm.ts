@@ -5,6 +5,7 @@
 import { checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
 import { numberSource } from '../../../base/core/callback-results.js';
 import { systemRandom } from '../../../base/core/system.js';
+import { LimitSearch } from './limit-search.js';
 import { SampleFilter } from './sample-filter.js';
 
 /** Measurements of the calls in one window. */
@@ -93,16 +94,12 @@ export type Gradient2Options = LimitRange;
 
 /** The number of windows in the long-term average. */
 const LONG_TERM_WINDOWS = 600;
-/** Latency counts as flat up to this multiple of the lowest latency. */
-const FLAT_LATENCY = 1.2;
-/** The fraction by which a full limit grows per round of flat latency. It restarts low after drops, and then doubles. */
-const MIN_GROWTH = 0.02;
-const MAX_GROWTH = 0.5;
 
 /**
  * Compares recent latency with its long-term average, and lowers the concurrency limit while latency grows. It also
  * lowers the limit when over 3 % of the calls are refused or time out. While the limit is reached and latency stays
- * flat, the limit grows by up to half at a time. Use it for servers whose calls vary in duration.
+ * flat, the limit grows by up to half at a time. Growth that only adds latency is undone. Use it for servers whose
+ * calls vary in duration.
  */
 export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options));
@@ -110,8 +107,7 @@ export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm 
   let limit = initial;
   let longTermRttMs = 0;
   let windows = 0;
-  let minRttMs = Infinity;
-  let growth = MAX_GROWTH;
+  const search = new LimitSearch();
   const filter = new SampleFilter();
   return {
     get limit() {
@@ -120,19 +116,17 @@ export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm 
     update(sample, counts) {
       filter.add(sample, counts);
       if (filter.isDropping) {
-        [limit, growth] = [Math.max(min, 0.9 * limit), MIN_GROWTH];
-        return;
+        limit = Math.max(min, 0.9 * limit);
+        return search.slowDown();
       }
-      const { roundRttMs = Infinity } = filter;
-      minRttMs = Math.min(minRttMs, roundRttMs);
-      if (counts && sample.inFlight + 1 > limit && roundRttMs < FLAT_LATENCY * minRttMs)
-        [limit, growth] = [Math.min(max, limit * (1 + growth)), Math.min(MAX_GROWTH, 2 * growth)];
-      const recentRttMs = sample.rttMs;
+      if (counts && filter.roundRttMs !== undefined)
+        limit = Math.min(max, Math.max(min, search.next(limit, filter.roundRttMs, sample.inFlight + 1 > 0.9 * limit)));
+      const { recentRttMs } = filter;
       windows = Math.min(LONG_TERM_WINDOWS, windows + 1);
-      longTermRttMs += (recentRttMs - longTermRttMs) / windows;
+      longTermRttMs += (sample.rttMs - longTermRttMs) / windows;
       if (longTermRttMs > 2 * recentRttMs) longTermRttMs *= 0.95; // decay faster after an overload has inflated the average
       if (!isUnderused(limit, sample))
-        limit = Math.min(max, Math.max(min, nextLimit(limit, longTermRttMs, recentRttMs)));
+        limit = Math.min(max, Math.max(min, Math.min(search.ceiling, nextLimit(limit, longTermRttMs, recentRttMs))));
     },
   };
 }

@@ -15,6 +15,8 @@ export class SampleFilter {
    * round trips.
    */
   roundRttMs: number | undefined;
+  /** The latency of the last window, averaged with earlier windows if it had few calls. */
+  recentRttMs = 0;
   #totalCalls = 0;
   #dropRate = 0;
   #roundCalls = 0;
@@ -24,6 +26,8 @@ export class SampleFilter {
   add(sample: { rttMs: number; inFlight: number; dropped: boolean }, counts?: { calls: number; drops: number }): void {
     this.isDropping = sample.dropped;
     this.roundRttMs = counts || sample.dropped ? undefined : sample.rttMs;
+    const weight = counts ? counts.calls / Math.min(MIN_ROUND_CALLS, this.#totalCalls + counts.calls) : 1;
+    this.recentRttMs = weight >= 1 ? sample.rttMs : this.recentRttMs + weight * (sample.rttMs - this.recentRttMs);
     if (counts === undefined) return;
     const { calls, drops } = counts;
     const isFirst = this.#totalCalls === 0;
@@ -31,7 +35,7 @@ export class SampleFilter {
     this.#dropRate += (drops / calls - this.#dropRate) * Math.min(1, calls / Math.min(RECENT_CALLS, this.#totalCalls));
     this.isDropping &&= this.#dropRate > BACKGROUND_DROP_RATE;
     // The first window holds only the fastest of the first calls, and refusals are faster than any real call.
-    if (isFirst || this.isDropping) return;
+    if (isFirst || this.isDropping || drops > BACKGROUND_DROP_RATE * calls) return;
     this.#roundCalls += calls;
     this.#roundSumMs += calls * sample.rttMs;
     if (this.#roundCalls < Math.max(MIN_ROUND_CALLS, 2 * sample.inFlight)) return;
