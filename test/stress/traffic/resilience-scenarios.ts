@@ -164,7 +164,7 @@ export async function outage(
   return { before, attemptsPerCall, after: await scenario.usefulShare(perSecond, sampleMs) };
 }
 
-/** Returns the share of useful calls during a lasting fault of the preferred region, and the active regions after it. */
+/** Returns the share of useful calls during a fault of the preferred region, and the active regions after it. */
 export async function regionOutage(
   latencyMs: number,
   perSecond: number,

@@ -41,6 +41,8 @@ export class LimitSearch {
       this.ceiling = 0.9 * reference.limit;
       return this.ceiling;
     }
+    // Growth that added no latency shows that nothing queues, so a lower minimum was chance or is out of date.
+    if (factor >= REVIEW_FACTOR && rttMs < 1.1 * reference.rttMs) this.#minRttMs = Math.max(rttMs, reference.rttMs);
     if (factor >= REVIEW_FACTOR || factor < 1) this.#reference = { limit, rttMs };
     if (rttMs >= FLAT_LATENCY * this.#minRttMs) return limit;
     const grown = limit * (1 + this.#growth);
