@@ -18,21 +18,40 @@ const MIN_RELATIVE_WEIGHT = 1 / 3;
 export class WeightedLeastBusy extends NginxLeastConnections {
   #hasEqualWeights = true;
   /** The servers whose last request failed. */
-  readonly #failing = new WeakSet<Member>();
+  #failing = new Set<Member>();
 
   override pick(): Lease {
     const active = this.active();
-    if (this.#hasEqualWeights) return super.pick();
-    const member = this.#choose(candidatesOf(this, active));
+    const member =
+      this.#hasEqualWeights && !this.#mayFavorFailing(active)
+        ? this.leastBusyOf(this.pickView === undefined ? active : candidatesOf(this, active))
+        : this.#choose(candidatesOf(this, active));
     return observeLease(member.lease(), (result) => {
       if (result?.failed === true) this.#failing.add(member);
       else if (result?.aborted !== true) this.#failing.delete(member);
     });
   }
 
+  /** Whether plain least connections could prefer a failing server to a busy one. */
+  #mayFavorFailing(active: readonly Member[]): boolean {
+    const failing = this.#failing;
+    return (
+      failing.size > 0 && active.some((member) => failing.has(member)) && active.some(({ inFlight }) => inFlight > 0)
+    );
+  }
+
+  /** The least busy server with the weight of the server whose turn it is. A failing server gets only its own turns. */
+  #leastBusyPeer(due: SmoothMember, candidates: readonly SmoothMember[]): SmoothMember {
+    const limit = this.#failing.has(due) ? due.inFlight : Infinity;
+    const peers = candidates.filter(
+      (peer) => peer.weight === due.weight && peer.inFlight < limit && !this.#failing.has(peer),
+    );
+    return peers.length === 0 ? due : this.leastBusyOf(peers);
+  }
+
   #choose(candidates: readonly SmoothMember[]): SmoothMember {
-    const { weight } = takeTurn(candidates);
-    const scheduled = this.leastBusyOf(candidates.filter((member) => member.weight === weight));
+    const scheduled = this.#leastBusyPeer(takeTurn(candidates), candidates);
+    const { weight } = scheduled;
     const canTakeOver = (other: Member): boolean =>
       other.weight > MIN_RELATIVE_WEIGHT * weight &&
       // The margin of one request on each side keeps small counts from looking like overload.
@@ -46,5 +65,6 @@ export class WeightedLeastBusy extends NginxLeastConnections {
   protected override changed(active: readonly SmoothMember[]): void {
     super.changed(active);
     this.#hasEqualWeights = hasEqualWeights(active);
+    this.#failing = new Set(active.filter((member) => this.#failing.has(member)));
   }
 }
