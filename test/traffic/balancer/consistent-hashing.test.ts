@@ -14,7 +14,7 @@ import {
   type Nodes,
   RendezvousHash,
 } from 'quorate/hashing';
-import { md5 } from 'quorate/hashing/node';
+import { ketamaRing, md5 } from 'quorate/hashing/node';
 import {
   ConsistentHashing,
   type ConsistentHashingOptions,
@@ -338,3 +338,19 @@ it.each(['removed', 'down'])(
     expect(() => balancer.pick('key')).toThrow(OverloadedError);
   },
 );
+
+it('draining a server of a ketama ring moves no keys between the other servers', () => {
+  const balancer = hashing(
+    NAMES.map((node) => [node, 100] as const),
+    { hash: ketamaRing },
+  );
+  const before = KEYS.map((key) => balancer.pick(key).node);
+  balancer.add('a', 0);
+  expect(KEYS.filter((key, i) => before[i] !== 'a' && balancer.pick(key).node !== before[i])).toEqual([]);
+});
+
+it('requests without a key follow the weights', () => {
+  const balancer = hashing(Object.entries({ stable: 95, canary: 5 }));
+  const picks = Array.from({ length: 100 }, () => balancer.pick(undefined).node);
+  expect(picks.filter((node) => node === 'canary')).toHaveLength(5);
+});

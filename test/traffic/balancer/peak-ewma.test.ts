@@ -82,3 +82,22 @@ describe('an aborted request', () => {
     expect(balancer.pick().node).toBe(expected);
   });
 });
+
+it.each([
+  ['keeps a fast server after one failure', [1], {}, 'fast'],
+  ['counts concurrent failures once', [8], {}, 'fast'],
+  ['leaves a fast server after consecutive failures', [1, 1, 1], {}, 'slow'],
+  ['applies an explicit `failureLatencyMs` to the first failure', [1], { failureLatencyMs: 1000 }, 'slow'],
+])('PeakEwma %s', (_, batches, options, expected) => {
+  let now = 0;
+  const balancer = new PeakEwma(['fast', 'slow'], { random: seededRandom(1), now: () => now, ...options });
+  const send = (node: string, length: number, latencyMs: number, failed: boolean): void => {
+    const leases = Array.from({ length }, () => balancer.pickNode(node)!);
+    now += latencyMs;
+    for (const { done } of leases) done({ failed });
+  };
+  send('fast', 1, 10, false);
+  send('slow', 1, 50, false);
+  for (const length of batches) send('fast', length, 1, true);
+  expect(balancer.pick().node).toBe(expected);
+});

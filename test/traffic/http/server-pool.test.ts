@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { RoundRobin } from 'quorate/balancer';
+import { RoundRobin, type Balancer } from 'quorate/balancer';
 import { VirtualClock } from 'quorate/testing';
 import { HttpAttempts } from '../../../src/traffic/http/attempts.js';
 import type { ServersOptions } from '../../../src/traffic/http/server-options.js';
 import { ServerPool } from '../../../src/traffic/http/server-pool.js';
-import { ConnectionLimits } from 'quorate/balancer/layers';
+import { ConnectionLimits, PriorityLevels } from 'quorate/balancer/layers';
 
 const GET = { url: '/', method: 'GET', headers: {}, canRepeat: true };
 
@@ -212,4 +212,27 @@ it('a pool without available servers readmits only an ejected server with a weig
 it('the default timeout of a pool rises to the queue timeout of its balancer', () => {
   const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, queueTimeoutMs: 90_000 });
   expect(poolWith({ balancer }).pool.timeoutMs).toBe(90_000);
+});
+
+describe('a pool with priority levels', () => {
+  const config = { name: 'the pool', checks: undefined, stickyKey: undefined };
+
+  it.each([
+    ['does not use a drained server in panic mode', 'a', 'bcd', 'bcd'],
+    ['does not panic because servers are drained', 'ab', 'c', 'd'],
+  ])('%s', async (_, drained, down, used) => {
+    const urls = (names: string): string[] => [...names].map((name) => `http://${name}.test`);
+    const balancer = new PriorityLevels({ make: (): Balancer => new RoundRobin(), priorityOf: () => 0 });
+    const pool = new ServerPool({ servers: urls('abcd'), balancer, clock: new VirtualClock() }, config);
+    for (const url of urls(drained)) await pool.drain(url);
+    for (const url of urls(down)) pool.balancer.setAvailable(url, false);
+    expect(new Set(Array.from({ length: 8 }, () => pool.balancer.pick(GET).node))).toEqual(new Set(urls(used)));
+  });
+
+  it('fails over to a standby when `ejection` only sets a listener', () => {
+    const servers = ['a.test', 'b.test', { node: 'standby.test', priority: 1 }];
+    const pool = new ServerPool({ servers, ejection: { onEjection: vi.fn() }, clock: new VirtualClock() }, config);
+    for (let i = 0; i < 10; i++) pool.balancer.pick(GET).done({ failed: true });
+    expect(pool.balancer.pick(GET).node).toBe('http://standby.test');
+  });
 });

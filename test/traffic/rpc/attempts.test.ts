@@ -10,6 +10,7 @@ import {
   type CallContext,
   type RpcClientOptions,
 } from 'quorate/rpc';
+import { ConnectionLimits, OutlierEjection } from 'quorate/balancer/layers';
 import { sleep } from '../../../src/base/waiting/index.js';
 import { Scene } from './scene.js';
 
@@ -107,4 +108,19 @@ describe('a client that hedges', () => {
     await scene.settled(client.service(service).get(7));
     expect(times.at(-1)).toBeGreaterThan(200);
   });
+});
+
+it.each([
+  ['does not count against the server after a long wait in the queue', 70, false],
+  ['counts against the server after a short wait in the queue', 10, true],
+])("a call's timeout %s", async (_, queuedMs, isEjected) => {
+  const scene = new Scene();
+  for (const id of IDS) await scene.server(id, implement(service, { get: () => sleep(scene.clock, 100) }));
+  const ejection = new OutlierEjection(new RoundRobin(), { consecutiveFailures: 1 });
+  const balancer = new ConnectionLimits(ejection, { maxPerNode: 1, clock: scene.clock });
+  const { get } = (await scene.client(IDS, { balancer })).service(service);
+  const [held] = IDS.map((id) => balancer.pickNode(id)!);
+  scene.clock.after(queuedMs, held!.done);
+  expect(await scene.rejection(get(7, { timeoutMs: 80 }))).toMatchObject({ code: 'timeout' });
+  expect(ejection.isEjected('a')).toBe(isEjected);
 });

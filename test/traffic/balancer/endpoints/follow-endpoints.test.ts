@@ -388,3 +388,17 @@ describe('followEndpoints without onError', () => {
     expect(warnings).toHaveLength(count);
   });
 });
+
+it.each([
+  ['keeps a server drained while its listed weight is unchanged', 1, 0],
+  ['ends a drain when the listed weight changes', 2, 2],
+])('followEndpoints %s', async (_, weight, expected) => {
+  const balancer = new EarliestDeadlineFirst();
+  async function* source() {
+    yield ['a'];
+    balancer.add('a', 0);
+    yield [{ node: 'a', weight }, 'b'];
+  }
+  await followEndpoints(balancer, source());
+  expect(balancer.stateOf('a')!.weight).toBe(expected);
+});

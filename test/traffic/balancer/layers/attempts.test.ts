@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { RoundRobin } from 'quorate/balancer';
-import { hedged, OutlierEjection, RetryBudget, retrying } from 'quorate/balancer/layers';
+import { replaceNodes, RoundRobin } from 'quorate/balancer';
+import { ConnectionLimits, hedged, OutlierEjection, RetryBudget, retrying } from 'quorate/balancer/layers';
 import { OverloadedError } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import { ABORTED, AttemptTracker, withContext } from '../../../../src/traffic/balancer/layers/attempts.js';
@@ -153,4 +153,21 @@ it('an extra attempt that finds no server costs no retry budget', () => {
   const before = rules.budget.balance;
   new AttemptTracker(new RoundRobin(['a']), undefined, rules).tryExtraAttempt(() => undefined);
   expect(rules.budget.balance).toBe(before);
+});
+
+it.each([
+  ['does not count against the server after a long wait in the queue', 90, false],
+  ['counts against the server after a short wait in the queue', 10, true],
+])("a caller's timeout %s", async (_, queuedMs, isEjected) => {
+  const [clock, caller] = [new VirtualClock(), new AbortController()];
+  const ejection = new OutlierEjection(new RoundRobin(), { consecutiveFailures: 1 });
+  const limits = new ConnectionLimits(ejection, { maxPerNode: 1, clock });
+  replaceNodes(limits, [...'ab']);
+  limits.pickNode('b');
+  clock.after(queuedMs, limits.pickNode('a')!.done);
+  clock.after(100, () => caller.abort(new DOMException('timed out', 'TimeoutError')));
+  const { signal } = caller;
+  const hang = () => new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+  await Promise.allSettled([retrying(limits, hang, { idempotent: true, signal, clock }), clock.run(100)]);
+  expect(ejection.isEjected('a')).toBe(isEjected);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { ConsistentHashing, RoundRobin } from 'quorate/balancer';
+import { ConsistentHashing, replaceNodes, RoundRobin, type Balancer } from 'quorate/balancer';
 import { Group } from '../../../../src/traffic/balancer/layers/grouped.js';
-import { PriorityLevels, TwoLevels } from 'quorate/balancer/layers';
+import { PreferLocal, PriorityLevels, TwoLevels } from 'quorate/balancer/layers';
 import { OverloadedError } from 'quorate/core';
 
 function setUp() {
@@ -55,5 +55,32 @@ describe('full groups', () => {
     for (const node of 'abcdefghi') levels.pickNode(node);
     expect(levels.pick().node).toBe('y');
     expect(() => levels.pick()).toThrow(OverloadedError);
+  });
+});
+
+describe('with a hashing strategy', () => {
+  const make = (): Balancer<string> => new ConsistentHashing([], { key: (key: string) => key });
+  const zoneOf = (node: string): string => node[0]!;
+  const nodes = ['a1', 'a2', 'b1', 'b2'];
+  const placement = (balancer: Balancer<string>) =>
+    Array.from({ length: 100 }, (_, i) => balancer.pick(`key-${i}`).node);
+
+  it.each([
+    ['PriorityLevels', () => new PriorityLevels({ make, priorityOf: (node) => Number(zoneOf(node) === 'b') })],
+    ['PreferLocal', () => new PreferLocal({ make, zone: 'a', zoneOf })],
+  ])('%s keeps each key on one server while load is split', (_, create) => {
+    const balancer = create();
+    replaceNodes(balancer, nodes);
+    balancer.setAvailable('a1', false);
+    expect(new Set(placement(balancer)).size).toBe(3);
+    expect(placement(balancer)).toEqual(placement(balancer));
+  });
+
+  it("TwoLevels moves only a failed server's keys", () => {
+    const balancer = new TwoLevels({ make, groups: make(), groupOf: zoneOf });
+    replaceNodes(balancer, nodes);
+    const before = placement(balancer);
+    balancer.setAvailable('a1', false);
+    expect(placement(balancer)).toEqual(before.map((node) => (node === 'a1' ? 'a2' : node)));
   });
 });

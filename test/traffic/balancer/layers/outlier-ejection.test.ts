@@ -1,6 +1,21 @@
 import { describe, expect, it } from 'vitest';
-import { ConsistentHashing, LeastConnections, PeakEwma, RoundRobin, WeightedRandom } from 'quorate/balancer';
-import { HealthGate, LayerOrderError, OutlierEjection, SlowStart } from 'quorate/balancer/layers';
+import {
+  ConsistentHashing,
+  LeastConnections,
+  PeakEwma,
+  replaceNodes,
+  RoundRobin,
+  WeightedRandom,
+} from 'quorate/balancer';
+import {
+  ConnectionLimits,
+  HealthGate,
+  LayerOrderError,
+  OutlierEjection,
+  pickExcept,
+  SlowStart,
+  TwoLevels,
+} from 'quorate/balancer/layers';
 import { seededRandom } from 'quorate/core';
 import type { OutlierDetectorOptions } from 'quorate/health';
 import { sequence } from '../active-nodes.js';
@@ -192,4 +207,49 @@ describe('OutlierEjection', () => {
       expect(ejections).toEqual(['d success-rate', 'd success-rate', 'd success-rate']);
     },
   );
+});
+
+describe('an ejected server as the last resort', () => {
+  it('is picked when the other server is down', () => {
+    const { balancer, fail } = setUp('ab');
+    balancer.setAvailable('b', false);
+    fail('a');
+    expect(balancer.pick().node).toBe('a');
+  });
+
+  it('is picked when the other group has weight 0', () => {
+    const make = () => new RoundRobin();
+    const weightOf = (group: string) => Number(group === 'a');
+    const balancer = new OutlierEjection(new TwoLevels({ make, groups: make(), groupOf: String, weightOf }), {
+      consecutiveFailures: 1,
+    });
+    replaceNodes(balancer, [...'ab']);
+    balancer.pick().done({ failed: true });
+    expect(balancer.pick().node).toBe('a');
+  });
+
+  it('is not picked when the other server is only full', () => {
+    const { balancer, fail } = setUp('');
+    const limits = new ConnectionLimits(balancer, { maxPerNode: 1 });
+    replaceNodes(limits, [...'ab']);
+    fail('a');
+    limits.pick();
+    expect(() => limits.pick()).toThrow(expect.objectContaining({ code: 'overloaded' }));
+  });
+
+  it('takes turns with other ejected servers', () => {
+    const { balancer, fail } = setUp('abc', { maxEjected: 1 });
+    for (const node of 'ab') fail(node);
+    expect([1, 2, 3].map(() => pickExcept(balancer, ['c']).node)).toEqual([...'aba']);
+  });
+
+  it('returns after five successes in a row, not counting aborted requests', () => {
+    const { balancer, fail } = setUp('ab');
+    fail('a');
+    for (const result of [{}, { failed: true }, {}, {}, { aborted: true }, {}, {}])
+      pickExcept(balancer, ['b']).done(result);
+    expect(balancer.isEjected('a')).toBe(true);
+    pickExcept(balancer, ['b']).done();
+    expect(balancer.isEjected('a')).toBe(false);
+  });
 });

@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { LeastConnections, NoNodeError, RoundRobin } from 'quorate/balancer';
+import { LeastConnections, NoNodeError, replaceNodes, RoundRobin } from 'quorate/balancer';
 import {
+  ConnectionLimits,
   HealthGate,
   LayerOrderError,
   pickExcept,
@@ -233,4 +234,13 @@ describe('PriorityLevels', () => {
     expect(() => balancer.add('a')).toThrow(`priority of a is ${priority}`);
     expect(balancer.nodes).toEqual([]);
   });
+});
+
+it('full servers neither shift load nor cause panic', () => {
+  const inner = levels();
+  const limits = new ConnectionLimits(inner, { maxPerNode: 1 });
+  replaceNodes(limits, ['a1', 'a2', 'a3', 'a4', 'b1']);
+  limits.setAvailable('a4', false);
+  expect([1, 2, 3, 4].map(() => limits.pick().node)).toEqual(['a1', 'a2', 'a3', 'b1']);
+  expect(() => limits.pick()).toThrow(expect.objectContaining({ code: 'overloaded' }));
 });

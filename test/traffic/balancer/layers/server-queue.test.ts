@@ -98,3 +98,25 @@ it.each(['a', 'b'])(
     }
   },
 );
+
+it('a queued retry does not keep new requests from the server that it avoids', async () => {
+  const { clock, limits, send, options, held } = oneDeadOneFull();
+  const retry = retrying(limits, send, options);
+  await clock.run(1);
+  const later = [1, 2].map(() => retrying(limits, (node) => node, options));
+  await clock.run(1);
+  expect(limits.queued).toBe(1);
+  held.done();
+  expect(await Promise.all([retry, ...later])).toEqual([...'baa']);
+});
+
+it('of the queued retries that avoid the same server, only one picks in each poll', async () => {
+  const { clock, limits, caller, send, options } = oneDeadOneFull();
+  const retries = Promise.allSettled([1, 2, 3].map(() => retrying(limits, send, options)));
+  await clock.run(1);
+  const pick = vi.spyOn(limits, 'pick');
+  await clock.run(100);
+  expect([limits.queued, pick.mock.calls.length]).toEqual([3, 1]);
+  caller.abort();
+  await retries;
+});

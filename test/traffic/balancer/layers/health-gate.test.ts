@@ -1,0 +1,39 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { replaceNodes, RoundRobin } from 'quorate/balancer';
+import { HealthGate, OutlierEjection } from 'quorate/balancer/layers';
+import { allOf, HealthChecks } from 'quorate/health';
+import { VirtualClock } from 'quorate/testing';
+
+describe.each(['inside', 'outside'])('with OutlierEjection %s HealthGate, passed health checks', (position) => {
+  it.each([
+    ['end a first ejection after two checks, and a second after four', {}, true, [2, 4]],
+    ['do not shorten an explicit `baseEjectionMs`', { baseEjectionMs: 30_000 }, true, []],
+    ['end no ejection if `endsEjections` is false', {}, false, []],
+  ])('%s', async (_, options, endsEjections, expected) => {
+    const clock = new VirtualClock();
+    const returns: number[] = [];
+    let passed = 0;
+    const checks = new HealthChecks({ isHealthy: () => ++passed > 0, intervalMs: 100, clock });
+    onTestFinished(() => checks.close());
+    checks.add('a');
+    const gate = { source: allOf(checks), endsEjections };
+    const ejection = {
+      ...options,
+      consecutiveFailures: 1,
+      now: () => clock.now(),
+      onReturn: () => void returns.push(passed),
+    };
+    const balancer =
+      position === 'inside'
+        ? new HealthGate(new OutlierEjection(new RoundRobin(), ejection), gate)
+        : new OutlierEjection(new HealthGate(new RoundRobin(), gate), ejection);
+    replaceNodes(balancer, [...'ab']);
+    await clock.run(2000);
+    for (let i = 0; i < 2; i++) {
+      passed = 0;
+      balancer.pickNode('a')?.done({ failed: true });
+      await clock.run(1000);
+    }
+    expect(returns).toEqual(expected);
+  });
+});
