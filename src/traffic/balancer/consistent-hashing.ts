@@ -7,7 +7,7 @@ import { canPick } from './candidates.js';
 import { NoNodeError, observeLease, type Balancer, type Lease, type NodesLike } from './balancer.js';
 import { checkEmpty, checkFunction, checkNode, checkNodes } from './checks.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
-import { withView } from './pick-view.js';
+import { withBuiltInView } from './pick-view.js';
 import { FULL, setReasons } from './reasons.js';
 import { WeightedRoundRobin } from './round-robin.js';
 
@@ -134,7 +134,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     }
     const member = key.length === 0 ? undefined : this.#findPreferred(key);
     if (member !== undefined) return this.#trackLease(member);
-    const lease = withView(this.#fallback, this.pickView, () => this.#fallback.pick(context));
+    const lease = withBuiltInView(this.#fallback, this.pickView, () => this.#fallback.pick(context));
     return this.#trackLease(this.memberOf(lease.node)!, lease);
   }
 

@@ -6,7 +6,7 @@ import { NoNodeError, type Balancer, type Lease, type NodesLike, type NodeState 
 import { canPick } from './candidates.js';
 import { checkAvailable, checkNode, checkNodes, MAX_WEIGHT } from './checks.js';
 import type { PickView } from './pick-view.js';
-import { DOWN, isUp, type Reasons } from './reasons.js';
+import { isUp, pendingReasons, type Reasons } from './reasons.js';
 
 /** A server in a balancer. Each strategy extends it with its own data. */
 export abstract class Member {
@@ -55,8 +55,6 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   #active: readonly M[] | undefined | null;
   /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
-  /** See `SharesState`. @internal */
-  pendingReasons: Reasons = DOWN;
   /** See `TakesView`. @internal */
   pickView: PickView | undefined;
 
@@ -155,7 +153,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   }
 
   setAvailable(node: string, available: boolean): void {
-    const reasons = checkAvailable(available) ? 0 : this.pendingReasons;
+    const reasons = checkAvailable(available) ? 0 : pendingReasons(node);
     const member = this.#members.get(node);
     if (!member) return;
     if (isUp(member.reasons) !== isUp(reasons)) this.#active = undefined;

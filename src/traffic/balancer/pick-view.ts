@@ -1,5 +1,7 @@
 /** What one request adds to a pick. See docs/decisions/0047-reasons-and-views.md. */
 import type { Balancer } from './balancer.js';
+import { Members } from './members.js';
+import { EJECTED, EXCLUDED, setReasons } from './reasons.js';
 
 /** One request's own view of the servers. It applies to a single pick, and changes no server's state. */
 export interface PickView {
@@ -32,6 +34,19 @@ export function withView<T>(
 ): T {
   if (view === undefined) return pick();
   if (!('pickView' in balancer)) return withAvailabilityOf(balancer, view, pick);
+  const pickWithView = (): T => withBuiltInView(balancer, view, pick);
+  // A strategy that overrides `setAvailable` may keep a record of its own, as `ConsistentHashing` does in its fallback.
+  const tracksAvailability = balancer instanceof Members && balancer.setAvailable !== Members.prototype.setAvailable;
+  return tracksAvailability ? withAvailabilityOf(balancer, { excluded: view.excluded }, pickWithView) : pickWithView();
+}
+
+/** Like {@link withView}, for a balancer in which the excluded servers are already unavailable, if it needs that. */
+export function withBuiltInView<T>(
+  balancer: Balancer<never> & Partial<TakesView>,
+  view: PickView | undefined,
+  pick: () => T,
+): T {
+  if (view === undefined || !('pickView' in balancer)) return pick();
   const outerView = balancer.pickView;
   balancer.pickView = view;
   try {
@@ -45,8 +60,8 @@ export function withView<T>(
 function withAvailabilityOf<T>(balancer: Balancer<never>, { excluded, lastResort }: PickView, pick: () => T): T {
   const blocked = [...excluded].filter((node) => isAvailable(balancer, node));
   const apply = (isOn: boolean): void => {
-    for (const node of blocked) balancer.setAvailable(node, !isOn);
-    if (lastResort !== undefined) balancer.setAvailable(lastResort, isOn);
+    for (const node of blocked) setReasons(balancer, node, isOn ? EXCLUDED : 0);
+    if (lastResort !== undefined) setReasons(balancer, lastResort, isOn ? 0 : EJECTED);
   };
   apply(true);
   try {

@@ -9,12 +9,14 @@ export type Reasons = number;
 
 /** The server is at its connection limit. It stays in the strategy's schedule, and counts as healthy. */
 export const FULL = 1;
+/** The pick in progress must skip the server; see `withView`. It stays in the schedule, and counts as healthy. */
+export const EXCLUDED = 2;
 /** Outlier detection has ejected the server. It is used only as a last resort, or in panic mode. */
-export const EJECTED = 2;
+export const EJECTED = 4;
 /** A health check, a custom layer or `setAvailable` has marked the server as down. It is used only in panic mode. */
-export const DOWN = 4;
+export const DOWN = 8;
 /** The server is out of service. It is never used, and counts as neither healthy nor unhealthy. */
-export const DRAINED = 8;
+export const DRAINED = 16;
 
 /** A server's weight and reasons. */
 export interface ServerState {
@@ -24,28 +26,38 @@ export interface ServerState {
 
 /** The internal members through which built-in balancers share state. Custom balancers have none of them. */
 export interface SharesState {
-  /** The reasons for the `setAvailable(node, false)` call in progress. */
-  pendingReasons: Reasons;
   /** Announces that the library computes the weights, so they must take effect even while servers are idle. */
   useDerivedWeights(): void;
 }
 
 /** Whether a server is in service and healthy, although it may be full. */
 export function isUp(reasons: Reasons): boolean {
-  return reasons <= FULL;
+  return reasons < EJECTED;
+}
+
+/** The arguments of the `setReasons` call in progress. */
+let currentNode: string | undefined;
+let currentReasons: Reasons | undefined;
+
+/** The reasons for the `setAvailable(node, false)` call in progress. */
+export function pendingReasons(node: string): Reasons {
+  return (currentNode === node && currentReasons) || DOWN;
 }
 
 /**
- * Sets a server's availability, with its reasons. They travel beside the call, because a subclass that overrides
- * `setAvailable` would drop a third argument.
+ * Sets a server's availability, with its reasons. They travel beside the call, because a subclass or wrapper with its
+ * own `setAvailable` would drop a third argument.
  */
-export function setReasons(balancer: Balancer<never> & Partial<SharesState>, node: string, reasons: Reasons): void {
-  if (balancer.pendingReasons === undefined || reasons === 0) return balancer.setAvailable(node, reasons === 0);
-  balancer.pendingReasons = reasons;
+export function setReasons(balancer: Balancer<never>, node: string, reasons: Reasons): void {
+  const outerNode = currentNode;
+  const outerReasons = currentReasons;
+  currentNode = node;
+  currentReasons = reasons;
   try {
-    balancer.setAvailable(node, false);
+    balancer.setAvailable(node, reasons === 0);
   } finally {
-    balancer.pendingReasons = DOWN;
+    currentNode = outerNode;
+    currentReasons = outerReasons;
   }
 }
 

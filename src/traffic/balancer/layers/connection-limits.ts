@@ -10,7 +10,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { checkClock } from '../../../base/core/system.js';
 import type { WaitOptions } from '../../resilience/policy.js';
 import { observeLease, type Balancer, type Lease } from '../balancer.js';
-import { EJECTED, FULL, type Reasons } from '../reasons.js';
+import { DOWN, EJECTED, FULL, type Reasons } from '../reasons.js';
 import { Layer, forbidInside, walkLayers } from './layer.js';
 import { queues, ServerQueue, waitsFor } from './server-queue.js';
 
@@ -44,8 +44,6 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     return 'ConnectionLimits';
   }
 
-  /** @internal */
-  override readonly blockReason: Reasons = FULL;
   readonly #maxPerNode: number;
   readonly #queue: ServerQueue;
   /** The open requests of each server. A removed server stays until it has none. */
@@ -141,6 +139,11 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
 
   protected override allows(node: string): boolean {
     return !this.#full.has(node);
+  }
+
+  /** A server that only a subclass blocks counts as down. @internal */
+  protected override ownReasonBit(node: string): Reasons {
+    return this.#full.has(node) ? FULL : DOWN;
   }
 
   protected override given(lease: Lease): Lease {

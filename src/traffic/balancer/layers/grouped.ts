@@ -8,7 +8,7 @@ import { derive32 } from '../../../base/hashing/mix.js';
 import { NoNodeError, type Balancer, type Lease, type NodeState } from '../balancer.js';
 import { checkAvailable, checkFunction, checkNode, isEmpty, MAX_WEIGHT } from '../checks.js';
 import { withView, type PickView } from '../pick-view.js';
-import { DOWN, DRAINED, EJECTED, FULL, isUp, setReasons, useDerivedWeights } from '../reasons.js';
+import { DOWN, DRAINED, EJECTED, isUp, pendingReasons, setReasons, useDerivedWeights } from '../reasons.js';
 import type { Reasons, ServerState } from '../reasons.js';
 import { effectiveState } from './effective-state.js';
 import { LayerOrderError, walkLayers, type Layer } from './layer.js';
@@ -54,8 +54,6 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   partOf: (node: string) => number = () => 1;
   /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
-  /** See `SharesState`. @internal */
-  pendingReasons: Reasons = DOWN;
   /** See `TakesView`. @internal */
   pickView: PickView | undefined;
   #hasDerivedWeights = false;
@@ -211,7 +209,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   setAvailable(node: string, available: boolean): void {
     available = checkAvailable(available);
     const group = this.#groupOf.get(node);
-    if (group?.setAvailable(node, available, this.pendingReasons)) this.changed(group);
+    if (group?.setAvailable(node, available, pendingReasons(node))) this.changed(group);
   }
 
   /** Picks this server if it is available, in any group, even with weight 0. */
@@ -349,7 +347,7 @@ export class Group<Key, Context> {
     this.balancer.remove(node);
   }
 
-  /** Marks a server as available or down. Returns whether that changed more than whether it is full. */
+  /** Marks a server as available or down. Returns whether that changed more than whether it is full or excluded. */
   setAvailable(node: string, available: boolean, cause = DOWN): boolean {
     const state = this.#servers.get(node);
     const reasons = available ? 0 : cause;
@@ -360,7 +358,7 @@ export class Group<Key, Context> {
     state.reasons = reasons;
     this.#adjustCounts(state, 1);
     setReasons(this.balancer, node, this.#innerReasons(reasons));
-    return changedReasons !== FULL;
+    return !isUp(changedReasons);
   }
 
   #adjustCounts({ weight, reasons, part: slowStartFraction }: GroupServer, delta: 1 | -1): void {

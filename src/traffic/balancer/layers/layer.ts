@@ -7,7 +7,15 @@ import { warnOnce } from '../../../base/core/report.js';
 import type { Balancer, Lease, NodeState } from '../balancer.js';
 import { checkAvailable, checkEmpty, checkNode } from '../checks.js';
 import { withView, type PickView } from '../pick-view.js';
-import { DOWN, isUp, setReasons, useDerivedWeights, type Reasons, type ServerState } from '../reasons.js';
+import {
+  DOWN,
+  isUp,
+  pendingReasons,
+  setReasons,
+  useDerivedWeights,
+  type Reasons,
+  type ServerState,
+} from '../reasons.js';
 import { effectiveState } from './effective-state.js';
 import { shareQueue } from './server-queue.js';
 
@@ -36,10 +44,6 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   readonly judgesHealth: boolean = false;
   /** Whether this layer remembers the server of each session. @internal */
   readonly remembersNodes: boolean = false;
-  /** The reason that this layer gives for the servers that it does not allow. @internal */
-  readonly blockReason: Reasons = DOWN;
-  /** See `SharesState`. @internal */
-  pendingReasons: Reasons = DOWN;
   /** See `TakesView`. @internal */
   pickView: PickView | undefined;
   /** Called after this layer has updated a server in the inner balancer. @internal */
@@ -78,6 +82,11 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   /** Called when a server goes down or comes up. Unlike its availability, that ignores whether it is full. @internal */
   protected upChanged(_node: string, _isUp: boolean): void {}
 
+  /** The reason that this layer gives for a server that it does not allow. @internal */
+  protected ownReasonBit(_node: string): Reasons {
+    return DOWN;
+  }
+
   /** Applies time-based changes that are due. Called before each pick. @internal */
   update(): void {}
 
@@ -106,7 +115,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     if (state === undefined) return;
     const weight = state.weight * this.factor(node);
     if (weight !== state.inner.weight) this.#setInnerWeight(node, state, weight);
-    state.inner.reasons = state.reasons | (this.allows(node) ? 0 : this.blockReason);
+    state.inner.reasons = state.reasons | (this.allows(node) ? 0 : this.ownReasonBit(node));
     setReasons(this.inner, node, state.inner.reasons);
     this.onTold?.();
   }
@@ -151,7 +160,15 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   /** See `TakesView`. @internal */
   withInnerView<T>(pick: () => T): T {
     this.update(); // first, or it could undo the view of a custom strategy
-    return withView(this.inner, this.pickView, pick);
+    const { excluded = [], lastResort = '' } = this.pickView ?? {};
+    const reasonsOf = (node: string): Reasons | undefined => this.#servers.get(node)?.inner.reasons;
+    const before = [...excluded, lastResort].map((node) => [node, reasonsOf(node)] as const);
+    try {
+      return withView(this.inner, this.pickView, pick);
+    } finally {
+      // Ending the view of a custom strategy restores these servers, which undoes any change made during the pick.
+      for (const [node, reasons] of before) if (reasonsOf(node) !== reasons) this.tell(node);
+    }
   }
 
   add(node: string, weight = 1): void {
@@ -177,7 +194,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
 
   setAvailable(node: string, available: boolean): void {
     available = checkAvailable(available);
-    const reasons = available ? 0 : this.pendingReasons;
+    const reasons = available ? 0 : pendingReasons(node);
     const state = this.#servers.get(node);
     if (state === undefined || state.reasons === reasons) return;
     const before = state.reasons;

@@ -7,7 +7,7 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import { OutlierDetector, type OutlierDetectorOptions, type OutlierStatus } from '../../health/outlier-detector.js';
 import { observeLease, type Balancer, type Lease } from '../balancer.js';
 import { withView, type PickView } from '../pick-view.js';
-import { EJECTED, type Reasons } from '../reasons.js';
+import { DOWN, EJECTED, type Reasons } from '../reasons.js';
 import { isUsable } from './effective-state.js';
 import { Layer, forbidInside, walkLayers } from './layer.js';
 
@@ -48,11 +48,10 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   /** Marks this as a layer that blocks unhealthy servers, which is not allowed inside a grouping layer. @internal */
   override readonly judgesHealth = true;
   /** @internal */
-  override readonly blockReason: Reasons = EJECTED;
-  /** @internal */
   readonly outlierDetector: OutlierDetector;
   /** The ejected servers, in the order in which they become the last resort. */
   readonly #ejected = new Map<string, Probation>();
+  #ignoresEjections = false;
 
   /**
    * @param inner - an empty balancer
@@ -96,7 +95,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
     if (this.nodes.some((node) => !view.excluded.has(node) && isUsable(this, node))) return undefined;
     for (const [node, probation] of [...this.#ejected]) {
       const { weight, reasons } = this.innerStateOf(node) ?? {};
-      if (weight === 0 || reasons !== EJECTED || view.excluded.has(node)) continue;
+      if (weight === 0 || reasons !== EJECTED || view.excluded.has(node) || !this.#subclassAllows(node)) continue;
       this.#ejected.delete(node);
       this.#ejected.set(node, probation);
       try {
@@ -106,6 +105,16 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
       }
     }
     return undefined;
+  }
+
+  /** Whether an overridden `allows` would let the server be picked if it were not ejected. */
+  #subclassAllows(node: string): boolean {
+    this.#ignoresEjections = true;
+    try {
+      return this.allows(node);
+    } finally {
+      this.#ignoresEjections = false;
+    }
   }
 
   /** Whether a server is ejected, as of the last request. */
@@ -147,7 +156,12 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   }
 
   protected override allows(node: string): boolean {
-    return !this.outlierDetector.isEjected(node);
+    return this.#ignoresEjections || !this.outlierDetector.isEjected(node);
+  }
+
+  /** A server that only a subclass blocks counts as down. @internal */
+  protected override ownReasonBit(node: string): Reasons {
+    return this.#ejected.has(node) ? EJECTED : DOWN;
   }
 
   protected override given(lease: Lease): Lease {

@@ -19,6 +19,7 @@ export function pickExcept<Context>(
   // A custom layer may call this during a pick that already has a view.
   const { pickView } = checkBalancer('balancer', balancer, 'pick') as Partial<TakesView>;
   const excluded = new Set([...checkList('except', except, 'names'), ...(pickView?.excluded ?? [])]);
+  if (excluded.size === 0) return balancer.pick(context);
   const lastResort = excluded.has(pickView?.lastResort ?? '') ? undefined : pickView?.lastResort;
   return withView(balancer, { ...pickView, excluded, lastResort }, () => balancer.pick(context));
 }

@@ -144,7 +144,8 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
 
   #pickGroup(context: Context, excluded?: ReadonlySet<string>): Lease | undefined {
     // A retry gets a view here too, so that it does not use up a turn of a weighted schedule.
-    const view = (excluded ?? this.pickView) && { excluded: excluded ?? new Set<string>() };
+    // It gets no ejected group, since an exhausted group may only be full.
+    const view = (excluded ?? this.pickView) && { excluded: excluded ?? new Set<string>(), allowsLastResort: false };
     try {
       return withView(this.#groupBalancer, view, () => this.#groupBalancer.pick(context));
     } catch (error) {
