@@ -15,7 +15,7 @@ import type { HealthCheck } from '../health/health-checks.js';
 import { ResponseWatcher, discard, FetchAttempt } from './response-watcher.js';
 import { HttpAttempts, isRepeatable } from './attempts.js';
 import { callTimeouts, ERROR_FIELD, isFailure } from './failed-calls.js';
-import { QueueTime } from './queue-time.js';
+import { QueueTime } from '../balancer/layers/queue-time.js';
 import {
   fetchTrackingRedirect,
   followsRedirects,

@@ -5,7 +5,7 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { Deadlines, linkAbort } from '../../base/waiting/index.js';
 import { ABORTED, ANSWERED, resultOf } from '../balancer/layers/attempts.js';
-import type { QueueTime } from './queue-time.js';
+import type { QueueTime } from '../balancer/layers/queue-time.js';
 import type { ServerLease } from './server.js';
 
 /** How long an unread response keeps its server counted as busy. The body remains readable afterwards. */

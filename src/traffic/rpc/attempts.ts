@@ -12,6 +12,7 @@ import type { Waiter } from '../../io/requests/request.js';
 import { NoNodeError, type Balancer, type Lease } from '../balancer/balancer.js';
 import { AttemptTracker, type RetryPlan, type Send } from '../balancer/layers/attempts.js';
 import { Hedge } from '../balancer/layers/hedge.js';
+import { QueueTime } from '../balancer/layers/queue-time.js';
 import { isApplicationError, mayRepeatCall } from '../http/failed-calls.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
 import { isCallersMistake } from '../resilience/verdict.js';
@@ -91,8 +92,7 @@ export class Attempts implements Waiter {
   readonly #start: number;
   /** The lease of the first attempt. */
   #lease: Lease | undefined;
-  /** When the first attempt left the balancer's queue, if there is one. */
-  #sentAt: number | undefined;
+  #queueTime: QueueTime | undefined;
   #settle!: (output: unknown) => void;
   /** How many attempts may have taken effect. Once the call is hedged or retried, this includes attempts in flight. */
   #uncertainAttempts = 0;
@@ -127,8 +127,8 @@ export class Attempts implements Waiter {
   async #sendQueued(): Promise<void> {
     const { key, timeoutMs, signal } = this.#call;
     const limit = timeoutMs === Infinity ? { signal } : { timeoutMs: wholeMs(timeoutMs), signal };
-    const lease = await this.#options.balancer.acquire!(key, limit);
-    this.#sentAt = this.#options.clock.now();
+    this.#queueTime = new QueueTime(this.#options.clock);
+    const lease = await this.#queueTime.measure(this.#options.balancer.acquire!(key, limit));
     this.#sendFirst(lease, this.#remainingMs);
   }
 
@@ -158,7 +158,7 @@ export class Attempts implements Waiter {
     const retry = (): Promise<unknown> => {
       const tracker = this.#createTracker(this.#options.maxAttempts);
       if (this.#lease !== undefined) {
-        tracker.recordAttempt(this.#lease.node, this.#sentAt);
+        tracker.recordAttempt(this.#lease.node);
         tracker.recordFailure(this.#lease, error);
         this.#uncertainAttempts++;
         this.#recordFailure(this.#lease.node, error);
@@ -245,7 +245,7 @@ export class Attempts implements Waiter {
       clock,
       signal,
       deadline,
-      startedAt: this.#start,
+      queueTime: this.#queueTime,
       isAnswer: isApplicationError,
       wasNeverStarted: wasNotAccepted,
     };

@@ -14,6 +14,7 @@ import type { Balancer, Lease, RequestResult } from '../balancer.js';
 import { checkBalancer } from '../checks.js';
 import { withView, type PickView } from '../pick-view.js';
 import { mayReachAnother } from './outage.js';
+import { QueueTime } from './queue-time.js';
 import { queues } from './server-queue.js';
 import type { CookiePick } from './sessions/cookie-sessions.js';
 
@@ -127,8 +128,8 @@ export interface AttemptRules {
   readonly signal?: AbortSignal | undefined;
   /** No attempt starts after this value of `clock.now()`. @defaultValue `Infinity` */
   readonly deadline?: number;
-  /** When the request began, if that was before the tracker was created. */
-  readonly startedAt?: number;
+  /** The request's time in the queue, if it has waited before the tracker was created. */
+  readonly queueTime?: QueueTime | undefined;
   /** Whether an error is a valid response from a healthy server, such as "sold out". @defaultValue always false */
   readonly isAnswer?: (error: unknown) => boolean;
   /**
@@ -169,8 +170,7 @@ export class AttemptTracker<Context> {
   readonly #context: Context;
   readonly #tried = new Set<string>();
   readonly #startedAt: number;
-  /** When the first attempt began, after any wait in the queue. */
-  #sentAt = 0;
+  readonly #queueTime: QueueTime;
   #lastNode = '';
   #attemptCount = 0;
   /**
@@ -186,7 +186,8 @@ export class AttemptTracker<Context> {
     this.#balancer = balancer;
     this.#context = context;
     this.rules = rules;
-    this.#startedAt = rules.startedAt ?? rules.clock.now();
+    this.#startedAt = rules.clock.now();
+    this.#queueTime = rules.queueTime ?? new QueueTime(rules.clock);
   }
 
   /** How much time is left for further attempts. */
@@ -268,8 +269,7 @@ export class AttemptTracker<Context> {
   }
 
   /** Records an attempt on a server. Callers need this only if they picked the server themselves. */
-  recordAttempt(node: string, sentAt?: number): void {
-    if (this.#attemptCount === 0) this.#sentAt = sentAt ?? this.rules.clock.now();
+  recordAttempt(node: string): void {
     this.#tried.add((this.#lastNode = node));
     this.#attemptCount++;
     this.#counted++;
@@ -277,13 +277,13 @@ export class AttemptTracker<Context> {
 
   /** Tells the balancer that an attempt ended with an error. */
   recordFailure(lease: Lease, error: unknown, isFirst = this.#attemptCount === 1): void {
-    const { signal, clock, isAnswer, wasNeverStarted } = this.rules;
+    const { signal, isAnswer, wasNeverStarted } = this.rules;
     if (wasNeverStarted?.(error) === true) this.#counted--;
     if (wasNotSent(error)) {
       this.unreachable.add(lease.node);
       this.#mayBeOtherHost ||= !wasNotSentTo(error, lease.node);
     }
-    const wasMostlyQueued = queues.has(this.#balancer) && this.#sentAt - this.#startedAt > clock.now() - this.#sentAt;
+    const wasMostlyQueued = this.#queueTime.exceedsServerTime;
     const ranOutOfTime = wasMostlyQueued && isQuorateError(error, 'timeout') && this.remainingMs < 1;
     const result = ranOutOfTime ? ABORTED : resultOf(error, signal, isFirst && !wasMostlyQueued);
     lease.done(result === FAILED && signal?.aborted !== true && isAnswer?.(error) === true ? ANSWERED : result);
@@ -326,8 +326,9 @@ export class AttemptTracker<Context> {
     const { signal, deadline } = this.rules;
     const limit = { signal, ...(deadline !== undefined && { timeoutMs: Math.max(1, Math.ceil(this.remainingMs)) }) };
     const queue = this.unreachable.size === 0 ? undefined : queues.get(this.#balancer);
-    if (queue !== undefined) return queue.acquire(() => this.pickReachable(), limit);
-    const lease = await (this.#balancer.acquire?.(this.#context, limit) ?? this.#balancer.pick(this.#context));
+    if (queue !== undefined) return this.#queueTime.measure(queue.acquire(() => this.pickReachable(), limit));
+    const waiting = this.#balancer.acquire?.(this.#context, limit);
+    const lease = await (waiting ? this.#queueTime.measure(waiting) : this.#balancer.pick(this.#context));
     this.recordAttempt(lease.node);
     return lease;
   }

@@ -6,7 +6,7 @@ import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.js';
 import type { CookiePick } from '../../balancer/layers/sessions/cookie-sessions.js';
 import { HttpAttempts, isRepeatable, type RetryableRequest } from '../attempts.js';
 import { ERROR_FIELD, isFailure } from '../failed-calls.js';
-import { QueueTime } from '../queue-time.js';
+import { QueueTime } from '../../balancer/layers/queue-time.js';
 import type { ServerLease } from '../server.js';
 import { withSetCookies, type ResponseHead } from './response-head.js';
 import { UpstreamCall, type CallListener } from './upstream-call.js';

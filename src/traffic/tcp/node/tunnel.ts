@@ -9,7 +9,7 @@ import type { Lease } from '../../balancer/balancer.js';
 import { ABORTED, ANSWERED, AttemptTracker, FAILED } from '../../balancer/layers/attempts.js';
 import { createTargetResolver } from '../../health/node/checks.js';
 import { NoAnswerError, type FailedAttempt } from '../../http/errors.js';
-import { QueueTime } from '../../http/queue-time.js';
+import { QueueTime } from '../../balancer/layers/queue-time.js';
 import type { ServerPool } from '../../http/server-pool.js';
 import type { PooledServer, ServerLease } from '../../http/server.js';
 import { CLOSED_BY_SERVER } from './default-balancer.js';
