@@ -226,7 +226,7 @@ describe('a pool with priority levels', () => {
     const pool = new ServerPool({ servers: urls('abcd'), balancer, clock: new VirtualClock() }, config);
     for (const url of urls(drained)) await pool.drain(url);
     for (const url of urls(down)) pool.balancer.setAvailable(url, false);
-    expect(new Set(Array.from({ length: 8 }, () => pool.balancer.pick(GET).node))).toEqual(new Set(urls(used)));
+    expect(new Set(Array.from({ length: 8 }, () => pool.balancer.pick().node))).toEqual(new Set(urls(used)));
   });
 
   it('fails over to a standby when `ejection` only sets a listener', () => {

@@ -397,7 +397,7 @@ it.each([
   async function* source() {
     yield ['a'];
     balancer.add('a', 0);
-    yield [{ node: 'a', weight }, 'b'];
+    yield [{ node: 'a', weight }, { node: 'b' }];
   }
   await followEndpoints(balancer, source());
   expect(balancer.stateOf('a')!.weight).toBe(expected);
