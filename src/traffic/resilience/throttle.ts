@@ -61,9 +61,6 @@ export class AdaptiveThrottle implements Policy {
   /** The calls that were sent and accepted in the last tenth of the window. They show a recovery early. */
   readonly #recentlySent: TimeWindow;
   readonly #recentlyAccepted: TimeWindow;
-  /** The tasks that `run` started and ended in the window. */
-  readonly #started: TimeWindow;
-  readonly #ended: TimeWindow;
   /** The time of the first call since the server last accepted one. */
   #waitingSince: number | undefined;
   /** The sum of the calls' chances to pass since the last probe of a dead server. */
@@ -80,8 +77,6 @@ export class AdaptiveThrottle implements Policy {
     this.#windowMs = windowMs;
     this.#recentlySent = new TimeWindow(windowMs / 10);
     this.#recentlyAccepted = new TimeWindow(windowMs / 10);
-    this.#started = new TimeWindow(windowMs);
-    this.#ended = new TimeWindow(windowMs);
     this.#judge = checkFunction('judge', options.judge ?? verdictOf);
     this.#random = numberSource('random', options.random, systemRandom);
     this.#clock = checkClock(options.clock);
@@ -117,10 +112,8 @@ export class AdaptiveThrottle implements Policy {
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);
-    const startedAt = this.#clock.now();
-    if (!this.allow(startedAt))
+    if (!this.allow())
       throw new RefusedError('throttled', 'the call was not sent, since the server refused too many recent calls');
-    this.#started.add(false, startedAt);
     let isAccepted = true;
     try {
       const result = await task(signal);
@@ -132,9 +125,7 @@ export class AdaptiveThrottle implements Policy {
       isAccepted = ignoreRejection(this.#judge(error, signal)) === 'ignored';
       throw error;
     } finally {
-      const now = this.#clock.now();
-      this.#ended.add(false, now);
-      if (isAccepted) this.accept(now);
+      if (isAccepted) this.accept();
     }
   }
 
@@ -154,23 +145,10 @@ export class AdaptiveThrottle implements Policy {
 
   #refusalRate(now: number): number {
     const calls = countOf(this.#calls, now);
-    const excess = calls - this.#multiplier * (countOf(this.#accepted, now) + this.#expectedResponses(now));
+    const excess = calls - this.#multiplier * countOf(this.#accepted, now);
     if (excess <= 0) return 0;
     const isRecovering = countOf(this.#recentlySent, now) < this.#multiplier * countOf(this.#recentlyAccepted, now);
     return isRecovering ? 0 : excess / (calls + 1);
-  }
-
-  /**
-   * The number of running tasks that are assumed to succeed. None are if failures amount to a quarter of them, or after
-   * a silence so long that steady traffic would be throttled too.
-   */
-  #expectedResponses(now: number): number {
-    const silentMs = now - (this.#waitingSince ?? now);
-    if (silentMs >= this.#windowMs * (1 - 1 / this.#multiplier)) return 0;
-    const ended = countOf(this.#ended, now);
-    const running = countOf(this.#started, now) - ended;
-    const failed = Math.max(0, ended - countOf(this.#accepted, now));
-    return running > 4 * failed ? running : 0;
   }
 }
 

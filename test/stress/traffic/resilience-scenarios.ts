@@ -45,6 +45,13 @@ const capacity = ({ clock, workers, latencyMs }: Service) => ({ clock, limit: 2 
 const limiter = (service: Service, algorithm: ConcurrencyAlgorithm) =>
   wrap(timeout(service), new ConcurrencyLimiter({ clock: service.clock, algorithm }));
 
+/** A throttle that has seen some successes. A new throttle refuses concurrent calls until the first responses arrive. */
+function warmThrottle({ clock }: Service): Policy {
+  const throttle = new AdaptiveThrottle({ clock });
+  for (let i = 0; i < 20; i++) if (throttle.allow()) throttle.accept();
+  return throttle;
+}
+
 /** Reports the share of busy workers as the load. */
 function degradation({ clock, workers }: Service): Policy {
   const features = new Degradation({ clock, levels: [0.9], features: { search: { offFrom: 1 } } });
@@ -95,7 +102,7 @@ export const POLICIES = {
     const budget = new RetryBudget({ minPerSecond: 0.1, windowMs: 100_000, now: () => clock.now() });
     return wrap(new Retry({ clock, idempotent: true, budget }), timeout(service));
   },
-  AdaptiveThrottle: (service) => wrap(new AdaptiveThrottle({ clock: service.clock }), timeout(service)),
+  AdaptiveThrottle: (service) => wrap(warmThrottle(service), timeout(service)),
   Degradation: (service) => wrap(degradation(service), timeout(service)),
 } satisfies Record<string, PolicyFactory>;
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ConcurrencyLimiter } from 'quorate/resilience';
+import { AdaptiveThrottle, ConcurrencyLimiter } from 'quorate/resilience';
 import { CALL_DURATIONS } from './harness.js';
 import { LIMITS, outage, overload, POLICIES, regionOutage, Scenario } from './resilience-scenarios.js';
 
@@ -20,7 +20,7 @@ it.each(CALL_DURATIONS)('Failover leaves a dead target and returns, with rare ca
 });
 
 it('AdaptiveThrottle passes all calls 130 s after a long outage', async () => {
-  const scenario = new Scenario(POLICIES.AdaptiveThrottle, { latencyMs: 100 });
+  const scenario = new Scenario(({ clock }) => new AdaptiveThrottle({ clock }), { latencyMs: 100 });
   await scenario.offer(10, 180_000, 'fails');
   expect(scenario.server.received).toBeLessThan(15);
   await scenario.offer(10, 130_000);

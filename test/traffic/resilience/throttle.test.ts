@@ -45,13 +45,12 @@ describe('AdaptiveThrottle', () => {
   });
 });
 
-it('AdaptiveThrottle passes a burst of calls, until they have had no response for half a window', () => {
+it('AdaptiveThrottle sends a hung server only a few calls', () => {
   const clock = new VirtualClock();
-  const throttle = new AdaptiveThrottle({ clock });
-  for (let i = 0; i < 99; i++) throttle.run(() => new Promise(() => {})).catch(() => {});
-  expect(throttle.status().refusing).toBe(0);
-  clock.advance(60_000);
-  expect(throttle.status().refusing).toBe(0.99);
+  const throttle = new AdaptiveThrottle({ clock, random: seededRandom(1) });
+  let sent = 0;
+  for (; clock.now() < 60_000; clock.advance(100)) throttle.run(() => new Promise(() => void sent++)).catch(() => {});
+  expect(sent).toBeLessThan(15);
 });
 
 it('AdaptiveThrottle sends a dead server about one call per window, at even intervals', () => {

@@ -145,8 +145,6 @@ export interface VegasOptions extends LimitRange {
 
 /** The minimum latency is measured again every 15 × limit to 30 × limit windows. */
 const [MEASURE_AFTER, MEASURE_SPREAD] = [15, 15];
-/** The first windows underestimate the latency by at most this factor. A larger difference is due to queueing. */
-const MAX_START_BIAS = 1.5;
 
 /**
  * Estimates the server's queue length from latencies and keeps the queue short, as TCP Vegas does. Use it for servers
@@ -169,8 +167,6 @@ export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
    * second is measured. This counts those rounds down.
    */
   let probeRoundsLeft = 0;
-  /** The lowest latency of a window, which stands in for `minRttMs` until the first round ends. */
-  let startRttMs = Infinity;
   const filter = new SampleFilter();
   return {
     get limit() {
@@ -184,16 +180,13 @@ export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
         if (roundRttMs !== undefined && --probeRoundsLeft === 0) minRttMs = roundRttMs;
         return;
       }
-      const isStarting = minRttMs === Infinity;
-      if (isStarting && !dropped) startRttMs = Math.min(startRttMs, sample.rttMs);
-      if (roundRttMs !== undefined)
-        minRttMs = Math.min(isStarting ? MAX_START_BIAS * startRttMs : minRttMs, roundRttMs);
-      // A limit that has collapsed measures sooner, since the server may have become slower permanently.
-      if (++windows >= Math.min(measureAt, limit * (MEASURE_AFTER + MEASURE_SPREAD))) {
+      minRttMs = Math.min(minRttMs, roundRttMs ?? Infinity);
+      if (minRttMs === Infinity && !dropped) return; // growth would add queueing to the first measurement
+      if (++windows >= measureAt) {
         [windows, measureAt, probeRoundsLeft] = [0, whenToMeasure(), 2];
         return;
       }
-      const delta = vegasDelta(limit, isStarting ? startRttMs : minRttMs, { ...sample, dropped });
+      const delta = vegasDelta(limit, minRttMs, { ...sample, dropped });
       limit = Math.min(max, Math.max(min, limit + delta));
     },
   };

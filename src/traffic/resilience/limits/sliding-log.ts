@@ -5,7 +5,7 @@ const [OLDEST, COUNT, TIMES] = [0, 1, 2];
 
 /**
  * Records the time of each call, so that at most `limit` calls pass in any window. Use it for small limits that must be
- * exact: it stores `limit` numbers per key.
+ * exact: it stores `limit` numbers per key. A fractional cost is rounded up.
  */
 export function slidingLog(rule: RateRule): LimitAlgorithm {
   refuseBurst(rule);
@@ -28,7 +28,7 @@ export function slidingLog(rule: RateRule): LimitAlgorithm {
     width: TIMES + limit,
     keepMs: windowMs,
     waitMs(state, offset, calls, now) {
-      const tooMany = dropExpired(state, offset, now) + calls - limit;
+      const tooMany = dropExpired(state, offset, now) + Math.ceil(calls) - limit;
       return tooMany <= 0 ? 0 : state[slotOf(state, offset, tooMany - 1)]! + windowMs - now;
     },
     count(state, offset, calls, now) {

@@ -153,3 +153,12 @@ describe('small concurrency limits', () => {
     expect([limiter.enter(), limiter.enter()]).toEqual([true, false]);
   });
 });
+
+it('vegas raises its limit only after enough calls to measure the unloaded latency', () => {
+  const algorithm = vegas({ initial: 5 });
+  const limits = Array.from({ length: 7 }, () => {
+    algorithm.update({ rttMs: 10, inFlight: 5, dropped: false }, { calls: 10, drops: 0 });
+    return algorithm.limit;
+  });
+  expect(limits).toEqual([5, 5, 5, 5, 5, 5, 11]);
+});
