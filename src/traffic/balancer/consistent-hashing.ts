@@ -128,6 +128,12 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   pick(context: Context): Lease {
     const key = this.affinityKeyOf(context);
     const active = this.active();
+    const home = key.length === 0 ? undefined : this.#acceptingMember(this.#hash.get(key));
+    return home === undefined ? this.#pickOther(context, key, active) : this.#trackLease(home);
+  }
+
+  /** Picks for a request that has no key, or whose own server cannot take it. */
+  #pickOther(context: Context, key: Key, active: readonly UncountedMember[]): Lease {
     if (!active.some((member) => this.#isUsable(member))) {
       if (!active.some((member) => canPick(this, member))) throw new NoNodeError(this.size);
       throw new OverloadedError('every available server', this.#maxInFlight);
@@ -169,17 +175,14 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     this.#hashWeights.set(node, weight);
   }
 
-  /** The key's most preferred server that can take a request. */
+  /** The key's next preferred server that can take a request. */
   #findPreferred(key: Key): UncountedMember | undefined {
-    const first = this.#hash.get(key);
-    const member = first === undefined ? undefined : this.#acceptingMember(first);
-    if (member !== undefined) return member;
     // Fetch the key's preference list in doubling lengths. Each list starts with the previous one, so only the new
     // servers need checking.
     for (let seen = 1, count = 2; ; seen = count, count *= 2) {
       const preferred = this.#hash.getN(key, count);
       for (let i = seen; i < preferred.length; i++) {
-        const next = this.#acceptingMember(preferred[i]!);
+        const next = this.#acceptingMember(preferred[i]);
         if (next !== undefined) return next;
       }
       if (preferred.length < count) return undefined;
@@ -187,7 +190,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   }
 
   /** The server, if it is usable and not draining. */
-  #acceptingMember(node: string): UncountedMember | undefined {
+  #acceptingMember(node = ''): UncountedMember | undefined {
     const member = this.memberOf(node);
     return member !== undefined && member.weight > 0 && this.#isUsable(member) ? member : undefined;
   }

@@ -44,14 +44,15 @@ export class RoundRobin extends UncountedMembers {
 
   pick(): Lease {
     const active = this.active();
-    for (let left = active.length; left > 0; left--) {
-      const member = active[this.#next]!;
-      this.#next = this.#next + 1 === active.length ? 0 : this.#next + 1;
-      if (!canPick(this, member)) continue;
-      this.#lastOrder = member.order;
-      return member.lease();
+    let index = this.#next;
+    while (!canPick(this, active[index]!)) {
+      index = (index + 1) % active.length;
+      if (index === this.#next) throw new NoNodeError(this.size);
     }
-    throw new NoNodeError(this.size);
+    const member = active[index]!;
+    this.#next = index + 1 === active.length ? 0 : index + 1;
+    this.#lastOrder = member.order;
+    return member.lease();
   }
 
   /** Finds where to continue the rotation after the server list has changed. @internal */

@@ -71,16 +71,13 @@ export class StaticRoundRobin extends Members<UncountedMember> {
 
   pick(): Lease {
     const active = this.active();
-    const scheduled = this.pickView === undefined ? active[this.#advance()] : undefined;
-    return (scheduled?.reasons === 0 ? scheduled : takeTurn(candidatesOf(this, active))).lease();
-  }
-
-  /** Returns the index of the next server in the table. */
-  #advance(): number {
-    const table = this.#table;
-    const index = table[this.#next]!;
-    this.#next = this.#next + 1 === table.length ? 0 : this.#next + 1;
-    return index;
+    if (this.pickView === undefined) {
+      const table = this.#table;
+      const member = active[table[this.#next]!]!;
+      this.#next = this.#next + 1 === table.length ? 0 : this.#next + 1;
+      if (member.reasons === 0) return member.lease();
+    }
+    return takeTurn(candidatesOf(this, active)).lease();
   }
 
   /** @internal */

@@ -128,8 +128,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   protected attempt(group: Group<Key, Context> | undefined, context: Context): Lease | QuorateError | undefined {
     if (group === undefined || (group.available === 0 && !group.panics)) return undefined;
     try {
-      const { balancer } = group;
-      return this.pickView ? withView(balancer, this.pickView, () => balancer.pick(context)) : balancer.pick(context);
+      return this.pickView === undefined ? group.balancer.pick(context) : this.#pickWithView(group.balancer, context);
     } catch (error) {
       if (isQuorateError(error, 'no-node')) return undefined;
       if (isQuorateError(error, 'overloaded')) return error;
@@ -218,6 +217,10 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     if (group === undefined || !(group.stateOf(node)!.available || node === this.pickView?.lastResort))
       return undefined;
     return withView(group.balancer, this.pickView, () => group.balancer.pickNode(node));
+  }
+
+  #pickWithView(balancer: Balancer<Context>, context: Context): Lease {
+    return withView(balancer, this.pickView, () => balancer.pick(context));
   }
 
   #removeFromGroup(group: Group<Key, Context>, node: string): void {
