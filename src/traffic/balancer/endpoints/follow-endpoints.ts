@@ -78,7 +78,7 @@ export async function followEndpoints(
   const { signal, onEndpoints, allowEmpty = false } = options;
   const onError = resolveOnError(options) ?? sourceReporter(options, source);
   const maxNodes = checkNumber('maxNodes', options.maxNodes ?? 65_536, { min: 1 });
-  let lastWeights = new Map<string, number>();
+  let lastWeights = new Map<string, SourceWeight>();
   for await (const list of untilAborted(source, signal)) {
     const errors: unknown[] = [];
     const skipped = skipsInvalid(source) ? errors : undefined;
@@ -88,8 +88,7 @@ export async function followEndpoints(
       if (endpoints.length === 0 && !allowEmpty) throw emptyListError();
       onEndpoints?.(endpoints);
       const weights = new Map(endpoints.map(({ node, weight = 1 }) => [node, weight]));
-      replaceValidNodes(balancer, keepLocalWeights(balancer, weights, lastWeights), skipped);
-      lastWeights = weights;
+      lastWeights = applyWeights(balancer, weights, lastWeights, skipped);
     } catch (error) {
       errors.push(error);
     }
@@ -97,16 +96,29 @@ export async function followEndpoints(
   }
 }
 
-/** Keeps the current weight of each server whose listed weight is unchanged, so that a new list does not end a drain. */
-function keepLocalWeights(
-  balancer: Pick<Balancer, 'nodes' | 'stateOf'>,
+/** A server's weight in the source, and the weight that it got from that. They differ if a custom `add` scales it. */
+interface SourceWeight {
+  readonly listed: number;
+  readonly applied: number | undefined;
+}
+
+/** Applies a list. A weight that the user has set stays while the listed weight is unchanged, so that a drain lasts. */
+function applyWeights(
+  balancer: Pick<Balancer, 'nodes' | 'add' | 'stateOf'> & { remove(node: string): unknown },
   weights: ReadonlyMap<string, number>,
-  lastWeights: ReadonlyMap<string, number>,
-): [node: string, weight: number][] {
-  return Array.from(weights, ([node, weight]) => [
-    node,
-    lastWeights.get(node) === weight ? (balancer.stateOf?.(node)?.weight ?? weight) : weight,
-  ]);
+  lastWeights: ReadonlyMap<string, SourceWeight>,
+  skipped: unknown[] | undefined,
+): Map<string, SourceWeight> {
+  const local = new Map<string, number>();
+  for (const [node, { listed, applied }] of lastWeights) {
+    const current = balancer.stateOf?.(node)?.weight;
+    if (weights.get(node) === listed && current !== undefined && current !== applied) local.set(node, current);
+  }
+  replaceValidNodes(balancer, new Map([...weights, ...local]), skipped);
+  const next = new Map<string, SourceWeight>();
+  for (const [node, listed] of weights)
+    next.set(node, local.has(node) ? lastWeights.get(node)! : { listed, applied: balancer.stateOf?.(node)?.weight });
+  return next;
 }
 
 /**

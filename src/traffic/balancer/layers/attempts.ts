@@ -359,7 +359,7 @@ export class AttemptTracker<Context> {
 
   /** Picks an untried server, or else any server, if one is free now. Never throws. */
   tryAny(): Lease | undefined {
-    return this.tryUntried() ?? this.#tryPick({ excluded: new Set() });
+    return this.tryOther() ?? this.#tryPick({ excluded: new Set() });
   }
 
   /** Returns undefined if the pick throws, since the caller then gets the result of an earlier attempt. */

@@ -254,6 +254,8 @@ interface GroupServer {
    * the group's running total has no floating-point error.
    */
   part: number;
+  /** Whether the server has ever been out of the schedule. If not, its slow start is that of a new server. */
+  wasDown: boolean;
 }
 
 /** A group of servers, with the balancer that picks among them and counts of how many can be picked. */
@@ -264,14 +266,25 @@ export class Group<Key, Context> {
   hosts = 0;
   /** How many of the hosts are healthy, including full ones. */
   available = 0;
-  /** Like `available`, but a server in slow start counts as less than one. */
-  ready = 0;
+  /** The sum of `part` over the healthy hosts. */
+  #parts = 0;
+  /** How many of the hosts are new servers in slow start. */
+  #joining = 0;
   #panics = false;
   readonly #servers = new Map<string, GroupServer>();
 
   constructor(key: Key, balancer: Balancer<Context>) {
     this.key = key;
     this.balancer = balancer;
+  }
+
+  /**
+   * Like `available`, but a server in slow start counts as less than one. New servers only add capacity, so
+   * `ready / hosts` is measured against the group's size without them.
+   */
+  get ready(): number {
+    if (this.#joining === this.available) return this.#parts; // load moves gradually to a group of only new servers
+    return Math.min(this.available, this.#parts * (this.hosts / (this.hosts - this.#joining)));
   }
 
   /** Whether the group is in panic mode, in which unhealthy servers may be picked too. */
@@ -336,7 +349,8 @@ export class Group<Key, Context> {
     this.balancer.add(node, weight);
     const before = this.#servers.get(node);
     if (before !== undefined) this.#adjustCounts(before, -1);
-    const state = { weight, available, reasons, part: Math.ceil(128 * slowStartFraction) / 128 };
+    const wasDown = before?.wasDown ?? !isUp(reasons);
+    const state = { weight, available, reasons, wasDown, part: Math.ceil(128 * slowStartFraction) / 128 };
     this.#servers.set(node, state);
     this.#adjustCounts(state, 1);
     setReasons(this.balancer, node, this.#innerReasons(reasons));
@@ -359,16 +373,18 @@ export class Group<Key, Context> {
     this.#adjustCounts(state, -1);
     state.available = available;
     state.reasons = reasons;
+    state.wasDown ||= !isUp(reasons);
     this.#adjustCounts(state, 1);
     setReasons(this.balancer, node, this.#innerReasons(reasons));
     return !isUp(changedReasons);
   }
 
-  #adjustCounts({ weight, reasons, part: slowStartFraction }: GroupServer, delta: 1 | -1): void {
+  #adjustCounts({ weight, reasons, wasDown, part: slowStartFraction }: GroupServer, delta: 1 | -1): void {
     if (weight === 0 || (reasons & DRAINED) !== 0) return;
     this.hosts += delta;
     if (!isUp(reasons)) return;
     this.available += delta;
-    this.ready += delta * slowStartFraction;
+    this.#parts += delta * slowStartFraction;
+    if (slowStartFraction < 1 && !wasDown) this.#joining += delta;
   }
 }

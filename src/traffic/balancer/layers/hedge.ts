@@ -172,7 +172,7 @@ export class Hedge<Context, T> {
     const mayRetry = this.#plan.mayRetry(error);
     const needsOther = this.#plan.mayRetrySameServer?.(error) === false;
     if (mayRetry && !needsOther && this.#retryFromQueue(error)) return;
-    const pick = (): Lease | undefined => (needsOther ? this.#tracker.tryUntried() : this.#tracker.tryAny());
+    const pick = (): Lease | undefined => (needsOther ? this.#tracker.tryOther() : this.#tracker.tryAny());
     if (mayRetry && this.#tryStartAnother(pick)) return;
     if (this.#inFlight.size === 0 || (!mayRetry && isAnswer?.(error) === true)) this.#fail(error);
   }

@@ -402,3 +402,18 @@ it.each([
   await followEndpoints(balancer, source());
   expect(balancer.stateOf('a')!.weight).toBe(expected);
 });
+
+describe('followEndpoints with a balancer that scales weights', () => {
+  class Doubling extends EarliestDeadlineFirst {
+    override add(node: string, weight = 1): void {
+      super.add(node, 2 * weight);
+    }
+  }
+
+  it('does not scale a weight again with each list', async () => {
+    const balancer = new Doubling();
+    const { source } = await follow(balancer);
+    for (const other of 'bcd') await source.emit(['a', other]);
+    expect(balancer.stateOf('a')?.weight).toBe(2);
+  });
+});

@@ -255,3 +255,13 @@ describe('hedged', () => {
     await expect(hedged(new RoundRobin([]), undefined, () => 1, wrong)).rejects.toThrow(InvalidOptionError);
   });
 });
+
+describe('hedged with outlier ejection', () => {
+  it('retries on an ejected server when the only other server fails', async () => {
+    const balancer = new OutlierEjection(new RoundRobin(), { consecutiveFailures: 1, now: () => 0 });
+    for (const node of 'ab') balancer.add(node);
+    balancer.pickNode('a')!.done({ failed: true });
+    const send = (node: string) => (node === 'a' ? node : Promise.reject(new Error('status 503')));
+    expect(await hedged(balancer, send, { idempotent: true, delayMs: 50, clock: new VirtualClock() })).toBe('a');
+  });
+});

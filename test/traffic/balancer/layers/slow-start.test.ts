@@ -310,3 +310,18 @@ describe('SlowStart', () => {
     expect(make).toThrow(option);
   });
 });
+
+describe('SlowStart around a group that grows', () => {
+  const options = { make: () => new EarliestDeadlineFirst(), random: () => 0.99 };
+
+  it.each([
+    ['level', () => new PriorityLevels({ ...options, priorityOf: (node) => Number(node === 'far') })],
+    ['zone', () => new PreferLocal({ ...options, zone: 'near', zoneOf: (node) => (node === 'far' ? node : 'near') })],
+  ])('keeps all requests in a healthy %s when servers are added to it', (_, create) => {
+    const balancer = new SlowStart(create(), { now: () => 0 });
+    for (const node of ['a', 'b', 'far']) balancer.add(node);
+    balancer.pick().done();
+    for (const node of 'cdef') balancer.add(node);
+    expect(balancer.pick().node).not.toBe('far');
+  });
+});
