@@ -30,4 +30,4 @@ export type {
   RestartProgress,
   RestartStep,
   RollingRestartOptions,
-} from '../traffic/health/rolling-restart.js';
+} from '../traffic/health/restart-options.js';

@@ -35,7 +35,8 @@ import { OpenList } from './open-list.js';
 import type { ProxiedRequest } from './proxied-request.js';
 import type { ReverseProxyOptions, StickyCookie } from './proxy-options.js';
 import type { ProxyClient } from './request.js';
-import { returnToServer, Upgrade } from './upgrade.js';
+import { returnToServer } from './declined-upgrade.js';
+import { Upgrade } from './upgrade.js';
 
 const NAME = 'this reverse proxy';
 const OPTION_KEYS = `${SERVERS_KEYS} sticky trustedProxies forwarded preserveHost tls silenceTimeoutMs errorPage

@@ -1,0 +1,251 @@
+/** Takes one server at a time through the steps of a restart or a rollback. */
+import type { Clock } from '../../base/core/clock.js';
+import { TimeoutError } from '../../base/core/errors.js';
+import { checkNumber, checkOptions } from '../../base/core/options.js';
+import { reporter, createWarnOnce, type Report, type WarnOnce } from '../../base/core/report.js';
+import { checkClock } from '../../base/core/system.js';
+import { sleep, sleepInBackground } from '../../base/waiting/index.js';
+import { failureFromResult } from './check-results.js';
+import { onFairTimeout } from './fair-timeout.js';
+import type { RestartActions, RestartProgress, RestartStep, RollingRestartOptions } from './restart-options.js';
+
+/** How long a drained server waits for the others to be healthy. Draining a leader can disturb them briefly. */
+const RECHECK_MS = 5000;
+
+/** The step at which a server's restart failed. */
+export class StepError extends Error {
+  readonly node: string;
+  readonly step: RestartStep;
+
+  constructor(node: string, step: RestartStep, cause: unknown) {
+    super(step, { cause });
+    this.node = node;
+    this.step = step;
+  }
+}
+
+/** Runs a part of a step. @throws StepError */
+async function runStep(node: string, step: RestartStep, action: () => unknown): Promise<void> {
+  try {
+    await action();
+  } catch (cause) {
+    throw new StepError(node, step, cause);
+  }
+}
+
+interface Health {
+  readonly healthy: boolean;
+  readonly cause?: unknown;
+}
+
+/** `repair` is the rollback of a node that is already down, and so need not wait for the others to be healthy. */
+type RestartMode = 'restart' | 'rollback' | 'repair';
+
+/** Runs the steps of one rolling restart. */
+export class RestartRunner {
+  /** Nodes that were drained, and neither stopped nor admitted since. They may run although they fail their checks. */
+  readonly drained = new Set<string>();
+  readonly #nodes: readonly string[];
+  readonly #actions: RestartActions;
+  readonly #options: RollingRestartOptions;
+  readonly #clock: Clock;
+  readonly #report: Report<[node: string, call: string]>;
+  readonly #warnOnce: WarnOnce;
+  readonly #times: Readonly<Record<keyof RollingRestartOptions & `${string}Ms`, number>>;
+
+  constructor(nodes: readonly string[], actions: RestartActions, options: RollingRestartOptions) {
+    this.#nodes = nodes;
+    this.#actions = actions;
+    this.#options = checkOptions('options', options);
+    this.#clock = checkClock(options.clock);
+    const fieldsOf = (node: string, call: string): Record<string, string> => ({ node, call });
+    this.#report = reporter<[string, string]>(options, 'a call in a rolling restart failed', fieldsOf);
+    this.#warnOnce = createWarnOnce(options);
+    this.#times = {
+      noticeMs: checkNumber('noticeMs', options.noticeMs ?? 5000, { min: 0 }),
+      idleDeadlineMs: checkNumber('idleDeadlineMs', options.idleDeadlineMs ?? 30_000, { min: 0 }),
+      healthyDeadlineMs: checkNumber('healthyDeadlineMs', options.healthyDeadlineMs ?? 60_000, { min: 1 }),
+      stepDeadlineMs: checkNumber('stepDeadlineMs', options.stepDeadlineMs ?? 60_000, { min: 1 }),
+      settleMs: checkNumber('settleMs', options.settleMs ?? 0, { min: 0 }),
+      pollMs: checkNumber('pollMs', options.pollMs ?? 100, { min: 1 }),
+    };
+  }
+
+  get canRollBack(): boolean {
+    return this.#actions.startPrevious !== undefined;
+  }
+
+  async isLeftDrained(node: string): Promise<boolean> {
+    return this.drained.has(node) && !(await this.#isHealthy(node));
+  }
+
+  /** Returns the first node that is unhealthy without being drained. */
+  async findDown(nodes: Iterable<string>): Promise<string | undefined> {
+    for (const node of nodes) if (!this.drained.has(node) && !(await this.#isHealthy(node))) return node;
+    return undefined;
+  }
+
+  /** Restarts a node. @throws StepError, the reason of the signal */
+  async restartNode(node: string, done: number, total: number, mode: RestartMode): Promise<void> {
+    const actions = this.#actions;
+    const { healthyDeadlineMs, settleMs } = this.#times;
+    const rollingBack = mode !== 'restart';
+    const signal = rollingBack ? undefined : this.#options.signal;
+    const step = (name: RestartStep, action: () => unknown): Promise<void> => {
+      this.#reportProgress({ node, step: name, done, total, rollingBack });
+      return runStep(node, name, action);
+    };
+    const timed = (name: RestartStep, action: () => unknown): Promise<void> =>
+      step(name, () => this.#withTimeout(this.#times.stepDeadlineMs, `the step "${name}" of ${node}`, action));
+    const admit = async (): Promise<void> => {
+      await timed('admit', () => actions.admit?.(node));
+      if (actions.admit) this.drained.delete(node);
+    };
+    // A crashed server cannot be drained or stopped, which must not prevent its rollback.
+    const continueIfDown = async (error: StepError): Promise<void> => {
+      if (!rollingBack || (await this.#isHealthy(node))) throw error;
+      this.#report(error.cause, node, error.step === 'idle' ? 'inFlight' : error.step);
+    };
+
+    if (mode === 'restart') await step('check', () => this.#checkOthers(node, 0));
+    if (mode === 'rollback') await runStep(node, 'check', () => this.#checkOthers(node, healthyDeadlineMs));
+    try {
+      await timed('drain', () => actions.drain(node)).catch(continueIfDown);
+      this.drained.add(node);
+      await step('idle', () => this.#untilIdle(node, signal)).catch(continueIfDown);
+      // Another server may have failed while this one was draining. Wait longer if giving up would leave it drained.
+      const canUndoDrain = actions.admit !== undefined || rollingBack || (this.canRollBack && done > 0);
+      const recheckMs = canUndoDrain ? RECHECK_MS : Math.max(RECHECK_MS, healthyDeadlineMs);
+      if (mode !== 'repair' || (await this.#isHealthy(node)))
+        await runStep(node, 'check', () => this.#checkOthers(node, recheckMs, signal));
+    } catch (error) {
+      // The server is still running, so readmit it. The caller gets the original error.
+      await admit().catch(({ cause }: StepError) => this.#report(cause, node, 'admit'));
+      throw error;
+    }
+    if (signal?.aborted) {
+      await admit();
+      throw signal.reason;
+    }
+    await timed('stop', () => actions.stop(node)).catch(continueIfDown);
+    this.drained.delete(node);
+    await timed('start', () => (rollingBack ? actions.startPrevious!(node) : actions.start(node)));
+    await step('healthy', () => this.#untilHealthy(node));
+    await admit();
+    if (actions.admit && settleMs > 0) await runStep(node, 'healthy', () => this.#untilHealthy(node));
+    this.#reportProgress({ node, step: 'done', done: done + 1, total, rollingBack });
+  }
+
+  #reportProgress(progress: RestartProgress): void {
+    try {
+      this.#options.onProgress?.(progress);
+    } catch (error) {
+      this.#report(error, progress.node, 'onProgress');
+    }
+  }
+
+  /** Waits until all other nodes are healthy, or the signal aborts. @throws if that takes longer than `withinMs` */
+  async #checkOthers(node: string, withinMs: number, signal?: AbortSignal): Promise<void> {
+    if (this.#options.requireOthers === false) return;
+    const deadline = this.#clock.now() + withinMs;
+    while (!signal?.aborted) {
+      const error = await this.#findErrorOfOthers(node);
+      if (error === undefined) return;
+      const remainingMs = deadline - this.#clock.now();
+      if (remainingMs <= 0) throw error;
+      await sleepInBackground(this.#clock, Math.min(this.#times.pollMs, remainingMs), signal);
+    }
+  }
+
+  async #findErrorOfOthers(node: string): Promise<Error | undefined> {
+    for (const other of this.#nodes) {
+      if (other === node) continue;
+      const { healthy, cause } = await this.#checkHealth(other, this.#times.stepDeadlineMs);
+      if (!healthy)
+        return new Error(`${other} is not healthy; repair it first, or set requireOthers to false`, { cause });
+    }
+    return undefined;
+  }
+
+  /** Waits until the server is idle, the deadline passes, or the signal aborts. */
+  async #untilIdle(node: string, signal: AbortSignal | undefined): Promise<void> {
+    await sleepInBackground(this.#clock, this.#times.noticeMs, signal);
+    const deadline = this.#clock.now() + this.#times.idleDeadlineMs;
+    for (;;) {
+      const remainingMs = deadline - this.#clock.now();
+      if (remainingMs <= 0 || signal?.aborted) return;
+      const description = `the call inFlight(${node})`;
+      const inFlight = await this.#withTimeout(this.#times.stepDeadlineMs, description, () =>
+        this.#actions.inFlight?.(node),
+      );
+      if (String(inFlight).trim() === '0') return; // the count may be a string, such as a response body
+      await sleepInBackground(this.#clock, Math.min(this.#times.pollMs, remainingMs), signal);
+    }
+  }
+
+  /** Waits until the node has been healthy for `settleMs`. The deadline applies only while it is unhealthy. */
+  async #untilHealthy(node: string): Promise<void> {
+    const { healthyDeadlineMs } = this.#times;
+    await this.#untilCheckPasses(node, this.#clock.now() + healthyDeadlineMs);
+    let deadline: number | undefined; // shared by all relapses, so that a crash loop ends the wait
+    for (;;) {
+      const { healthy, cause } = await this.#settle(node);
+      if (healthy) return;
+      deadline ??= this.#clock.now() + healthyDeadlineMs;
+      if (this.#clock.now() >= deadline)
+        throw new TimeoutError(`waiting for ${node} to stay healthy`, healthyDeadlineMs, { cause });
+      await this.#untilCheckPasses(node, deadline);
+    }
+  }
+
+  async #untilCheckPasses(node: string, deadline: number): Promise<void> {
+    let lastError: unknown;
+    for (;;) {
+      const { healthy, cause } = await this.#checkHealth(node, Math.max(0, deadline - this.#clock.now()));
+      if (healthy) return;
+      const now = this.#clock.now();
+      // The deadline cuts the last check short, so an earlier error is more informative.
+      lastError = now < deadline ? cause : (lastError ?? cause);
+      if (now >= deadline)
+        throw new TimeoutError(`waiting for ${node} to be healthy`, this.#times.healthyDeadlineMs, {
+          cause: lastError,
+        });
+      await sleep(this.#clock, Math.min(this.#times.pollMs, deadline - now));
+    }
+  }
+
+  /** Checks a healthy node for `settleMs`, or until a check fails. Returns the last result. */
+  async #settle(node: string): Promise<Health> {
+    const settledAt = this.#clock.now() + this.#times.settleMs;
+    let health: Health = { healthy: true };
+    while (health.healthy && this.#clock.now() < settledAt) {
+      await sleep(this.#clock, Math.min(this.#times.pollMs, this.#times.settleMs));
+      health = await this.#checkHealth(node, this.#times.healthyDeadlineMs);
+    }
+    return health;
+  }
+
+  async #isHealthy(node: string): Promise<boolean> {
+    return (await this.#checkHealth(node, this.#times.stepDeadlineMs)).healthy;
+  }
+
+  /** Calls `isHealthy` once. An error or a timeout counts as unhealthy. */
+  async #checkHealth(node: string, withinMs: number): Promise<Health> {
+    try {
+      const answer = await this.#withTimeout(withinMs, node, () => this.#actions.isHealthy(node));
+      if (!answer) return { healthy: false };
+      const cause = failureFromResult('isHealthy', answer, this.#warnOnce) ?? undefined;
+      return { healthy: cause === undefined, cause };
+    } catch (cause) {
+      return { healthy: false, cause };
+    }
+  }
+
+  /** Runs `action` with a timeout. @throws TimeoutError */
+  #withTimeout<T>(ms: number, description: string, action: () => T | Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const cancel = onFairTimeout(this.#clock, ms, () => reject(new TimeoutError(description, ms)));
+      Promise.resolve().then(action).then(resolve, reject).finally(cancel);
+    });
+  }
+}
