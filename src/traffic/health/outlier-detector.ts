@@ -69,7 +69,8 @@ export interface OutlierStatus extends OutlierCounts {
   readonly ejectedUntil: number | null;
   /**
    * The length of the server's last ejection, as a multiple of `baseEjectionMs`. It falls by one, down to 0, for each
-   * full interval in which the server is not ejected.
+   * full interval in which the server is not ejected. Unless you set `intervalMs`, that fall is undone if the server is
+   * ejected again before any request has succeeded.
    */
   readonly multiplier: number;
   /** The number of failures since the server's last success. */
@@ -82,6 +83,8 @@ interface ServerStats {
   failures: number;
   consecutiveFailures: number;
   multiplier: number;
+  /** The multiplier of the latest ejection, until a request succeeds; then 0. */
+  unrecoveredMultiplier: number;
   /** The end time of the server's latest ejection. */
   until: number;
 }
@@ -144,7 +147,7 @@ export class OutlierDetector {
     this.update();
     if (this.#nodes.has(node)) return;
     const counts = { requests: 0, failures: 0, consecutiveFailures: 0 };
-    this.#nodes.set(node, { node, ...counts, multiplier: 0, until: -Infinity });
+    this.#nodes.set(node, { node, ...counts, multiplier: 0, unrecoveredMultiplier: 0, until: -Infinity });
   }
 
   /** Forgets a server and its open requests. Returns whether it was there. */
@@ -210,7 +213,7 @@ export class OutlierDetector {
   /** The status of each server, in the order in which they were added. O(servers). */
   status(): OutlierStatus[] {
     return [...this.#nodes.values()].map((server) => {
-      const { until, ...status } = server;
+      const { until, unrecoveredMultiplier: _, ...status } = server;
       return { ...status, ejectedUntil: this.#ejected.has(server) ? until : null };
     });
   }
@@ -225,7 +228,10 @@ export class OutlierDetector {
   #recordResult(server: ServerStats, failed: boolean, now: number): void {
     server.requests++;
     server.consecutiveFailures = failed ? server.consecutiveFailures + 1 : 0;
-    if (!failed) return;
+    if (!failed) {
+      server.unrecoveredMultiplier = 0;
+      return;
+    }
     server.failures++;
     if (server.consecutiveFailures < this.#consecutiveFailures) return;
     server.consecutiveFailures = 0; // even if `maxEjected` prevents the ejection
@@ -279,7 +285,10 @@ export class OutlierDetector {
     const { size } = this.#ejected;
     const full = size / this.#nodes.size >= this.maxEjected || size + 1 >= this.#nodes.size;
     if (full || this.#ejected.has(server)) return;
+    // Slow or rare requests take many intervals to fail, so time without a success is no sign of recovery.
+    server.multiplier = Math.max(server.multiplier, server.unrecoveredMultiplier);
     if (server.multiplier * this.#baseEjectionMs < this.#maxEjectionMs) server.multiplier++;
+    if (this.#options.intervalMs === undefined) server.unrecoveredMultiplier = server.multiplier;
     const forMs = Math.min(server.multiplier * this.#baseEjectionMs, this.#maxEjectionMs);
     server.until = now + forMs;
     server.requests = server.failures = server.consecutiveFailures = 0;

@@ -139,10 +139,11 @@ export async function expectToSurvive(fleet: Fleet, client: Client, fault: Fault
   expect(onset.attempts, 'onset: attempts per call').toBeLessThan(1.05 + 2 * affectedShare);
   if (client.detectsFaults) {
     const lasting = await measure();
-    // A known limit: an ejection that lasts no longer than a call has little effect, so the onset's bounds remain.
+    // A known limit: ejections take several rounds to outlast long calls, and a large fleet's phase has too few calls.
     const isAvoided = fleet.onHealth !== undefined || fleet.latencyMs < FIRST_EJECTION_MS;
-    expect(lasting.outcomes.usefulShare, 'fault: useful share').toBeGreaterThan(isAvoided ? 0.98 : 0.95);
-    expect(lasting.attempts, 'fault: attempts per call').toBeLessThan(1.05 + (isAvoided ? 1 : 2) * affectedShare);
+    const isContained = isAvoided || size <= 10;
+    expect(lasting.outcomes.usefulShare, 'fault: useful share').toBeGreaterThan(isContained ? 0.98 : 0.97);
+    expect(lasting.attempts, 'fault: attempts per call').toBeLessThan(1.05 + (isContained ? 1 : 1.5) * affectedShare);
     if (isAvoided && (fault === 'refuses' || fault === 'fails'))
       expect(lasting.affected, 'fault: attempts on faulty servers').toBeLessThan(affectedShare / 2);
   } else {

@@ -453,3 +453,18 @@ it('requests to an ejected server are not counted', () => {
   send('n0', 8, 8);
   expect(detector.status()[0]).toMatchObject({ requests: 0, failures: 0, consecutiveFailures: 0 });
 });
+
+it.each([
+  ['grows if no request has succeeded since the last one', {}, 0, 60_000],
+  ['starts over after a success', {}, 1, 30_000],
+  ['starts over with an explicit `intervalMs`', { intervalMs: 10_000 }, 0, 30_000],
+])('the ejection of a server whose requests take minutes to fail %s', (_, options, successes, forMs) => {
+  const { detector, send, passTo, events } = setUp(3, options);
+  send('n0', 5, 5);
+  passTo(30_000);
+  send('n0', successes, 0);
+  const hanging = Array.from({ length: 5 }, () => detector.begin('n0'));
+  passTo(150_000);
+  for (const end of hanging) end(true);
+  expect(events.at(-1)).toBe(`n0 consecutive-failures ${forMs}`);
+});
