@@ -48,6 +48,7 @@ import {
   type ServersOptions,
 } from './server-options.js';
 import { ServerSet, ServerLease, type PooledServer, type ServerStatus } from './server.js';
+import { StallDetector } from './stall-detector.js';
 import { WeightedLeastBusy } from './weighted-least-busy.js';
 
 interface PoolOptions<Context> extends Omit<ServersOptions, 'balancer' | 'checks'> {
@@ -127,7 +128,8 @@ export class ServerPool<Context = HttpRequest> {
 
   /** @throws InvalidOptionError */
   constructor(options: PoolOptions<Context>, config: ServerPoolConfig<Context>) {
-    const { name, checks, stickyKey, parseName = parseOrigin, strategy = () => httpStrategy(stickyKey) } = config;
+    const { name, checks, stickyKey, parseName = parseOrigin } = config;
+    const { strategy = () => httpStrategy(stickyKey, this.clock) } = config;
     const { servers, ejection = {}, signal, random = systemRandom } = options;
     const clock = (this.clock = checkClock(options.clock));
     this.maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
@@ -336,8 +338,8 @@ export class ServerPool<Context = HttpRequest> {
  * Creates the default balancer: by weight and load, or with sticky sessions a hash, so that all processes pick the same
  * server for a new session. Unlike a ring, rendezvous hashing accepts any weights.
  */
-function httpStrategy<Context>(key: ServerPoolConfig<Context>['stickyKey']): Balancer<Context> {
-  const fallback: Balancer<Context> = new WeightedLeastBusy();
+function httpStrategy<Context>(key: ServerPoolConfig<Context>['stickyKey'], clock: Clock): Balancer<Context> {
+  const fallback: Balancer<Context> = new WeightedLeastBusy([], new StallDetector(clock));
   if (key === undefined) return fallback;
   return new ConsistentHashing([], { key, fallback, hash: (nodes) => new RendezvousHash(nodes) });
 }

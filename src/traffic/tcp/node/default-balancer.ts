@@ -21,6 +21,8 @@ const HANG_UP_MS = 1000;
  * database that is shutting down. Such a server always has the fewest connections, and would get every new client. So
  * while other servers keep their connections open, it gets only its round-robin share. It is not ejected, because a
  * healthy server also hangs up, for example on a wrong password.
+ *
+ * A known limit: a hung server beside healthy servers that close first looks the same, and so keeps its share.
  */
 export class DefaultTcpBalancer extends WeightedLeastBusy {
   readonly #clock: Clock;

@@ -47,8 +47,8 @@ export interface TcpProxyOptions extends Pick<
   /**
    * Picks a server for each client's socket. Pass a balancer that has no servers yet.
    *
-   * @defaultValue by weight, and then by fewest connections, within the lowest available `priority`. A server that closes new connections
-   * within a second, while others keep theirs, gets only its round robin share
+   * @defaultValue by weight, and then by fewest connections, within the lowest available `priority`. A server that closes
+   * new connections within a second, while others keep theirs, gets only its round robin share
    */
   readonly balancer?: Balancer<Socket> | Balancer;
   /**
