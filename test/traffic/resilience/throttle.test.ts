@@ -61,3 +61,12 @@ it('AdaptiveThrottle sends a dead server about one call per window, at even inte
     if (throttle.allow() && clock.now() > 120_000) sentAt.push(clock.now());
   expect(sentAt.slice(1).map((at, i) => Math.ceil((at - sentAt[i]!) / 20_000))).toEqual(Array(8).fill(6));
 });
+
+it('AdaptiveThrottle lets `multiplier` calls pass for each success after an outage', () => {
+  const clock = new VirtualClock();
+  const throttle = new AdaptiveThrottle({ clock, multiplier: 3, random: () => 0 });
+  for (let i = 0; i < 10; i++) throttle.accept();
+  for (; clock.now() < 60_000; clock.advance(100)) throttle.allow();
+  throttle.accept();
+  expect(Array.from({ length: 5 }, () => throttle.allow())).toEqual([true, true, true, false, false]);
+});

@@ -162,3 +162,47 @@ it('vegas raises its limit only after enough calls to measure the unloaded laten
   });
   expect(limits).toEqual([5, 5, 5, 5, 5, 5, 11]);
 });
+
+/** Adds a window that fills the limit and completes a round, unless the options say otherwise. */
+function addWindow(algorithm: ConcurrencyAlgorithm, { rttMs = 10, calls = 1000, drops = 0, used = 1 } = {}): number {
+  algorithm.update({ rttMs, inFlight: used * algorithm.limit, dropped: drops > 0 }, { calls, drops });
+  return Math.floor(algorithm.limit);
+}
+
+it.each([
+  ['grows by half while the limit is full', [{}, {}], [152, 200]],
+  ['grows slowly while the limit is not full', [{ used: 0.8 }], [101]],
+  ['grows slowly until a round ends', [{ calls: 10 }, {}], [101, 153]],
+  ['grows slowly after drops', [{ drops: 100 }, {}], [90, 93]],
+  ['ignores a few drops', [{ drops: 10 }], [152]],
+  ['undoes growth that only adds latency', [{}, { rttMs: 15 }, {}, {}], [152, 90, 90, 93]],
+])('gradient2 %s', (_, windows, limits) => {
+  const algorithm = gradient2({ initial: 100 });
+  addWindow(algorithm);
+  expect(windows.map((window) => addWindow(algorithm, window))).toEqual(limits);
+});
+
+it.each([
+  ['halves its limit for two whole rounds', [{ calls: 10 }, {}, { calls: 10 }, {}], [5, 5, 5, 10]],
+  ['stops measuring when calls are dropped', [{ drops: 100 }], [9]],
+  ['ignores a few drops', [{ drops: 10 }, {}, { drops: 10 }], [5, 10, 10]],
+  ['adopts a higher latency', [{}, { rttMs: 100 }, { rttMs: 100 }], [5, 10, 10]],
+])('vegas, when it measures the unloaded latency again, %s', (_, windows, limits) => {
+  const algorithm = vegas({ min: 1, max: 10, random: () => 0 });
+  for (let i = 0; i <= 150; i++) addWindow(algorithm);
+  expect(windows.map((window) => addWindow(algorithm, window))).toEqual(limits);
+});
+
+it("ConcurrencyLimiter passes each window's counts to its algorithm", () => {
+  const seen: unknown[] = [];
+  const algorithm: ConcurrencyAlgorithm = {
+    limit: 1,
+    update: ({ dropped }, counts) => void seen.push({ dropped, ...counts }),
+  };
+  const limiter = new ConcurrencyLimiter({ algorithm, minCalls: 3, windowMs: 0 });
+  for (let i = 0; i < 6; i++) if (limiter.enter()) limiter.leave(10, i < 2 ? 'dropped' : 'succeeded');
+  expect(seen).toEqual([
+    { dropped: true, calls: 3, drops: 2 },
+    { dropped: false, calls: 3, drops: 0 },
+  ]);
+});
