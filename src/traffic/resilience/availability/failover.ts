@@ -78,10 +78,12 @@ export class Failover {
     if (onSwitch !== undefined) checkFunction('onSwitch', onSwitch);
     this.#isStandby = mode === 'standby';
     this.#options = options;
-    const breakerOptions: InternalBreakerOptions = {
-      ...checkOptions('breaker', breaker),
-      [EXTEND_WINDOW]: (window, minCalls) => new ExtendedWindow(window, minCalls, () => this.#hasSpareTarget()),
-    };
+    const extend: InternalBreakerOptions[typeof EXTEND_WINDOW] = (window, minCalls) =>
+      new ExtendedWindow(window, minCalls, () => this.#hasSpareTarget());
+    // A copy would lose the methods and getters of a class instance.
+    const breakerOptions = new Proxy(checkOptions('breaker', breaker), {
+      get: (given, key): unknown => (key === EXTEND_WINDOW ? extend : Reflect.get(given, key)),
+    });
     this.#breakers = this.#targets.map(() => new CircuitBreaker(breakerOptions));
   }
 
@@ -158,7 +160,12 @@ export class Failover {
   }
 
   #hasSpareTarget(): boolean {
-    return this.#breakers.filter((breaker) => breaker.status().state === 'closed').length > 1;
+    // With these options, no call probes another target until the current one is down.
+    const countsDueProbes = this.#options.failback === 'manual' && !readFlag(this.#options.idempotent);
+    const usable = this.#breakers
+      .map((breaker) => breaker.status())
+      .filter(({ state, retryAfterMs }) => (countsDueProbes ? retryAfterMs === 0 : state === 'closed'));
+    return usable.length > 1;
   }
 
   /** Whether a failed call may be retried on the next target. */
@@ -168,9 +175,13 @@ export class Failover {
 
   /** The target indexes, in the order in which a call tries them. */
   #order(): readonly number[] {
-    const first = this.#isStandby && this.#options.failback !== 'manual' ? 0 : this.#current;
+    let first = this.#isStandby && this.#options.failback !== 'manual' ? 0 : this.#current;
     const { length } = this.#targets;
-    if (!this.#isStandby) this.#current = (this.#current + 1) % length;
+    if (!this.#isStandby) {
+      // Skip the turns of targets that are down, or the next target would get all of their calls.
+      for (let i = 0; i < length && this.#breakers[first]!.status().retryAfterMs > 0; i++) first = (first + 1) % length;
+      this.#current = (first + 1) % length;
+    }
     return this.#targets.map((_, i) => (first + i) % length);
   }
 

@@ -171,3 +171,41 @@ it.each([
     asia: gapMs === 1 ? 'open' : 'closed',
   });
 });
+
+it.each([false, true])(
+  'Failover with manual failback and rare calls leaves a dead standby (idempotent: %s)',
+  async (idempotent) => {
+    const clock = new VirtualClock();
+    const regions = new Regions({ targets: ['eu', 'us'], failback: 'manual', idempotent, breaker: { clock } });
+    regions.down.add('eu').add('us');
+    for (let i = 0; i < 100; i++) {
+      if (i === 30) regions.down.delete('eu');
+      clock.advance(2000);
+      await regions.call(1);
+    }
+    expect(regions.switches).toEqual(['us', 'eu']);
+  },
+);
+
+it('Failover divides calls evenly among the remaining targets in active mode, and probes the dead one', async () => {
+  const regions = new Regions({ mode: 'active' });
+  regions.down.add('us');
+  await regions.call(6);
+  expect((await regions.call(12)).filter((target) => target === 'eu')).toHaveLength(6);
+  regions.down.clear();
+  regions.clock.advance(1000);
+  expect(await regions.call(3)).toContain('us');
+});
+
+it('Failover reads breaker options that are getters of a class', async () => {
+  class Settings {
+    readonly #calls = 1;
+    get windowCalls(): number {
+      return this.#calls;
+    }
+  }
+  const regions = new Regions({ breaker: new Settings() });
+  regions.down.add('eu');
+  await regions.call(1);
+  expect(regions.switches).toEqual(['us']);
+});
