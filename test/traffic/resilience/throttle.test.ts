@@ -70,3 +70,11 @@ it('AdaptiveThrottle lets `multiplier` calls pass for each success after an outa
   throttle.accept();
   expect(Array.from({ length: 5 }, () => throttle.allow())).toEqual([true, true, true, false, false]);
 });
+
+it('AdaptiveThrottle reports no refusals after a pause in successful calls', () => {
+  const clock = new VirtualClock();
+  const throttle = new AdaptiveThrottle({ clock });
+  if (throttle.allow()) throttle.accept();
+  clock.advance(60_000);
+  expect(throttle.status().refusing).toBe(0);
+});

@@ -209,3 +209,24 @@ it('Failover reads breaker options that are getters of a class', async () => {
   await regions.call(1);
   expect(regions.switches).toEqual(['us']);
 });
+
+it.each([
+  [2, 20],
+  [30, 30],
+])(
+  'Failover with `minCalls` %d leaves a target after %d rare failures, counted from its last reset',
+  async (minCalls, expected) => {
+    const clock = new VirtualClock();
+    const regions = new Regions({ breaker: { clock, minCalls } });
+    regions.down.add('eu');
+    for (let outage = 0; outage < 2; outage++) {
+      let calls = 0;
+      for (; calls < 50 && regions.failover.status().targets['eu'] === 'closed'; calls++) {
+        if (calls > 0) clock.advance(60_000);
+        await regions.call(1);
+      }
+      expect(calls).toBe(expected);
+      regions.failover.setAvailable('eu', true);
+    }
+  },
+);

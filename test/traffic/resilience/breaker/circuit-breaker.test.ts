@@ -297,3 +297,16 @@ describe('a probe that ends after its timeout', () => {
     expect(breaker.status().state).toBe('open');
   });
 });
+
+it('CircuitBreaker counts a late success only from a probe of the current outage', async () => {
+  const { clock, breaker } = setUp();
+  const earlyCall = breaker.enter();
+  await failTwice(breaker);
+  const [first, , second] = Array.from({ length: 4 }, () => (clock.advance(10_000), breaker.enter()));
+  breaker.leave(earlyCall, 'succeeded');
+  expect(breaker.status().state).toBe('open');
+  breaker.leave(first!, 'succeeded');
+  await failTwice(breaker);
+  breaker.leave(second!, 'succeeded');
+  expect(breaker.status().state).toBe('open');
+});

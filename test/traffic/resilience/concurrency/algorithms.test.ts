@@ -206,3 +206,9 @@ it("ConcurrencyLimiter passes each window's counts to its algorithm", () => {
     { dropped: false, calls: 3, drops: 0 },
   ]);
 });
+
+it('gradient2 lowers its limit when a steady latency doubles', () => {
+  const algorithm = gradient2({ initial: 100 });
+  limitAfter(algorithm, 100, { inFlight: 0 });
+  expect(limitAfter(algorithm, 1, { rttMs: 20 })).toBeCloseTo(96, 0);
+});
