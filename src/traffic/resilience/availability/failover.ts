@@ -5,10 +5,9 @@ import { readFlag } from '../../../base/core/callback-results.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import {
   CircuitBreaker,
-  EXTEND_WINDOW,
   type BreakerState,
   type CircuitBreakerOptions,
-  type InternalBreakerOptions,
+  type ExtendWindow,
 } from '../breaker/circuit-breaker.js';
 import { ExtendedWindow } from '../breaker/outcome-window.js';
 import { canRepeat, isWorthRepeating, type RepeatRules } from '../calls/repeating.js';
@@ -68,7 +67,7 @@ export class Failover {
   constructor(options: FailoverOptions) {
     checkOptions('options', options, 'an object with targets');
     checkOptionKeys('Failover', options, 'idempotent wasNotDone targets mode failback breaker onSwitch');
-    const { mode = 'standby', failback = 'automatic', breaker = {}, onSwitch } = options;
+    const { mode = 'standby', failback = 'automatic', onSwitch } = options;
     this.#targets = [...new Set(checkList('targets', options.targets, 'names'))];
     if (this.#targets.length === 0)
       throw new InvalidOptionError('targets', options.targets, 'a list of at least one name');
@@ -78,13 +77,9 @@ export class Failover {
     if (onSwitch !== undefined) checkFunction('onSwitch', onSwitch);
     this.#isStandby = mode === 'standby';
     this.#options = options;
-    const extend: InternalBreakerOptions[typeof EXTEND_WINDOW] = (window, minCalls) =>
+    const extend: ExtendWindow = (window, minCalls) =>
       new ExtendedWindow(window, minCalls, () => this.#hasSpareTarget());
-    // A copy would lose the methods and getters of a class instance.
-    const breakerOptions = new Proxy(checkOptions('breaker', breaker), {
-      get: (given, key): unknown => (key === EXTEND_WINDOW ? extend : Reflect.get(given, key)),
-    });
-    this.#breakers = this.#targets.map(() => new CircuitBreaker(breakerOptions));
+    this.#breakers = this.#targets.map(() => new CircuitBreaker(options.breaker, extend));
   }
 
   /**

@@ -84,15 +84,11 @@ export type BreakerSettings = Required<
 > &
   Pick<CircuitBreakerOptions, 'onStateChange'> & { readonly window: OutcomeWindow; readonly countsLateProbes: boolean };
 
-/** The key of an internal option, with which `Failover` extends the default window. */
-export const EXTEND_WINDOW = Symbol();
+/** Replaces the default window, as `Failover` does. */
+export type ExtendWindow = (window: TimeWindow, minCalls: number) => OutcomeWindow;
 
-export interface InternalBreakerOptions extends CircuitBreakerOptions {
-  readonly [EXTEND_WINDOW]?: (window: TimeWindow, minCalls: number) => OutcomeWindow;
-}
-
-function createWindow(options: InternalBreakerOptions, minCalls: number): OutcomeWindow {
-  const { windowMs, windowCalls, [EXTEND_WINDOW]: extend } = options;
+function createWindow(options: CircuitBreakerOptions, minCalls: number, extend?: ExtendWindow): OutcomeWindow {
+  const { windowMs, windowCalls } = options;
   if (windowCalls !== undefined) return new CountWindow(windowCalls);
   const window = new TimeWindow(checkNumber('windowMs', windowMs ?? 10_000, { min: 1, integer: false }));
   return extend && windowMs === undefined ? extend(window, minCalls) : window;
@@ -102,7 +98,7 @@ const OPTION_KEYS = `failureRate windowMs windowCalls minCalls openMs maxOpenMs 
   onStateChange random clock`;
 
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
-function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
+function checkBreaker(options: CircuitBreakerOptions, extend?: ExtendWindow): BreakerSettings {
   checkOptions('options', options);
   checkOptionKeysLite('CircuitBreaker', options, OPTION_KEYS);
   const { windowMs, windowCalls, onStateChange } = options;
@@ -118,7 +114,7 @@ function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
   const minCalls = checkNumber('minCalls', options.minCalls ?? Math.min(20, maxCalls), { min: 1, max: maxCalls });
   return {
     failureRate,
-    window: createWindow(options, minCalls),
+    window: createWindow(options, minCalls, extend),
     minCalls,
     openMs,
     maxOpenMs: checkNumber('maxOpenMs', options.maxOpenMs ?? Math.max(openMs, 60_000), { min: openMs, integer: false }),
@@ -198,8 +194,11 @@ export class CircuitBreaker implements Policy {
   #sharedHandlers: ResultHandlers | undefined;
 
   /** @throws InvalidOptionError */
-  constructor(options: CircuitBreakerOptions = {}) {
-    this.#settings = checkBreaker(options);
+  constructor(options?: CircuitBreakerOptions);
+  /** @internal */
+  constructor(options: CircuitBreakerOptions | undefined, extend: ExtendWindow);
+  constructor(options: CircuitBreakerOptions = {}, extend?: ExtendWindow) {
+    this.#settings = checkBreaker(options, extend);
     this.#clock = checkClock(options.clock);
   }
 
