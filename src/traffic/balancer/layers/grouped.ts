@@ -126,7 +126,8 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
    * @internal
    */
   protected attempt(group: Group<Key, Context> | undefined, context: Context): Lease | QuorateError | undefined {
-    if (group === undefined || (group.available === 0 && !group.panics)) return undefined;
+    // Asking a full group would create an error, which costs as much as many picks.
+    if (group === undefined || (group.free === 0 && !group.panics)) return undefined;
     try {
       return this.pickView === undefined ? group.balancer.pick(context) : this.#pickWithView(group.balancer, context);
     } catch (error) {
@@ -266,6 +267,8 @@ export class Group<Key, Context> {
   hosts = 0;
   /** How many of the hosts are healthy, including full ones. */
   available = 0;
+  /** How many of the hosts are healthy and not full. */
+  free = 0;
   /** The sum of `part` over the healthy hosts. */
   #parts = 0;
   /** How many of the hosts are new servers in slow start. */
@@ -384,6 +387,7 @@ export class Group<Key, Context> {
     this.hosts += delta;
     if (!isUp(reasons)) return;
     this.available += delta;
+    if (reasons === 0) this.free += delta;
     this.#parts += delta * slowStartFraction;
     if (slowStartFraction < 1 && !wasDown) this.#joining += delta;
   }
