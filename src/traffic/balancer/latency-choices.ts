@@ -27,6 +27,9 @@ const AWAITING_FIRST_SAMPLE = 1e300;
  */
 const RESCALE_AFTER_DECAYS = 300;
 
+/** What a success leaves of a server's `peak`. Penalties add up only if more than about 7 % of requests fail. */
+const PEAK_RETENTION = 0.95;
+
 /** Options of the strategies that pick by latency. */
 export interface LatencyOptions {
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
@@ -44,7 +47,8 @@ export interface LatencyOptions {
    * The minimum latency recorded for a failed request, in milliseconds. Keep it above the latency of healthy servers,
    * or a server that fails at once is preferred.
    *
-   * @defaultValue 10000 for `LatencyQuantile`. For `PeakEwma`, each failure doubles the server's estimate, up to 10000
+   * @defaultValue 10000 for `LatencyQuantile`. For `PeakEwma`, twice the server's recent latency. That doubles with
+   * each failure while failures are frequent, up to 10000
    */
   readonly failureLatencyMs?: number;
 }
@@ -62,6 +66,8 @@ export class LatencyMember extends CountedMember {
   cost = UNTRIED;
   /** When a failure last raised the estimate. */
   penalizedAt = -Infinity;
+  /** The peak of the latest latencies and penalties. Unlike the estimate, it decays with each success, not with time. */
+  peak = 0;
   readonly #recorder: LatencyRecorder;
 
   constructor(node: string, order: number, recorder: LatencyRecorder) {
@@ -132,13 +138,11 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
   protected better(second: M, first: M): boolean {
     const secondLoad = second.cost * (second.inFlight + 1);
     const firstLoad = first.cost * (first.inFlight + 1);
+    const ratio = first.weight / second.weight;
     // Of two equally fast idle servers, the lighter would never win. So it sometimes competes as an equal.
-    if (this.hasDerivedWeights && this.#ignoresWeights(first.weight / second.weight)) return secondLoad < firstLoad;
+    if (this.hasDerivedWeights && ratio !== 1 && this.draw() < Math.min(ratio, 1 / ratio))
+      return secondLoad < firstLoad;
     return secondLoad * first.weight < firstLoad * second.weight;
-  }
-
-  #ignoresWeights(ratio: number): boolean {
-    return ratio !== 1 && this.draw() < Math.min(ratio, 1 / ratio);
   }
 
   /** Updates the server's estimate and cost with the latency of a finished request. @internal */
@@ -150,6 +154,7 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
       if (latency <= Math.max(member.latency, MIN_LATENCY_MS)) return this.#discardSample(member);
     } else if (result?.failed === true)
       latency = Math.max(latency, this.failurePenaltyMs(member, startedAt, now), member.latency);
+    if (result?.failed !== true) member.peak = Math.max(latency, member.peak * PEAK_RETENTION);
     const growth = this.#growthAt(now);
     this.learn(member, latency, Math.min(1, member.growth / growth));
     member.growth = growth;

@@ -7,6 +7,7 @@ import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction } from './checks.js';
 import { ipBytes } from './keys/client-address.js';
 import { Members, UncountedMember } from './members.js';
+import { breakTie } from './nginx-least-connections.js';
 
 /** Options of {@link NginxIpHash}. */
 export interface NginxIpHashOptions<Context> {
@@ -88,7 +89,8 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
       const peer = this.#peerAt(hash % this.#totalWeight);
       if (canPick(this, peer)) return peer.lease();
     }
-    return roundRobin(candidatesOf(this, active)).lease();
+    // Requests are not counted, so all servers tie, and take turns by weight.
+    return breakTie(candidatesOf(this, active), active[0]!).lease();
   }
 
   /** The key by which a grouping layer chooses the request's group. @internal */
@@ -115,20 +117,4 @@ function hashedBytes(address: string | null | undefined): Uint8Array {
   const bytes = ipBytes(checkSync('address', address));
   if (bytes === undefined) return NO_ADDRESS;
   return bytes.length === 4 ? bytes.subarray(0, 3) : bytes;
-}
-
-/**
- * nginx's smooth weighted round robin: picks the first peer with the highest current weight, and subtracts the total
- * weight from it.
- */
-function roundRobin(peers: readonly Peer[]): Peer {
-  let best = peers[0]!;
-  let total = 0;
-  for (const peer of peers) {
-    peer.current += peer.weight;
-    total += peer.weight;
-    if (peer.current > best.current) best = peer;
-  }
-  best.current -= total;
-  return best;
 }

@@ -57,7 +57,7 @@ export class NginxLeastConnections extends Members<SmoothMember> {
 }
 
 /** Picks by smooth weighted round robin among the servers that have the given server's load. */
-function breakTie(active: readonly SmoothMember[], { inFlight, weight }: SmoothMember): SmoothMember {
+export function breakTie(active: readonly SmoothMember[], { inFlight, weight }: SmoothMember): SmoothMember {
   let total = 0;
   let best: SmoothMember | undefined;
   for (const member of active) {

@@ -27,15 +27,22 @@ export class PeakEwma extends LatencyChoices<LatencyMember> {
     this.addAll(nodes);
   }
 
-  /** Doubles the estimate, once for all the requests that were in flight together. @internal */
+  /**
+   * Doubles the recent peak, once for all the requests that were in flight together. Doubling the estimate instead
+   * would let the rare failures of a busy server add up faster than they decay.
+   *
+   * @internal
+   */
   protected override failurePenaltyMs(member: LatencyMember, startedAt: number, now: number): number {
     const maxMs = super.failurePenaltyMs(member, startedAt, now);
     if (this.#hasFixedPenalty) return maxMs;
     if (startedAt < member.penalizedAt) return 0;
     member.penalizedAt = now;
     // A server without an estimate counts as the slowest so far.
-    const estimate = member.latency || [...this.members()].reduce((max, { latency }) => Math.max(max, latency), 0);
-    return Math.min(2 * estimate || maxMs, maxMs);
+    const estimate =
+      Math.min(member.peak, member.latency) ||
+      [...this.members()].reduce((max, { latency }) => Math.max(max, latency), 0);
+    return (member.peak = Math.min(2 * estimate || maxMs, maxMs));
   }
 
   /** @internal */

@@ -101,3 +101,19 @@ it.each([
   for (const length of batches) send('fast', length, 1, true);
   expect(balancer.pick().node).toBe(expected);
 });
+
+it.each([
+  ['keeps a busy server that fails one request in 100', 100, 'fast'],
+  ['leaves a busy server that fails one request in five', 5, 'slow'],
+])('PeakEwma %s', (_, period, expected) => {
+  let now = 0;
+  const balancer = new PeakEwma(['fast', 'slow'], { random: seededRandom(1), now: () => now });
+  const send = (node: string, latencyMs: number, failed: boolean): void => {
+    const { done } = balancer.pickNode(node)!;
+    now += latencyMs;
+    done({ failed });
+  };
+  for (let i = 1; i <= 1000; i++) send('fast', 1, i % period === 0);
+  send('slow', 20, false);
+  expect(balancer.pick().node).toBe(expected);
+});
