@@ -430,3 +430,72 @@ it('a drained server without `admit` waits for another server to recover, and is
   await clock.run(60_000);
   expect(await ended).toMatchObject([{ status: 'fulfilled' }]);
 });
+
+describe('when another server stays down from the first drain on', () => {
+  it.each([
+    ['with `admit` gives up after 5 s', true, 5000],
+    ['without `admit` gives up after `healthyDeadlineMs`', false, 60_000],
+  ])('a restart %s, and stops no server', async (_, hasAdmit, ms) => {
+    const fleet = new Fleet();
+    if (!hasAdmit) delete fleet.actions.admit;
+    const error = await fleet.restart({ pollMs: 1000 }, { ...fleet.previous, drain: () => fleet.well.delete('c') });
+    expect(error).toMatchObject({ node: 'a', step: 'check' });
+    expect([fleet.clock.now(), fleet.log]).toEqual([ms, hasAdmit ? ['5000 admit a'] : []]);
+  });
+});
+
+it('a rollback does not stop a healthy server whose drain failed', async () => {
+  const fleet = new Fleet();
+  const drain = (): void => {
+    if (fleet.versions.get('a') === 2) throw new Error('the balancer is unreachable');
+  };
+  expect(await fleet.restart({}, { ...fleet.previous, drain })).toMatchObject({ notRolledBack: [{ node: 'a' }] });
+  expect(fleet.versions.get('a')).toBe(2);
+});
+
+it('a rollback drains no healthy server while a server that was never restarted is down', async () => {
+  const fleet = new Fleet();
+  fleet.clock.after(500, () => fleet.well.delete('c'));
+  expect(await fleet.restart({ pollMs: 1000 }, fleet.previous)).toMatchObject({ notRolledBack: [{ node: 'a' }] });
+  expect(fleet.log.filter((line) => line.includes('drain'))).toEqual(['0 drain a']);
+});
+
+it('a rollback leaves a server alone that crashed before it was stopped', async () => {
+  const fleet = new Fleet();
+  const inFlight = (node: string): number => {
+    if (node === 'b' && fleet.well.delete('b')) throw new Error('connection refused');
+    return 0;
+  };
+  const error = await fleet.restart({ requireOthers: false }, { ...fleet.previous, inFlight });
+  expect(error).toMatchObject({ node: 'b', rolledBack: ['a'] });
+});
+
+it('a server that is left drained and fails its checks is not stopped without `startPrevious`', async () => {
+  const fleet = new Fleet();
+  delete fleet.actions.admit;
+  const inFlight = () => Promise.reject(new Error('no metrics'));
+  await fleet.restart({}, { drain: (node) => fleet.well.delete(node), inFlight });
+  expect(fleet.log).toEqual([]);
+});
+
+it('a rollback gives up if the new release is healthy only while it is drained', async () => {
+  const fleet = new Fleet();
+  let drained: string | undefined;
+  const isHealthy = (node: string): boolean => fleet.versions.get('b') === 1 || node === drained;
+  const drain = (node: string): unknown => (drained = node);
+  const admit = (node: string): void => {
+    drained = undefined;
+    if (node === 'b') throw new Error('the balancer is unreachable');
+  };
+  const error = await fleet.restart(
+    { pollMs: 1000, onError: () => {} },
+    { ...fleet.previous, isHealthy, drain, admit },
+  );
+  expect(error).toMatchObject({ rolledBack: [], notRolledBack: [expect.anything()] });
+});
+
+it('a restarted server passes a health check that takes a second', async () => {
+  const fleet = new Fleet();
+  const isHealthy = () => new Promise<boolean>((resolve) => void fleet.clock.after(1000, () => resolve(true)));
+  expect(await fleet.restart({ settleMs: 2000 }, { isHealthy })).toBeUndefined();
+});

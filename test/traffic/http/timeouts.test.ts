@@ -4,7 +4,7 @@ import { ConnectionLimits } from 'quorate/balancer/layers';
 import { balancedFetch, type Fetch } from 'quorate/http';
 import { VirtualClock } from 'quorate/testing';
 import { spinUntil } from '../../support/until.js';
-import { fakeFetch } from './fake-fetch.js';
+import { fakeFetch, refused, reset } from './fake-fetch.js';
 import { ProxyFixture } from './proxy-fixture.js';
 
 it.each([
@@ -71,4 +71,85 @@ describe.each([
     await timeOut(() => bench.ask());
     expect(bench.proxy.status()).toMatchObject([{ requests: 1, failures }]);
   });
+});
+
+describe('a Request with a streamed body', () => {
+  function upload(respond = () => new Promise<Response>(() => {})) {
+    const clock = new VirtualClock();
+    const signals: AbortSignal[] = [];
+    const fetch: Fetch = (input, init) => {
+      signals.push(init?.signal ?? (input as Request).signal);
+      (input as Request).text().catch(() => {});
+      return respond();
+    };
+    const servers = ['a.test', 'b.test', 'c.test'];
+    const api = balancedFetch({ servers, origin: 'http://api', attemptTimeoutMs: 100, timeoutMs: 1000, clock, fetch });
+    const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
+    const request = new Request('http://api/', { method: 'PUT', body: readable, duplex: 'half' } as RequestInit);
+    api.fetch(request).catch(() => {});
+    async function abortedAfter(ms: number): Promise<boolean[]> {
+      await clock.run(ms);
+      return signals.map(({ aborted }) => aborted);
+    }
+    return { abortedAfter, endBody: () => writable.close() };
+  }
+
+  it('gets `attemptTimeoutMs` from the end of the body, and again for each retry', async () => {
+    const { abortedAfter, endBody } = upload();
+    await abortedAfter(500);
+    await endBody();
+    expect(await abortedAfter(90)).toEqual([false]);
+    expect(await abortedAfter(150)).toEqual([true, true, false]);
+  });
+
+  it('times out if the body never ends', async () => {
+    expect(await upload().abortedAfter(1010)).toEqual([true]);
+  });
+
+  it('is not aborted if the response began before the body ended', async () => {
+    const { abortedAfter, endBody } = upload(() => Promise.resolve(new Response('early')));
+    await abortedAfter(10);
+    await endBody();
+    expect(await abortedAfter(200)).toEqual([false]);
+  });
+});
+
+describe('after a long wait in the queue', () => {
+  /** Server `a` is full for 900 ms, and the caller gives up after 1000 ms. */
+  async function statusOfA(servers: string[], fetch: Fetch) {
+    const clock = new VirtualClock();
+    const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock });
+    const api = balancedFetch({ servers, balancer, clock, fetch });
+    const caller = new AbortController();
+    clock.after(900, balancer.pickNode('http://a.test')!.done);
+    clock.after(1000, () => caller.abort(new DOMException('late', 'TimeoutError')));
+    const ended = Promise.allSettled([api.fetch('/', { signal: caller.signal }).then((response) => response.text())]);
+    await clock.run(1001);
+    await ended;
+    return api.status().find(({ url }) => url === 'http://a.test')!;
+  }
+
+  it('a connection reset counts against the server', async () => {
+    expect((await statusOfA(['a.test'], fakeFetch(() => reset).fetch)).failures).toBeGreaterThan(0);
+  });
+
+  it('a timeout during the response body does not count against the server', async () => {
+    const { fetch } = fakeFetch((_, { init }) => {
+      const signal = init.signal!;
+      return new Response(
+        new ReadableStream({ start: (body) => signal.addEventListener('abort', () => body.error(signal.reason)) }),
+      );
+    });
+    expect(await statusOfA(['a.test'], fetch)).toMatchObject({ requests: 1, failures: 0 });
+  });
+});
+
+it('the timeout of a retry that spent most of its time in the queue does not count against the server', async () => {
+  const clock = new VirtualClock();
+  const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock });
+  const { fetch } = fakeFetch((server) => (server === 'a.test' ? 'never' : refused));
+  const api = balancedFetch({ servers: ['a.test', 'b.test'], timeoutMs: 1000, balancer, clock, fetch });
+  clock.after(900, balancer.pickNode('http://a.test')!.done);
+  await Promise.allSettled([api.fetch('/'), clock.run(1001)]);
+  expect(api.status().find(({ url }) => url === 'http://a.test')).toMatchObject({ requests: 1, failures: 0 });
 });

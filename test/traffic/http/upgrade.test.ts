@@ -1,9 +1,14 @@
 import { once } from 'node:events';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { describe, expect, it } from 'vitest';
+import { connect } from 'node:tls';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { VirtualClock } from 'quorate/testing';
 import { deferred } from '../../../src/base/waiting/index.js';
-import { answerTo, ProxyFixture } from './proxy-fixture.js';
+import { Authority } from '../../io/transport/certificates.js';
+import { answerTo, ProxyFixture, serveRaw } from './proxy-fixture.js';
 import { upgrade } from './reverse-proxy-fixtures.js';
 
 const echo: RequestListener = (request, response) => void request.pipe(response);
@@ -74,4 +79,67 @@ it('a POST with an offer is forwarded if its body arrives together with its head
   const bench = await ProxyFixture.inFrontOf(echo);
   const head = upgrade.replace('GET', 'POST').replace('Host: a', 'Host: a\r\nContent-Length: 5');
   expect(await bench.raw(`${head}hello`)).toContain('hello');
+});
+
+it('a GET with an offer keeps its chunked body', async () => {
+  const bench = await ProxyFixture.inFrontOf(echo);
+  const head = upgrade.replace('Host: a', 'Host: a\r\nTransfer-Encoding: chunked');
+  expect(await bench.raw(`${head}5\r\nhello\r\n0\r\n\r\n`)).toContain('hello');
+});
+
+it('a POST with an offer keeps the non-ASCII bytes of its headers', async () => {
+  const bench = await ProxyFixture.inFrontOf(({ headers }, response) => void response.end(headers.from, 'latin1'));
+  expect(await bench.raw(upgrade.replace('GET', 'POST').replace('Host: a', 'Host: a\r\nFrom: Zoë'))).toContain('Zoë');
+});
+
+it('a POST with an offer is forwarded by an HTTPS server', async () => {
+  const { proxy } = await ProxyFixture.inFrontOf(echo);
+  const { cert, key } = await (await Authority.create('shop')).identity('shop');
+  const server = createServer({ cert, key }, proxy).on('upgrade', proxy.upgrade);
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const client = connect((server.address() as AddressInfo).port, '127.0.0.1', { rejectUnauthorized: false });
+  client.write(upgrade.replace('GET', 'POST'));
+  expect(await text(client)).toContain('HTTP/1.1 200');
+});
+
+describe('a tunnel', () => {
+  async function openTunnel(interim = '') {
+    const clock = new VirtualClock();
+    const server = await serveRaw(`${interim}HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n`);
+    const bench = await ProxyFixture.start([server], { clock, timeoutMs: 1000 });
+    const client = bench.connect();
+    onTestFinished(() => void client.destroy());
+    client.write(upgrade);
+    return { clock, client, proxy: bench.proxy, head: String(await once(client, 'data')) };
+  }
+
+  it('starts with the 101 response, even if the server sent early hints', async () => {
+    const { head } = await openTunnel('HTTP/1.1 103 Early Hints\r\nLink: </a>; rel=preload\r\n\r\n');
+    expect(head).toMatch(/^HTTP\/1.1 101/);
+  });
+
+  it('outlasts `timeoutMs`', async () => {
+    const { clock, client } = await openTunnel();
+    await clock.run(2000);
+    client.write('ping');
+    expect(await Promise.race([once(client, 'data'), once(client, 'end')])).toHaveLength(1);
+  });
+
+  it('does not delay closing the proxy', async () => {
+    const { proxy } = await openTunnel();
+    await expect(proxy.close()).resolves.toBeUndefined();
+  });
+});
+
+it('an HTTP/1.0 client with an offer gets a reset if the response is cut off', async () => {
+  const upstream = deferred<ServerResponse>();
+  const bench = await ProxyFixture.inFrontOf(
+    (_, response) => void response.write('a', () => upstream.resolve(response)),
+  );
+  const client = bench.connect();
+  client.write(upgrade.replace('1.1', '1.0'));
+  await once(client, 'data');
+  (await upstream.promise).destroy();
+  await expect(once(client, 'close')).rejects.toMatchObject({ code: 'ECONNRESET' });
 });

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type Lease } from 'quorate/balancer';
+import { pickExcept } from '../../../src/traffic/balancer/layers/pick-except.js';
 import { WeightedLeastBusy } from '../../../src/traffic/http/weighted-least-busy.js';
 
 /** Returns how many of 100 requests go to server a. Requests to other servers never end. */
@@ -40,4 +41,41 @@ describe('WeightedLeastBusy', () => {
     balancer.pick().done({ failed: true });
     expect(picksOfA(balancer, false)).toBe(99);
   });
+});
+
+it.each([
+  [10, 'b'],
+  [11, 'a'],
+])('the turn of a server with %i requests goes to %s, beside a slightly lighter one with 1', (inFlight, node) => {
+  const balancer = new WeightedLeastBusy({ a: 2, b: 3 });
+  for (const busy of `a${'b'.repeat(inFlight)}`) balancer.pickNode(busy);
+  expect(balancer.pick().node).toBe(node);
+});
+
+it.each([1, 2])('a retry skips the idle server of weight %i that it has tried', (a) => {
+  const balancer = new WeightedLeastBusy({ a, b: 1 });
+  balancer.pickNode('b');
+  expect(pickExcept(balancer, undefined, new Set(['a'])).node).toBe('b');
+});
+
+it.each<[string, (balancer: WeightedLeastBusy) => unknown]>([
+  [
+    'an aborted request',
+    (balancer) => [balancer.pick(), balancer.pick()].forEach(({ done }) => done({ aborted: true })),
+  ],
+  ['a change of the server list', (balancer) => balancer.add('c')],
+])('a failing server still gets only its own turns after %s', (_, act) => {
+  const balancer = new WeightedLeastBusy({ a: 1, b: 1 });
+  picksOfA(balancer, true);
+  act(balancer);
+  for (let i = 0; i < 50; i++) balancer.pickNode('c');
+  const picks = Array.from({ length: 12 }, () => balancer.pick().node);
+  expect(picks.filter((node) => node === 'a')).toHaveLength(12 / balancer.size);
+});
+
+it('a new server takes over the turns of a busy one before it has completed a request', () => {
+  const balancer = new WeightedLeastBusy(['a']);
+  for (let i = 0; i < 4; i++) balancer.pick();
+  balancer.add('b');
+  expect(Array.from({ length: 4 }, () => balancer.pick().node)).toEqual([...'bbbb']);
 });

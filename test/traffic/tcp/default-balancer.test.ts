@@ -68,3 +68,9 @@ it.each(['main', 'canary'])('a canary keeps its share of connections while the %
   }
   expect(Math.abs(canary - 50)).toBeLessThanOrEqual(2);
 });
+
+it('a server that hangs up gets only its share beside a server of equal weight', () => {
+  const { balancer, shareOfA } = afterConnection();
+  balancer.add('a', 2);
+  expect(shareOfA()).toBe(3);
+});

@@ -37,3 +37,17 @@ describe.each(['inside', 'outside'])('with OutlierEjection %s HealthGate, passed
     expect(returns).toEqual(expected);
   });
 });
+
+it('failed health checks end no ejection while the server still counts as healthy', async () => {
+  const clock = new VirtualClock();
+  const isHealthy = () => clock.now() <= 2000;
+  await using checks = new HealthChecks({ isHealthy, intervalMs: 100, unhealthyThreshold: 100, clock });
+  checks.add('a');
+  const ejection = new OutlierEjection(new RoundRobin(), { consecutiveFailures: 1, now: () => clock.now() });
+  const balancer = new HealthGate(ejection, { source: checks });
+  replaceNodes(balancer, [...'ab']);
+  await clock.run(2000);
+  balancer.pickNode('a')!.done({ failed: true });
+  await clock.run(1000);
+  expect(ejection.isEjected('a')).toBe(true);
+});
