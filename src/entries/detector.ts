@@ -18,14 +18,13 @@ export type {
 } from '../traffic/detector/configure.js';
 export { empiricalDelay, exponentialDelay } from '../traffic/detector/link.js';
 export type { DelayDistribution, DelayMoments, LinkBehaviour, UnsynchronisedLink } from '../traffic/detector/link.js';
-export { LogisticPhi, NormalPhi, type DeviationPhiOptions } from '../traffic/detector/logistic-and-normal-phi.js';
 export type { ExpectedArrivalOptions } from '../traffic/detector/expected-arrival.js';
-export { ExponentialPhi, type ExponentialPhiOptions } from '../traffic/detector/exponential-phi.js';
 export type { FailureDetector } from '../traffic/detector/failure-detector.js';
 export { FixedTimeout, type FixedTimeoutOptions } from '../traffic/detector/fixed-timeout.js';
 export { LinkStatistics, type LinkEstimate, type LinkStatisticsOptions } from '../traffic/detector/link-statistics.js';
 export { MissedChecks, type MissedChecksOptions } from '../traffic/detector/missed-checks.js';
-export type { PhiAccrualOptions } from '../traffic/detector/phi-accrual.js';
+export { ExponentialPhi, LogisticPhi, NormalPhi } from '../traffic/detector/phi-accrual.js';
+export type { DeviationPhiOptions, ExponentialPhiOptions, PhiAccrualOptions } from '../traffic/detector/phi-accrual.js';
 export { qualityOfNfdE, qualityOfNfdS } from '../traffic/detector/quality-of-service.js';
 export type {
   MistakeQuality,

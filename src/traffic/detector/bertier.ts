@@ -18,10 +18,10 @@ export interface BertierOptions extends ExpectedArrivalOptions {
  */
 const enum BertierSlot {
   /**
-   * The state slot for the mean prediction error. Its index must equal `Window.End`, the first slot after those of the
+   * The state slot for the mean prediction error. Its index must equal `Slot.End`, the first slot after those of the
    * base class.
    */
-  Delay = 10,
+  Delay = 3,
   Deviation,
 }
 

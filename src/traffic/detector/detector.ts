@@ -1,15 +1,12 @@
 /**
- * The base class of the failure detectors. To save memory, a detector stores its state as a range of numbers (slots) in
+ * The base class of the timeout detectors. To save memory, a detector stores its state as a range of numbers (slots) in
  * an array that many detectors share.
  */
-import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkTime, readNow, readState } from './arguments.js';
 import type { FailureDetector } from './failure-detector.js';
-import { CLOCKS_APART_MS, readTime } from './times.js';
 
 /** The maximum length of a pooled Float64Array (64 KiB), in which many detectors store their state. */
 const MAX_POOL_LENGTH = 8192;
-/** The number of leading state slots that hold times, and so may be `-Infinity`: `WaitStart` and `LastArrival`. */
-const TIME_SLOTS = 2;
 let pool = /* @__PURE__ */ new Float64Array(0);
 let poolUsed = 0;
 
@@ -26,7 +23,7 @@ export const enum Slot {
 }
 
 /**
- * The base class of all detectors: they take heartbeats in order, and suspect the process once a deadline passes.
+ * The base class of all detectors except phi accrual: they take heartbeats in order, and suspect the process once a deadline passes.
  *
  * Detectors keep their state in shared arrays of up to 64 KiB, which saves 200 bytes each. As with the buffer pool of
  * Node.js, one live detector keeps its whole array in memory.
@@ -99,15 +96,9 @@ export abstract class Detector implements FailureDetector {
     return this.readNow(now) >= this.deadline();
   }
 
-  /**
-   * Validates the `now` argument of a query, and returns it. It may be a little before the last heartbeat, or 0 for
-   * "not started".
-   *
-   * @internal
-   */
+  /** @internal */
   protected readNow(now: number): number {
-    const from = this.memory[this.start + Slot.WaitStart]!;
-    return isInOrder(now, from) ? now : validateNow(now, from);
+    return readNow(now, this.memory[this.start + Slot.WaitStart]!);
   }
 
   /** When the process will be suspected unless a heartbeat arrives first; `Infinity` while none is expected. */
@@ -120,43 +111,8 @@ export abstract class Detector implements FailureDetector {
   }
 
   restore(state: readonly number[]): void {
-    // JSON writes -Infinity as null.
-    const numbers = Array.from(state ?? [], (value, slot) => value ?? (slot < TIME_SLOTS ? -Infinity : NaN));
-    if (numbers.length !== this.length || numbers.some(isNaN))
-      throw new InvalidOptionError('state', state, `${this.length} numbers`);
-    this.memory.set(numbers, this.start);
+    this.memory.set(readState(state, this.length), this.start);
   }
-}
-
-/** The fast path of validation: whether `time` is a finite number, and not before `last`. */
-function isInOrder(time: number, last: number): boolean {
-  return typeof time === 'number' && time >= last && time < Infinity;
-}
-
-/**
- * The slow path of `readNow`: converts `now` to a number, and checks that it is not decades before `from`, which would
- * mean that they come from different clocks.
- *
- * @throws InvalidOptionError
- */
-function validateNow(now: number, from: number): number {
-  const ms = readTime('now', now);
-  if (ms > 0 && from - ms > CLOCKS_APART_MS)
-    throw new InvalidOptionError('now', now, `on the clock of the last heartbeat, ${from}`);
-  return ms;
-}
-
-/** Checks that `at` is a finite time, and not before `last`. @throws InvalidOptionError */
-function checkTime(at: number, last: number): void {
-  if (isInOrder(at, last)) return;
-  if (typeof at === 'bigint') throw new InvalidOptionError('at', at, 'a time in milliseconds, not a bigint');
-  if (!(at >= last && at < Infinity))
-    throw new InvalidOptionError(
-      'at',
-      at,
-      `a finite time, ${last > -Infinity ? `${last} or later` : 'in milliseconds'}`,
-    );
-  readTime('at', at);
 }
 
 /** A suspicion that rises linearly from 0, `horizonMs` before the deadline, to 1 at the deadline. */

@@ -1,11 +1,9 @@
-/**
- * Arrival prediction, shared by the `ChenNfdE` and `Bertier` failure detectors. The inherited `add` and `mean` work on
- * a sliding window of samples, and `at` reads a value from the detector's state array.
- */
+/** Arrival prediction, shared by the `ChenNfdE`, `Bertier` and `TwoWindow` failure detectors. */
 import { warnOnce } from '../../base/core/report.js';
-import { linearSuspicion, Slot } from './detector.js';
+import { readState } from './arguments.js';
+import { Detector, linearSuspicion, Slot } from './detector.js';
 import { checkDuration } from './durations.js';
-import { WindowedDetector } from './windowed-detector.js';
+import { SampleWindow } from './sample-window.js';
 
 /** A heartbeat is off schedule if it misses its expected arrival by more than this, and by more than an interval. */
 const OFF_SCHEDULE_MS = 1000;
@@ -23,18 +21,18 @@ export interface ExpectedArrivalOptions {
  * section 6.3). Heartbeat i is expected i intervals after a fixed origin, which is estimated as a mean over recent
  * arrivals.
  */
-export abstract class ExpectedArrival extends WindowedDetector {
+export abstract class ExpectedArrival extends Detector {
+  /** Estimates of when heartbeat 0 arrived: each is an arrival time minus sequence * interval. @internal */
+  protected readonly origins: SampleWindow;
   /** @internal */
   protected readonly intervalMs: number;
   /** How many heartbeats in a row were off schedule. Only the warning depends on it. @internal */
   protected offSchedule = 0;
 
-  /**
-   * Creates the sample window. Each sample estimates when heartbeat 0 arrived: an arrival time minus sequence *
-   * interval. `extraSlots` is the number of extra state slots that the subclass needs.
-   */
+  /** @param extraSlots - how many extra state slots the subclass needs */
   constructor(options: ExpectedArrivalOptions, windowSize: number, extraSlots: number) {
-    super(windowSize, extraSlots);
+    super(extraSlots);
+    this.origins = new SampleWindow(windowSize);
     this.intervalMs = checkDuration('intervalMs', options.intervalMs ?? 1000);
   }
 
@@ -43,7 +41,7 @@ export abstract class ExpectedArrival extends WindowedDetector {
 
   /** The estimated arrival time of heartbeat 0; NaN before the first sample. @internal */
   protected origin(): number {
-    return this.mean();
+    return this.origins.mean();
   }
 
   /** When the heartbeat with this number should arrive; NaN before the first sample. @internal */
@@ -59,12 +57,22 @@ export abstract class ExpectedArrival extends WindowedDetector {
     return linearSuspicion(this.readNow(now), this.deadline(), this.intervalMs + this.margin());
   }
 
+  override state(): readonly number[] {
+    const slots = super.state();
+    return slots.slice(0, Slot.End).concat(this.origins.save(slots.slice(Slot.End)));
+  }
+
+  override restore(state: readonly number[]): void {
+    const numbers = readState(state, this.length + this.origins.savedLength);
+    super.restore([...numbers.slice(0, Slot.End), ...this.origins.restore(numbers.slice(Slot.End))]);
+  }
+
   /** Records a heartbeat that arrived at time `at`, and warns if many in a row are off schedule. @internal */
   protected override learn(at: number, sequence: number): void {
     const error = Math.abs(at - this.expected(sequence));
     this.offSchedule = error > Math.max(this.intervalMs, OFF_SCHEDULE_MS) ? this.offSchedule + 1 : 0;
     if (this.offSchedule === MAX_OFF_SCHEDULE) warnOffSchedule(this.intervalMs);
-    this.add(at - sequence * this.intervalMs);
+    this.origins.add(at - sequence * this.intervalMs);
   }
 
   /** The time at which the process becomes suspected: the next expected arrival plus the margin. @internal */

@@ -1,7 +1,6 @@
 import { checkNumber, checkOptionKeysLite } from '../../base/core/options.js';
 import { checkDuration } from './durations.js';
 import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.js';
-import { Window } from './windowed-detector.js';
 
 /** Options of {@link TwoWindow}. */
 export interface TwoWindowOptions extends ExpectedArrivalOptions {
@@ -49,10 +48,10 @@ export class TwoWindow extends ExpectedArrival {
    * @internal
    */
   protected override origin(): number {
-    const count = Math.min(this.shortWindowSize, this.at(Window.Count));
+    const count = Math.min(this.shortWindowSize, this.origins.count);
     let sum = 0;
-    for (let age = 0; age < count; age++) sum += this.sample(age);
-    return Math.max(sum / count, this.mean());
+    for (let age = 0; age < count; age++) sum += this.origins.sample(age);
+    return Math.max(sum / count, this.origins.mean());
   }
 
   /** How long after the expected arrival the process is suspected. @internal */

@@ -1,0 +1,51 @@
+/** Validation of the arguments that all detectors take. */
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { CLOCKS_APART_MS, readTime } from './times.js';
+
+/** Every saved state begins with two times, which may be `-Infinity`. */
+const LEADING_TIMES = 2;
+
+/** Reads a saved state, which may come from JSON. @throws InvalidOptionError unless it has `length` numbers */
+export function readState(state: readonly number[], length: number): number[] {
+  // JSON writes -Infinity as null.
+  const numbers = Array.from(state ?? [], (value, index) => Number(value ?? (index < LEADING_TIMES ? -Infinity : NaN)));
+  if (numbers.length !== length || numbers.some(isNaN))
+    throw new InvalidOptionError('state', state, `${length} numbers`);
+  return numbers;
+}
+
+/** Validates the `now` of a query. It may be a little before the last heartbeat (`from`), or 0 for "not started". */
+export function readNow(now: number, from: number): number {
+  return isInOrder(now, from) ? now : validateNow(now, from);
+}
+
+/** The fast path of validation: whether `time` is a finite number, and not before `last`. */
+function isInOrder(time: number, last: number): boolean {
+  return typeof time === 'number' && time >= last && time < Infinity;
+}
+
+/**
+ * The slow path of `readNow`: converts `now` to a number, and checks that it is not decades before `from`, which would
+ * mean that they come from different clocks.
+ *
+ * @throws InvalidOptionError
+ */
+function validateNow(now: number, from: number): number {
+  const ms = readTime('now', now);
+  if (ms > 0 && from - ms > CLOCKS_APART_MS)
+    throw new InvalidOptionError('now', now, `on the clock of the last heartbeat, ${from}`);
+  return ms;
+}
+
+/** Checks that `at` is a finite time, and not before `last`. @throws InvalidOptionError */
+export function checkTime(at: number, last: number): void {
+  if (isInOrder(at, last)) return;
+  if (typeof at === 'bigint') throw new InvalidOptionError('at', at, 'a time in milliseconds, not a bigint');
+  if (!(at >= last && at < Infinity))
+    throw new InvalidOptionError(
+      'at',
+      at,
+      `a finite time, ${last > -Infinity ? `${last} or later` : 'in milliseconds'}`,
+    );
+  readTime('at', at);
+}
