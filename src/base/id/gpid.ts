@@ -4,6 +4,7 @@
  */
 import { InvalidOptionError, MalformedError } from '../core/errors.js';
 import { checkNumber, checkOptions } from '../core/options.js';
+import { warnOnce } from '../core/report.js';
 import { canonicalIp } from './ip.js';
 
 /**
@@ -142,13 +143,20 @@ export function compareGpids(a: Gpid | string, b: Gpid | string): number {
  * `older`, whose in-memory state is lost; do not count it as an additional member. Returns `false` for the same run, a
  * different address, or equal start times.
  *
+ * Each process needs its own port. With port 0, any later process on the machine counts as a restart, with a warning.
+ *
  * @throws MalformedError for a string that is not a gpid
  */
 export function isRestartOf(newer: Gpid | string, older: Gpid | string): boolean {
   newer = fieldsOf('newer', newer);
   older = fieldsOf('older', older);
-  return newer.ip === older.ip && newer.port === older.port && newer.startTimeUs > older.startTimeUs;
+  const isRestart = newer.ip === older.ip && newer.port === older.port && newer.startTimeUs > older.startTimeUs;
+  if (isRestart && newer.port === 0) warnOnce(NO_PORT_WARNING, 'invalid-option', () => NO_PORT_WARNING);
+  return isRestart;
 }
+
+const NO_PORT_WARNING =
+  'isRestartOf got gpids with port 0, so it cannot tell a restart from another process on the same machine; give each process its own port in localGpid';
 
 /**
  * The fields of a gpid that is given as an object or a string. `''` and `{}` are accepted, as placeholders for an

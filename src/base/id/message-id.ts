@@ -63,12 +63,18 @@ export function recordSharedGpid(gpid: Gpid): void {
   sharedPrefix = `${formatGpid(gpid)}/`;
 }
 
-let processGpid: Gpid | undefined;
-/**
- * Counters by gpid, shared between generators so that they never produce the same id. Only this process's real gpids
- * are cached. Any other gpid starts at 1 each time, so that simulations are repeatable.
- */
-const localCounters = new Map<string, Counter>();
+/** The state that all copies of this package in a thread share. Other versions read it, so its shape is permanent. */
+interface LocalIds {
+  readonly processGpid: Gpid;
+  /**
+   * Counters by gpid, shared between generators so that they never produce the same id. Only this process's real gpids
+   * are cached. Any other gpid starts at 1 each time, so that simulations are repeatable.
+   */
+  readonly counters: Map<string, Counter>;
+}
+
+const LOCAL_IDS = /* @__PURE__ */ Symbol.for('quorate.message-ids');
+const globals = globalThis as { [LOCAL_IDS]?: LocalIds };
 
 interface Counter {
   next: number;
@@ -76,7 +82,7 @@ interface Counter {
 
 /** Records the pid and start time that all gpids of this process share. */
 export function recordLocalGpid(gpid: Gpid): void {
-  processGpid = gpid;
+  globals[LOCAL_IDS] = { processGpid: gpid, counters: globals[LOCAL_IDS]?.counters ?? new Map<string, Counter>() };
 }
 
 function newCounter(prefix: string, first: number): Counter {
@@ -88,15 +94,17 @@ function newCounter(prefix: string, first: number): Counter {
 }
 
 function defaultCounter(prefix: string, { pid, startTimeUs }: Gpid): Counter {
-  const counter = localCounters.get(prefix) ?? newCounter(prefix, 1);
-  if (pid === processGpid?.pid && startTimeUs === processGpid.startTimeUs) localCounters.set(prefix, counter);
+  const local = globals[LOCAL_IDS];
+  const counter = local?.counters.get(prefix) ?? newCounter(prefix, 1);
+  if (pid === local?.processGpid.pid && startTimeUs === local.processGpid.startTimeUs)
+    local.counters.set(prefix, counter);
   return counter;
 }
 
 /**
  * Creates a generator of globally unique ids. Each id is the gpid plus a counter:
- * `10.0.0.7:4100:1700000000000000:4242/1`. All generators for a gpid from `localGpid` share one counter. For any other
- * gpid, create only one generator: a second would repeat its ids.
+ * `10.0.0.7:4100:1700000000000000:4242/1`. All generators for a gpid from `localGpid` share one counter, even across
+ * copies of this package. For any other gpid, create only one generator: a second would repeat its ids.
  *
  * The ids are easy to guess, so do not use them as secrets. They do
  * not sort by time either; the counter orders only the ids of one sender.

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, MalformedError } from 'quorate/core';
 import { compareGpids, formatGpid, isRestartOf, parseGpid, type Gpid } from 'quorate/id';
 import { budget } from '../../support/budget.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { gpids, similarGpids } from './arbitraries.js';
 
 const LONGEST_IP = Array(8).fill('abcd').join(':');
@@ -150,3 +151,10 @@ function attempt<T>(call: () => T): T | Error {
     return error as Error;
   }
 }
+
+it('`isRestartOf` warns once if it finds a restart between gpids without a port', () => {
+  const warnings = catchWarnings();
+  const compare = (port: number) => isRestartOf(`10.0.0.7:${port}:2000:2`, `10.0.0.7:${port}:1000:1`);
+  expect([compare(7000), warnings.length]).toEqual([true, 0]);
+  expect([compare(0), compare(0), warnings.length]).toEqual([true, true, 1]);
+});
