@@ -50,9 +50,8 @@ export interface FollowEndpointsOptions extends LogOptions {
 /**
  * Keeps a balancer's servers in sync with a source: adds new servers, removes missing ones, and sets weights.
  * A weight that you set yourself, such as 0 to drain a server, stays until the source changes that server's weight.
- * The
- * source is `dnsEndpoints` from `quorate/health/node`, or any async iterable that yields the whole list each time, as
- * names or {@link Endpoint}s.
+ * The source is `dnsEndpoints` from `quorate/health/node`, or any async iterable that yields the whole list each time,
+ * as names or {@link Endpoint}s.
  *
  * The last good list stays if the source fails, or yields an empty or invalid list. If the source has
  * `skipInvalid: true`, as registries and `memberEndpoints` do, only the invalid entries are skipped.

@@ -34,6 +34,17 @@ interface HasAffinity<Context> {
   affinityKeyOf(context: Context): HashKey;
 }
 
+/** Finds the outermost strategy that picks by a key, which may be one that picks the groups of a `TwoLevels`. */
+function keyedStrategyOf<Context>(balancer: Balancer<Context>): HasAffinity<Context> | undefined {
+  for (const layer of walkLayers(balancer)) {
+    if ('affinityKeyOf' in layer) return layer as HasAffinity<Context>;
+    const { keyedGroupBalancer } = layer as Balancer<Context> & { keyedGroupBalancer?: Balancer<Context> };
+    const found = keyedGroupBalancer && keyedStrategyOf(keyedGroupBalancer);
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
 /**
  * The base class of layers that divide servers into groups, each with its own balancer. It tracks each server's group
  * and state, and how many servers of each group can be picked. From outside it is an ordinary balancer.
@@ -57,8 +68,8 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   /** See `TakesView`. @internal */
   pickView: PickView | undefined;
   #hasDerivedWeights = false;
-  /** The sample's innermost strategy. */
-  readonly #strategy: Partial<HasAffinity<Context>>;
+  /** The sample's outermost strategy that picks by a key. */
+  readonly #strategy: HasAffinity<Context> | undefined;
   /** The seed for the hash of a request's key. It differs between nested layers, so that they choose independently. */
   readonly #seed: number;
 
@@ -66,7 +77,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     this.#balancerFactory = make;
     this.#sample = this.#createBalancer();
     const layers = [...walkLayers(this.#sample)];
-    this.#strategy = layers.at(-1) as Partial<HasAffinity<Context>>;
+    this.#strategy = keyedStrategyOf(this.#sample);
     this.#seed = layers.length;
     for (const layer of layers) {
       const { judgesHealth, remembersNodes } = layer as Partial<Layer>;
@@ -112,7 +123,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
    * @internal
    */
   protected randomFor(context: Context, random: () => number): () => number {
-    const key = this.#strategy.affinityKeyOf?.(context) ?? '';
+    const key = this.#strategy?.affinityKeyOf(context) ?? '';
     if (key.length === 0) return random;
     const hash = hashKey32(key, this.#seed);
     let draws = 0;
@@ -236,6 +247,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     if (!isEmpty(balancer)) throw new InvalidOptionError('make', this.#balancerFactory, allowed);
     shareQueue(this, balancer);
     if (this.#hasDerivedWeights) useDerivedWeights(balancer);
+    for (const layer of walkLayers(balancer)) if (layer instanceof Grouped) layer.partOf = (node) => this.partOf(node);
     return balancer;
   }
 }

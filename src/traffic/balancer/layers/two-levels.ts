@@ -19,7 +19,7 @@ export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context
    * The weight of a group, from 0. Called when the group has changed.
    *
    * @defaultValue the total weight of its available servers; of all its servers if `groups` picks by a key, so that a
-   * failed server does not move the keys of others
+   * failed server does not move the keys of others. Draining and slow start change that total, and do move keys
    */
   readonly weightOf?: (group: string) => number;
 }
@@ -101,6 +101,11 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     if (available === 0 && node === this.pickView?.lastResort) return lease;
     lease.done({ aborted: true });
     return undefined;
+  }
+
+  /** The balancer of the groups, if it picks by a key. An enclosing grouping layer uses the same key. @internal */
+  get keyedGroupBalancer(): Balancer<Context> | undefined {
+    return this.#picksByKey ? this.#groupBalancer : undefined;
   }
 
   /** A server of a group with weight 0 counts as having weight 0. @internal */
