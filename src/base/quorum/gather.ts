@@ -9,16 +9,7 @@ import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } 
 import { reasonOf } from '../core/reason.js';
 import { ignoreRejection, isPromise } from '../core/callback-results.js';
 import { checkClock } from '../core/system.js';
-import {
-  checkSignal,
-  deferred,
-  holdProcess,
-  hasStreamingBody,
-  linkAbortToBody,
-  onAbort,
-  onDeadline,
-  type Deferred,
-} from '../waiting/index.js';
+import { checkSignal, deferred, holdProcess, linkAbortToBody, onAbort, onDeadline } from '../waiting/index.js';
 import { checkResponse } from '../core/check-response.js';
 import { hasReached } from './reached.js';
 import { checkSystem, formatSystem, isSystem, type Part, type QuorumSystem } from './system.js';
@@ -79,8 +70,8 @@ export interface GatherOptions<Answer> extends QuorumOptions {
    */
   readonly mayAsk?: (member: NodeId) => boolean;
   /**
-   * Whether to abort pending requests after the decision. Use it for reads. An accepted `Response` or stream stays
-   * open, so read or cancel it.
+   * Whether to abort pending requests after the decision. Use it for reads. Accepted answers stay open, so
+   * read or cancel their bodies.
    *
    * @defaultValue `false`, because an aborted write leaves a replica out of date
    */
@@ -120,6 +111,9 @@ export interface Gathered<Answer> {
  * outcome `failed`. After any other error, or without an answer, its result is unknown. When a member fails, others are
  * asked at once. No member is asked twice. Answers that arrive after the decision are in `settled`.
  *
+ * **An accepted answer is yours.** A timeout or `stopRest` aborts all other requests, but never one whose accepted
+ * answer you can still read from. So any object stays open, whatever it holds.
+ *
  * If a read must never return an older value than an earlier read, use {@link readRepair}.
  *
  * @param request - sends the request to one member, usually with `request` from `quorate/host`
@@ -134,15 +128,13 @@ export async function gather<Answer>(
   options: WithAsyncAccepts<GatherOptions<Answer>, Answer> = {},
 ): Promise<Gathered<Answer>> {
   checkOptionKeys('gather', options, `${QUORUM_KEYS} accepts first mayAsk stopRest`);
-  const decision = deferred<Gathered<Answer>>();
-  new GatherCall(request, system, options, decision);
-  return await decision.promise;
+  return await new GatherCall(request, system, options).result;
 }
 
 /** The default of the option `timeoutMs`. */
 export const DEFAULT_TIMEOUT_MS = 5000;
 /** The range of delays that timers support. */
-const DELAY_RANGE = { min: 1, max: 0x7fff_ffff, integer: false };
+export const DELAY_RANGE = { min: 1, max: 0x7fff_ffff, integer: false };
 
 // The member has accepted. This and the following member states are ordered, so that `hasReached` can test for a quorum
 // at or above a state. If a quorum reaches YES, the call succeeds. If a quorum reaches PENDING, the members already
@@ -155,20 +147,16 @@ const NOT_ASKED = -1;
 const RULED_OUT = -2;
 
 /** The state of one `gather` call: which members were asked, and how they responded. */
-class GatherCall<Answer> {
+export class GatherCall<Answer> {
   readonly #request: MemberRequest<Answer>;
   readonly #system: QuorumSystem;
   readonly #options: WithAsyncAccepts<GatherOptions<Answer>, Answer>;
-  readonly #decision: Deferred<Gathered<Answer>>;
+  readonly #decision = deferred<Gathered<Answer>>();
   readonly #yes = new Map<NodeId, Answer>();
   readonly #no = new Map<NodeId, unknown>();
   readonly #unknown = new Map<NodeId, unknown>();
   readonly #pending = new Set<NodeId>();
-  /**
-   * The abort controllers of the requests. One is removed if its accepted response has a streaming body, because
-   * aborting it would stop the caller from reading that body.
-   */
-  readonly #abortable = new Set<AbortController>();
+  readonly #controllers = new Map<NodeId, AbortController>();
   /** The state of each member, in the order of `system.members`. */
   readonly #states: number[];
   readonly #settled = deferred<Gathered<Answer>>();
@@ -183,7 +171,6 @@ class GatherCall<Answer> {
     request: MemberRequest<Answer>,
     system: QuorumSystem,
     options: WithAsyncAccepts<GatherOptions<Answer>, Answer>,
-    decision: Deferred<Gathered<Answer>>,
   ) {
     const { members } = checkSystem('system', system);
     const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = checkOptions('options', options);
@@ -200,7 +187,6 @@ class GatherCall<Answer> {
     this.#request = checkFunction('request', request);
     this.#system = system;
     this.#options = options;
-    this.#decision = decision;
     this.#states = members.map(() => NOT_ASKED);
     if (lacksMembers(system)) {
       this.#settled.resolve(this.#snapshot());
@@ -214,9 +200,36 @@ class GatherCall<Answer> {
       this.#cancelHedge = onDeadline(clock, ms, () => askOneMore() && hedge(ms));
     };
     if (hedgeAfterMs !== undefined) hedge(hedgeAfterMs);
-    this.#unwatch = signal && onAbort(signal, () => this.#giveUp(signal.reason));
+    this.#unwatch = signal && onAbort(signal, () => this.abort(signal.reason));
     for (const index of indexes) this.#ask(index);
     this.#advance();
+  }
+
+  get result(): Promise<Gathered<Answer>> {
+    return this.#decision.promise;
+  }
+
+  get isDecided(): boolean {
+    return this.#isDecided;
+  }
+
+  /** Asks all remaining members, unless the call is decided. */
+  askAll(): void {
+    for (const index of this.#states.keys()) this.#ask(index);
+  }
+
+  /** Ends the call, and aborts all requests, even accepted ones, except that to the member `keep`. */
+  abort(reason?: unknown, keep?: NodeId): void {
+    this.#giveUp(reason);
+    for (const [member, controller] of this.#controllers) if (member !== keep) controller.abort(reason);
+  }
+
+  /** Aborts the requests from which the caller can read nothing more. A string or number holds no open body. */
+  #abortRest(reason?: unknown): void {
+    for (const [member, controller] of this.#controllers) {
+      const answer = this.#yes.get(member);
+      if (Object(answer) !== answer) controller.abort(reason);
+    }
   }
 
   /**
@@ -231,11 +244,10 @@ class GatherCall<Answer> {
     if (states[index] !== PENDING) return false;
     const controller = new AbortController();
     this.#pending.add(member);
-    this.#abortable.add(controller);
+    this.#controllers.set(member, controller);
     const record = (result: Map<NodeId, unknown>, answer: unknown): void => {
       if (!this.#pending.delete(member)) return; // the call has already timed out or been aborted
       result.set(member, answer);
-      if (result === this.#yes && hasStreamingBody(answer)) this.#abortable.delete(controller);
       linkAbortToBody(answer, controller, this.#options.signal);
       states[index] = result === this.#yes ? YES : RULED_OUT;
       this.#advance();
@@ -280,7 +292,7 @@ class GatherCall<Answer> {
       this.#isDecided = true;
       if (canReach(YES)) this.#decision.resolve(this.#snapshot());
       else this.#decision.reject(this.#notReachedError());
-      if (this.#options.stopRest) for (const controller of this.#abortable) controller.abort();
+      if (this.#options.stopRest) this.#abortRest();
     }
     if (this.#isDecided) this.#releaseKeepAlive();
     if (this.#pending.size > 0) return;
@@ -302,7 +314,7 @@ class GatherCall<Answer> {
     this.#pending.clear();
     this.#advance();
     this.#decision.reject(toError());
-    for (const controller of this.#abortable) controller.abort(reason);
+    this.#abortRest(reason);
   }
 
   #snapshot(): Gathered<Answer> {

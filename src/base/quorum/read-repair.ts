@@ -2,8 +2,16 @@ import type { NodeId } from '../core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.js';
 import { checkClock } from '../core/system.js';
 import { checkResponse } from '../core/check-response.js';
+import { onDeadline } from '../waiting/index.js';
 import { isQuorum } from './decide.js';
-import { DEFAULT_TIMEOUT_MS, gather, QUORUM_KEYS, type MemberRequest, type QuorumOptions } from './gather.js';
+import {
+  DEFAULT_TIMEOUT_MS,
+  GatherCall,
+  QUORUM_KEYS,
+  type Gathered,
+  type MemberRequest,
+  type QuorumOptions,
+} from './gather.js';
 import type { ReadWriteSystem } from './pairs.js';
 import { checkSystem } from './system.js';
 
@@ -44,8 +52,9 @@ export interface ReadRepaired<Answer> {
  *
  * Do not use it for read-modify-write: two callers may read the same old value. That needs consensus.
  *
- * Costs one round of reads, plus one round of writes if needed. `timeoutMs` covers both. Set `hedgeAfterMs`; otherwise
- * a member that stops answering delays the write until the timeout.
+ * Costs one round of reads, plus one round of writes if needed. `timeoutMs` covers both. Unless you set
+ * `hedgeAfterMs`, a round that is undecided after half of its time asks all remaining members. All reads are aborted,
+ * except the one whose answer is returned.
  *
  * @throws QuorumNotReachedError if the read or the write does not reach a quorum
  * @throws `signal.reason` if the signal aborts
@@ -59,20 +68,32 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
   const gatherOptions = pickOptions(options, `${QUORUM_KEYS} first`);
   const clock = checkClock(options.clock);
   const deadline = clock.now() + timeoutMs;
-  const { yes } = await gather(checkFunction('read', read), systems.read, { ...gatherOptions, stopRest: true });
-  const order = (a: Answer, b: Answer): number => checkNumber('compare(a, b)', compare(a, b), ANY_NUMBER);
-  const value = [...yes.values()].reduce((newest, answer) => (order(answer, newest) < 0 ? newest : answer));
-  const { members } = systems.write;
-  const upToDateMembers = members.filter((member) => yes.has(member) && order(yes.get(member)!, value) === 0);
-  if (isQuorum(systems.write, upToDateMembers)) return { value, repaired: [] };
-
-  const store = async (member: NodeId, signal: AbortSignal): Promise<void> => {
-    if (!upToDateMembers.includes(member)) checkResponse('write', await write(member, value, signal));
+  const decide = <T>(round: GatherCall<T>): Promise<Gathered<T>> => {
+    if (options.hedgeAfterMs !== undefined) return round.result;
+    return round.result.finally(onDeadline(clock, Math.max(0, deadline - clock.now()) / 2, () => round.askAll()));
   };
-  const written = await gather(store, systems.write, {
-    ...gatherOptions,
-    first: members.filter((member) => yes.has(member)),
-    timeoutMs: Math.max(1, deadline - clock.now()),
-  });
-  return { value, repaired: [...written.yes.keys()].filter((member) => !upToDateMembers.includes(member)) };
+  const order = (a: Answer, b: Answer): number => checkNumber('compare(a, b)', compare(a, b), ANY_NUMBER);
+  const reads = new GatherCall(checkFunction('read', read), systems.read, { ...gatherOptions, stopRest: true });
+  const { yes } = await decide(reads);
+  try {
+    const [source, value] = [...yes].reduce((newest, entry) => (order(entry[1], newest[1]) < 0 ? newest : entry));
+    const { members } = systems.write;
+    const upToDateMembers = members.filter((member) => yes.has(member) && order(yes.get(member)!, value) === 0);
+    reads.abort(undefined, source);
+    if (isQuorum(systems.write, upToDateMembers)) return { value, repaired: [] };
+
+    const store = async (member: NodeId, signal: AbortSignal): Promise<void> => {
+      if (!upToDateMembers.includes(member)) checkResponse('write', await write(member, value, signal));
+    };
+    const writes = new GatherCall(store, systems.write, {
+      ...gatherOptions,
+      first: members.filter((member) => yes.has(member)),
+      timeoutMs: Math.max(1, deadline - clock.now()),
+    });
+    const written = await decide(writes);
+    return { value, repaired: [...written.yes.keys()].filter((member) => !upToDateMembers.includes(member)) };
+  } catch (error) {
+    reads.abort();
+    throw error;
+  }
 }

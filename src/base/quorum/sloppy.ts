@@ -2,9 +2,21 @@
  * Sloppy quorums, as in Dynamo. The homes of a key are the members that should store it. If a home does not respond, a
  * fallback member stores the value in its place, and counts towards the quorum.
  */
+import type { Cancel, Clock } from '../core/clock.js';
 import type { NodeId } from '../core/node-id.js';
-import { checkFunction, checkList, checkOptionKeys, checkOptions, pickOptions } from '../core/options.js';
-import { gather, QUORUM_KEYS, type Gathered, type GatherOptions, type WithAsyncAccepts } from './gather.js';
+import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.js';
+import { checkClock } from '../core/system.js';
+import { deferred, onAbort, onDeadline } from '../waiting/index.js';
+import {
+  DEFAULT_TIMEOUT_MS,
+  DELAY_RANGE,
+  GatherCall,
+  QUORUM_KEYS,
+  QuorumNotReachedError,
+  type Gathered,
+  type GatherOptions,
+  type WithAsyncAccepts,
+} from './gather.js';
 import { checkMembers } from './majority.js';
 import { checkSystem, or, type QuorumSystem } from './system.js';
 
@@ -18,7 +30,7 @@ export interface SloppyQuorumOptions<Answer> extends Omit<GatherOptions<Answer>,
   /**
    * How long to wait for a home before the next fallback is asked, in milliseconds.
    *
-   * @defaultValue none: a fallback is asked only after a failure
+   * @defaultValue half of the time that is left of `timeoutMs`
    */
   readonly hedgeAfterMs?: number;
 }
@@ -34,6 +46,8 @@ export interface Held<Answer> {
  * Writes to the homes of a key, which are the members that should store it. For each home that fails or is slow, it
  * writes to a fallback (Dynamo 2007, section 4.6). The fallback keeps the value in {@link Hints} and delivers it when
  * the home recovers (hinted handoff).
+ *
+ * A fallback counts for one home. If that home answers after all, the fallback may be asked again, for another home.
  *
  * Writes succeed while most homes are down, but **a later read may miss them** until the hints are delivered. If a
  * fallback is lost, so are its hints. Use it for data whose versions can be merged later.
@@ -57,20 +71,169 @@ export async function sloppyQuorum<Answer>(
   checkFunction('request', request);
   const fallbacks = checkList('fallbacks', options.fallbacks, 'members');
   checkMembers('fallbacks', [...checkSystem('homes', homes).members, ...fallbacks]);
-  const usedMembers = new Set<NodeId>();
-  const writeForHome = async (home: NodeId, signal: AbortSignal): Promise<Held<Answer>> => {
-    const { yes } = await gather(
-      (member, abort) => request(member, abort, member === home ? null : home),
-      or(home, ...fallbacks),
-      {
-        ...pickOptions(options, `${QUORUM_KEYS} accepts`),
-        signal,
-        first: [home],
-        mayAsk: (member) => !usedMembers.has(member) && !!usedMembers.add(member),
-      },
+  if (options.hedgeAfterMs !== undefined) checkNumber('hedgeAfterMs', options.hedgeAfterMs, DELAY_RANGE);
+  if (options.accepts) checkFunction('accepts', options.accepts);
+  return await new SloppyCall(request, homes, fallbacks, options).quorum.result;
+}
+
+/** The write for one home, which succeeds once the home or a fallback has accepted it. */
+class HomeWrite<Answer> {
+  readonly home: NodeId;
+  readonly result = deferred<Held<Answer>>();
+  /** The requests that are pending or accepted, by member. */
+  readonly calls = new Map<NodeId, GatherCall<Answer>>();
+  readonly failedCalls: GatherCall<Answer>[] = [];
+  readonly no = new Map<NodeId, unknown>();
+  readonly unknown = new Map<NodeId, unknown>();
+  held: Held<Answer> | undefined;
+  isOpen = true;
+  cancelHedge: Cancel = () => {};
+
+  constructor(home: NodeId) {
+    this.home = home;
+  }
+
+  /** Whether the home may still answer, and so free a fallback. */
+  get mayFreeFallback(): boolean {
+    return this.calls.size > 1 && this.calls.has(this.home) && this.held?.by !== this.home;
+  }
+}
+
+/** The state of one `sloppyQuorum` call, whose homes share the fallbacks. */
+class SloppyCall<Answer> {
+  /** Counts the homes whose write has succeeded. */
+  readonly quorum: GatherCall<Held<Answer>>;
+  readonly #request: Parameters<typeof sloppyQuorum<Answer>>[0];
+  readonly #options: WithAsyncAccepts<SloppyQuorumOptions<Answer>, Answer>;
+  readonly #clock: Clock;
+  readonly #deadline: number;
+  readonly #fallbacks: readonly NodeId[];
+  readonly #freeFallbacks: NodeId[];
+  readonly #writes: HomeWrite<Answer>[] = [];
+  /** The writes that need another fallback, oldest first. */
+  readonly #waiting = new Set<HomeWrite<Answer>>();
+
+  constructor(
+    request: Parameters<typeof sloppyQuorum<Answer>>[0],
+    homes: QuorumSystem,
+    fallbacks: readonly NodeId[],
+    options: WithAsyncAccepts<SloppyQuorumOptions<Answer>, Answer>,
+  ) {
+    this.#request = request;
+    this.#options = options;
+    this.#clock = checkClock(options.clock);
+    this.#deadline = this.#clock.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+    this.#fallbacks = fallbacks;
+    this.#freeFallbacks = [...fallbacks];
+    const quorumOptions = pickOptions(options, 'clock timeoutMs signal stopRest');
+    this.quorum = new GatherCall((home, signal) => this.#writeFor(home, signal), homes, quorumOptions);
+    const onDecided = (): void => {
+      if (options.stopRest) for (const write of this.#writes) this.#stop(write);
+      this.#assignFallbacks();
+    };
+    this.quorum.result.then(onDecided, onDecided);
+  }
+
+  get #remainingMs(): number {
+    return Math.max(1, this.#deadline - this.#clock.now());
+  }
+
+  #writeFor(home: NodeId, signal: AbortSignal): Promise<Held<Answer>> {
+    const write = new HomeWrite<Answer>(home);
+    this.#writes.push(write);
+    onAbort(signal, () => {
+      write.result.reject(signal.reason);
+      write.held = undefined;
+      this.#stop(write, signal.reason);
+    });
+    this.#hedgeLater(write);
+    this.#ask(write, home);
+    return write.result.promise;
+  }
+
+  #hedgeLater(write: HomeWrite<Answer>): void {
+    write.cancelHedge = onDeadline(this.#clock, this.#options.hedgeAfterMs ?? this.#remainingMs / 2, () => {
+      if (this.#freeFallbacks.length > 0) this.#hedgeLater(write);
+      this.#waiting.add(write);
+      this.#assignFallbacks();
+    });
+  }
+
+  #ask(write: HomeWrite<Answer>, member: NodeId): void {
+    const request = this.#request;
+    const hintFor = member === write.home ? null : write.home;
+    const options = { ...pickOptions(this.#options, 'clock signal accepts'), timeoutMs: this.#remainingMs };
+    const call = new GatherCall((_, signal) => request(member, signal, hintFor), or(member), options);
+    write.calls.set(member, call);
+    call.result.then(
+      ({ yes }) => this.#onAccepted(write, { by: member, answer: yes.get(member)! }),
+      (error: unknown) => this.#onFailed(write, member, error),
     );
-    const [[by, answer]] = yes as unknown as [[NodeId, Answer]];
-    return { by, answer };
-  };
-  return gather(writeForHome, homes, pickOptions(options, 'clock timeoutMs signal stopRest'));
+  }
+
+  #onAccepted(write: HomeWrite<Answer>, held: Held<Answer>): void {
+    const freesFallbacks = held.by === write.home && !this.quorum.isDecided;
+    if (write.isOpen) {
+      this.#close(write);
+      write.result.resolve((write.held = held));
+    } else if (freesFallbacks && write.held !== undefined) {
+      // The caller has not seen the fallback's answer yet, so the home's can replace it.
+      write.calls.get(write.held.by)!.abort();
+      Object.assign(write.held, held);
+    } else write.calls.get(held.by)!.abort();
+    if (freesFallbacks) this.#freeFallbacks.push(...this.#fallbacks.filter((member) => write.calls.has(member)));
+    this.#assignFallbacks();
+  }
+
+  #onFailed(write: HomeWrite<Answer>, member: NodeId, error: unknown): void {
+    write.failedCalls.push(write.calls.get(member)!);
+    write.calls.delete(member);
+    if (write.isOpen && error instanceof QuorumNotReachedError) {
+      if (error.no.has(member)) write.no.set(member, error.no.get(member));
+      else write.unknown.set(member, error.unknown.get(member));
+      if (write.calls.size === 0) this.#waiting.add(write);
+    }
+    this.#assignFallbacks();
+  }
+
+  /** Gives free fallbacks to the waiting writes. Fails a write that has no request left, and no fallback to hope for. */
+  #assignFallbacks(): void {
+    for (const write of this.#waiting) {
+      const fallback = this.#freeFallbacks.shift();
+      if (fallback !== undefined) {
+        this.#waiting.delete(write);
+        this.#ask(write, fallback);
+      } else if (
+        write.calls.size === 0 &&
+        (this.quorum.isDecided || !this.#writes.some((other) => other.mayFreeFallback))
+      )
+        this.#fail(write);
+    }
+  }
+
+  #fail(write: HomeWrite<Answer>): void {
+    this.#close(write);
+    const settled = deferred<Gathered<Answer>>();
+    const answers = {
+      yes: new Map<NodeId, Answer>(),
+      no: write.no,
+      unknown: write.unknown,
+      pending: [],
+      settled: settled.promise,
+    };
+    settled.resolve(answers);
+    write.result.reject(new QuorumNotReachedError(or(write.home, ...this.#fallbacks), answers));
+  }
+
+  /** Aborts all requests for a home, except the one whose answer the caller gets. */
+  #stop(write: HomeWrite<Answer>, reason?: unknown): void {
+    this.#close(write);
+    for (const call of [...write.calls.values(), ...write.failedCalls]) call.abort(reason, write.held?.by);
+  }
+
+  #close(write: HomeWrite<Answer>): void {
+    write.isOpen = false;
+    write.cancelHedge();
+    this.#waiting.delete(write);
+  }
 }
