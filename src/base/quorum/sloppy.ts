@@ -188,7 +188,9 @@ class SloppyCall<Answer> {
   #onFailed(write: HomeWrite<Answer>, member: NodeId, error: unknown): void {
     write.failedCalls.push(write.calls.get(member)!);
     write.calls.delete(member);
-    if (write.isOpen && error instanceof QuorumNotReachedError) {
+    // A timeout (`cause`) or an abort ends the whole call, so it needs no fallback.
+    if (!(error instanceof QuorumNotReachedError) || error.cause !== undefined) return;
+    if (write.isOpen) {
       if (error.no.has(member)) write.no.set(member, error.no.get(member));
       else write.unknown.set(member, error.unknown.get(member));
       if (write.calls.size === 0) this.#waiting.add(write);

@@ -48,8 +48,8 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'a fallback stands in for several homes, and counts for each',
     suite: 'test/base/quorum/sloppy.test.ts',
     file: 'base/quorum/sloppy.ts',
-    find: 'mayAsk: (member) => !usedMembers.has(member) && !!usedMembers.add(member),',
-    replace: '',
+    find: 'held.by === write.home && !this.quorum.isDecided',
+    replace: '!this.quorum.isDecided',
   },
   {
     name: 'removes a hint before it was delivered',
@@ -62,8 +62,8 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'read repair picks the first response instead of the newest',
     suite: 'test/base/quorum/read-repair.',
     file: 'base/quorum/read-repair.ts',
-    find: '[...yes.values()].reduce((newest, answer) => (order(answer, newest) < 0 ? newest : answer))',
-    replace: '[...yes.values()][0]!',
+    find: '[...yes].reduce((newest, entry) => (order(entry[1], newest[1]) < 0 ? newest : entry))',
+    replace: '[...yes][0]!',
   },
   {
     name: 'read repair returns a value before a write quorum has it',
