@@ -48,8 +48,8 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'a fallback stands in for several homes, and counts for each',
     suite: 'test/base/quorum/sloppy.test.ts',
     file: 'base/quorum/sloppy.ts',
-    find: 'held.by === write.home && !this.quorum.isDecided',
-    replace: '!this.quorum.isDecided',
+    find: 'this.#freeFallbacks.shift()',
+    replace: 'this.#freeFallbacks[0]',
   },
   {
     name: 'removes a hint before it was delivered',
