@@ -116,6 +116,11 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     return this.#groupOf.get(node);
   }
 
+  /** Whether the groups' strategy picks by a key. @internal */
+  protected get hasKeyedStrategy(): boolean {
+    return this.#strategy !== undefined;
+  }
+
   /**
    * Returns the random source for one request's choice of a group. If the strategy picks by a key, the numbers come
    * from the key's hash, so that a key keeps its group, as in Envoy.

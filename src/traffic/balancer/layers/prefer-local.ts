@@ -4,7 +4,7 @@ import { systemRandom } from '../../../base/core/system.js';
 import type { Lease } from '../balancer.js';
 import { checkFunction, drawRandom } from '../checks.js';
 import { Grouped, isLease, MAX_CHOICES, type Group, type GroupedOptions } from './grouped.js';
-import { checkOverprovisioning } from './priority-loads.js';
+import { checkOverprovisioning, maxWarmth } from './priority-loads.js';
 
 /** Options of {@link PreferLocal}. */
 export interface PreferLocalOptions<Context = void> extends GroupedOptions<Context> {
@@ -115,7 +115,10 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
     if (!this.#stale) return;
     this.#stale = false;
     this.#otherZones = new Map();
-    for (const group of this.groups)
+    const zones = [...this.groups];
+    // Clients must agree on a key's zone, even if they learned of the zones in different orders.
+    if (this.hasKeyedStrategy) zones.sort((a, b) => (a.key < b.key ? -1 : 1));
+    for (const group of zones)
       if (group.key !== this.#zone && group.available > 0) this.#otherZones.set(group, group.availableWeight);
     this.#localShare = this.#localShareOf(this.group(this.#zone));
   }
@@ -130,7 +133,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
     const weight = local.availableWeight;
     let total = weight;
     for (const other of this.#otherZones.values()) total += other;
-    const healthy = (this.#overprovisioning * local.ready) / local.hosts;
+    const healthy = (this.#overprovisioning * local.ready) / maxWarmth(this.groups) / local.hosts;
     // Without `localShareOfClients`, the last term is Infinity and has no effect.
     return Math.min(1, healthy, weight / total / this.#localShareOfClients);
   }

@@ -55,15 +55,24 @@ export function divideLoad(
   overprovisioning: number,
   panicThreshold: number,
 ): LoadDivision {
-  const healthsOf = (which: 'available' | 'ready'): number[] =>
-    levels.map(({ [which]: count, hosts }) => healthOf(count / hosts, overprovisioning));
-  const isHealthy = sum(healthsOf('available')) >= 100;
+  const isHealthy = sum(levels.map(({ available, hosts }) => healthOf(available / hosts, overprovisioning))) >= 100;
   const panics = levels.map(({ available, hosts }) => !isHealthy && available / hosts < panicThreshold);
-  const healths = healthsOf('ready');
+  const warmth = maxWarmth(levels);
+  const healths = levels.map(({ ready, hosts }) => healthOf(ready / warmth / hosts, overprovisioning));
   const health = Math.min(100, sum(healths));
   if (!panics.every(Boolean)) return { loads: percentages(healths, health), panics };
   const hosts = levels.map((level) => level.hosts);
   return { loads: percentages(hosts, sum(hosts)), panics };
+}
+
+/**
+ * How far the warmest group is through slow start: above 0, and at most 1. Groups are measured against it, since moving
+ * load to an equally cold group does not help.
+ */
+export function maxWarmth(groups: Iterable<Pick<Group<unknown, never>, 'available' | 'ready'>>): number {
+  let warmth = 0;
+  for (const { available, ready } of groups) if (available > 0) warmth = Math.max(warmth, ready / available);
+  return warmth || 1;
 }
 
 /** Validates the option `overprovisioning`, or returns its default. @throws InvalidOptionError */
