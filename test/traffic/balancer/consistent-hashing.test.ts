@@ -349,6 +349,12 @@ it('draining a server of a ketama ring moves no keys between the other servers',
   expect(KEYS.filter((key, i) => before[i] !== 'a' && balancer.pick(key).node !== before[i])).toEqual([]);
 });
 
+it('a client that starts during a drain places keys like one that saw it begin', () => {
+  const [early, late] = [7, 0].map((a) => hashing(Object.entries({ a, b: 100, c: 20, d: 50 }), { hash: ketamaRing }));
+  early!.add('a', 0);
+  expect(KEYS.map((key) => late!.pick(key).node)).toEqual(KEYS.map((key) => early!.pick(key).node));
+});
+
 it('requests without a key follow the weights', () => {
   const balancer = hashing(Object.entries({ stable: 95, canary: 5 }));
   const picks = Array.from({ length: 100 }, () => balancer.pick(undefined).node);

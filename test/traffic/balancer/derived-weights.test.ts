@@ -1,5 +1,12 @@
 import { expect, it } from 'vitest';
-import { AgentWeights, PowerOfTwoChoices, replaceNodes, ReportedWeights, type Balancer } from 'quorate/balancer';
+import {
+  AgentWeights,
+  PeakEwma,
+  PowerOfTwoChoices,
+  replaceNodes,
+  ReportedWeights,
+  type Balancer,
+} from 'quorate/balancer';
 import { Backups, HealthGate, SlowStart, TwoLevels } from 'quorate/balancer/layers';
 import { seededRandom } from 'quorate/core';
 
@@ -38,6 +45,15 @@ it.each([
   replaceNodes(balancer, { a: 1, b: 2, c: 2 });
   void new Weights(balancer);
   expect(idleShare(balancer)).toBeCloseTo(0.2, 1);
+});
+
+it('AgentWeights gives a light idle server of PeakEwma a reduced share', () => {
+  let now = 0;
+  const balancer = new PeakEwma({ a: 1, b: 4 }, { random: seededRandom(1), now: () => now++, decayMs: 1e6 });
+  void new AgentWeights(balancer);
+  const share = idleShare(balancer);
+  expect(share).toBeGreaterThan(0.08);
+  expect(share).toBeLessThan(0.3);
 });
 
 it('TwoLevels gives a small idle group its share when PowerOfTwoChoices picks the group', () => {

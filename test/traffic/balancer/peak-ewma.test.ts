@@ -84,6 +84,28 @@ describe('an aborted request', () => {
 });
 
 it.each([
+  ['as twice as slow as the slowest', 50, 1, 100],
+  ['as taking 10 s if no server has an estimate', 0, 1, 10_000],
+  ['as taking at most 10 s after many failures', 50, 20, 10_000],
+])('PeakEwma rates a new server that fails %s', (_, slowestMs, failures, expectedMs) => {
+  const winnerAgainst = (rivalMs: number): string => {
+    let now = 0;
+    const balancer = new PeakEwma(['old', 'new', 'rival'], { now: () => now, decayMs: 1e6 });
+    const send = (node: string, latencyMs: number, failed: boolean): void => {
+      const { done } = balancer.pickNode(node)!;
+      now += latencyMs;
+      done({ failed });
+    };
+    if (slowestMs > 0) send('old', slowestMs, false);
+    for (let i = 0; i < failures; i++) send('new', 1, true);
+    send('rival', rivalMs, false);
+    balancer.remove('old');
+    return balancer.pick().node;
+  };
+  expect([0.9 * expectedMs, 1.1 * expectedMs].map(winnerAgainst)).toEqual(['rival', 'new']);
+});
+
+it.each([
   ['keeps a fast server after one failure', [1], {}, 'fast'],
   ['counts concurrent failures once', [8], {}, 'fast'],
   ['leaves a fast server after consecutive failures', [1, 1, 1], {}, 'slow'],

@@ -403,6 +403,17 @@ it.each([
   expect(balancer.stateOf('a')!.weight).toBe(expected);
 });
 
+it('followEndpoints keeps a server drained over several lists, and removes it once it is not listed', async () => {
+  const balancer = new EarliestDeadlineFirst();
+  const { source } = await follow(balancer);
+  await source.emit(['a']);
+  balancer.add('a', 0);
+  for (const other of 'bcd') await source.emit(['a', other]);
+  expect(balancer.stateOf('a')?.weight).toBe(0);
+  await source.emit(['b']);
+  expect(balancer.nodes).toEqual(['b']);
+});
+
 describe('followEndpoints with a balancer that scales weights', () => {
   class Doubling extends EarliestDeadlineFirst {
     override add(node: string, weight = 1): void {

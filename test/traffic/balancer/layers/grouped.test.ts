@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ConsistentHashing, replaceNodes, RoundRobin, type Balancer } from 'quorate/balancer';
 import { Group } from '../../../../src/traffic/balancer/layers/grouped.js';
-import { PreferLocal, PriorityLevels, TwoLevels } from 'quorate/balancer/layers';
+import { ConnectionLimits, PreferLocal, PriorityLevels, TwoLevels } from 'quorate/balancer/layers';
 import { OverloadedError } from 'quorate/core';
 
 function setUp() {
@@ -73,6 +73,33 @@ describe('with a hashing strategy', () => {
     replaceNodes(balancer, nodes);
     balancer.setAvailable('a1', false);
     expect(new Set(placement(balancer)).size).toBe(3);
+    expect(placement(balancer)).toEqual(placement(balancer));
+  });
+
+  it('PriorityLevels splits requests without a key at random', () => {
+    const draws = [0.1, 0.9];
+    const priorityOf = (node: string): number => Number(zoneOf(node) === 'b');
+    const balancer = new PriorityLevels({ make, priorityOf, random: () => draws.shift()! });
+    replaceNodes(balancer, nodes);
+    balancer.setAvailable('a1', false);
+    expect([1, 2].map(() => zoneOf(balancer.pick('').node))).toEqual([...'ab']);
+  });
+
+  it('nested layers choose their groups independently', () => {
+    const zones = () => new PreferLocal({ make, zone: '0', zoneOf: (node) => node[1]! });
+    const balancer = new PriorityLevels({ make: zones, priorityOf: (node) => Number(node[0]) });
+    for (const node of ['00', '01', '10', '11']) {
+      balancer.add(node);
+      balancer.add(`${node}-down`);
+      balancer.setAvailable(`${node}-down`, false);
+    }
+    expect(new Set(placement(balancer)).size).toBe(4);
+  });
+
+  it('PreferLocal keeps each key on one server while the local zone is full', () => {
+    const balancer = new ConnectionLimits(new PreferLocal({ make, zone: 'a', zoneOf }), { maxPerNode: 200 });
+    replaceNodes(balancer, [...'abc']);
+    for (let i = 0; i < 200; i++) balancer.pickNode('a');
     expect(placement(balancer)).toEqual(placement(balancer));
   });
 

@@ -257,6 +257,17 @@ describe('hedged', () => {
 });
 
 describe('hedged with outlier ejection', () => {
+  it('sends no hedge to an ejected server', async () => {
+    const clock = new VirtualClock();
+    const balancer = new OutlierEjection(new RoundRobin(), { consecutiveFailures: 1, now: () => 0 });
+    for (const node of 'ab') balancer.add(node);
+    balancer.pickNode('a')!.done({ failed: true });
+    const send = (node: string) => new Promise((resolve) => clock.after(node === 'a' ? 1 : 100, () => resolve(node)));
+    const result = hedged(balancer, send, { idempotent: true, delayMs: 50, clock });
+    await clock.run(200);
+    expect(await result).toBe('b');
+  });
+
   it('retries on an ejected server when the only other server fails', async () => {
     const balancer = new OutlierEjection(new RoundRobin(), { consecutiveFailures: 1, now: () => 0 });
     for (const node of 'ab') balancer.add(node);

@@ -1,0 +1,73 @@
+import { describe, expect, it } from 'vitest';
+import { Group } from '../../../../src/traffic/balancer/layers/grouped.js';
+import { DOWN, DRAINED, EJECTED, FULL } from '../../../../src/traffic/balancer/reasons.js';
+import { RoundRobin } from '../../../../src/traffic/balancer/round-robin.js';
+
+function groupOf(nodes: string): Group<number, void> {
+  const group = new Group<number, void>(0, new RoundRobin());
+  for (const node of nodes) group.add(node, 2, true);
+  return group;
+}
+
+describe.each([
+  ['full', FULL, { hosts: 2, available: 2, availableWeight: 4 }, false],
+  ['ejected', EJECTED, { hosts: 2, available: 1, availableWeight: 2 }, true],
+  ['down', DOWN, { hosts: 2, available: 1, availableWeight: 2 }, true],
+  ['down and full', DOWN | FULL, { hosts: 2, available: 1, availableWeight: 2 }, false],
+  ['drained', DRAINED, { hosts: 1, available: 1, availableWeight: 2 }, false],
+])('a group with a server that is %s', (_, reasons, counts, isUsedInPanic) => {
+  it('counts its hosts and weights, and reports whether they changed', () => {
+    const group = groupOf('ab');
+    expect(group.setAvailable('a', false, reasons)).toBe(reasons !== FULL);
+    expect(group).toMatchObject({ ...counts, totalWeight: 4 });
+    expect(group.setAvailable('a', true)).toBe(reasons !== FULL);
+  });
+
+  it(`${isUsedInPanic ? 'uses' : 'skips'} it in panic mode, whenever it got that state`, () => {
+    const group = groupOf('ab');
+    const usable = (): string[] => [...'abc'].filter((node) => group.balancer.pickNode(node));
+    group.setAvailable('a', false, reasons);
+    group.panics = true;
+    group.setAvailable('b', false, reasons);
+    group.add('c', 1, false, 1, reasons);
+    expect(usable()).toEqual(isUsedInPanic ? [...'abc'] : []);
+    group.panics = false;
+    expect(usable()).toEqual([]);
+  });
+});
+
+describe("a group's ready servers", () => {
+  it('grow gradually if all servers are new', () => {
+    const group = groupOf('');
+    group.add('a', 1, true, 0.25);
+    expect(group.ready).toBe(0.25);
+  });
+
+  it.each([
+    ['in full if it has only been full', FULL, 2],
+    ['as a fraction if it has been down', DOWN, 1.25],
+  ])('include a warming server %s', (_, reasons, ready) => {
+    const group = groupOf('ab');
+    group.setAvailable('a', false, reasons);
+    group.setAvailable('a', true);
+    group.add('a', 1, true, 0.25);
+    expect(group.ready).toBe(ready);
+  });
+
+  it('are measured against the size of the group without its new servers', () => {
+    const group = groupOf('a');
+    group.add('down', 1, false);
+    for (const part of [0.5, 0.25]) group.add('new', 1, true, part);
+    expect(group.ready / group.hosts).toBe(1.25 / 2);
+  });
+});
+
+it('a group is draining only while its healthy servers, even full ones, have weight 0', () => {
+  const group = groupOf('ab');
+  group.add('a', 0, false, 1, FULL);
+  expect(group.isDraining).toBe(false);
+  group.setAvailable('b', false);
+  expect(group.isDraining).toBe(true);
+  group.setAvailable('a', false);
+  expect(group.isDraining).toBe(false);
+});

@@ -1,0 +1,15 @@
+import { expect, it, vi } from 'vitest';
+import { DOWN, EJECTED, FULL, pendingReasons, setReasons } from '../../../src/traffic/balancer/reasons.js';
+import { RoundRobin } from '../../../src/traffic/balancer/round-robin.js';
+
+it('reasons apply to one server, outlast a nested call, and end when setAvailable throws', () => {
+  const balancer = new RoundRobin();
+  const seen: number[] = [];
+  vi.spyOn(balancer, 'setAvailable').mockImplementation(() => {
+    setReasons(new RoundRobin(), 'b', EJECTED);
+    seen.push(pendingReasons('a'), pendingReasons('b'));
+    throw new RangeError('failed');
+  });
+  expect(() => setReasons(balancer, 'a', FULL)).toThrow(RangeError);
+  expect([...seen, pendingReasons('a')]).toEqual([FULL, DOWN, DOWN]);
+});
