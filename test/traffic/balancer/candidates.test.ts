@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { LeastConnections, LeastOutstanding } from 'quorate/balancer';
+import { LeastConnections, LeastOutstanding, PowerOfTwoChoices } from 'quorate/balancer';
 import { pickExcept } from 'quorate/balancer/layers';
+
+it('PowerOfTwoChoices by weight does not prefer an idle excluded server to a busy one', () => {
+  const balancer = new PowerOfTwoChoices([...'ab'], { drawByWeight: true, random: () => 0 });
+  balancer.pickNode('a');
+  expect(pickExcept(balancer, ['b']).node).toBe('a');
+});
 
 describe.each([
   ['LeastConnections', LeastConnections],

@@ -355,6 +355,21 @@ it('a client that starts during a drain places keys like one that saw it begin',
   expect(KEYS.map((key) => late!.pick(key).node)).toEqual(KEYS.map((key) => early!.pick(key).node));
 });
 
+it('a server that is removed and added again gets its keys back', () => {
+  const balancer = hashing(NAMES);
+  const before = KEYS.map((key) => balancer.pick(key).node);
+  balancer.remove('a');
+  balancer.add('a');
+  expect(KEYS.map((key) => balancer.pick(key).node)).toEqual(before);
+});
+
+it('requests without a key continue their rotation when the next server is removed', () => {
+  const balancer = hashing([...'ab']);
+  balancer.pick(undefined);
+  balancer.remove('b');
+  expect(balancer.pick(undefined).node).toBe('a');
+});
+
 it('requests without a key follow the weights', () => {
   const balancer = hashing(Object.entries({ stable: 95, canary: 5 }));
   const picks = Array.from({ length: 100 }, () => balancer.pick(undefined).node);

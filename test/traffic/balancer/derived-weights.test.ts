@@ -56,6 +56,14 @@ it('AgentWeights gives a light idle server of PeakEwma a reduced share', () => {
   expect(share).toBeLessThan(0.3);
 });
 
+it('PowerOfTwoChoices follows a derived weight that changes between picks', () => {
+  const balancer = new SlowStart(make(), { now: () => 0 });
+  replaceNodes(balancer, { a: 1, b: 4 });
+  balancer.pick().done();
+  balancer.add('a', 16);
+  expect(idleShare(balancer)).toBeCloseTo(0.8, 1);
+});
+
 it('TwoLevels gives a small idle group its share when PowerOfTwoChoices picks the group', () => {
   const balancer = new TwoLevels({ make, groups: make(), groupOf: (node) => node[0]! });
   replaceNodes(balancer, ['a', 'b1', 'b2', 'c1', 'c2']);

@@ -131,6 +131,29 @@ describe.each([true, false])('a custom strategy (with `stateOf`: %s)', (hasState
   });
 });
 
+it('pickExcept ends the lease with which it probes a custom strategy without `stateOf`', () => {
+  const done = vi.fn();
+  const balancer = { ...firstAvailable(false), pickNode: (node: string) => ({ node, done }) };
+  for (const node of 'ab') balancer.add(node);
+  pickExcept(balancer, ['a']);
+  expect(done.mock.calls).toEqual([[{ aborted: true }]]);
+});
+
+it("a request's exclusions still apply after a custom layer's own pickExcept has failed", () => {
+  class Preferring extends Layer {
+    override pick(): Lease {
+      try {
+        return pickExcept(this.inner, ['b']);
+      } catch {
+        return super.pick();
+      }
+    }
+  }
+  const balancer = new Preferring(new RoundRobin());
+  replaceNodes(balancer, [...'ab']);
+  expect(pickExcept(balancer, ['a']).node).toBe('b');
+});
+
 it("a custom layer's exclusions add to those of the request", () => {
   class Avoiding extends Layer {
     override pick(): Lease {

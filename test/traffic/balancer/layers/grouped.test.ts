@@ -103,6 +103,15 @@ describe('with a hashing strategy', () => {
     expect(placement(balancer)).toEqual(placement(balancer));
   });
 
+  it('TwoLevels keeps keys in their groups after a failure if a layer wraps the hash of the groups', () => {
+    const groups = new ConnectionLimits(make(), { maxPerNode: 1000 });
+    const balancer = new TwoLevels({ make, groups, groupOf: zoneOf });
+    replaceNodes(balancer, nodes);
+    const before = placement(balancer).map(zoneOf);
+    balancer.setAvailable('a1', false);
+    expect(placement(balancer).map(zoneOf)).toEqual(before);
+  });
+
   it("TwoLevels moves only a failed server's keys", () => {
     const balancer = new TwoLevels({ make, groups: make(), groupOf: zoneOf });
     replaceNodes(balancer, nodes);

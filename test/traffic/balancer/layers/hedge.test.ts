@@ -10,6 +10,8 @@ import {
   type HedgeOptions,
 } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
+import { AttemptTracker } from '../../../../src/traffic/balancer/layers/attempts.js';
+import { Hedge } from '../../../../src/traffic/balancer/layers/hedge.js';
 
 const NODES = ['a', 'b', 'c'];
 
@@ -266,6 +268,16 @@ describe('hedged with outlier ejection', () => {
     const result = hedged(balancer, send, { idempotent: true, delayMs: 50, clock });
     await clock.run(200);
     expect(await result).toBe('b');
+  });
+
+  it('retries on an ejected server if the error rules out the same server', async () => {
+    const balancer = new OutlierEjection<void>(new RoundRobin(), { consecutiveFailures: 1, now: () => 0 });
+    for (const node of 'ab') balancer.add(node);
+    balancer.pickNode('a')!.done({ failed: true });
+    const send = (node: string) => (node === 'a' ? node : Promise.reject(new Error('status 503')));
+    const rules = { budget: new RetryBudget(), maxAttempts: 2, clock: new VirtualClock() };
+    const plan = { send, delayMs: 50, maxAttempts: 2, mayRetry: () => true, mayRetrySameServer: () => false };
+    expect(await new Hedge<void, string>(new AttemptTracker<void>(balancer, undefined, rules), plan).run()).toBe('a');
   });
 
   it('retries on an ejected server when the only other server fails', async () => {

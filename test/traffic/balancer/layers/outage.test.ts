@@ -35,6 +35,18 @@ it('in an outage, one request in 10 s tries every server, and the others try ten
   expect(await countConnects()).toBe(40);
 });
 
+it('requests share their failed connects in an outage that begins after a long uptime', async () => {
+  const { clock, countConnects } = setUp();
+  clock.advance(60_000);
+  expect([await countConnects(), await countConnects()]).toEqual([40, 10]);
+});
+
+it('a request stops searching once it has tried every server of a small fleet', async () => {
+  const { balancer, countConnects } = setUp();
+  for (const node of balancer.nodes.slice(5)) balancer.remove(node);
+  expect(await countConnects()).toBe(5);
+});
+
 it('a request stops searching for a reachable server after 10 s', async () => {
   expect(await setUp(500).countConnects()).toBe(20);
 });
@@ -43,6 +55,12 @@ it('a request stops searching when the untried servers are down', async () => {
   const { balancer, countConnects } = setUp();
   for (const node of balancer.nodes.slice(15)) balancer.setAvailable(node, false);
   expect(await countConnects()).toBe(15);
+});
+
+it('a request backs off after a failed connect within `maxAttempts`', async () => {
+  const { clock, countConnects } = setUp();
+  const [endedAt] = await Promise.all([countConnects(1000).then(() => clock.now()), clock.run(100_000)]);
+  expect(endedAt).toBeGreaterThan(0);
 });
 
 it('a request searches without a backoff beyond `maxAttempts`', async () => {

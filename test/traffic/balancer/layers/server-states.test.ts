@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { NoNodeError, type Balancer, type Lease } from '../../../../src/traffic/balancer/balancer.js';
 import { Backups } from '../../../../src/traffic/balancer/layers/backups.js';
 import { ConnectionLimits } from '../../../../src/traffic/balancer/layers/connection-limits.js';
+import { isUsable } from '../../../../src/traffic/balancer/layers/effective-state.js';
 import { Layer } from '../../../../src/traffic/balancer/layers/layer.js';
 import { OutlierEjection } from '../../../../src/traffic/balancer/layers/outlier-ejection.js';
 import { pickExcept } from '../../../../src/traffic/balancer/layers/pick-except.js';
@@ -80,6 +81,42 @@ describe.each<[string, () => Balancer]>([
     balancer.add('c', 0);
     expect([balancer.pick().node, balancer.pick().node]).toEqual([...'ab']);
     expect(() => balancer.pick()).toThrow(OVERLOADED);
+  });
+});
+
+it('a server of a custom strategy counts as usable, since its state is unknown', () => {
+  expect(isUsable(filled(custom(), 'a'), 'a')).toBe(true);
+});
+
+it('a layer reports a new server as available', () => {
+  expect(filled(limited(make()), 'a').stateOf('a')).toMatchObject({ weight: 1, available: true });
+});
+
+describe('TwoLevels', () => {
+  it('stops asking a custom group balancer that keeps returning an exhausted group', () => {
+    let picks = 0;
+    const pick = (): Lease => {
+      if (++picks > 100) throw new RangeError('endless loop');
+      return { node: 'a', done: () => {} };
+    };
+    const balancer = filled(new TwoLevels({ make, groups: { ...custom(), pick }, groupOf: String }), 'a');
+    expect(() => pickExcept(balancer, ['a'])).toThrow(NoNodeError);
+  });
+
+  it('takes no last resort from a group with weight 0', () => {
+    const balancer = filled(
+      ejecting(new TwoLevels({ make, groups: make(), groupOf: String, weightOf: () => 0 })),
+      'ab',
+    );
+    fail(balancer, 'a');
+    expect(() => balancer.pick()).toThrow(NoNodeError);
+  });
+
+  it('takes no last resort from a full group that has a healthy server', () => {
+    const balancer = filled(ejecting(new TwoLevels({ make, groups: limited(make()), groupOf: () => 'g' })), 'ab');
+    fail(balancer, 'a');
+    balancer.pick();
+    expect(() => pickExcept(balancer, ['b'])).toThrow(OVERLOADED);
   });
 });
 

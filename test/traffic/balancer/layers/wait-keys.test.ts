@@ -59,6 +59,16 @@ describe('ServerQueue', () => {
     expect(later).toHaveBeenCalledOnce();
   });
 
+  it('lets enclosing layers see a result before it offers the released server', async () => {
+    const { queue, enqueue } = setUp();
+    queue.outer = queue;
+    enqueue({}).mockReturnValue({});
+    queue.onRelease();
+    expect(queue.length).toBe(1);
+    await Promise.resolve();
+    expect(queue.length).toBe(0);
+  });
+
   it('picks at once for a new request after the last queued one was aborted', () => {
     const { queue, enqueue } = setUp();
     const caller = new AbortController();

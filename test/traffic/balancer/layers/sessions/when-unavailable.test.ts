@@ -1,10 +1,21 @@
 import { describe, expect, it } from 'vitest';
 import { replaceNodes, RoundRobin, type Balancer, type Lease } from 'quorate/balancer';
-import { ConnectionLimits, CookieSessions, SessionTable } from 'quorate/balancer/layers';
+import { ConnectionLimits, CookieSessions, hedged, SessionTable } from 'quorate/balancer/layers';
 import { VirtualClock } from 'quorate/testing';
 
 const request = (session: string) => ({ headers: { cookie: `s=${session}` } });
 type SessionRequest = ReturnType<typeof request>;
+
+it('CookieSessions with `waitWhenFull` hedges to another server while the first attempt fills its own', async () => {
+  const clock = new VirtualClock();
+  const limits = new ConnectionLimits<SessionRequest>(new RoundRobin(), { maxPerNode: 1, clock });
+  replaceNodes(limits, [...'ab']);
+  const sessions = new CookieSessions(limits, { name: 's', idOf: String, waitWhenFull: true });
+  const send = (node: string) => new Promise((resolve) => clock.after(node === 'a' ? 100 : 1, () => resolve(node)));
+  const result = hedged(sessions, request('a'), send, { idempotent: true, delayMs: 50, clock });
+  await clock.run(200);
+  expect(await result).toBe('b');
+});
 
 describe.each(['SessionTable', 'CookieSessions'])('%s with `waitWhenFull`', (name) => {
   /** Sessions a and b each fill the server of that name. */
@@ -36,6 +47,13 @@ describe.each(['SessionTable', 'CookieSessions'])('%s with `waitWhenFull`', (nam
     expect(await second).toBe('b');
     a.done();
     expect(await first).toBe('a');
+  });
+
+  it('moves a session whose server was removed', () => {
+    const { balancer, pick, b } = setUp();
+    b.done();
+    balancer.remove('a');
+    expect(pick('a').node).toBe('b');
   });
 
   it('moves a waiting session when its server goes down', async () => {
