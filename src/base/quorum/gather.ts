@@ -213,6 +213,11 @@ export class GatherCall<Answer> {
     return this.#isDecided;
   }
 
+  /** Lets the process exit before the call is decided. */
+  unref(): void {
+    this.#releaseKeepAlive();
+  }
+
   /** Asks all remaining members, unless the call is decided. */
   askAll(): void {
     for (const index of this.#states.keys()) this.#ask(index);

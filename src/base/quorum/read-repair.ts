@@ -74,8 +74,8 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
   };
   const order = (a: Answer, b: Answer): number => checkNumber('compare(a, b)', compare(a, b), ANY_NUMBER);
   const reads = new GatherCall(checkFunction('read', read), systems.read, { ...gatherOptions, stopRest: true });
-  const { yes } = await decide(reads);
   try {
+    const { yes } = await decide(reads);
     const [source, value] = [...yes].reduce((newest, entry) => (order(entry[1], newest[1]) < 0 ? newest : entry));
     const { members } = systems.write;
     const upToDateMembers = members.filter((member) => yes.has(member) && order(yes.get(member)!, value) === 0);

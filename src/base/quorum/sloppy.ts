@@ -47,7 +47,7 @@ export interface Held<Answer> {
  * writes to a fallback (Dynamo 2007, section 4.6). The fallback keeps the value in {@link Hints} and delivers it when
  * the home recovers (hinted handoff).
  *
- * A fallback counts for one home. If that home answers after all, the fallback may be asked again, for another home.
+ * A fallback counts for one home. If that home no longer needs it, the fallback may be asked again, for another home.
  *
  * Writes succeed while most homes are down, but **a later read may miss them** until the hints are delivered. If a
  * fallback is lost, so are its hints. Use it for data whose versions can be merged later.
@@ -82,20 +82,22 @@ class HomeWrite<Answer> {
   readonly result = deferred<Held<Answer>>();
   /** The requests that are pending or accepted, by member. */
   readonly calls = new Map<NodeId, GatherCall<Answer>>();
+  /** The fallbacks that no other home may use. */
+  readonly reserved = new Set<NodeId>();
   readonly failedCalls: GatherCall<Answer>[] = [];
   readonly no = new Map<NodeId, unknown>();
   readonly unknown = new Map<NodeId, unknown>();
   held: Held<Answer> | undefined;
   isOpen = true;
-  cancelHedge: Cancel = () => {};
+  cancelHedge: Cancel | undefined;
 
   constructor(home: NodeId) {
     this.home = home;
   }
 
-  /** Whether the home may still answer, and so free a fallback. */
+  /** Whether an answer may still free a fallback. */
   get mayFreeFallback(): boolean {
-    return this.calls.size > 1 && this.calls.has(this.home) && this.held?.by !== this.home;
+    return this.reserved.size > (this.calls.has(this.home) ? 0 : 1);
   }
 }
 
@@ -146,20 +148,20 @@ class SloppyCall<Answer> {
       write.held = undefined;
       this.#stop(write, signal.reason);
     });
-    this.#hedgeLater(write);
     this.#ask(write, home);
     return write.result.promise;
   }
 
   #hedgeLater(write: HomeWrite<Answer>): void {
-    write.cancelHedge = onDeadline(this.#clock, this.#options.hedgeAfterMs ?? this.#remainingMs / 2, () => {
-      if (this.#freeFallbacks.length > 0) this.#hedgeLater(write);
+    write.cancelHedge ??= onDeadline(this.#clock, this.#options.hedgeAfterMs ?? this.#remainingMs / 2, () => {
+      write.cancelHedge = undefined;
       this.#waiting.add(write);
       this.#assignFallbacks();
     });
   }
 
   #ask(write: HomeWrite<Answer>, member: NodeId): void {
+    this.#hedgeLater(write);
     const request = this.#request;
     const hintFor = member === write.home ? null : write.home;
     const options = { ...pickOptions(this.#options, 'clock signal accepts'), timeoutMs: this.#remainingMs };
@@ -172,22 +174,26 @@ class SloppyCall<Answer> {
   }
 
   #onAccepted(write: HomeWrite<Answer>, held: Held<Answer>): void {
-    const freesFallbacks = held.by === write.home && !this.quorum.isDecided;
     if (write.isOpen) {
       this.#close(write);
       write.result.resolve((write.held = held));
-    } else if (freesFallbacks && write.held !== undefined) {
+    } else if (held.by === write.home && !this.quorum.isDecided && write.held !== undefined) {
       // The caller has not seen the fallback's answer yet, so the home's can replace it.
       write.calls.get(write.held.by)!.abort();
       Object.assign(write.held, held);
     } else write.calls.get(held.by)!.abort();
-    if (freesFallbacks) this.#freeFallbacks.push(...this.#fallbacks.filter((member) => write.calls.has(member)));
+    for (const member of write.reserved)
+      if (member !== write.held?.by && write.reserved.delete(member)) this.#freeFallbacks.push(member);
+    // A default hedge must not cost a fallback its place in the order.
+    if (this.#options.hedgeAfterMs === undefined && write.calls.size > 1)
+      this.#freeFallbacks.sort((a, b) => this.#fallbacks.indexOf(a) - this.#fallbacks.indexOf(b));
     this.#assignFallbacks();
   }
 
   #onFailed(write: HomeWrite<Answer>, member: NodeId, error: unknown): void {
     write.failedCalls.push(write.calls.get(member)!);
     write.calls.delete(member);
+    write.reserved.delete(member);
     // A timeout (`cause`) or an abort ends the whole call, so it needs no fallback.
     if (!(error instanceof QuorumNotReachedError) || error.cause !== undefined) return;
     if (write.isOpen) {
@@ -204,6 +210,7 @@ class SloppyCall<Answer> {
       const fallback = this.#freeFallbacks.shift();
       if (fallback !== undefined) {
         this.#waiting.delete(write);
+        write.reserved.add(fallback);
         this.#ask(write, fallback);
       } else if (
         write.calls.size === 0 &&
@@ -235,7 +242,8 @@ class SloppyCall<Answer> {
 
   #close(write: HomeWrite<Answer>): void {
     write.isOpen = false;
-    write.cancelHedge();
+    write.cancelHedge?.();
+    for (const call of write.calls.values()) call.unref();
     this.#waiting.delete(write);
   }
 }

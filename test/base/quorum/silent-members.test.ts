@@ -75,6 +75,12 @@ describe('readRepair', () => {
     },
   );
 
+  it('aborts all reads if they reach no quorum', async () => {
+    const { result, open } = read({ c: 1, d: 2 });
+    await expect(result).rejects.toMatchObject({ code: 'quorum-not-reached' });
+    expect(open()).toEqual([]);
+  });
+
   it('aborts all reads if the write-back fails', async () => {
     const { result, open } = read({ c: 1, d: 2, e: 3 });
     await expect(result).rejects.toMatchObject({ code: 'quorum-not-reached' });
