@@ -29,7 +29,8 @@ export class PointList {
     this.#length += count;
     if (this.#length > this.#hashes.length) {
       const capacity = Math.max(this.#length, 2 * at);
-      [this.#hashes, this.#nodes] = [grow(this.#hashes, capacity), grow(this.#nodes, capacity)];
+      this.#hashes = grow(this.#hashes, capacity);
+      this.#nodes = grow(this.#nodes, capacity);
     }
     if (at > 0 && node < this.#nodes[at - 1]!) this.#isAscending = false;
     return at;
@@ -59,7 +60,8 @@ const DIGITS = 2 ** DIGIT_BITS;
  */
 function radixSort(keys: Uint32Array, values: Uint32Array): [Uint32Array, Uint32Array] {
   const { length } = keys;
-  let [toKeys, toValues]: [Uint32Array, Uint32Array] = [new Uint32Array(length), new Uint32Array(length)];
+  let toKeys: Uint32Array = new Uint32Array(length);
+  let toValues: Uint32Array = new Uint32Array(length);
   // The number of passes (three) is odd, so the result ends up in the new arrays.
   for (let shift = 0; shift < 32; shift += DIGIT_BITS) {
     const starts = new Uint32Array(DIGITS + 1);
@@ -80,12 +82,7 @@ const REMOVED = 0xffff_ffff;
 
 /** Splits values of the form `hash * 2^20 + node` into hashes and node numbers. */
 function unpack(packed: ArrayLike<number>): [Uint32Array, Uint32Array] {
-  const [hashes, nodes] = [new Uint32Array(packed.length), new Uint32Array(packed.length)];
-  for (let point = 0; point < packed.length; point++) {
-    hashes[point] = Math.floor(packed[point]! / 2 ** 20);
-    nodes[point] = packed[point]! % 2 ** 20;
-  }
-  return [hashes, nodes];
+  return [Uint32Array.from(packed, (point) => point / 2 ** 20), Uint32Array.from(packed, (point) => point % 2 ** 20)];
 }
 
 /**
@@ -107,7 +104,7 @@ export class Points {
    * @param numbers - the node number of each point, ascending where hashes are equal
    */
   constructor(points: Uint32Array | Float64Array, numbers?: Uint32Array) {
-    const [hashes, nodes] = numbers === undefined ? unpack(points) : [points as Uint32Array, numbers];
+    const [hashes, nodes] = numbers ? [points as Uint32Array, numbers] : unpack(points);
     const { length } = hashes;
     this.length = length;
     this.#hashes = hashes;
@@ -153,9 +150,10 @@ export class Points {
    */
   changed(numbers: Uint32Array, others: Points, otherNumbers: Uint32Array): Points {
     const maxLength = this.length + others.length;
-    const [hashes, nodes] = [new Uint32Array(maxLength), new Uint32Array(maxLength)];
-    let [length, point, other] = [0, 0, 0];
-    for (; ; length++) {
+    const hashes = new Uint32Array(maxLength);
+    const nodes = new Uint32Array(maxLength);
+    let length = 0;
+    for (let point = 0, other = 0; ; length++) {
       while (point < this.length && numbers[this.#nodes[point]!] === REMOVED) point++;
       if (point === this.length && other === others.length) break;
       const hash = point < this.length ? this.#hashes[point]! : Infinity;

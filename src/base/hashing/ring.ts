@@ -5,6 +5,7 @@
 import { sum } from '../core/arithmetic.js';
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
+import { warnOnce } from '../core/report.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './layout-hash.js';
@@ -84,7 +85,7 @@ class RingLayout implements Layout {
     const found = new Set<number>();
     for (let step = 0, at = points.next(hash); step < points.length && found.size < wanted; step++) {
       if (this.#isUsable(at)) found.add(points.node(at));
-      at = at + 1 === points.length ? 0 : at + 1;
+      at = (at + 1) % points.length;
     }
     return found;
   }
@@ -123,6 +124,12 @@ const MAX_WEIGHTED_POINTS = 2 ** 23;
  * separately.
  */
 const MIN_SEQUENCE_POINTS = 1024;
+/** If small weights leave every node with fewer virtual nodes than this, keys spread unevenly. */
+const FEW_POINTS = 40;
+
+function warnOfWeights(problem: string): void {
+  warnOnce(problem, 'ring-weights', () => `HashRing weights are too ${problem}; use weights near 1`);
+}
 
 /**
  * A hash ring (Karger et al. 1997). **Start with this one.** When a node is added or removed, only its keys move.
@@ -134,7 +141,8 @@ const MIN_SEQUENCE_POINTS = 1024;
  * 0, in `getN` too. If the total exceeds 8,388,608, weights become
  * relative shares instead. Most keys move once when the total crosses that limit. Above the limit, if weights are
  * unequal, adding or removing a node also moves a few keys between other nodes, and a node below 1/300 of the average
- * weight may get no keys.
+ * weight may get no keys. The ring warns once above the limit, and once if weights below 1 leave every node with fewer
+ * than 40 virtual nodes.
  *
  * A lookup takes O(1), but the first one after a change takes O(virtual nodes). Uses 10 bytes per virtual node.
  *
@@ -171,7 +179,9 @@ export class HashRing extends Ring {
   protected override sizes(weights: readonly number[]): readonly number[] {
     const counts = weights.map((weight) => Math.round(weight * this.#pointsPerNode));
     const unweightedTotal = weights.length * this.#pointsPerNode;
+    if (counts.every((count) => count < Math.min(FEW_POINTS, this.#pointsPerNode))) warnOfWeights('small');
     if (sum(counts) <= Math.max(MAX_WEIGHTED_POINTS, unweightedTotal)) return counts;
+    warnOfWeights('large');
     const total = sum(weights);
     return weights.map((weight) => Math.round((weight / total) * unweightedTotal));
   }
