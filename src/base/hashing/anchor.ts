@@ -35,6 +35,8 @@ export interface AnchorHashOptions {
  *
  * A lookup takes about 1 + ln(capacity / nodes) steps. Uses 20 bytes per unit of capacity. The most loaded node has 1 %
  * more keys than the average with ten nodes, and 3 % more with a hundred.
+ *
+ * Do not place replicas with `getN`: one change of nodes can replace several nodes of a key. Use `HashRing` for that.
  */
 export class AnchorHash extends BucketHash {
   /** The maximum number of nodes. */

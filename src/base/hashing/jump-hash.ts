@@ -22,6 +22,8 @@ export interface JumpHashOptions {
  *
  * A lookup takes O(ln nodes). Stores only the names.
  *
+ * Do not place replicas with `getN`: one change of nodes can replace several nodes of a key. Use `HashRing` for that.
+ *
  * @throws InvalidOptionError
  */
 export class JumpHash extends LaidOut {

@@ -54,6 +54,8 @@ export interface MaglevOptions {
  * A lookup takes O(1), but the first one after a change takes about 10 ms. `getN` for all nodes takes O(slots) if
  * weights are very unequal. Uses 4 bytes per slot.
  *
+ * Do not place replicas with `getN`: one change of nodes can replace several nodes of a key. Use `HashRing` for that.
+ *
  * @throws InvalidOptionError
  */
 export class Maglev extends LaidOut {

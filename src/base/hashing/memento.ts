@@ -28,6 +28,8 @@ export interface MementoHashOptions {
  *
  * A lookup takes O(ln nodes), and longer after many removals. If most nodes are permanently gone, create a new
  * instance. The most loaded node has 1 % more keys than the average with ten nodes, and 3 % more with a hundred.
+ *
+ * Do not place replicas with `getN`: one change of nodes can replace several nodes of a key. Use `HashRing` for that.
  */
 export class MementoHash extends BucketHash {
   /** The number of buckets, including removed ones. */

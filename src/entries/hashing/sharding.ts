@@ -9,6 +9,11 @@ export type { KeyRange } from '../../base/hashing/sharding/partition.js';
 export type { HashShardMapJson, RangeShardMapJson, ShardMapJson } from '../../base/hashing/sharding/shard-map-json.js';
 export { checkEpoch, EpochMismatchError, newerMap } from '../../base/hashing/sharding/epoch.js';
 export type { Move } from '../../base/hashing/sharding/move.js';
-export { planMoves, rebalance, type RebalanceOptions } from '../../base/hashing/sharding/rebalance.js';
+export {
+  planMoves,
+  rebalance,
+  type PlanMovesOptions,
+  type RebalanceOptions,
+} from '../../base/hashing/sharding/rebalance.js';
 export { Rebalancer } from '../../base/hashing/sharding/rebalancer.js';
 export type { MoveStep, RebalancerOptions, RebalancerStatus } from '../../base/hashing/sharding/rebalancer.js';

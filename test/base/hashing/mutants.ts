@@ -164,11 +164,11 @@ export const hashingMutants: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'the removal step inherits the attempt count of the copy step',
+    name: 'the removal step starts with its attempts used up',
     suite: 'test/base/hashing/sharding/rebalancer.test.ts',
     file: 'base/hashing/sharding/rebalancer.ts',
     find: 'move.from }, attempts: 0',
-    replace: 'move.from }, attempts: pending.attempts',
+    replace: 'move.from }, attempts: this.#limits.maxAttempts',
   },
   {
     name: 'Maglev places keys differently from the last release',

@@ -1,6 +1,6 @@
 import * as h from '../../../src/entries/hashing.js';
 import { md5 } from '../../../src/entries/hashing/node.js';
-import { rebalance, Rebalancer, ShardMap } from '../../../src/entries/hashing/sharding.js';
+import { planMoves, rebalance, Rebalancer, ShardMap } from '../../../src/entries/hashing/sharding.js';
 import type { Tables } from '../table.js';
 
 export default {
@@ -19,9 +19,10 @@ export default {
     },
   },
   'quorate/hashing/sharding': {
-    plain: `EpochMismatchError checkEpoch newerMap planMoves`,
+    plain: `EpochMismatchError checkEpoch newerMap`,
     rows: {
       ShardMap: { make: (more) => ShardMap.byHash(1, more) },
+      planMoves: { make: (more) => planMoves(ShardMap.byHash(1), ShardMap.byHash(1), more) },
       rebalance: { make: (more) => rebalance(ShardMap.byHash(1), ['a'], { replicas: 1, ...more }) },
       Rebalancer: { make: (more) => new Rebalancer(ShardMap.byHash(1), [], more) },
     },

@@ -31,7 +31,7 @@ export class EpochMismatchError extends QuorateError {
  * Throws if a request was made with a different epoch, because its shard may have been moved, split or merged. Call it
  * before you serve a key. O(1).
  *
- * @param theirs - the epoch in the request
+ * @param theirs - the epoch in the request, as a number; convert a header with `Number()`
  * @throws EpochMismatchError with code `stale-epoch` if the epoch of the request is older, or `unknown-epoch` if it is
  * newer
  * @throws MalformedError if `theirs` is not a valid epoch
@@ -39,7 +39,7 @@ export class EpochMismatchError extends QuorateError {
 export function checkEpoch(theirs: unknown, ours: number): void {
   checkNumber('ours', ours, { min: 1 });
   if (typeof theirs !== 'number' || !Number.isSafeInteger(theirs) || theirs < 1)
-    throw new MalformedError('an epoch must be a positive whole number');
+    throw new MalformedError('an epoch must be a positive whole number; convert a string with Number()');
   if (theirs !== ours) throw new EpochMismatchError(theirs, ours);
 }
 

@@ -1,4 +1,5 @@
 import { InvalidOptionError } from '../../core/errors.js';
+import { checkList } from '../../core/options.js';
 
 /**
  * A move of one replica of a shard between nodes. `from` is null for a new replica, and `to` is null for a removed one.
@@ -9,6 +10,11 @@ export interface Move {
   readonly shard: number;
   readonly from: string | null;
   readonly to: string | null;
+  /**
+   * The shard's nodes after all its moves, primary first. Only plans made with `matchOrder` or `balancePrimaries` have
+   * it. If `from` and `to` are both null, the move only changes the order.
+   */
+  readonly nodeOrder?: readonly string[];
 }
 
 /** The moves from `before` to `after`. Each leaving node is paired with a joining one. */
@@ -22,12 +28,31 @@ export function movesBetween(shard: number, before: readonly string[], after: re
   }));
 }
 
+/** Like {@link movesBetween}, but the moves also give the nodes the order of `after`. */
+export function orderedMovesBetween(shard: number, before: readonly string[], after: readonly string[]): Move[] {
+  const moves = movesBetween(shard, before, after);
+  if (moves.length === 0 && before.some((node, i) => node !== after[i])) moves.push({ shard, from: null, to: null });
+  return moves.map((move) => ({ ...move, nodeOrder: after }));
+}
+
+/** Sorts the nodes that `order` lists. The other nodes keep their positions. */
+export function inOrder(nodes: readonly string[], order: Iterable<string>): string[] {
+  const listed = new Set(order);
+  const sorted = [...listed].filter((node) => nodes.includes(node));
+  return nodes.map((node) => (listed.has(node) ? sorted.shift()! : node));
+}
+
 /**
- * The nodes of a shard after a move. The new node takes the old node's position in the list.
+ * The nodes of a shard after a move. Without `nodeOrder`, the new node takes the old node's position in the list.
  *
  * @throws InvalidOptionError
  */
-export function applyMove(nodes: readonly string[], { shard, from, to }: Move): string[] {
+export function applyMove(nodes: readonly string[], move: Move): string[] {
+  const moved = replaceNode(nodes, move);
+  return move.nodeOrder === undefined ? moved : inOrder(moved, checkList('nodeOrder', move.nodeOrder, 'names'));
+}
+
+function replaceNode(nodes: readonly string[], { shard, from, to }: Move): string[] {
   if (to !== null && nodes.includes(to))
     throw new InvalidOptionError('to', to, `a node that does not hold shard ${shard} already`);
   if (from === null) return to === null ? [...nodes] : [...nodes, to];

@@ -6,10 +6,13 @@
 import { groupBy } from '../../collections/grouped.js';
 import { greatestCommonDivisor, sum } from '../../core/arithmetic.js';
 import { InvalidOptionError } from '../../core/errors.js';
-import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../../core/options.js';
+import { checkBoolean, checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../../core/options.js';
+import { warnOnce } from '../../core/report.js';
 import { checkNodes, type NodesLike } from '../consistent-hash.js';
+import { derive32 } from '../mix.js';
 import { FlowNetwork } from './flow.js';
-import { movesBetween, type Move } from './move.js';
+import { movesBetween, orderedMovesBetween, type Move } from './move.js';
+import { withEvenPrimaries } from './primaries.js';
 import { MAX_REPLICAS } from './shard-map-json.js';
 import { checkMap, type ShardMap } from './shard-map.js';
 
@@ -19,7 +22,7 @@ const MAX_PAIRS = 2 ** 22;
 /** Options of {@link rebalance}. */
 export interface RebalanceOptions {
   /**
-   * How many replicas each shard has. Pass it if a move may be unfinished, since that shard has one more.
+   * How many replicas each shard has. Pass it if a move may be unfinished, since that shard has extra ones.
    *
    * @defaultValue the highest number of replicas that any shard has now; 1 if there are none
    */
@@ -30,19 +33,38 @@ export interface RebalanceOptions {
    * @defaultValue no zones
    */
   readonly zoneOf?: (node: string) => string;
+  /**
+   * Also spreads the primaries: with three replicas, each node is the primary of a third of its shards. It also varies
+   * which nodes hold new replicas together. Recommended with `zoneOf`, where many nodes otherwise get no primary.
+   *
+   * @defaultValue false
+   */
+  readonly balancePrimaries?: boolean;
+}
+
+/** Options of {@link planMoves}. */
+export interface PlanMovesOptions {
+  /**
+   * Whether the plan also gives each shard's nodes the target's order, and so the target's primary.
+   *
+   * @defaultValue false: a new node takes the position of the node that it replaces
+   */
+  readonly matchOrder?: boolean;
 }
 
 /**
- * The moves from one map to another with the same shards. O(shards).
+ * The moves from one map to another with the same shards. Pass `matchOrder` if primaries matter. O(shards).
  *
  * @throws InvalidOptionError if the two maps do not have the same shards
  */
-export function planMoves(from: ShardMap, to: ShardMap): Move[] {
+export function planMoves(from: ShardMap, to: ShardMap, options: PlanMovesOptions = {}): Move[] {
+  const { matchOrder = false } = checkOptionKeysLite('planMoves', checkOptions('options', options), 'matchOrder');
   checkMap('from', from);
   checkMap('to', to);
   if (!from.hasSameShards(to))
     throw new InvalidOptionError('to', to, 'a map with the same shards; split or merge first');
-  return from.shards.flatMap(({ id, nodes }, i) => movesBetween(id, nodes, to.shards[i]!.nodes));
+  const movesOf = checkBoolean('matchOrder', matchOrder) ? orderedMovesBetween : movesBetween;
+  return from.shards.flatMap(({ id, nodes }, i) => movesOf(id, nodes, to.shards[i]!.nodes));
 }
 
 /**
@@ -50,9 +72,9 @@ export function planMoves(from: ShardMap, to: ShardMap): Move[] {
  * nodes and, if possible, in different zones. Use it to place a new map, to add, drain (weight 0) or remove nodes, and
  * to change the number of replicas. Equal inputs give equal plans everywhere.
  *
- * It ignores the size and load of shards, and which replica is the primary. With 100 nodes, it takes 40 ms for 1,024
- * shards and half a second for 16,384. If shards times nodes exceeds 4,194,304, a plan may copy a few more replicas
- * than necessary.
+ * It ignores the size and load of shards and, without `balancePrimaries`, which replica is the primary. With 100 nodes,
+ * it takes 40 ms for 1,024 shards and half a second for 16,384. If shards times nodes exceeds 4,194,304, a plan may
+ * copy a few more replicas than necessary.
  *
  * @param nodes - names, or names with weights; there must be at least as many nodes with a weight above 0 as a shard
  * has replicas
@@ -60,9 +82,11 @@ export function planMoves(from: ShardMap, to: ShardMap): Move[] {
  */
 export function rebalance(map: ShardMap, nodes: NodesLike, options: RebalanceOptions = {}): Move[] {
   checkOptions('options', options);
-  checkOptionKeysLite('rebalance', options, 'replicas zoneOf');
-  const currentReplicas = checkMap('map', map).shards.reduce((most, shard) => Math.max(most, shard.nodes.length), 1);
-  const replicas = checkNumber('replicas', options.replicas ?? currentReplicas, { min: 1, max: MAX_REPLICAS });
+  checkOptionKeysLite('rebalance', options, 'replicas zoneOf balancePrimaries');
+  checkMap('map', map);
+  const { balancePrimaries = false } = options;
+  checkBoolean('balancePrimaries', balancePrimaries);
+  const replicas = checkNumber('replicas', options.replicas ?? defaultReplicas(map), { min: 1, max: MAX_REPLICAS });
   const targetNodes = targetNodesOf(nodes, options.zoneOf);
   if (targetNodes.length < replicas)
     throw new InvalidOptionError(
@@ -70,8 +94,22 @@ export function rebalance(map: ShardMap, nodes: NodesLike, options: RebalanceOpt
       replicas,
       `at most ${targetNodes.length}, the number of nodes with a weight above 0`,
     );
-  const targets = new PlacementSolver(map, replicas, targetNodes).targets();
-  return map.shards.flatMap(({ id, nodes: before }, i) => movesBetween(id, before, targets[i]!));
+  const targets = new PlacementSolver(map, replicas, targetNodes, balancePrimaries).targets();
+  const moves = map.shards.flatMap(({ id, nodes: before }, i) => movesBetween(id, before, targets[i]!));
+  if (!balancePrimaries) return moves;
+  const ordered = withEvenPrimaries(map.shards, map.move(moves).shards);
+  return map.shards.flatMap(({ id, nodes: before }, i) => orderedMovesBetween(id, before, ordered[i]!));
+}
+
+/** The highest replica count of any shard. Warns if most placed shards have fewer, as after an unfinished move. */
+function defaultReplicas({ shards }: ShardMap): number {
+  const counts = shards.map(({ nodes }) => nodes.length).filter((count) => count > 0);
+  const most = counts.reduce((a, b) => Math.max(a, b), 1);
+  if (counts.filter((count) => count < most).length > counts.length / 2) {
+    const message = `rebalance gives every shard ${most} replicas, although most have fewer; pass the option replicas`;
+    warnOnce(message, 'invalid-option', () => message);
+  }
+  return most;
 }
 
 interface TargetNode {
@@ -107,8 +145,10 @@ class PlacementSolver {
   readonly #nodes: readonly TargetNode[];
   readonly #zones: readonly Zone[];
   readonly #shares: readonly number[];
+  readonly #shufflesCandidates: boolean;
 
-  constructor(map: ShardMap, replicas: number, nodes: readonly TargetNode[]) {
+  constructor(map: ShardMap, replicas: number, nodes: readonly TargetNode[], shufflesCandidates: boolean) {
+    this.#shufflesCandidates = shufflesCandidates;
     this.#map = map;
     this.#replicas = replicas;
     this.#nodes = nodes;
@@ -137,7 +177,10 @@ class PlacementSolver {
   /** Chooses each shard's nodes from its candidates. Returns null if the candidates allow no fair plan. */
   #solve(candidates: readonly Candidates[]): string[][] | null {
     const network = this.#networkFor(candidates);
-    const { links, optional } = this.#connect(network, candidates);
+    const { links, optional } = this.#connect(
+      network,
+      this.#shufflesCandidates ? candidates.map(shuffled) : candidates,
+    );
     const total = candidates.length * this.#replicas;
     // The plan is fair only if the flow fills the minimum share of every node and zone. That is always possible if
     // every node is a candidate: the fair shares are a fractional solution, so an integer one exists (integral flow
@@ -315,6 +358,13 @@ function allCandidates(shards: number, zones: readonly Zone[]): Candidates[] {
   const candidatesOf = (shard: number): Candidates =>
     new Map(zones.map(({ nodeIndexes }, i) => [i, orderForShard(nodeIndexes, shard)]));
   return Array.from({ length: shards }, (_, shard) => candidatesOf(shard));
+}
+
+/** Reorders a shard's zones, and each zone's nodes independently. Otherwise zones of equal size rotate in step. */
+function shuffled(candidates: Candidates, shard: number): Candidates {
+  const seed = derive32(shard, 0);
+  const zones = orderForShard([...candidates.keys()], seed);
+  return new Map(zones.map((zone) => [zone, orderForShard(candidates.get(zone)!, derive32(seed, zone))]));
 }
 
 /** The input of {@link sampleCandidates}. */

@@ -1,6 +1,9 @@
+import { groupBy } from '../../collections/grouped.js';
+import { sum } from '../../core/arithmetic.js';
 import { InvalidOptionError } from '../../core/errors.js';
 import { checkList, checkNumber, checkOptionKeysLite } from '../../core/options.js';
-import type { Move } from './move.js';
+import { inOrder, type Move } from './move.js';
+import { MAX_REPLICAS } from './shard-map-json.js';
 import { checkMap, type ShardMap } from './shard-map.js';
 
 /** Options of {@link Rebalancer}. */
@@ -30,7 +33,10 @@ export interface RebalancerStatus {
   readonly waiting: number;
   readonly running: readonly MoveStep[];
   readonly finished: number;
-  /** Moves in which a step failed `maxAttempts` times. They are not retried. */
+  /**
+   * Moves in which a step failed `maxAttempts` times, and moves whose old replica stays because another copy of the same
+   * shard was abandoned. They are not retried.
+   */
   readonly abandoned: readonly Move[];
 }
 
@@ -40,10 +46,22 @@ interface PendingMove {
   attempts: number;
 }
 
+/** The progress of a shard that still lacks some of its new replicas. */
+interface IncompleteShard {
+  missingReplicas: number;
+  isAbandoned: boolean;
+  /** Whether a map can list all its old and new replicas at once. If not, removals cannot wait. */
+  readonly fitsAllReplicas: boolean;
+  readonly heldRemovals: PendingMove[];
+}
+
 /**
- * Steps through a plan of moves, a limited number at a time. It never loses a replica: the new one enters the map
- * before the old one leaves. Perform the steps that `next()` returns, report each with `finished` or `failed`, and
- * publish the map that `finished` returns. It has no clock and sends nothing.
+ * Steps through a plan of moves, a limited number at a time. Perform the steps that `next()` returns, report each with
+ * `finished` or `failed`, and publish the map that `finished` returns. It has no clock and sends nothing.
+ *
+ * All new replicas of a shard enter the map before any old one leaves, unless together they exceed the limit of 64. So
+ * a shard never has fewer live replicas or zones than the lesser of its start and its target. Once all moves have
+ * finished, the shards equal those of `map.move(moves)`, primaries included.
  *
  * After a crash, or if something else changed the map, create a new rebalancer from the last published map and
  * `planMoves`, or `rebalance` with the option `replicas`.
@@ -55,8 +73,10 @@ export class Rebalancer {
   readonly #limits: Required<RebalancerOptions>;
   readonly #running = new Map<string, PendingMove>();
   readonly #abandoned: Move[] = [];
-  readonly #waiting: PendingMove[];
-  #finished = 0;
+  readonly #waiting: PendingMove[] = [];
+  readonly #incomplete = new Map<number, IncompleteShard>();
+  readonly #target: ShardMap;
+  #finished: number;
   #map: ShardMap;
 
   constructor(map: ShardMap, moves: readonly Move[], options: RebalancerOptions = {}) {
@@ -66,15 +86,28 @@ export class Rebalancer {
     checkNumber('maxConcurrentMoves', maxConcurrentMoves, { min: 1 });
     checkNumber('maxAttempts', maxAttempts, { min: 1 });
     this.#limits = { maxConcurrentMoves, maxMovesPerNode, maxAttempts };
-    checkMoves(checkMap('map', map), checkList('moves', moves, 'moves'));
-    this.#map = map;
-    this.#waiting = moves.flatMap((move) => {
+    this.#target = checkMap('map', map).move(checkList('moves', moves, 'moves'));
+    checkIndependent(moves);
+    const reorderings = moves.filter((move) => move.nodeOrder !== undefined && firstStep(move) === null);
+    this.#map = reorderings.length === 0 ? map : map.move(reorderings);
+    this.#finished = reorderings.length;
+    const additions = moves.filter(({ to }) => to !== null);
+    for (const [id, { length: missingReplicas }] of groupBy(additions, ({ shard }) => shard)) {
+      const fitsAllReplicas = map.shard(id)!.nodes.length + missingReplicas <= MAX_REPLICAS;
+      this.#incomplete.set(id, { missingReplicas, isAbandoned: false, fitsAllReplicas, heldRemovals: [] });
+    }
+    for (const move of moves) {
       const step = firstStep(move);
-      return step === null ? [] : [{ move, step, attempts: 0 }];
-    });
+      if (step === null) continue;
+      const pending = { move, step, attempts: 0 };
+      if (step.type === 'add' || !this.#holdRemoval(pending)) this.#waiting.push(pending);
+    }
   }
 
-  /** The map with all finished steps applied. */
+  /**
+   * The map with all finished steps applied. Moves that only change the order of nodes need no step and are applied from
+   * the start, so publish this map first if the plan has any.
+   */
   get map(): ShardMap {
     return this.#map;
   }
@@ -110,17 +143,15 @@ export class Rebalancer {
    * @throws InvalidOptionError for a step that is not running
    */
   finished(step: MoveStep): ShardMap {
-    const pending = this.#stop(step);
-    const { move } = pending;
-    if (step.type === 'remove') {
-      this.#map = this.#map.move({ ...move, to: null });
-      this.#finished++;
-      return this.#map;
-    }
-    this.#map = withReplica(this.#map, move.shard, step.node, move.from);
-    if (move.from === null) this.#finished++;
-    // The removal goes to the front of the queue, so that the extra replica is freed soon.
-    else this.#waiting.unshift({ move, step: { ...step, type: 'remove', node: move.from }, attempts: 0 });
+    const { move } = this.#stop(step);
+    const { shard, from } = move;
+    const before = this.#map.shard(shard)!.nodes;
+    const nodes = step.type === 'add' ? withReplica(before, step.node, from) : before.filter((node) => node !== from);
+    const target = this.#target.shard(shard)!.nodes;
+    const isComplete = target.every((node) => nodes.includes(node));
+    this.#map = this.#map.assign(shard, isComplete ? inOrder(nodes, target) : nodes);
+    if (step.type === 'add') this.#added(step, move);
+    else this.#finished++;
     return this.#map;
   }
 
@@ -133,17 +164,53 @@ export class Rebalancer {
   failed(step: MoveStep): void {
     const pending = this.#stop(step);
     if (pending.attempts < this.#limits.maxAttempts) this.#waiting.push(pending);
-    else this.#abandoned.push(pending.move);
+    else this.#abandon(pending);
   }
 
   /** The waiting, running, finished and abandoned moves. */
   status(): RebalancerStatus {
+    const held = sum(Array.from(this.#incomplete.values(), ({ heldRemovals }) => heldRemovals.length));
     return {
-      waiting: this.#waiting.length,
+      waiting: this.#waiting.length + held,
       running: Array.from(this.#running.values(), ({ step }) => step),
       finished: this.#finished,
       abandoned: [...this.#abandoned],
     };
+  }
+
+  /** Queues the removals that a new replica allows. They go to the front, so that extra replicas are freed soon. */
+  #added(step: MoveStep, move: Move): void {
+    const shard = this.#incomplete.get(move.shard)!;
+    if (--shard.missingReplicas === 0) {
+      this.#incomplete.delete(move.shard);
+      this.#waiting.unshift(...shard.heldRemovals);
+    }
+    if (move.from === null) {
+      this.#finished++;
+      return;
+    }
+    const removal: PendingMove = { move, step: { ...step, type: 'remove', node: move.from }, attempts: 0 };
+    if (!this.#holdRemoval(removal)) this.#waiting.unshift(removal);
+  }
+
+  /**
+   * Holds a removal back while its shard lacks a new replica, since the old one may be the last that is alive, or the
+   * last in its zone. Returns false if the removal may start.
+   */
+  #holdRemoval(removal: PendingMove): boolean {
+    const shard = this.#incomplete.get(removal.move.shard);
+    if (shard === undefined || !shard.fitsAllReplicas) return false;
+    if (shard.isAbandoned) this.#abandoned.push(removal.move);
+    else shard.heldRemovals.push(removal);
+    return true;
+  }
+
+  #abandon({ move, step }: PendingMove): void {
+    this.#abandoned.push(move);
+    if (step.type === 'remove') return;
+    const shard = this.#incomplete.get(move.shard)!;
+    shard.isAbandoned = true;
+    for (const removal of shard.heldRemovals.splice(0)) this.#abandoned.push(removal.move);
   }
 
   #stop(step: MoveStep): PendingMove {
@@ -177,19 +244,13 @@ function firstStep(move: Move): MoveStep | null {
   return from === null ? null : { type: 'remove', shard, node: from, move };
 }
 
-/** The next map, with the new replica right after the one that it replaces, or at the end. */
-function withReplica(map: ShardMap, shard: number, node: string, replacedNode: string | null): ShardMap {
-  const nodes = [...map.shard(shard)!.nodes];
-  nodes.splice(replacedNode === null ? nodes.length : nodes.indexOf(replacedNode) + 1, 0, node);
-  return map.assign(shard, nodes);
+/** A shard's nodes, with the new replica right after the one that it replaces, or at the end. */
+function withReplica(nodes: readonly string[], node: string, replacedNode: string | null): string[] {
+  return nodes.toSpliced(replacedNode === null ? nodes.length : nodes.indexOf(replacedNode) + 1, 0, node);
 }
 
-/**
- * Checks that the moves apply to the map, and that no two involve the same shard on the same node. Moves run in any
- * order, so none may depend on another.
- */
-function checkMoves(map: ShardMap, moves: readonly Move[]): void {
-  map.move(moves);
+/** Checks that no two moves involve the same shard on the same node, since moves run in any order. */
+function checkIndependent(moves: readonly Move[]): void {
   const seen = new Set<string>();
   for (const move of moves)
     for (const node of nodesOf(move)) {

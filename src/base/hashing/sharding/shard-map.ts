@@ -153,7 +153,8 @@ export class ShardMap {
 
   /**
    * Returns a new map, with the next epoch and these moves applied: `map.move(rebalance(map, nodes))`. O(shards +
-   * moves).
+   * moves). Pass all moves of a shard together, or it may lose a zone or its last live replica in between. To apply a
+   * plan gradually, use a `Rebalancer`.
    *
    * @throws InvalidOptionError if the shard of a move does not exist, `from` does not hold the shard, or `to` already
    * holds it
